@@ -19,6 +19,8 @@ const RECURSIVE_READ: &str = "recursive-read";
 enum Link<'a> {
     /// A guard of these locks, and the calls under it in its function: taking them out of its scope mends both.
     Calls(&'a [String], &'a Place, Vec<Span>),
+    /// A call that comes back to several locks which are held around it.
+    Call(&'a Place, &'a str),
     /// The functions that hold and acquire these locks.
     Functions(&'a [String], &'a str, &'a str),
     /// The last call before the acquisition of these locks, and the acquisition: many routes to one place.
@@ -74,7 +76,7 @@ fn causes(findings: &[Finding]) -> Vec<usize> {
 /// A call under a guard: the lock, where it is acquired, and the call. Releasing the lock before it mends all that it does.
 type Scope<'a> = (&'a str, Span, Span);
 
-/// A call that comes back to the lock held around it closes the rings of that lock, too.
+/// A call that comes back to the lock held around it closes the rings of that lock, too, unless other places do as well.
 fn join_rings(findings: &[Finding], causes: &mut [usize]) {
     let mut alone: BTreeMap<Scope<'_>, usize> = BTreeMap::new();
     for (at, finding) in findings.iter().enumerate().filter(|(_, finding)| REENTRIES.contains(&finding.lint.id)) {
@@ -86,7 +88,8 @@ fn join_rings(findings: &[Finding], causes: &mut [usize]) {
     }
     for (at, finding) in findings.iter().enumerate().filter(|(_, finding)| finding.locks.len() > 1) {
         for (held, _) in finding.steps.iter().enumerate().filter(|(_, step)| step.holds()) {
-            let scopes = finding.locks.iter().filter_map(|lock| scope(lock, &finding.steps[held..]));
+            let only_here = finding.locks.iter().filter(|lock| !finding.steps.iter().any(|step| step.also_holds(lock)));
+            let scopes = only_here.filter_map(|lock| scope(lock, &finding.steps[held..]));
             for other in scopes.filter_map(|scope| alone.get(&scope)) {
                 let (one, other) = (root(causes, at), root(causes, *other));
                 causes[one.max(other)] = one.min(other);
@@ -128,6 +131,8 @@ fn links(finding: &Finding) -> Vec<Link<'_>> {
         let own = calls.iter().filter(|call| call.item == first.item()).map(|call| call.span).collect();
         links.push(Link::Calls(locks, &first.place, own));
         links.push(Link::Route(locks, last, &finding.primary));
+        let is_one_call = calls.len() == 1 && !first.calls() && REENTRIES.contains(&finding.lint.id);
+        links.extend(is_one_call.then_some(Link::Call(last, &finding.primary.item)));
     }
     links
 }

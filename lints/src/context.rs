@@ -36,6 +36,8 @@ pub(crate) struct Reentry<'a> {
     pub(crate) certainty: Certainty,
     /// The number of its assumptions, of which `certainty` tells the first.
     pub(crate) n_doubts: usize,
+    /// The same call reads the lock further up in the function that acquires it here.
+    pub(crate) reads_first: bool,
 }
 
 impl LintContext<'_> {
@@ -51,24 +53,26 @@ impl LintContext<'_> {
         let mut seen = BTreeSet::new();
         let mut n_pairs: BTreeMap<(BodyId, Span, bool), usize> = BTreeMap::new();
         for (body, point) in self.points().filter(|(_, point)| !point.held.is_empty()) {
-            for effect in self.workspace.effects(body, point) {
+            let effects = self.workspace.effects(body, point);
+            for effect in &effects {
                 for held in &point.held {
                     if !wanted(&held.acquisition, &effect.acquisition) || !effect.is_under(held) {
                         continue;
                     }
                     let places = (body.id, held.acquisition.span, point.span, effect.acquisition.span);
-                    let same = self.same_lock(held, &effect).filter(|_| !self.are_two_elements(body, held, &effect));
+                    let same = self.same_lock(held, effect).filter(|_| !self.are_two_elements(body, held, effect));
                     if let Some(mut doubts) = same.filter(|_| seen.insert(places)) {
                         let ends = [(body.id, held.acquisition.span, true), (body.id, effect.acquisition.span, false)];
                         if ends.iter().all(|end| n_pairs.get(end).is_some_and(|n| *n >= MAX_PAIRS)) {
                             continue;
                         }
                         ends.iter().for_each(|end| *n_pairs.entry(*end).or_default() += 1);
-                        doubts.extend(self.workspace.assumed_branch(body, &effect).map(ToOwned::to_owned));
+                        doubts.extend(self.workspace.assumed_branch(body, effect).map(ToOwned::to_owned));
                         let n_doubts = doubts.len();
                         let certainty = doubts.into_iter().next().map_or(Certainty::Derived, Certainty::Assumed);
+                        let reads_first = effects.iter().any(|other| is_read_before(other, effect));
                         let (around, effect) = (&point.held[..], effect.clone());
-                        found.push(Reentry { body, held, around, effect, certainty, n_doubts });
+                        found.push(Reentry { body, held, around, effect, certainty, n_doubts, reads_first });
                     }
                 }
             }
@@ -121,6 +125,11 @@ impl LintContext<'_> {
         }
         Some(doubts)
     }
+}
+
+fn is_read_before(read: &Effect, later: &Effect) -> bool {
+    let (first, second) = (&read.acquisition, &later.acquisition);
+    first.mode == Mode::Shared && first.lock == second.lock && read.item == later.item && first.span < second.span
 }
 
 /// Whether one of two acquisitions excludes the other.

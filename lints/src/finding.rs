@@ -110,6 +110,11 @@ impl Step {
         self.message.starts_with(HOLDS)
     }
 
+    /// True for a further place of a ring that holds this lock.
+    pub(crate) fn also_holds(&self, lock: &str) -> bool {
+        self.message.starts_with(&format!("{FURTHER} {HOLDS}`{lock}`"))
+    }
+
     /// Whether it shows the definition of a macro whose call the step before it names.
     pub(crate) fn is_in_macro(&self) -> bool {
         self.message.starts_with(IN_MACRO)
@@ -143,7 +148,7 @@ pub struct Finding {
     /// The lock classes involved, as text, sorted.
     pub locks: Vec<String>,
     /// Identity between versions: lint, lock classes, items and the primary statement's tokens; never a line number.
-    /// Set by the runner.
+    /// Set by the runner, which takes in what a check has put here.
     pub fingerprint: String,
 }
 

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_lockgraph::{Witness, Witnesses};
 use interlock_source::{
-    AccessPath, Acquisition, Assumption, Beside, Held, LockClass, LockRef, Meeting, Mode, Name, PointKind, Projection,
-    Root, Span, Wait, Workspace,
+    AccessPath, Acquisition, Assumption, Beside, Held, LockClass, LockFamily, LockRef, Meeting, Mode, Name, PointKind,
+    Projection, Root, Span, Wait, Workspace,
 };
 
 use crate::finding::place;
@@ -251,7 +251,8 @@ impl Search<'_> {
     fn writer(&self, wants: &Witness, holds: &Witness) -> Option<Writer> {
         let (wanted, held) = (&wants.acquired.acquisition, &holds.held.acquisition);
         let is_read = wanted.mode == Mode::Shared && held.mode == Mode::Shared && !wanted.reentrant;
-        if is_read { self.writers.get(&held.lock.class).cloned() } else { None }
+        // The readers of a concurrent map's shard pass a writer that waits.
+        if is_read && wanted.family != LockFamily::Map { self.writers.get(&held.lock.class).cloned() } else { None }
     }
 
     /// Whether two threads can be at their places at the same time: both run, and no gate keeps one of them out. Two

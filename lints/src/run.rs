@@ -123,5 +123,5 @@ fn identity(workspace: &Workspace, finding: &Finding) -> String {
     items.sort_unstable();
     items.dedup();
     let tokens = workspace.digest_text(finding.primary.span);
-    format!("{}\n{}\n{}\n{tokens}", finding.lint.id, finding.locks.join(","), items.join(","))
+    format!("{}\n{}\n{}\n{tokens}{}", finding.lint.id, finding.locks.join(","), items.join(","), finding.fingerprint)
 }

@@ -32,7 +32,14 @@ impl Index {
         self.method_where(receiver, name, |function| n_args > 0 || self.fn_data(function).def.params.is_empty())
     }
 
-    fn method_where(&self, receiver: &Ty, name: &Name, fits: impl Fn(FnId) -> bool) -> Option<MethodMatch> {
+    /// The trait in whose implementation a function stands.
+    pub(crate) fn implemented_by(&self, function: FnId) -> Option<TraitId> {
+        let Owner::Impl(id) = self.fn_data(function).owner else { return None };
+        self.impls[id as usize].of_trait
+    }
+
+    /// The first method by autoderef that `fits`.
+    pub(crate) fn method_where(&self, receiver: &Ty, name: &Name, fits: impl Fn(FnId) -> bool) -> Option<MethodMatch> {
         let found = self.method_by(receiver, |ty| self.method_of(ty, name).filter(|found| fits(found.0)));
         let blanket = |ty: &Ty| self.method_of_blanket(ty, name).filter(|function| fits(*function));
         found.or_else(|| self.method_by(receiver, |ty| Some((blanket(ty)?, None))))

@@ -334,6 +334,16 @@ impl Index {
         }
     }
 
+    /// True if a module has a trait under its own name, or imports something of that name under another.
+    pub(crate) fn may_be_in_scope(&self, module: ModuleId, of_trait: TraitId) -> bool {
+        let name = Name::new(self.trait_data(of_trait).path.rsplit("::").next().unwrap_or_default());
+        let around = |at: &ModuleId| self.module(*at).parent.filter(|_| self.module(*at).is_block);
+        let renames =
+            |at: ModuleId| self.module(at).uses.values().flatten().any(|leaf| leaf.path.last() == Some(&name));
+        self.resolve(module, &[name], Namespace::Types).is_some()
+            || std::iter::successors(Some(module), around).any(renames)
+    }
+
     /// The trait that a path names.
     pub(crate) fn trait_of(&self, module: ModuleId, path: &PathRef) -> Option<TraitId> {
         let names = segment_names(path);

@@ -170,6 +170,11 @@ fn finding(rings: &[Ring]) -> Finding {
     for (at, link) in ring.links.iter().enumerate() {
         found = argued(found, link, &ring.links[(at + 1) % ring.links.len()]);
     }
+    if rings.len() > 1 {
+        // The same locks and functions may have a ring more or less.
+        let of_ring = |ring| classes(ring).map(|class| format!("{class},")).chain(["\n".to_owned()]).collect();
+        found.fingerprint = rings.iter().map(of_ring).collect::<BTreeSet<String>>().into_iter().collect();
+    }
     let found = further(found, rings)
         .about(rings.iter().flat_map(classes))
         .with_help("acquire them in one order everywhere, or release the first before the second");

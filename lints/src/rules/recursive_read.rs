@@ -4,7 +4,7 @@ use interlock_source::{Acquisition, LockFamily, Mode, Wait};
 
 use crate::context::{Reentry, exclusive_on_either_side};
 use crate::finding::place;
-use crate::opponents::Opponents;
+use crate::opponents::{Opponent, Opponents};
 use crate::{Finding, Level, LintContext, declare_lint};
 
 declare_lint! {
@@ -131,6 +131,9 @@ fn finding(reentry: &Reentry<'_>, opponents: &Opponents<'_>) -> Option<Finding> 
         .at_most(reentry.level());
     let own = (reentry.body, reentry.effect.begins_at(), reentry.around);
     let opponent = opponents.of_guard(own, &reentry.held.acquisition, |wanted| wanted.mode == Mode::Exclusive);
+    // A writer who may not be there is one doubt, and two are one too many.
+    let is_doubtful = reentry.n_doubts > 0 && matches!(opponent, Opponent::Perhaps(_));
+    let found = if is_doubtful { found.at_most(Level::Note) } else { found };
     let found = found.against(opponent, "waits between the two reads, for the first of them")?;
     Some(found.because(primary, "this read queues behind a writer that waits for the other one: all of them hang"))
 }

@@ -1,6 +1,6 @@
 //! `reentrant-lock`: a lock is acquired while the same thread or task already holds it.
 
-use interlock_source::{Acquisition, LockFamily, Wait};
+use interlock_source::{Acquisition, LockFamily, Mode, Wait};
 
 use crate::context::{Reentry, exclusive_on_either_side};
 use crate::finding::{from_guard, place};
@@ -113,5 +113,12 @@ fn finding(reentry: &Reentry<'_>) -> Finding {
         .because(primary, "locked again here: it waits for itself")
         .about([class])
         .with_help(reentry.help())
-        .at_most(reentry.level())
+        .at_most(if is_second_lookup(reentry) { Level::Note } else { reentry.level() })
+}
+
+/// True if the write stands in the function that gave out the read guard: `get_or_init` writes only what is missing, and a
+/// second call finds what the first one made. `recursive-read` reports that call.
+fn is_second_lookup(reentry: &Reentry<'_>) -> bool {
+    let gave_guard = reentry.held.chain.last().is_some_and(|step| step.callee == reentry.effect.item);
+    gave_guard && reentry.held.acquisition.mode == Mode::Shared && reentry.reads_first
 }

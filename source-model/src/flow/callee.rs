@@ -5,6 +5,7 @@ use std::sync::Arc;
 use crate::flow::build::Builder;
 use crate::index::{Def, Shape};
 use crate::ir::{Name, PathRef, TypeRef};
+use crate::methods::MethodMatch;
 use crate::resolve::Namespace;
 use crate::types::{FnId, TraitId, Ty, TypeId, segment_names};
 
@@ -82,6 +83,22 @@ impl Builder<'_> {
             (Def::Outside(path), 0) => outside_callee(path),
             _ => Callee::Unknown,
         }
+    }
+
+    /// The method that a call means. One of a trait that is not imported gives way to what the receiver points to.
+    pub(super) fn method_in_scope(&self, receiver: &Ty, name: &Name, n_args: usize) -> Option<MethodMatch> {
+        let index = self.index;
+        let found = index.method_taking(receiver, name, n_args)?;
+        let is_hidden = |of_trait: TraitId| {
+            !index.crate_of(index.trait_data(of_trait).module).is_model
+                && index.implemented_by(FnId(self.function)) != Some(of_trait)
+                && !index.may_be_in_scope(self.types.module, of_trait)
+        };
+        let hidden = index.implemented_by(found.function).filter(|of_trait| is_hidden(*of_trait));
+        let other = hidden.and_then(|of_trait| {
+            index.method_where(receiver, name, |function| index.implemented_by(function) != Some(of_trait))
+        });
+        other.or(Some(found))
     }
 
     fn associated_or_variant(&mut self, base: Ty, name: &Name) -> Callee {

@@ -76,7 +76,7 @@ impl Builder<'_> {
         extend_to: Option<usize>,
     ) -> Value {
         let receiver = self.operand(receiver_expr, Construct::Receiver, range);
-        let found = self.index.method_taking(&receiver.ty, method, args.len());
+        let found = self.method_in_scope(&receiver.ty, method, args.len());
         let receiver = self.dereferenced(receiver, found.as_ref());
         if args.is_empty() && LOCK_LIKE.contains(&method.as_str()) {
             self.tally_receiver(&receiver, *method, range, found.as_ref());
@@ -207,6 +207,11 @@ impl Builder<'_> {
     fn universal_method(&mut self, receiver: &Value, method: &str) -> Value {
         let peeled = receiver.ty.peeled().clone();
         match method {
+            // No guard can be cloned: the copy is of what it guards.
+            "clone" | "to_owned" if self.is_bare_guard(&peeled) => {
+                let guarded = self.index.deref_step(&peeled).unwrap_or(Ty::Unknown("what a guard leads to"));
+                Value::of(guarded).at(receiver.place.clone())
+            }
             "clone" | "to_owned" | "by_ref" | "borrow" | "as_ref" | "as_mut" | "borrow_mut" | "deref" | "into_iter" => {
                 Value::of(peeled).at(receiver.place.clone())
             }

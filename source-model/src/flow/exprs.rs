@@ -428,6 +428,8 @@ impl Builder<'_> {
             self.edge(failed);
             self.edge(passed);
             self.switch_to(failed);
+            // The error goes to the caller, and there is nothing else.
+            value.owner.into_iter().for_each(|slot| self.op(Op::Empty { slot }));
             self.drop_down_to(0);
             let exit = self.state().exit;
             self.edge(exit);

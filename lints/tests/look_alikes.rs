@@ -1,0 +1,112 @@
+//! Code that looks like a bug and is none, each beside the bug that it looks like.
+
+use interlock_lints::{Config, Finding, Level, run};
+use interlock_lockgraph::LockGraph;
+use interlock_source::{Edition, Sources, Workspace};
+
+fn findings(text: &str) -> Vec<Finding> {
+    let text = format!("use std::sync::{{Arc, Weak}}; use parking_lot::*; use dashmap::DashMap;\n{text}");
+    let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &text));
+    assert_eq!(workspace.coverage().unparsed, []);
+    let found = run(&workspace, &LockGraph::build(&workspace), &Config::default()).findings;
+    found.into_iter().filter(|finding| finding.level > Level::Note).collect()
+}
+
+fn lints(text: &str) -> Vec<&'static str> {
+    findings(text).iter().map(|finding| finding.lint.id).collect()
+}
+
+/// The text is silent with the first words in the place of `HERE`, and has a finding of the lint with the second.
+#[track_caller]
+fn check(lint: &str, text: &str, [harmless, bug]: [&str; 2]) {
+    assert!(!lints(&text.replace("HERE", harmless)).contains(&lint), "{harmless}");
+    assert!(lints(&text.replace("HERE", bug)).contains(&lint), "{bug}");
+}
+
+#[test]
+fn a_derived_clone_through_a_guard_is_no_guard() {
+    let text = "#[derive(Clone)] pub struct Node { port: u16 }
+        pub fn renew(nodes: &DashMap<u8, Node>) { let old = nodes.get(&1).map(|node| HERE).unwrap(); nodes.remove(&1); }";
+    check("dashmap-guard-reentry", text, ["node.clone()", "node"]);
+}
+
+#[test]
+fn a_trait_that_is_not_imported_has_no_methods() {
+    let text = "pub struct Wallet; impl Wallet { pub fn key(&self) -> u8 { 1 } }
+        pub trait Remote { async fn key(&self) -> u8; }
+        impl Remote for Arc<Wallet> { async fn key(&self) -> u8 { 2 } }
+        pub mod rpc { HERE pub fn show(wallet: &std::sync::Arc<crate::Wallet>) { wallet.key(); } }";
+    for import in ["use crate::Remote;", "use crate::Remote as _;", "use super::*;"] {
+        check("unawaited-future", text, ["", import]);
+    }
+}
+
+#[test]
+fn a_question_mark_that_returns_drops_no_value() {
+    let text = "pub struct Cache { last: Mutex<Vec<Block>> } pub struct Block { cache: Arc<Cache> }
+        impl Drop for Block { fn drop(&mut self) { self.cache.last.lock().len(); } }
+        impl Cache { pub fn get(&self) -> Option<Block> { let mut last = self.last.lock(); let block = last.pop()?; HERE } }";
+    check("reentrant-lock", text, ["Some(block)", "None"]);
+}
+
+#[test]
+fn readers_of_a_map_do_not_queue_behind_a_writer() {
+    let text = "pub struct Table { rows: DashMap<u8, u8>, log: Mutex<u8> }
+        impl Table {
+            pub fn one(&self) { let row = self.rows.HERE(&1).unwrap(); let log = self.log.lock(); }
+            pub fn other(&self) { let log = self.log.lock(); self.rows.contains_key(&1); }
+            pub fn add(&self) { self.rows.insert(1, 1); }
+        }";
+    check("lock-order-inversion", text, ["get", "get_mut"]);
+}
+
+#[test]
+fn a_second_lookup_finds_what_the_first_one_made() {
+    let text = "pub struct Keys { all: RwLock<Vec<u8>> }
+        impl Keys {
+            fn get(&self) -> RwLockReadGuard<'_, Vec<u8>> { HERE self.all.write().push(1); self.all.read() }
+            pub fn twice(&self) { let first = self.get(); let second = self.get(); }
+        }";
+    let lookup = "{ let all = self.all.read(); if !all.is_empty() { return all; } }";
+    check("reentrant-lock", text, [lookup, ""]);
+    assert_eq!(lints(&text.replace("HERE", lookup)), ["recursive-read"]);
+}
+
+#[test]
+fn one_call_that_comes_back_to_two_locks_is_one_finding() {
+    let text = "pub struct Store { a: Mutex<u8>, b: Mutex<u8> }
+        impl Store {
+            fn has(&self) -> bool { *self.a.lock() > 0 || *self.b.lock() > 0 }
+            pub fn add(&self) { let a = self.a.lock(); let b = self.b.lock(); self.has(); }
+        }";
+    assert_eq!(lints(text), ["reentrant-lock"]);
+}
+
+#[test]
+fn a_ring_that_other_places_close_is_not_told_as_a_second_lock() {
+    let text = "pub struct Store { a: Mutex<u8>, b: Mutex<u8> }
+        impl Store {
+            fn both(&self) { let b = self.b.lock(); let a = self.a.lock(); }
+            pub fn add(&self) { let a = self.a.lock(); self.both(); }
+            pub fn show(&self) { self.both(); }
+            fn count(&self) { self.last(); }
+            fn last(&self) { let b = self.b.lock(); }
+            HERE
+        }";
+    check("lock-order-inversion", text, ["", "pub fn sum(&self) { let a = self.a.lock(); self.count(); }"]);
+}
+
+#[test]
+fn a_fingerprint_changes_when_one_of_its_rings_goes() {
+    let fingerprint = |more: &str| {
+        let pair =
+            |first: &str, second: &str| format!("{{ let x = self.{first}.lock(); let y = self.{second}.lock(); }}");
+        let (up, down) = (pair("a", "b") + &pair("b", "c"), pair("b", "a") + &pair("c", "b") + &pair("c", more));
+        let text = format!(
+            "pub struct Store {{ a: Mutex<u8>, b: Mutex<u8>, c: Mutex<u8> }}
+            impl Store {{ pub fn up(&self) {{ {up} }} pub fn down(&self) {{ {down} }} }}"
+        );
+        findings(&text).remove(0).fingerprint
+    };
+    assert_ne!(fingerprint("a"), fingerprint("b"));
+}
