@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use interlock_lockgraph::LockGraph;
 use interlock_source::Workspace;
+use rayon::prelude::*;
 use sha2::{Digest, Sha256};
 
 use crate::rules::RULES;
@@ -13,12 +14,13 @@ use crate::{Certainty, Config, Finding, Level, LintContext, Report, bounds, caus
 #[must_use]
 pub fn run(workspace: &Workspace, graph: &LockGraph, config: &Config) -> Report {
     let context = LintContext { workspace, graph, config };
-    let mut findings = Vec::new();
-    for (lint, check) in RULES {
-        if config.level(lint) > Level::Allow {
-            check(&context, &mut findings);
-        }
-    }
+    let rules = RULES.par_iter().filter(|(lint, _)| config.level(lint) > Level::Allow);
+    let found = rules.flat_map_iter(|(_, check)| {
+        let mut findings = Vec::new();
+        check(&context, &mut findings);
+        findings
+    });
+    let findings: Vec<Finding> = interlock_source::in_pool(|| found.collect());
     let told = findings.into_iter().map(|finding| {
         let mut finding = finding.with_primary_step().with_plain_macros();
         finding.level = level(&finding, config);

@@ -124,6 +124,7 @@ pub(crate) fn build(index: &Index, sources: &Sources) -> Built {
     let built: Vec<_> =
         files.into_par_iter().map(|(file, fns)| file_built(index, sources, digest, file, &fns)).collect();
     let mut all = Built::default();
+    all.bodies.reserve_exact(built.iter().map(|(_, _, file)| file.bodies.len()).sum());
     for (key, bytes, file) in built {
         all.bodies.extend(file.bodies);
         all.tally.add(file.tally);

@@ -14,7 +14,6 @@ mod wrappers;
 
 use std::sync::Arc;
 
-use rayon::prelude::*;
 use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
 use semver::Version;
 
@@ -24,11 +23,9 @@ pub(crate) use mentions::{Mentions, names_in};
 pub(crate) use well_known::WellKnown;
 
 use crate::ir::{
-    AliasDef, EnumDef, Field, FileIr, FnDef, Generics, ImplDef, Item, Name, StaticDef, StructDef, TraitDef, TypeRef,
-    UseLeaf,
+    AliasDef, EnumDef, Field, FnDef, Generics, ImplDef, Item, Name, StaticDef, StructDef, TraitDef, TypeRef, UseLeaf,
 };
-use crate::lower::parse_file;
-use crate::models::{FnModel, MODELS, TypeModel, exists_in};
+use crate::models::{FnModel, MODELS, TypeModel, exists_in, parsed_models};
 use crate::project::Edition;
 use crate::resolve::ResolveMemo;
 use crate::sources::Sources;
@@ -112,6 +109,7 @@ pub(crate) struct TypeData {
     pub(crate) module: ModuleId,
     pub(crate) shape: Shape,
     pub(crate) model: TypeModel,
+    pub(crate) derives_clone: bool,
     pub(crate) is_public: bool,
 }
 
@@ -168,6 +166,13 @@ pub(crate) struct ImplData {
     pub(crate) assoc: HashMap<Name, TypeRef>,
     /// Its constants that are `true` or `false`.
     pub(crate) flags: Vec<(Name, bool)>,
+}
+
+impl ImplData {
+    /// The last segment of its trait's path, as written.
+    pub(crate) fn trait_name(&self) -> Option<Name> {
+        Some(self.def.of_trait.as_ref()?.segments.last()?.name)
+    }
 }
 
 /// Where a function is declared.
@@ -266,11 +271,9 @@ impl Index {
     /// Indexes the curated models and every crate of the workspace.
     pub(crate) fn build(sources: &Sources) -> Index {
         let mut index = Index::default();
-        let parsed: Vec<FileIr> = MODELS.par_iter().map(|(_, text)| parse_file(text)).collect();
-        for (position, ((name, _), ir)) in MODELS.iter().zip(parsed).enumerate() {
-            debug_assert!(ir.gaps.is_empty(), "model {name} has gaps: {:?}", ir.gaps);
+        for (position, ((name, _), parsed)) in MODELS.iter().zip(parsed_models()).enumerate() {
             let file = FileId(MODEL_FILES + u32::try_from(position).unwrap_or(0));
-            index.add_model(name, file, &ir, sources);
+            index.add_model(name, file, &parsed.items(), sources);
         }
         index.origins = sources.origins();
         index.calls = sources.macro_calls();
@@ -292,7 +295,7 @@ impl Index {
         index
     }
 
-    fn add_model(&mut self, name: &str, file: FileId, ir: &FileIr, sources: &Sources) {
+    fn add_model(&mut self, name: &str, file: FileId, items: &[Item], sources: &Sources) {
         let krate = self.new_crate(CrateData {
             name: name.into(),
             root: ModuleId(0),
@@ -306,7 +309,7 @@ impl Index {
         });
         let root = self.new_module(krate, None, name.into(), file, false, false);
         self.crates[krate as usize].root = root;
-        collect::Collector { index: self, krate, files: None }.items(root, &ir.items);
+        collect::Collector { index: self, krate, files: None }.items(root, items);
     }
 
     fn add_crate(&mut self, sources: &Sources, source: &crate::sources::CrateSource) {

@@ -6,6 +6,7 @@
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use thin_vec::ThinVec;
 
 use crate::cache::Key;
 use crate::cfg::CfgExpr;
@@ -202,11 +203,11 @@ pub struct UseLeaf {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Generics {
     /// Type parameters in order.
-    pub params: Vec<GenericParam>,
+    pub params: ThinVec<GenericParam>,
     /// Names of constants that are parameters.
-    pub consts: Vec<Name>,
+    pub consts: ThinVec<Name>,
     /// `where` predicates on anything but a plain parameter.
-    pub predicates: Vec<(TypeRef, Vec<TypeRef>)>,
+    pub predicates: ThinVec<(TypeRef, Vec<TypeRef>)>,
 }
 
 /// A type parameter.
@@ -370,7 +371,7 @@ pub enum TypeRef {
         /// The type projected from.
         base: Box<TypeRef>,
         /// The trait, when named.
-        of_trait: Option<PathRef>,
+        of_trait: Option<Box<PathRef>>,
         /// The associated type.
         name: Name,
     },
@@ -397,9 +398,16 @@ pub struct Segment {
     /// The identifier (raw identifiers without `r#`).
     pub name: Name,
     /// Type arguments; lifetimes and constants are dropped.
-    pub args: Vec<TypeRef>,
+    pub args: ThinVec<TypeRef>,
     /// `Name = T` bindings.
-    pub bindings: Vec<(Name, TypeRef)>,
+    pub bindings: ThinVec<(Name, TypeRef)>,
+}
+
+impl Segment {
+    /// A segment without arguments.
+    pub(crate) fn plain(name: Name) -> Segment {
+        Segment { name, args: ThinVec::new(), bindings: ThinVec::new() }
+    }
 }
 
 /// A block.

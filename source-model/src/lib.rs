@@ -75,7 +75,7 @@ pub use locks::{
 pub use models::{ModelError, Unknown, UserModel};
 pub use objects::Meeting;
 pub use project::{Edition, LoadError, LoadOptions};
-pub use sources::{SourceFile, Sources};
+pub use sources::{SourceFile, Sources, in_pool};
 pub use span::{FileId, LineCol, Span, TextRange};
 pub use symbols::SymbolPattern;
 pub use tasks::Unheard;

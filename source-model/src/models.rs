@@ -1,11 +1,16 @@
 //! Models of lock libraries, curated and the user's own: declarations with attributes, one file a library. A model beats
 //! source.
 
+use std::sync::LazyLock;
+
 use semver::{Version, VersionReq};
 
+use crate::encoding::EncodedFile;
 use crate::ir::{Attr, Item, ItemKind, Name};
 use crate::locks::{Extent, LockFamily, Mode};
+use crate::lower::encode_file;
 use crate::lower::parse_file;
+use crate::macros::FileMacros;
 use crate::sources::in_pool;
 use crate::span::TextRange;
 use crate::types::TraitId;
@@ -51,6 +56,14 @@ pub(crate) const MODELS: &[(&str, &str)] = curated![
     thread_local,
     tokio,
 ];
+
+/// The curated models in their order, parsed once a process.
+pub(crate) fn parsed_models() -> &'static [EncodedFile] {
+    static PARSED: LazyLock<Vec<EncodedFile>> =
+        LazyLock::new(|| MODELS.iter().map(|(_, text)| encode_file(text, FileMacros::of_text(text))).collect());
+    debug_assert!(PARSED.iter().all(|model| model.outline().is_some_and(|outline| outline.gaps.is_empty())));
+    &PARSED
+}
 
 /// Crates that re-export a modelled crate under another name.
 pub(crate) const ALIASES: &[(&str, &str)] =

@@ -16,7 +16,7 @@ use crate::conditions::{Condition, Ignored};
 use crate::encoding::EncodedFile;
 use crate::ir::{Item, Name, Outline};
 use crate::macros::Macros;
-use crate::models::UserModel;
+use crate::models::{UserModel, parsed_models};
 use crate::project::{Edition, LoadError, LoadOptions, Project, TargetKind, discover};
 use crate::span::{FileId, TextRange};
 
@@ -115,7 +115,9 @@ impl SourceFile {
 impl Sources {
     /// Finds the workspace and loads every file of its crates.
     pub fn load(options: &LoadOptions) -> Result<Sources, LoadError> {
-        Ok(Sources::of_project(discover(options)?, options))
+        // The models are parsed while cargo answers.
+        let (project, _) = in_pool(|| rayon::join(|| discover(options), parsed_models));
+        Ok(Sources::of_project(project?, options))
     }
 
     /// Loads every file of a known workspace's crates.
@@ -233,7 +235,7 @@ fn file_id(position: usize) -> FileId {
 }
 
 /// Runs `work` on a pool whose threads have the stack that recursion over nested code needs.
-pub(crate) fn in_pool<T: Send>(work: impl FnOnce() -> T + Send) -> T {
+pub fn in_pool<T: Send>(work: impl FnOnce() -> T + Send) -> T {
     static POOL: OnceLock<Option<rayon::ThreadPool>> = OnceLock::new();
     let build = || rayon::ThreadPoolBuilder::new().stack_size(STACK_BYTES).build().ok();
     match POOL.get_or_init(build) {

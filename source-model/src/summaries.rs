@@ -27,6 +27,8 @@ use crate::types::FnId;
 
 /// Effects kept for one body; more are cut off and counted.
 const MAX_EFFECTS: usize = 256;
+/// Bodies that are solved before their results are put away.
+const BODIES_AT_ONCE: usize = 512;
 /// Rounds over a recursive group of bodies.
 const MAX_ROUNDS: usize = 8;
 
@@ -64,7 +66,7 @@ struct Handed {
 /// The summaries of all bodies, and the points that they were made from.
 #[derive(Debug, Default)]
 pub(crate) struct Summaries {
-    summaries: HashMap<BodyId, Summary>,
+    summaries: HashMap<BodyId, Box<Summary>>,
     items: HashMap<BodyId, Name>,
     /// The points of each body, until someone takes them.
     points: HashMap<BodyId, Vec<Point>>,
@@ -109,12 +111,11 @@ impl Summaries {
             summaries.yields.extend(body.yields.map(|future| (body.id.function, future)));
         }
         for level in levels(bodies) {
-            let found: Vec<Found> = {
-                let alone = level.alone.par_iter();
-                alone.map(|at| summaries.found(&objects.named(bodies[*at].decode()))).collect()
-            };
-            for found in found {
-                summaries.put(found);
+            for alone in level.alone.chunks(BODIES_AT_ONCE) {
+                let found = alone.par_iter().map(|at| summaries.found(&objects.named(bodies[*at].decode())));
+                for found in found.collect::<Vec<Found>>() {
+                    summaries.put(found);
+                }
             }
             for group in &level.groups {
                 summaries.solve_group(members(bodies, group, objects));
@@ -146,7 +147,7 @@ impl Summaries {
         }
         for body in &group {
             self.behind_branches.extend(behind_branches(body));
-            let summary = self.summaries.get(&body.id).cloned().unwrap_or_default();
+            let summary = *self.summaries.get(&body.id).cloned().unwrap_or_default();
             let found = self.kept(body.id, summary, false, solved.remove(&body.id).unwrap_or_default());
             self.put(found);
         }
@@ -154,7 +155,7 @@ impl Summaries {
 
     /// Adds what the points of a body do to its summary; whether that is new.
     fn summarise(&mut self, body: BodyId, solved: &Solved) -> bool {
-        let before = self.summaries.remove(&body).unwrap_or_default();
+        let before = *self.summaries.remove(&body).unwrap_or_default();
         let n_before = before.counts();
         let (summary, is_cut_off) = self.summarised(body, before, solved);
         let changed = n_before != summary.counts();
@@ -185,7 +186,7 @@ impl Summaries {
         self.behind_flags.extend(spans);
         self.put_summary(body, summary, is_cut_off);
         self.args.extend(args.into_iter().map(|(at, args)| ((body, at), args)));
-        self.points.insert(body, points);
+        self.points.extend((!points.is_empty()).then_some((body, points)));
     }
 
     fn put_summary(&mut self, body: BodyId, mut summary: Summary, is_cut_off: bool) {
@@ -195,7 +196,7 @@ impl Summaries {
         // What does nothing needs no summary.
         if summary.counts() != [0; 6] {
             summary.entries.shrink_to_fit();
-            self.summaries.insert(body, summary);
+            self.summaries.insert(body, Box::new(summary));
         }
     }
 
@@ -335,7 +336,7 @@ impl Summaries {
     /// Whether what comes out of one of the bodies may run that `Drop` implementation when it goes.
     pub(crate) fn gives(&self, bodies: &[BodyId], drop: FnId) -> bool {
         let may_give = |summary: &Summary| summary.never_returns || summary.gives.contains(&drop);
-        let given = |body: &BodyId| self.summaries.get(body).is_some_and(may_give);
+        let given = |body: &BodyId| self.summaries.get(body).is_some_and(|summary| may_give(summary));
         !self.asks_for_owners() || bodies.iter().any(given)
     }
 

@@ -31,8 +31,8 @@ pub(crate) struct Threads {
     roots: OnceLock<Roots>,
     phases: OnceLock<Phases>,
     making: OnceLock<Making>,
-    /// Names of types that can be cloned.
-    clones: OnceLock<FxHashSet<String>>,
+    /// Paths of types that can be cloned.
+    clones: FxHashSet<Name>,
     alone: Alone,
 }
 
@@ -58,7 +58,11 @@ pub struct Exclusive {
 
 impl Threads {
     pub(crate) fn of(index: &crate::index::Index, bodies: &[crate::built::BuiltBody]) -> Threads {
-        Threads { declared: Arc::new(Declared::of(index, bodies)), ..Threads::default() }
+        Threads {
+            declared: Arc::new(Declared::of(index, bodies)),
+            clones: clones::clonable(index),
+            ..Threads::default()
+        }
     }
 
     pub(crate) fn declared(&self) -> &Arc<Declared> {

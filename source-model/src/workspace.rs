@@ -308,16 +308,16 @@ fn analyse(sources: Sources) -> Workspace {
     let index = Index::build(&sources);
     let mut built = build(&index, &sources);
     let coverage = coverage(&sources, &index, &mut built);
-    let functions = functions(&index, &built.bodies);
     let generic = index.types.iter().filter(|data| !data.generics().params.is_empty());
     let generic_types = generic.map(|data| data.path).collect();
     let knows_objects = !sources.ignored.has(Condition::Objects);
-    let objects = if knows_objects { Objects::of(&index, &built.bodies) } else { Objects::default() };
-    let threads = Threads::of(&index, &built.bodies);
-    let usage = Usage::of(&sources, &index, &built.bodies);
-    let gates = Gates::of(&index, &built.bodies);
-    drop(index);
-    let cache_notes = sources.keep(&built.entries);
+    let lowered = &built.bodies;
+    let objects = || if knows_objects { Objects::of(&index, lowered) } else { Objects::default() };
+    let ((functions, objects), (threads, usage, gates)) = rayon::join(
+        || (functions(&index, lowered), objects()),
+        || (Threads::of(&index, lowered), Usage::of(&sources, &index, lowered), Gates::of(&index, lowered)),
+    );
+    let ((), cache_notes) = rayon::join(|| drop(index), || sources.keep(&built.entries));
     let raw = built.bodies;
     let mut summaries = Summaries::compute(&raw, &objects, threads.declared(), sources.ignored);
     let coverage = Coverage { n_effects_cut_off: summaries.truncated.len(), ..coverage };

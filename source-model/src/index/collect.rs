@@ -82,7 +82,11 @@ impl Collector<'_, '_> {
     }
 
     fn define(&mut self, module: ModuleId, name: &Name, def: Def) {
-        self.index.modules[module.0 as usize].names.entry(name.clone()).or_default().push(def);
+        self.index.modules[module.0 as usize]
+            .names
+            .entry(name.clone())
+            .or_insert_with(|| Vec::with_capacity(1))
+            .push(def);
     }
 
     fn add_type(&mut self, module: ModuleId, item: &Item, shape: Shape) {
@@ -93,7 +97,9 @@ impl Collector<'_, '_> {
         } else {
             TypeModel::default()
         };
-        self.index.types.push(TypeData { path, module, shape, model, is_public: item.is_public });
+        let mut derived = item.attrs.iter().filter(|attr| attr.name == "derive").flat_map(|attr| &attr.args);
+        let derives_clone = derived.any(|path| path.rsplit("::").next() == Some("Clone"));
+        self.index.types.push(TypeData { path, module, shape, model, derives_clone, is_public: item.is_public });
         self.define(module, &item.name, Def::Type(id));
     }
 
@@ -127,7 +133,7 @@ impl Collector<'_, '_> {
             if leaf.glob {
                 data.globs.push(leaf.clone());
             } else {
-                data.uses.entry(leaf.alias.clone()).or_default().push(leaf.clone());
+                data.uses.entry(leaf.alias.clone()).or_insert_with(|| Vec::with_capacity(1)).push(leaf.clone());
             }
         }
     }

@@ -15,7 +15,7 @@ impl Index {
             let ir = parse_file(&model.text);
             let file = FileId(MODEL_FILES + u32::try_from(MODELS.len() + at).unwrap_or(0));
             self.user_crates.push(position(self.crates.len()));
-            self.add_model(&model.krate, file, &ir, sources);
+            self.add_model(&model.krate, file, &ir.items, sources);
         }
         self.pending_impls.extend(curated);
     }

@@ -104,7 +104,7 @@ fn mark(exprs: &mut Vec<Expr>, format: usize, text: &str, named: &[(Name, usize)
             }
             None => {
                 let range = exprs[format].range;
-                let segments = vec![Segment { name: argument.into(), args: Vec::new(), bindings: Vec::new() }];
+                let segments = vec![Segment::plain(argument.into())];
                 let variable = ExprKind::Path(PathRef { segments, ..PathRef::default() });
                 exprs.push(shown(Expr { range, kind: variable }, op));
             }

@@ -203,7 +203,7 @@ impl Parse for MacroStatic {
 }
 
 fn wrapped(path: &[&str], inner: TypeRef) -> TypeRef {
-    let segment = |name: &&str| Segment { name: (*name).into(), args: Vec::new(), bindings: Vec::new() };
+    let segment = |name: &&str| Segment::plain((*name).into());
     let mut segments: Vec<Segment> = path.iter().map(segment).collect();
     if let Some(last) = segments.last_mut() {
         last.args.push(inner);

@@ -24,6 +24,7 @@ mod types;
 use std::borrow::Cow;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+use crate::cfg::CfgExpr;
 use crate::encoding::{EncodedFile, in_file};
 use crate::ir::{FileIr, Gap, Item};
 use crate::lower::expand::Expander;
@@ -81,6 +82,11 @@ fn lower_text(text: &str, macros: FileMacros) -> FileIr {
     if let Some(reason) = nesting::too_deep(text) {
         return whole_gap(text, reason);
     }
+    if macros.is_empty()
+        && let Ok(ir) = syn::parse::Parser::parse_str(item_by_item, text)
+    {
+        return ir;
+    }
     let mut lowerer = Lowerer { expander: Expander::of(macros), ..Lowerer::default() };
     let (items, cfg) = match syn::parse_file(text) {
         Ok(file) => (lowerer.items_of_file(&file.items), attrs::predicate(&file.attrs)),
@@ -89,8 +95,19 @@ fn lower_text(text: &str, macros: FileMacros) -> FileIr {
             None => return whole_gap(text, error.to_string()),
         },
     };
-    let Lowerer { gaps, n_macros_unread, expander, .. } = lowerer;
-    FileIr { items, cfg, gaps, n_macros_unread, origins: expander.origins, calls: expander.calls, ..FileIr::default() }
+    lowerer.finish(items, cfg)
+}
+
+/// Lowers a file with one item's tree in memory at a time. Macros of the workspace would need all imports first.
+fn item_by_item(input: syn::parse::ParseStream<'_>) -> syn::Result<FileIr> {
+    let cfg = attrs::predicate(&input.call(syn::Attribute::parse_inner)?);
+    let mut lowerer = Lowerer { expander: Expander::of(FileMacros::default()), ..Lowerer::default() };
+    let mut items = Vec::new();
+    while !input.is_empty() {
+        lowerer.item(&input.parse()?, &mut items);
+    }
+    items.append(&mut lowerer.scopes);
+    Ok(lowerer.finish(items, cfg))
 }
 
 /// The text without its byte order mark, and with blanks for its shebang so that places stay.
@@ -115,6 +132,19 @@ fn whole_gap(text: &str, reason: String) -> FileIr {
 }
 
 impl Lowerer {
+    fn finish(self, items: Vec<Item>, cfg: Option<CfgExpr>) -> FileIr {
+        let Lowerer { gaps, n_macros_unread, expander, .. } = self;
+        FileIr {
+            items,
+            cfg,
+            gaps,
+            n_macros_unread,
+            origins: expander.origins,
+            calls: expander.calls,
+            ..FileIr::default()
+        }
+    }
+
     pub(crate) fn items_of_file(&mut self, all: &[syn::Item]) -> Vec<Item> {
         if self.expander.has_macros() {
             self.expander.set_imports(items::imports(all));

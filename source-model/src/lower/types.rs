@@ -40,7 +40,7 @@ fn lower_type_path(path: &syn::TypePath) -> TypeRef {
     });
     let mut names = path.path.segments.iter().skip(qself.position).map(|segment| name_of(&segment.ident));
     let Some(name) = names.next() else { return TypeRef::Infer };
-    let first = TypeRef::Projection { base: Box::new(lower(&qself.ty)), of_trait, name };
+    let first = TypeRef::Projection { base: Box::new(lower(&qself.ty)), of_trait: of_trait.map(Box::new), name };
     // `<T as A>::B::C`: each further name is projected from what stands before it.
     names.fold(first, |base, name| TypeRef::Projection { base: Box::new(base), of_trait: None, name })
 }
@@ -63,7 +63,7 @@ fn bound(bound: &TypeParamBound) -> Option<TypeRef> {
             _ => TypeRef::Path(lower_path(&of_trait.path)),
         }),
         TypeParamBound::Lifetime(lifetime) if lifetime.ident == "static" => {
-            let segment = Segment { name: "'static".into(), args: Vec::new(), bindings: Vec::new() };
+            let segment = Segment::plain("'static".into());
             Some(TypeRef::Path(PathRef { segments: vec![segment], ..PathRef::default() }))
         }
         _ => None,
@@ -79,9 +79,8 @@ fn call_bound(path: &syn::Path, args: &syn::ParenthesizedGenericArguments) -> Ty
 }
 
 fn future_of(output: TypeRef) -> TypeRef {
-    let segment = |name: &str, bindings| Segment { name: name.into(), args: Vec::new(), bindings };
-    let bindings = vec![("Output".into(), output)];
-    let segments = vec![segment("std", Vec::new()), segment("future", Vec::new()), segment("Future", bindings)];
+    let mut segments = Vec::from(["std", "future", "Future"].map(|name| Segment::plain(name.into())));
+    segments[2].bindings.push(("Output".into(), output));
     TypeRef::ImplTrait(vec![TypeRef::Path(PathRef { segments, ..PathRef::default() })])
 }
 
@@ -101,11 +100,11 @@ pub(crate) fn lower_qualified(qself: Option<&syn::QSelf>, path: &syn::Path) -> P
 }
 
 fn segment(segment: &syn::PathSegment) -> Segment {
-    let mut lowered = Segment { name: name_of(&segment.ident), args: Vec::new(), bindings: Vec::new() };
+    let mut lowered = Segment::plain(name_of(&segment.ident));
     match &segment.arguments {
         PathArguments::AngleBracketed(args) => fill_arguments(&mut lowered, args),
         PathArguments::Parenthesized(args) => {
-            lowered.args = exact(args.inputs.iter().map(|arg| lower(&arg.ty)));
+            lowered.args = args.inputs.iter().map(|arg| lower(&arg.ty)).collect();
             lowered.bindings.push(("Output".into(), return_type(&args.output)));
         }
         PathArguments::None => {}
@@ -135,7 +134,7 @@ pub(crate) fn turbofish(args: Option<&syn::AngleBracketedGenericArguments>) -> V
     let consts = all().filter_map(|arg| match arg {
         GenericArgument::Const(syn::Expr::Lit(syn::ExprLit { lit: syn::Lit::Bool(value), .. })) => {
             let name = if value.value { "true" } else { "false" };
-            let segments = vec![Segment { name: name.into(), args: Vec::new(), bindings: Vec::new() }];
+            let segments = vec![Segment::plain(name.into())];
             Some(TypeRef::Path(PathRef { segments, qself: None, absolute: false }))
         }
         GenericArgument::Const(_) => Some(TypeRef::Infer),

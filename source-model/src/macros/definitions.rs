@@ -194,6 +194,10 @@ pub(crate) struct Mentions {
 impl Mentions {
     pub(crate) fn of(text: &str) -> Mentions {
         let mut mentions = Mentions::default();
+        // `contains` is vectorised, and `match_indices` is not.
+        if !text.contains("#[macro_use") {
+            return mentions;
+        }
         for (at, _) in text.match_indices("#[macro_use") {
             let Some((_, after)) = text[at..].split_once(']') else { continue };
             let mut words = code_tokens(after)

@@ -2,56 +2,34 @@
 
 use rustc_hash::FxHashSet as HashSet;
 
+use crate::index::{ImplData, Index};
 use crate::ir::Name;
 use crate::workspace::Workspace;
 
 impl Workspace {
-    /// Whether values of a type, by its path, can be cloned. Told by its name alone.
+    /// True if values of a type, by its path, can be cloned.
     pub(crate) fn can_be_cloned(&self, ty: Name) -> bool {
-        let names = self.threads.clones.get_or_init(|| {
-            let mut names = HashSet::default();
-            self.files().iter().for_each(|file| clonable(file.text(), &mut names));
-            names
-        });
-        names.contains(ty.as_str().rsplit("::").next().unwrap_or_default())
+        self.threads.clones.contains(&ty)
     }
 }
 
-/// Adds the names of the types that a file derives or implements `Clone` for.
-fn clonable(text: &str, names: &mut HashSet<String>) {
-    let is_name = |c: char| c == '_' || c.is_alphanumeric();
-    let name = |text: &str| text.split(|c| !is_name(c)).next().unwrap_or_default().to_owned();
-    names.extend(text.split("Clone for ").skip(1).map(name));
-    for derived in text.split("derive(").skip(1) {
-        let Some((traits, item)) = derived.split_once(')') else { continue };
-        if !traits.split(|c| !is_name(c)).any(|one| one == "Clone") {
-            continue;
-        }
-        // Other attributes and comments may stand between.
-        let mut words = item.split(|c: char| !is_name(c)).filter(|word| !word.is_empty());
-        if words.any(|word| matches!(word, "struct" | "enum")) {
-            names.extend(words.next().map(ToOwned::to_owned));
-        }
-    }
+/// The paths of the types that derive or implement `Clone`.
+pub(super) fn clonable(index: &Index) -> HashSet<Name> {
+    let is_clone = |data: &&ImplData| data.trait_name().is_some_and(|name| name == "Clone");
+    let written = index.impls.iter().filter(is_clone).filter_map(|data| Some(index.type_data(data.self_type?)));
+    index.types.iter().filter(|data| data.derives_clone).chain(written).map(|data| data.path).collect()
 }
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use crate::{Edition, Sources, Workspace};
 
     #[test]
     fn derived_and_written_clones_are_known() {
-        let mut names = HashSet::default();
-        let text = "
-#[derive(Debug, Clone)]
-#[serde(default)]
-pub struct Client<T>(T);
-#[derive(Debug)] struct Port;
-#[derive(Copy, std::clone::Clone)] enum Line { On }
-impl<T> Clone for Hub<T> {}";
-        clonable(text, &mut names);
-        let mut names: Vec<String> = names.into_iter().collect();
-        names.sort();
-        assert_eq!(names, ["Client", "Hub", "Line"]);
+        let text = "#[derive(Debug, Clone)] struct Client; #[derive(Debug)] struct Port;
+            #[derive(Copy, std::clone::Clone)] enum Line { On } struct Hub<T>(T); impl<T> Clone for Hub<T> {}";
+        let workspace = Workspace::analyse(Sources::of_text("a", Edition::E2021, text));
+        let known = ["a::Client", "a::Port", "a::Line", "a::Hub"].map(|ty| workspace.can_be_cloned(ty.into()));
+        assert_eq!(known, [true, false, true, true]);
     }
 }
