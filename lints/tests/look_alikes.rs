@@ -110,3 +110,12 @@ fn a_fingerprint_changes_when_one_of_its_rings_goes() {
     };
     assert_ne!(fingerprint("a"), fingerprint("b"));
 }
+
+#[test]
+fn of_two_traits_with_one_method_the_imported_one_is_meant() {
+    let text = "pub struct Worker; pub trait Counted { fn observe(&self); }
+        impl bindings::Host for Worker { async fn observe(&self) { bindings::flush().await } }
+        impl Counted for Worker { fn observe(&self) {} }
+        pub mod exit { use HERE; pub fn run(worker: &crate::Worker) { worker.observe(); } }";
+    check("unawaited-future", text, ["crate::Counted", "bindings::Host"]);
+}

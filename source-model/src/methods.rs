@@ -32,15 +32,15 @@ impl Index {
         self.method_where(receiver, name, |function| n_args > 0 || self.fn_data(function).def.params.is_empty())
     }
 
-    /// The trait in whose implementation a function stands.
-    pub(crate) fn implemented_by(&self, function: FnId) -> Option<TraitId> {
+    /// The implementation of a trait in which a function stands.
+    pub(crate) fn trait_impl_of(&self, function: FnId) -> Option<&ImplData> {
         let Owner::Impl(id) = self.fn_data(function).owner else { return None };
-        self.impls[id as usize].of_trait
+        Some(&self.impls[id as usize]).filter(|data| data.def.of_trait.is_some())
     }
 
     /// The first method by autoderef that `fits`.
     pub(crate) fn method_where(&self, receiver: &Ty, name: &Name, fits: impl Fn(FnId) -> bool) -> Option<MethodMatch> {
-        let found = self.method_by(receiver, |ty| self.method_of(ty, name).filter(|found| fits(found.0)));
+        let found = self.method_by(receiver, |ty| self.method_of(ty, name, &fits).filter(|found| fits(found.0)));
         let blanket = |ty: &Ty| self.method_of_blanket(ty, name).filter(|function| fits(*function));
         found.or_else(|| self.method_by(receiver, |ty| Some((blanket(ty)?, None))))
     }
@@ -56,11 +56,13 @@ impl Index {
         })
     }
 
-    fn method_of(&self, ty: &Ty, name: &Name) -> Option<(FnId, Option<TraitId>)> {
+    fn method_of(&self, ty: &Ty, name: &Name, is_wanted: &dyn Fn(FnId) -> bool) -> Option<(FnId, Option<TraitId>)> {
         match ty {
-            Ty::Adt(id, _) => self.method_of_type(*id, ty, name).map(|function| (function, None)),
-            Ty::Slice(_) => self.method_of_type(self.well_known.slice, ty, name).map(|function| (function, None)),
-            Ty::Str => self.method_of_type(self.well_known.str, ty, name).map(|function| (function, None)),
+            Ty::Adt(id, _) => self.method_of_type(*id, ty, name, is_wanted).map(|function| (function, None)),
+            Ty::Slice(_) => {
+                self.method_of_type(self.well_known.slice, ty, name, is_wanted).map(|function| (function, None))
+            }
+            Ty::Str => self.method_of_type(self.well_known.str, ty, name, is_wanted).map(|function| (function, None)),
             Ty::Param(_, bounds) | Ty::Dyn(bounds) => bounds.iter().find_map(|bound| {
                 let of_trait = bound.of_trait?;
                 self.method_of_trait(of_trait, name).map(|(function, of_trait)| (function, Some(of_trait)))
@@ -69,16 +71,18 @@ impl Index {
         }
     }
 
-    fn method_of_type(&self, id: TypeId, ty: &Ty, name: &Name) -> Option<FnId> {
+    fn method_of_type(&self, id: TypeId, ty: &Ty, name: &Name, is_wanted: &dyn Fn(FnId) -> bool) -> Option<FnId> {
         let fits = |data: &&ImplData| self.impl_fits(data, ty);
         let inherent = self.impls_of_type(id).filter(|data| data.def.of_trait.is_none()).filter(fits);
         let of_traits = self.impls_of_type(id).filter(|data| data.def.of_trait.is_some()).filter(fits);
-        inherent.chain(of_traits).find_map(|data| data.fns.get(name).copied()).or_else(|| {
-            self.impls_of_type(id)
-                .filter(fits)
-                .filter_map(|data| data.of_trait)
-                .find_map(|of_trait| self.method_of_trait(of_trait, name).map(|found| found.0))
-        })
+        inherent.chain(of_traits).filter_map(|data| data.fns.get(name).copied()).find(|own| is_wanted(*own)).or_else(
+            || {
+                self.impls_of_type(id)
+                    .filter(fits)
+                    .filter_map(|data| data.of_trait)
+                    .find_map(|of_trait| self.method_of_trait(of_trait, name).map(|found| found.0))
+            },
+        )
     }
 
     /// Whether an impl is for the receiver's type: its header's arguments agree with the receiver's.

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use crate::flow::build::Builder;
-use crate::index::{Def, Shape};
+use crate::index::{Def, Owner, Shape};
 use crate::ir::{Name, PathRef, TypeRef};
 use crate::methods::MethodMatch;
 use crate::resolve::Namespace;
@@ -85,20 +85,25 @@ impl Builder<'_> {
         }
     }
 
-    /// The method that a call means. One of a trait that is not imported gives way to what the receiver points to.
+    /// The method that a call means. One of a trait that is not imported gives way to another of its name.
     pub(super) fn method_in_scope(&self, receiver: &Ty, name: &Name, n_args: usize) -> Option<MethodMatch> {
         let index = self.index;
         let found = index.method_taking(receiver, name, n_args)?;
-        let is_hidden = |of_trait: TraitId| {
-            !index.crate_of(index.trait_data(of_trait).module).is_model
-                && index.implemented_by(FnId(self.function)) != Some(of_trait)
-                && !index.may_be_in_scope(self.types.module, of_trait)
+        let is_visible = |of_trait: TraitId| {
+            index.crate_of(index.trait_data(of_trait).module).is_model
+                || index.trait_impl_of(FnId(self.function)).is_some_and(|own| own.of_trait == Some(of_trait))
+                || index.may_be_in_scope(self.types.module, of_trait)
         };
-        let hidden = index.implemented_by(found.function).filter(|of_trait| is_hidden(*of_trait));
-        let other = hidden.and_then(|of_trait| {
-            index.method_where(receiver, name, |function| index.implemented_by(function) != Some(of_trait))
-        });
-        other.or(Some(found))
+        let is_callable = |function: FnId| match index.fn_data(function).owner {
+            Owner::Trait(of_trait) => is_visible(of_trait),
+            _ => index.trait_impl_of(function).is_none_or(|data| data.of_trait.is_some_and(is_visible)),
+        };
+        let Some(doubted) = index.trait_impl_of(found.function).filter(|_| !is_callable(found.function)) else {
+            return Some(found);
+        };
+        // A trait that is not read may be in scope, unless the same type has that name from one that is.
+        let is_better = |other: &MethodMatch| doubted.of_trait.is_some() || other.self_ty == found.self_ty;
+        index.method_where(receiver, name, is_callable).filter(is_better).or(Some(found))
     }
 
     fn associated_or_variant(&mut self, base: Ty, name: &Name) -> Callee {
