@@ -112,6 +112,8 @@ impl Entries {
             return at;
         }
         let at = crate::index::position(entries.len());
+        // Effects of one branch share what they need.
+        let needs = entries.last().filter(|last| last.needs == needs).map_or(needs, |last| last.needs.clone());
         entries.push(Entry { acquisition: seen.acquisition(), way, needs });
         self.known.insert_unique(own, at, |at| hash(&Seen::directly(&entries[*at as usize].acquisition)));
         at

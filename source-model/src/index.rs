@@ -14,6 +14,7 @@ mod wrappers;
 
 use std::sync::Arc;
 
+use rayon::prelude::*;
 use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
 use semver::Version;
 
@@ -309,7 +310,7 @@ impl Index {
         });
         let root = self.new_module(krate, None, name.into(), file, false, false);
         self.crates[krate as usize].root = root;
-        collect::Collector { index: self, krate, files: None }.items(root, items);
+        collect::Collector { index: self, krate, files: None, decoded: HashMap::default() }.items(root, items);
     }
 
     fn add_crate(&mut self, sources: &Sources, source: &crate::sources::CrateSource) {
@@ -343,7 +344,8 @@ impl Index {
             self.note_own_library(krate, &source.name);
         }
         let items = file.items();
-        collect::Collector { index: self, krate, files: Some((sources, source)) }.items(root, &items);
+        let decoded = source.module_files.par_iter().map(|(_, file)| (*file, sources.file(*file).items())).collect();
+        collect::Collector { index: self, krate, files: Some((sources, source)), decoded }.items(root, &items);
     }
 
     fn new_crate(&mut self, data: CrateData) -> u32 {

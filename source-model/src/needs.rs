@@ -34,7 +34,8 @@ pub(crate) struct Feasible {
 
 impl Needs {
     fn of(facts: impl Iterator<Item = Fact>) -> Needs {
-        let facts: Vec<Fact> = facts.take(MAX_NEEDS).collect();
+        let mut facts: Vec<Fact> = facts.take(MAX_NEEDS).collect();
+        facts.shrink_to_fit();
         Needs((!facts.is_empty()).then(|| Arc::new(facts)))
     }
 
@@ -66,7 +67,7 @@ impl Needs {
     }
 
     fn and(&self, other: &Needs) -> Needs {
-        if other.are_within(self) {
+        if other.are_within(self) || self.facts().len() == MAX_NEEDS {
             return self.clone();
         }
         let more = other.facts().iter().filter(|fact| !self.facts().contains(fact));
@@ -100,9 +101,12 @@ impl Feasible {
         known: &Known<'_>,
         needs: impl Iterator<Item = (u32, &'n Needs)>,
     ) {
+        // Effects of one branch follow each other.
+        let mut last: Option<(&Needs, Option<Needs>)> = None;
         for (at, needs) in needs {
-            let seen = seen_by_caller(from, as_called(from, target), call, known, needs);
-            self.within.insert((target, at), seen);
+            last.take_if(|(before, _)| *before != needs);
+            let anew = || (needs, seen_by_caller(from, as_called(from, target), call, known, needs));
+            self.within.insert((target, at), last.get_or_insert_with(anew).1.clone());
         }
     }
 

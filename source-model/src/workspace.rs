@@ -368,19 +368,12 @@ fn body_range(index: &Index, function: &FnData) -> Option<TextRange> {
 }
 
 fn functions(index: &Index, raw: &[BuiltBody]) -> Vec<Function> {
-    let mut functions: BTreeMap<u32, Function> = BTreeMap::new();
-    for body in raw {
-        let data = &index.fns[body.id.function as usize];
-        let entry = functions.entry(body.id.function).or_insert_with(|| Function {
-            path: data.path.clone(),
-            span: data.span,
-            body_range: body_range(index, data),
-            bodies: Vec::new(),
-            is_test: data.is_test,
-        });
-        entry.bodies.push(body.id);
-    }
-    let mut functions: Vec<Function> = functions.into_values().collect();
+    let function = |bodies: &[BuiltBody]| {
+        let data = &index.fns[bodies[0].id.function as usize];
+        let bodies = bodies.iter().map(|body| body.id).collect();
+        Function { path: data.path, span: data.span, body_range: body_range(index, data), bodies, is_test: data.is_test }
+    };
+    let mut functions: Vec<Function> = raw.chunk_by(|a, b| a.id.function == b.id.function).map(function).collect();
     functions.sort_by(|a, b| a.path.cmp(&b.path).then(a.span.cmp(&b.span)));
     // A file that two targets include declares its functions twice: once is enough to name them.
     functions.dedup_by(|a, b| a.path == b.path && a.span == b.span);

@@ -9,6 +9,7 @@ use crate::cfg::CfgExpr;
 use crate::ir::{Item, ItemKind, Name, TraitDef, UseLeaf};
 use crate::models::TypeModel;
 use crate::sources::{CrateSource, Sources};
+use crate::span::FileId;
 use crate::types::{TraitId, TypeId};
 
 /// Walks the items of a crate and enters them into the index.
@@ -16,6 +17,8 @@ pub(super) struct Collector<'a, 'b> {
     pub(super) index: &'a mut Index,
     pub(super) krate: u32,
     pub(super) files: Option<(&'b Sources, &'b CrateSource)>,
+    /// The items of files that are not entered yet.
+    pub(super) decoded: HashMap<FileId, Vec<Item>>,
 }
 
 impl Collector<'_, '_> {
@@ -169,7 +172,8 @@ impl Collector<'_, '_> {
         let is_test = is_test || declared.outline.cfg.as_ref().is_some_and(asks_for_test);
         let id = self.index.new_module(self.krate, Some(parent), path, *file, false, is_test);
         self.define(parent, &item.name, Def::Module(id));
-        self.items(id, &declared.items());
+        let items = self.decoded.remove(file).unwrap_or_else(|| declared.items());
+        self.items(id, &items);
     }
 }
 

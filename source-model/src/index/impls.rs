@@ -12,6 +12,8 @@ use crate::types::{Ty, TypeId};
 impl Index {
     /// Resolves the headers of all impls, once every name is known.
     pub(super) fn link_impls(&mut self) {
+        self.impls.reserve_exact(self.pending_impls.len());
+        self.fns.reserve_exact(self.pending_impls.iter().map(|(_, def, _)| def.items.len()).sum());
         for (module, def, is_exposed) in std::mem::take(&mut self.pending_impls) {
             let id = position(self.impls.len());
             let self_type = match &def.self_ty {
