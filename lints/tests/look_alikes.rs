@@ -119,3 +119,16 @@ fn of_two_traits_with_one_method_the_imported_one_is_meant() {
         pub mod exit { use HERE; pub fn run(worker: &crate::Worker) { worker.observe(); } }";
     check("unawaited-future", text, ["crate::Counted", "bindings::Host"]);
 }
+
+#[test]
+fn two_reads_of_a_lock_that_nobody_writes_are_a_note() {
+    let text = "pub struct Vault { key: Arc<RwLock<u8>> }
+        impl Vault { pub fn show(&self) { let first = self.key.read(); let second = self.key.read(); } HERE }";
+    check("recursive-read", text, ["", "pub fn set(&self) { *self.key.write() = 1; }"]);
+}
+
+#[test]
+fn a_guard_that_clippy_is_told_of_is_a_note() {
+    let text = "static TURN: Mutex<()> = Mutex::new(()); HERE pub async fn run() { let turn = TURN.lock(); db::fill().await; }";
+    check("guard-across-await", text, ["#[allow(clippy::await_holding_lock)]", ""]);
+}

@@ -371,7 +371,13 @@ fn functions(index: &Index, raw: &[BuiltBody]) -> Vec<Function> {
     let function = |bodies: &[BuiltBody]| {
         let data = &index.fns[bodies[0].id.function as usize];
         let bodies = bodies.iter().map(|body| body.id).collect();
-        Function { path: data.path, span: data.span, body_range: body_range(index, data), bodies, is_test: data.is_test }
+        Function {
+            path: data.path,
+            span: data.span,
+            body_range: body_range(index, data),
+            bodies,
+            is_test: data.is_test,
+        }
     };
     let mut functions: Vec<Function> = raw.chunk_by(|a, b| a.id.function == b.id.function).map(function).collect();
     functions.sort_by(|a, b| a.path.cmp(&b.path).then(a.span.cmp(&b.span)));

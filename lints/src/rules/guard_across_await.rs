@@ -36,7 +36,8 @@ declare_lint! {
     /// same time, with the same object.
     ///
     /// A guard of `std` or `parking_lot` keeps its task on one thread: it is `warn`, as only those who wait on that thread,
-    /// such as another branch of a `join!`, or in a task that the holder has started itself, surely hang it.
+    /// such as another branch of a `join!`, or in a task that the holder has started itself, surely hang it. In a
+    /// function that allows `clippy::await_holding_lock` such a warning is a `note`.
     ///
     /// ## Silent
     /// ```rust,silent
@@ -109,6 +110,8 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
                 continue;
             }
             let found = finding(body, held, &parked);
+            let is_known = harm != Harm::Hang && is_allowed_for_clippy(context.workspace, body);
+            let found = if is_known { found.at_most(Level::Note) } else { found };
             findings.extend(match harm {
                 Harm::Delay => {
                     let told = found.against(opponent, "waits meanwhile, on a thread that the holder does not need");
@@ -121,6 +124,12 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
             });
         }
     }
+}
+
+/// True if the function tells clippy that it holds a guard across an await on purpose.
+fn is_allowed_for_clippy(workspace: &Workspace, body: &Body) -> bool {
+    let function = workspace.body(BodyId { part: 0, ..body.id });
+    workspace.digest_text(function.span).contains("await_holding_lock")
 }
 
 /// What becomes of those who wait for a guard across an await.

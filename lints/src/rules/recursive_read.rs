@@ -1,6 +1,6 @@
 //! `recursive-read`: a reader-writer lock is read while the same thread or task already reads it.
 
-use interlock_source::{Acquisition, LockFamily, Mode, Wait};
+use interlock_source::{Acquisition, LockClass, LockFamily, Mode, Wait, Workspace};
 
 use crate::context::{Reentry, exclusive_on_either_side};
 use crate::finding::place;
@@ -97,6 +97,7 @@ declare_lint! {
     /// ```
     ///
     /// ## Limits
+    /// Where no writer is found, and code outside the workspace might be one, it is a `note`.
     /// Says nothing of locks whose readers never queue behind a writer, such as those of `spin`.
     pub(crate) static LINT = {
         id: "recursive-read",
@@ -107,7 +108,7 @@ declare_lint! {
 
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let opponents = Opponents::of(context.workspace);
-    findings.extend(context.reentries(may_deadlock).iter().filter_map(|reentry| finding(reentry, &opponents)));
+    findings.extend(context.reentries(may_deadlock).iter().filter_map(|reentry| finding(context.workspace, reentry, &opponents)));
 }
 
 /// Whether an acquisition under a guard of the same lock is this lint's matter.
@@ -118,7 +119,7 @@ pub(crate) fn may_deadlock(held: &Acquisition, wanted: &Acquisition) -> bool {
         && !exclusive_on_either_side(held, wanted)
 }
 
-fn finding(reentry: &Reentry<'_>, opponents: &Opponents<'_>) -> Option<Finding> {
+fn finding(workspace: &Workspace, reentry: &Reentry<'_>, opponents: &Opponents<'_>) -> Option<Finding> {
     let class = &reentry.effect.acquisition.lock.class;
     let primary = place(reentry.effect.acquisition.span, &reentry.effect.item);
     let message = format!("`{class}` is read while this thread already reads it");
@@ -133,7 +134,11 @@ fn finding(reentry: &Reentry<'_>, opponents: &Opponents<'_>) -> Option<Finding> 
     let opponent = opponents.of_guard(own, &reentry.held.acquisition, |wanted| wanted.mode == Mode::Exclusive);
     // A writer who may not be there is one doubt, and two are one too many.
     let is_doubtful = reentry.n_doubts > 0 && matches!(opponent, Opponent::Perhaps(_));
-    let found = if is_doubtful { found.at_most(Level::Note) } else { found };
+    // Whoever gives a function its lock may write it, and so does the other end of a channel.
+    let is_unwritten = matches!(opponent, Opponent::Perhaps(None))
+        && !workspace.is_reader(&reentry.held.acquisition.lock_type)
+        && (matches!(class, LockClass::Field { .. }) || workspace.is_called(reentry.body.id));
+    let found = if is_doubtful || is_unwritten { found.at_most(Level::Note) } else { found };
     let found = found.against(opponent, "waits between the two reads, for the first of them")?;
     Some(found.because(primary, "this read queues behind a writer that waits for the other one: all of them hang"))
 }
