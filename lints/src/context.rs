@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use interlock_lockgraph::LockGraph;
 use interlock_source::{
     Acquisition, Assumption, Body, BodyId, ChainStep, Effect, Held, LockClass, LockRef, Meeting, Mode, Point, Span,
-    Workspace,
+    TextRange, Workspace,
 };
 
 use crate::{Certainty, Config, Level};
@@ -36,7 +36,7 @@ pub(crate) struct Reentry<'a> {
     pub(crate) certainty: Certainty,
     /// The number of its assumptions, of which `certainty` tells the first.
     pub(crate) n_doubts: usize,
-    /// The same call reads the lock further up in the function that acquires it here.
+    /// The function that acquires the lock reads it further up, and may return with what it has read.
     pub(crate) reads_first: bool,
 }
 
@@ -70,7 +70,7 @@ impl LintContext<'_> {
                         doubts.extend(self.workspace.assumed_branch(body, effect).map(ToOwned::to_owned));
                         let n_doubts = doubts.len();
                         let certainty = doubts.into_iter().next().map_or(Certainty::Derived, Certainty::Assumed);
-                        let reads_first = effects.iter().any(|other| is_read_before(other, effect));
+                        let reads_first = effects.iter().any(|other| returns_after_read(self.workspace, other, effect));
                         let (around, effect) = (&point.held[..], effect.clone());
                         found.push(Reentry { body, held, around, effect, certainty, n_doubts, reads_first });
                     }
@@ -127,9 +127,14 @@ impl LintContext<'_> {
     }
 }
 
-fn is_read_before(read: &Effect, later: &Effect) -> bool {
+/// True if a function reads a lock, and may return before it acquires that lock again.
+fn returns_after_read(workspace: &Workspace, read: &Effect, later: &Effect) -> bool {
     let (first, second) = (&read.acquisition, &later.acquisition);
-    first.mode == Mode::Shared && first.lock == second.lock && read.item == later.item && first.span < second.span
+    let between = Span { range: TextRange { end: second.span.range.start, ..first.span.range }, ..first.span };
+    first.mode == Mode::Shared
+        && first.lock == second.lock
+        && read.item == later.item
+        && workspace.digest_text(between).split(' ').any(|word| word == "return")
 }
 
 /// Whether one of two acquisitions excludes the other.

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use interlock_source::{
-    Acquisition, Beside, Body, BodyId, BodyKind, Condition, Held, LockClass, LockRef, Meeting, Name, Point, PointKind,
-    Root, Span, Wait, Workspace,
+    Acquisition, Beside, Body, BodyId, BodyKind, Condition, Held, LockClass, LockRef, Meeting, Mode, Name, Point,
+    PointKind, Root, Span, Wait, Workspace,
 };
 
 use crate::finding::place;
@@ -146,6 +146,16 @@ impl<'a> Opponents<'a> {
             Some((_, waiter)) => Opponent::Perhaps(Some(self.party(body, waiter))),
             None => self.unnamed(waiters, body, held, blocks),
         }
+    }
+
+    /// True if anybody writes a lock under its name, or one of its type that is known only as a variable.
+    pub(crate) fn may_write(&self, held: &Acquisition) -> bool {
+        let waiters = self.waiters.get_or_init(|| Waiters::of(self.workspace));
+        waiters.by_class.values().flatten().map(|waiter| &waiter.acquisition).any(|other| {
+            let is_variable = matches!(other.lock.class, LockClass::Local { .. } | LockClass::Param { .. });
+            let is_alike = is_variable && (other.lock_type, other.guarded) == (held.lock_type, held.guarded);
+            other.mode == Mode::Exclusive && (other.lock.class == held.lock.class || is_alike)
+        })
     }
 
     /// Whether the lock belongs to one of many objects: that two parties have the same one would have to be seen.

@@ -185,7 +185,7 @@ impl Search<'_> {
         match witness.acquired.assumed {
             Some(Assumption::TraitDispatch) => true,
             Some(Assumption::Dropped) => !has_one_owner(witness),
-            _ => !has_one_owner(witness) && (!witness.held.must || is_new(&witness.acquired.acquisition.lock)),
+            _ => !has_one_owner(witness) && is_new(&witness.acquired.acquisition.lock),
         }
     }
 

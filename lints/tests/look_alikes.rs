@@ -36,7 +36,12 @@ fn a_trait_that_is_not_imported_has_no_methods() {
         pub trait Remote { async fn key(&self) -> u8; }
         impl Remote for Arc<Wallet> { async fn key(&self) -> u8 { 2 } }
         pub mod rpc { HERE pub fn show(wallet: &std::sync::Arc<crate::Wallet>) { wallet.key(); } }";
-    for import in ["use crate::Remote;", "use crate::Remote as _;", "use super::*;"] {
+    for import in [
+        "use crate::Remote;",
+        "use crate::Remote as _;",
+        "use super::*;",
+        "mod all { pub use crate::Remote as _; } use all::*;",
+    ] {
         check("unawaited-future", text, ["", import]);
     }
 }
@@ -68,7 +73,7 @@ fn a_second_lookup_finds_what_the_first_one_made() {
             pub fn twice(&self) { let first = self.get(); let second = self.get(); }
         }";
     let lookup = "{ let all = self.all.read(); if !all.is_empty() { return all; } }";
-    check("reentrant-lock", text, [lookup, ""]);
+    check("reentrant-lock", text, [lookup, "let n = self.all.read().len();"]);
     assert_eq!(lints(&text.replace("HERE", lookup)), ["recursive-read"]);
 }
 
@@ -121,14 +126,27 @@ fn of_two_traits_with_one_method_the_imported_one_is_meant() {
 }
 
 #[test]
-fn two_reads_of_a_lock_that_nobody_writes_are_a_note() {
+fn two_reads_of_a_lock_that_nobody_writes_are_no_warning() {
     let text = "pub struct Vault { key: Arc<RwLock<u8>> }
         impl Vault { pub fn show(&self) { let first = self.key.read(); let second = self.key.read(); } HERE }";
     check("recursive-read", text, ["", "pub fn set(&self) { *self.key.write() = 1; }"]);
 }
 
 #[test]
-fn a_guard_that_clippy_is_told_of_is_a_note() {
+fn a_guard_that_clippy_is_told_of_is_no_warning() {
     let text = "static TURN: Mutex<()> = Mutex::new(()); HERE pub async fn run() { let turn = TURN.lock(); db::fill().await; }";
-    check("guard-across-await", text, ["#[allow(clippy::await_holding_lock)]", ""]);
+    check("guard-across-await", text, ["#[allow(clippy::await_holding_lock)]", "#[deny(clippy::await_holding_lock)]"]);
+}
+
+#[test]
+fn a_writer_counts_that_has_the_lock_under_another_name() {
+    let text = "fn twice(lock: &RwLock<u8>) { let first = lock.read(); let second = lock.read(); }
+        pub fn go() { let lock = Arc::new(RwLock::new(0)); let other = lock.clone(); HERE twice(&lock); }";
+    check("recursive-read", text, ["", "std::thread::spawn(move || { *other.write() = 1; });"]);
+}
+
+#[test]
+fn the_last_block_that_is_on_is_the_value() {
+    let text = "pub fn signal() -> impl Future { #[cfg(all())] { async { os::wait().await } HERE } #[cfg(any())] { other() } }";
+    check("unawaited-future", text, ["", ";"]);
 }

@@ -334,14 +334,32 @@ impl Index {
         }
     }
 
-    /// True if a module has a trait under its own name, or imports something of that name under another.
-    pub(crate) fn may_be_in_scope(&self, module: ModuleId, of_trait: TraitId) -> bool {
+    /// True if a module has a trait under its own name.
+    pub(crate) fn names_trait(&self, module: ModuleId, of_trait: TraitId) -> bool {
         let name = Name::new(self.trait_data(of_trait).path.rsplit("::").next().unwrap_or_default());
-        let around = |at: &ModuleId| self.module(*at).parent.filter(|_| self.module(*at).is_block);
-        let renames =
-            |at: ModuleId| self.module(at).uses.values().flatten().any(|leaf| leaf.path.last() == Some(&name));
         self.resolve(module, &[name], Namespace::Types).is_some()
-            || std::iter::successors(Some(module), around).any(renames)
+    }
+
+    /// True if a module imports a trait under any name or none, itself or through globs.
+    pub(crate) fn imports_trait(&self, module: ModuleId, of_trait: TraitId) -> bool {
+        let (mut open, mut seen) = (vec![module], Vec::new());
+        while let Some(at) = open.pop() {
+            if seen.contains(&at) {
+                continue;
+            }
+            seen.push(at);
+            let data = self.module(at);
+            let imported = |leaf| self.import(at, leaf, Namespace::Types, 0);
+            if data.uses.values().flatten().any(|leaf| imported(leaf) == Some(Def::Trait(of_trait))) {
+                return true;
+            }
+            open.extend(data.parent.filter(|_| data.is_block));
+            open.extend(data.globs.iter().filter_map(|leaf| match imported(leaf)? {
+                Def::Module(module) => Some(module),
+                _ => None,
+            }));
+        }
+        false
     }
 
     /// The trait that a path names.

@@ -129,7 +129,9 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
 /// True if the function tells clippy that it holds a guard across an await on purpose.
 fn is_allowed_for_clippy(workspace: &Workspace, body: &Body) -> bool {
     let function = workspace.body(BodyId { part: 0, ..body.id });
-    workspace.digest_text(function.span).contains("await_holding_lock")
+    let text = workspace.digest_text(function.span);
+    let mut allowed = text.split("[ allow (").skip(1).chain(text.split("[ expect (").skip(1));
+    allowed.any(|rest| rest.split(')').next().is_some_and(|lints| lints.contains("await_holding_lock")))
 }
 
 /// What becomes of those who wait for a guard across an await.

@@ -136,6 +136,7 @@ fn finding(workspace: &Workspace, reentry: &Reentry<'_>, opponents: &Opponents<'
     let is_doubtful = reentry.n_doubts > 0 && matches!(opponent, Opponent::Perhaps(_));
     // Whoever gives a function its lock may write it, and so does the other end of a channel.
     let is_unwritten = matches!(opponent, Opponent::Perhaps(None))
+        && !opponents.may_write(&reentry.held.acquisition)
         && !workspace.is_reader(&reentry.held.acquisition.lock_type)
         && (matches!(class, LockClass::Field { .. }) || workspace.is_called(reentry.body.id));
     let found = if is_doubtful || is_unwritten { found.at_most(Level::Note) } else { found };

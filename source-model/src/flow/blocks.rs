@@ -21,12 +21,15 @@ impl Builder<'_> {
         let extendable = self.extendable.take();
         self.push_scope(true);
         self.env.push(HashMap::default());
-        for stmt in &block.stmts {
-            if self.index.predicate_holds(outer, stmt.cfg.as_ref()) {
-                self.statement(stmt);
-            }
+        let index = self.index;
+        let is_on = |stmt: &&Stmt| index.predicate_holds(outer, stmt.cfg.as_ref());
+        let mut stmts = block.stmts.iter().filter(is_on);
+        let chosen = block.stmts.iter().rfind(is_on).and_then(conditional_value).filter(|_| block.tail.is_none());
+        if chosen.is_some() {
+            stmts.next_back();
         }
-        let value = match &block.tail {
+        stmts.for_each(|stmt| self.statement(stmt));
+        let value = match block.tail.as_deref().or(chosen) {
             Some(tail) => self.tail(tail, block.range, extendable),
             None => self.end_of_block(block),
         };
@@ -118,6 +121,12 @@ impl Builder<'_> {
         self.discard(pat, &value, init);
         self.bind(pat, value);
     }
+}
+
+/// An expression under a `cfg` and without a semicolon: the value of its block where nothing behind it is on.
+fn conditional_value(stmt: &Stmt) -> Option<&Expr> {
+    let StmtKind::Expr(expr) = &stmt.kind else { return None };
+    (stmt.cfg.is_some() && stmt.range.end == expr.range.end).then_some(expr)
 }
 
 /// Whether a pattern has a `ref` binding: its initialiser is borrowed then.

@@ -92,7 +92,7 @@ impl Builder<'_> {
         let is_visible = |of_trait: TraitId| {
             index.crate_of(index.trait_data(of_trait).module).is_model
                 || index.trait_impl_of(FnId(self.function)).is_some_and(|own| own.of_trait == Some(of_trait))
-                || index.may_be_in_scope(self.types.module, of_trait)
+                || index.names_trait(self.types.module, of_trait)
         };
         let is_callable = |function: FnId| match index.fn_data(function).owner {
             Owner::Trait(of_trait) => is_visible(of_trait),
@@ -102,7 +102,10 @@ impl Builder<'_> {
             return Some(found);
         };
         // A trait that is not read may be in scope, unless the same type has that name from one that is.
-        let is_better = |other: &MethodMatch| doubted.of_trait.is_some() || other.self_ty == found.self_ty;
+        let is_better = |other: &MethodMatch| match doubted.of_trait {
+            Some(of_trait) => !index.imports_trait(self.types.module, of_trait),
+            None => other.self_ty == found.self_ty,
+        };
         index.method_where(receiver, name, is_callable).filter(is_better).or(Some(found))
     }
 

@@ -8,7 +8,7 @@ use crate::cfg::CfgExpr;
 use crate::ir::{Attr, Name};
 
 /// Attributes that say nothing to the analysis.
-const IGNORED: &[&str] = &["doc", "cfg", "inline", "allow", "warn", "deny", "expect", "rustfmt", "cfg_attr"];
+const IGNORED: &[&str] = &["doc", "cfg", "inline", "allow", "warn", "deny", "expect", "rustfmt"];
 
 /// The conjunction of all `#[cfg(..)]` among the attributes.
 pub(crate) fn predicate(attrs: &[Attribute]) -> Option<CfgExpr> {
@@ -51,14 +51,14 @@ fn path_of(meta: &Meta) -> Option<String> {
 /// `#[cfg_attr(.., path = "..")]`: each predicate and path.
 pub(crate) fn conditional_paths(attrs: &[Attribute]) -> Vec<(CfgExpr, String)> {
     let conditional = attrs.iter().filter(|attr| attr.path().is_ident("cfg_attr"));
-    conditional.filter_map(|attr| attr.parse_args_with(conditional_path).ok().flatten()).collect()
+    let parsed = conditional.filter_map(|attr| attr.parse_args_with(conditional_metas).ok());
+    parsed.filter_map(|(predicate, metas)| Some((predicate, metas.iter().find_map(path_of)?))).collect()
 }
 
-fn conditional_path(input: ParseStream<'_>) -> syn::Result<Option<(CfgExpr, String)>> {
+fn conditional_metas(input: ParseStream<'_>) -> syn::Result<(CfgExpr, Vec<Meta>)> {
     let predicate = parse_predicate(input)?;
     let _: syn::Token![,] = input.parse()?;
-    let metas = input.parse_terminated(Meta::parse, syn::Token![,])?;
-    Ok(metas.iter().find_map(path_of).map(|path| (predicate, path)))
+    Ok((predicate, input.parse_terminated(Meta::parse, syn::Token![,])?.into_iter().collect()))
 }
 
 /// The other attributes, as names and arguments.
@@ -68,6 +68,14 @@ pub(crate) fn kept(attrs: &[Attribute]) -> Vec<Attr> {
 
 fn kept_attr(attr: &Attribute) -> Option<Attr> {
     let name = attr.path().segments.last()?.ident.to_string();
+    // What is derived under some predicate may be derived.
+    if name == "cfg_attr" {
+        let metas = attr.parse_args_with(conditional_metas).ok()?.1;
+        let derives =
+            metas.iter().filter(|meta| meta.path().is_ident("derive")).filter_map(|meta| meta.require_list().ok());
+        let args: Vec<Name> = derives.flat_map(|list| arguments(&list.tokens)).collect();
+        return (!args.is_empty()).then(|| Attr { name: "derive".into(), args });
+    }
     if IGNORED.contains(&name.as_str()) {
         return None;
     }
