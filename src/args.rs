@@ -180,6 +180,12 @@ pub(crate) struct AuditArgs {
     /// Write report.md there instead of to stdout
     #[arg(long, value_name = "DIR")]
     pub(crate) out: Option<PathBuf>,
+    /// Features to turn on in every build, beside those of the manifest; space or comma separated
+    #[arg(long, short = 'F', value_name = "FEATURES", value_delimiter = ',')]
+    pub(crate) features: Vec<String>,
+    /// Turn a cfg on in every build, such as `loom` or `key="value"`; `not(debug_assertions)` turns one off
+    #[arg(long = "cfg", value_name = "CFG")]
+    pub(crate) cfgs: Vec<String>,
     /// Decide the claims only; no claim can be VERIFIED then
     #[arg(long)]
     pub(crate) no_controls: bool,

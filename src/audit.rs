@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use interlock_claims::{Activity, Audit, ControlMode, Manifest, NotRunPolicy, Progress, TargetSource, Verdict};
+use interlock_claims::{Activity, Audit, Build, ControlMode, Manifest, NotRunPolicy, Progress, TargetSource, Verdict};
 use interlock_reports::{Provenance, audit_markdown};
 use interlock_source::{LoadOptions, Sources, Workspace};
 
@@ -11,27 +11,39 @@ use crate::args::AuditArgs;
 use crate::config;
 use crate::exit_code::{Outcome, UsageError};
 use crate::output::{complain, print, progress, write_file};
+use crate::provenance::{Checkout, command_line, today};
 
 /// Decides the claims of a manifest and writes the report.
 pub(crate) fn run(args: &AuditArgs) -> anyhow::Result<Outcome> {
     let file = manifest_file(&args.manifest);
     let text = std::fs::read_to_string(&file)
         .with_context(|| format!("failed to read the audit manifest {}; name one, or its folder", file.display()))?;
-    let manifest =
+    let mut manifest =
         Manifest::parse(&file.display().to_string(), &text).map_err(|error| UsageError(error.to_string()))?;
     let root = target_root(&manifest, &file, args)?;
-    let workspace = load(&manifest, &root, args)?;
-    if workspace.coverage().n_bodies == 0 {
+    for build in &mut manifest.builds {
+        build.features.extend(args.features.iter().flat_map(|list| list.split_whitespace()).map(str::to_owned));
+        build.cfgs.extend(args.cfgs.iter().cloned());
+    }
+    let builds = manifest.builds.iter().map(|build| load(build, &root, args)).collect::<anyhow::Result<Vec<_>>>()?;
+    if builds[0].coverage().n_bodies == 0 {
         return Ok(Outcome::NothingAnalysed);
     }
     let mode = if args.no_controls { ControlMode::Skip } else { ControlMode::Run };
     let mut tell = |at: Progress<'_>| progress(args.quiet, &described(&at));
-    let audit = interlock_claims::run(&manifest, &workspace, mode, &mut tell);
-    let command = format!("cargo interlock audit {}", args.manifest.display());
-    let report = audit_markdown(
-        &audit,
-        Provenance { date: None, commit: commit_of(&manifest), command: &command, source_base: None },
-    );
+    let mut audit = interlock_claims::run_builds(&manifest, &builds.iter().collect::<Vec<_>>(), mode, &mut tell);
+    let checkout = Checkout::of(&builds, commit_of(&manifest));
+    // The lines of another tree are not those of the manifest's commit.
+    let local = args.target.as_ref().filter(|_| commit_of(&manifest).is_none() || !checkout.differences.is_empty());
+    let (date, command, source_base) = (today(), command_line(args), local.map(|root| root.display().to_string()));
+    audit.reading.differences = checkout.differences;
+    let provenance = Provenance {
+        date: Some(&date),
+        commit: checkout.commit.as_deref(),
+        command: &command,
+        source_base: source_base.as_deref(),
+    };
+    let report = audit_markdown(&audit, provenance);
     match &args.out {
         Some(folder) => write_file(&folder.join("report.md"), &report)?,
         None => print(&report)?,
@@ -62,11 +74,13 @@ fn target_root(manifest: &Manifest, file: &Path, args: &AuditArgs) -> Result<Pat
     }
 }
 
-fn load(manifest: &Manifest, root: &Path, args: &AuditArgs) -> anyhow::Result<Workspace> {
+fn load(build: &Build, root: &Path, args: &AuditArgs) -> anyhow::Result<Workspace> {
     let manifest_path = if root.is_dir() { root.join("Cargo.toml") } else { root.to_owned() };
     let options = LoadOptions {
         manifest_path: Some(manifest_path),
-        features: manifest.target.features.clone(),
+        features: build.features.clone(),
+        cfgs: build.cfgs.clone(),
+        no_default_features: build.no_default_features,
         ..LoadOptions::default()
     };
     let sources = Sources::load(&options).context("failed to load the audit's target")?;
@@ -88,14 +102,20 @@ fn described(at: &Progress<'_>) -> String {
 
 /// One line a claim on stderr, so that a log shows the verdicts without the report.
 fn summarise(audit: &Audit) {
+    audit.reading.differences.iter().for_each(|difference| complain(&format!("note: {difference}")));
     for result in &audit.claims {
         let n_sites: usize = result.checks.iter().map(|check| check.outcome.sites.len()).sum();
         let (word, id) = (result.verdict.to_string(), &result.claim.id);
         let why = match &result.verdict {
             Verdict::Inconclusive(why) | Verdict::NotRun(why) => format!(": {why}"),
+            Verdict::Verified if !result.assumed.is_empty() => {
+                let assumed: Vec<String> = result.assumed.iter().map(|assume| assume.about.to_string()).collect();
+                format!(", assuming {}", assumed.join(" and "))
+            }
             _ => String::new(),
         };
         complain(&format!("{word:<12} {id} ({n_sites} sites examined, {} controls){why}", result.controls.len()));
+        result.remarks.iter().for_each(|remark| complain(&format!("  note: {remark}")));
     }
 }
 

@@ -13,6 +13,7 @@ mod model_failures;
 mod model_overlay;
 mod model_progress;
 mod output;
+mod provenance;
 mod run;
 
 use std::process::ExitCode;

@@ -2,76 +2,12 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
-
-/// A folder of its own that is removed at the end.
-struct Scratch(PathBuf);
-
-impl Scratch {
-    fn new(name: &str) -> Scratch {
-        let folder = std::env::temp_dir().join(format!("interlock-cli-{}-{name}", std::process::id()));
-        let _ = std::fs::remove_dir_all(&folder);
-        std::fs::create_dir_all(&folder).unwrap();
-        Scratch(folder)
-    }
-
-    fn write(&self, path: &str, text: impl AsRef<[u8]>) -> &Scratch {
-        let file = self.0.join(path);
-        std::fs::create_dir_all(file.parent().unwrap()).unwrap();
-        std::fs::write(file, text).unwrap();
-        self
-    }
-
-    /// A package with one source file.
-    fn package(&self, text: &str) -> &Scratch {
-        self.write("Cargo.toml", "[package]\nname = \"sample\"\nedition = \"2021\"\n[workspace]\n");
-        self.write("src/lib.rs", text)
-    }
+mod command {
+    mod audits;
+    pub(crate) mod harness;
 }
 
-impl Drop for Scratch {
-    fn drop(&mut self) {
-        let _ = std::fs::remove_dir_all(&self.0);
-    }
-}
-
-struct Run {
-    code: i32,
-    out: String,
-    err: String,
-}
-
-fn interlock_in(folder: &Path, arguments: &[&str]) -> Run {
-    let output: Output = Command::new(env!("CARGO_BIN_EXE_cargo-interlock"))
-        .arg("interlock")
-        .args(arguments)
-        .current_dir(folder)
-        .env("NO_COLOR", "1")
-        .env("CI", "1")
-        .env("COLUMNS", "100")
-        .output()
-        .unwrap();
-    Run {
-        code: output.status.code().unwrap(),
-        out: String::from_utf8(output.stdout).unwrap(),
-        err: String::from_utf8(output.stderr).unwrap(),
-    }
-}
-
-fn root() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
-}
-
-fn check_fixture(name: &str, arguments: &[&str]) -> Run {
-    let manifest = format!("fixtures/{name}/Cargo.toml");
-    interlock_in(root(), &[&["check", "--manifest-path", &manifest], arguments].concat())
-}
-
-fn findings(run: &Run) -> Vec<serde_json::Value> {
-    let lines = run.out.lines().map(|line| serde_json::from_str::<serde_json::Value>(line).unwrap());
-    lines.filter(|line| line["reason"] == "finding").collect()
-}
+use command::harness::{Run, Scratch, check_fixture, findings, interlock_in, root};
 
 fn of_lint<'a>(findings: &'a [serde_json::Value], lint: &str) -> Vec<&'a serde_json::Value> {
     findings.iter().filter(|finding| finding["lint"] == lint).collect()
@@ -139,6 +75,9 @@ fn every_claim_about_the_fixture_is_verified_and_every_control_bites() {
 #[test]
 fn the_committed_report_is_what_the_audit_prints() {
     let run = interlock_in(root(), &["audit", "audits/p0-3-fixture"]);
+    // A file cannot name the commit that it is part of.
+    let varies = |line: &&str| ["**Date", "**Commit"].iter().any(|start| line.contains(start));
+    let run = Run { out: run.out.split_inclusive('\n').filter(|line| !varies(line)).collect(), ..run };
     let file = root().join("audits/p0-3-fixture/report.md");
     if std::env::var_os("INTERLOCK_BLESS").is_some() {
         std::fs::write(&file, &run.out).unwrap();

@@ -1,14 +1,18 @@
 //! Running an audit: every claim's checks, then its controls, then its verdict.
 
+mod checked;
+
 use std::path::PathBuf;
 
 use interlock_source::{Coverage, Workspace};
 
-use crate::check::{self, Analysis};
+use crate::analysis::Analysis;
+use crate::control::{self, Plan, Trial};
 use crate::outcome::{Outcome, Status};
-use crate::symbol_record::{SymbolDigest, SymbolRecord, named_symbols, rests_on};
-use crate::verdict::{Confidence, Grounds, Verdict, confidence, verdict};
-use crate::{Check, Claim, Control, ControlResult, Manifest, Target, control, subject};
+use crate::symbol_record::{SymbolDigest, SymbolRecord};
+use crate::verdict::{Confidence, Grounds, Verdict};
+use crate::{Assume, Check, Claim, ControlResult, ControlVerdict, Manifest, Reading, Target};
+use checked::{Checked, NextDoor};
 
 /// Whether the controls are run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -71,6 +75,8 @@ pub struct Audit {
     pub config_digest: String,
     /// Whether the controls were run.
     pub control_mode: ControlMode,
+    /// The files, builds and models that were read.
+    pub reading: Reading,
 }
 
 /// What was audited.
@@ -103,6 +109,12 @@ pub struct ClaimResult {
     pub symbols: Vec<SymbolRecord>,
     /// Digests of every function that the claim names or looked into, sorted by path.
     pub rests_on: Vec<SymbolDigest>,
+    /// The assumptions without which the checks would have more doubts.
+    pub assumed: Vec<Assume>,
+    /// Code on the way of the checks that no build has read, a sentence for each predicate.
+    pub unread: Vec<String>,
+    /// Advice that does not change the verdict: twins, moved controls, assumptions that are not needed.
+    pub remarks: Vec<String>,
 }
 
 /// A check with its outcome.
@@ -132,20 +144,48 @@ fn exit_code(verdict: &Verdict, not_run: NotRunPolicy) -> u8 {
     }
 }
 
-/// Runs every claim of a manifest against a workspace, telling `progress` what it is about to do.
+/// Decides every claim of a manifest in one workspace by its checks and controls alone, telling `progress` what it is
+/// about to do. The same bug beside what a check names is a remark.
 pub fn run(
     manifest: &Manifest,
     workspace: &Workspace,
     control_mode: ControlMode,
     progress: &mut dyn FnMut(Progress<'_>),
 ) -> Audit {
-    let analysis = Analysis::of(workspace);
-    let n_claims = manifest.claims.len();
-    let mut claims = Vec::with_capacity(n_claims);
-    for (idx, claim) in manifest.claims.iter().enumerate() {
-        let mut tell = |activity| progress(Progress { claim: &claim.id, claim_number: idx + 1, n_claims, activity });
-        claims.push(run_claim(&analysis, claim, control_mode, &mut tell));
-    }
+    decide(manifest, &[workspace], (control_mode, NextDoor::Remark), progress)
+}
+
+/// Decides every claim as the command does: in a workspace for each of [`Manifest::builds`], and with the same bug beside
+/// what a check names as a doubt. Controls run in the first build.
+///
+/// # Panics
+/// Without a workspace.
+pub fn run_builds(
+    manifest: &Manifest,
+    builds: &[&Workspace],
+    control_mode: ControlMode,
+    progress: &mut dyn FnMut(Progress<'_>),
+) -> Audit {
+    decide(manifest, builds, (control_mode, NextDoor::Doubt), progress)
+}
+
+fn decide(
+    manifest: &Manifest,
+    builds: &[&Workspace],
+    (control_mode, next_door): (ControlMode, NextDoor),
+    progress: &mut dyn FnMut(Progress<'_>),
+) -> Audit {
+    let (workspace, n_claims) = (builds[0], manifest.claims.len());
+    let analyses: Vec<Analysis<'_>> = builds.iter().map(|build| Analysis::of(build, None)).collect();
+    let mut tell = |at: usize, activity| {
+        progress(Progress { claim: &manifest.claims[at].id, claim_number: at + 1, n_claims, activity })
+    };
+    let check = |(at, claim)| {
+        Checked::of(&analyses, &manifest.claims, claim, next_door, &mut |check| tell(at, Activity::Check(check + 1)))
+    };
+    let mut checked: Vec<Checked<'_>> = manifest.claims.iter().enumerate().map(check).collect();
+    run_controls(&analyses[0], &mut checked, control_mode, &mut tell);
+    let claims = checked.into_iter().map(|claim| claim.result(&analyses)).collect();
     Audit {
         target: TargetInfo {
             name: workspace.name().to_owned(),
@@ -159,62 +199,42 @@ pub fn run(
         manifest_file: manifest.file.clone(),
         config_digest: manifest.digest.clone(),
         control_mode,
-    }
-}
-
-fn run_claim(
-    analysis: &Analysis<'_>,
-    claim: &Claim,
-    control_mode: ControlMode,
-    tell: &mut dyn FnMut(Activity),
-) -> ClaimResult {
-    let mut checks = Vec::with_capacity(claim.checks.len());
-    for (idx, check) in claim.checks.iter().enumerate() {
-        tell(Activity::Check(idx + 1));
-        checks.push(CheckResult { check: check.clone(), outcome: check::run(analysis, &check.kind) });
-    }
-    let controls = run_controls(analysis, claim, &checks, control_mode, tell);
-    let verdict = scope_verdict(analysis.workspace, claim, verdict(&checks, &controls));
-    let grounds = Grounds::of(&checks, &controls);
-    let symbols = named_symbols(analysis.workspace, claim);
-    ClaimResult {
-        claim: claim.clone(),
-        confidence: confidence(&verdict, grounds),
-        verdict,
-        grounds,
-        rests_on: rests_on(analysis.workspace, &symbols, &checks),
-        checks,
-        controls,
-        symbols,
+        reading: Reading::of(&manifest.builds, builds),
     }
 }
 
 fn run_controls(
     analysis: &Analysis<'_>,
-    claim: &Claim,
-    checks: &[CheckResult],
+    claims: &mut [Checked<'_>],
     control_mode: ControlMode,
-    tell: &mut dyn FnMut(Activity),
-) -> Vec<ControlResult> {
-    let why_not = why_no_controls(checks, control_mode);
-    let mut results = Vec::with_capacity(claim.controls.len());
-    for (idx, control) in claim.controls.iter().enumerate() {
-        results.push(match why_not {
-            Some(why) => control::not_run(control, why),
-            None => run_control(analysis.workspace, control, checks, || tell(Activity::Control(idx + 1))),
-        });
+    tell: &mut dyn FnMut(usize, Activity),
+) {
+    let (mut trials, mut positions, mut results) = (Vec::new(), Vec::new(), Vec::new());
+    for (at, claim) in claims.iter().enumerate() {
+        let (checks, followed) = (claim.checks.as_slice(), &claim.trail.followed);
+        for (idx, control) in claim.claim.controls.iter().enumerate() {
+            let plan = match why_no_controls(checks, control_mode) {
+                Some(why) => Err(ControlVerdict::NotRun(why.to_owned())),
+                None => Plan::of(analysis, control, followed).map_err(ControlVerdict::CouldNotApply),
+            };
+            match plan {
+                Ok(plan) => {
+                    positions.push((at, idx, plan.moved.clone()));
+                    trials.push(Trial { control, checks, plan, followed });
+                }
+                Err(verdict) => results.push(((at, idx, None), control::without_edits(control, verdict))),
+            }
+        }
     }
-    results
-}
-
-fn run_control(
-    workspace: &Workspace,
-    control: &Control,
-    checks: &[CheckResult],
-    announce: impl FnOnce(),
-) -> ControlResult {
-    announce();
-    control::run(workspace, control, checks)
+    let ran = control::run_all(analysis, &trials, &mut |trial| {
+        tell(positions[trial].0, Activity::Control(positions[trial].1 + 1))
+    });
+    results.extend(positions.into_iter().zip(ran));
+    results.sort_by_key(|((at, idx, _), _)| (*at, *idx));
+    for ((at, idx, moved), result) in results {
+        claims[at].remarks.extend(moved.map(|moved| format!("control {}: {moved}", idx + 1)));
+        claims[at].controls.push(result);
+    }
 }
 
 fn why_no_controls(checks: &[CheckResult], control_mode: ControlMode) -> Option<&'static str> {
@@ -227,18 +247,6 @@ fn why_no_controls(checks: &[CheckResult], control_mode: ControlMode) -> Option<
         Some("no check passes without it")
     } else {
         None
-    }
-}
-
-/// A claim whose scope names something that does not exist is not VERIFIED.
-fn scope_verdict(workspace: &Workspace, claim: &Claim, verdict: Verdict) -> Verdict {
-    if verdict != Verdict::Verified {
-        return verdict;
-    }
-    let missing = claim.scope.iter().filter_map(|symbol| subject::functions(workspace, symbol).err());
-    match missing.collect::<Vec<_>>() {
-        missing if missing.is_empty() => verdict,
-        missing => Verdict::Inconclusive(format!("scope: {}", missing.join("; "))),
     }
 }
 
@@ -255,10 +263,11 @@ fn blind_spots(coverage: &Coverage) -> Vec<String> {
     ];
     let counted = counted.into_iter().filter(|(n, _)| *n > 0).map(|(n, what)| format!("{n} {what}"));
     let always = [
-        "code outside the workspace is known by curated models only",
-        "unsafe code, foreign functions and the expansion of macros are not followed",
+        "code outside the workspace is taken to run only what it is given: not a panic hook, an allocator or a signal handler",
+        "implementations of the workspace's traits in crates that depend on it are not known",
+        "unsafe code, foreign functions and the output of derives are not followed",
         "locks of one class are not told apart: a claim about a class holds for all of its instances",
-        "spawned tasks and the receivers of channels are other roots than the code that starts or feeds them",
+        "a task that nobody waits for is another root; a wait for a socket, a file or another lock is not followed to the other side",
     ];
     counted.chain(always.map(str::to_owned)).collect()
 }

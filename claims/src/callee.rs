@@ -1,6 +1,6 @@
 //! Whether a call runs the callee that a manifest names, as far as its path or its written name says.
 
-use interlock_source::{Point, PointKind};
+use interlock_source::{Point, PointKind, Subject};
 
 /// How well a call fits a callee.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,6 +37,22 @@ impl Callee {
             | PointKind::FutureDropped { .. }
             | PointKind::HandleDropped { .. } => None,
         }
+    }
+
+    /// The callee of a step of the prover.
+    pub(crate) fn of(subject: &Subject) -> Option<Callee> {
+        let Subject::Call { name, path } = subject else { return None };
+        Some(Callee { written: name.to_string(), path: path.map(|path| path.to_string()) })
+    }
+
+    /// True if it is known whose function it is.
+    pub(crate) fn is_resolved(&self) -> bool {
+        self.path.is_some()
+    }
+
+    /// The name with its type or module.
+    pub(crate) fn short_name(&self) -> String {
+        crate::nearest::last_two_segments(&self.name()).to_owned()
     }
 
     /// The name for people: the path where it is known.

@@ -1,99 +1,43 @@
 //! Running one check of a claim against a workspace.
 
-use std::cell::OnceCell;
+use interlock_source::{Acquisition, Function};
 
-use interlock_lints::{Config, Level, Report, lints};
-use interlock_lockgraph::LockGraph;
-use interlock_source::{Body, Function, Held, LockClass, Point, PointKind, Workspace};
-
-use crate::callee::Callee;
 use crate::checks::{call_absent_under_lock, call_present, lint_absent, lock_not_acquired_while, lock_not_reachable};
+use crate::doubts::Inquiry;
 use crate::outcome::{Outcome, Status};
-use crate::{CheckKind, Symbol, subject};
+use crate::{CheckKind, subject};
 
-/// A workspace, and the lint report of it once a check asks for one.
-pub(crate) struct Analysis<'w> {
-    pub(crate) workspace: &'w Workspace,
-    report: OnceCell<Report>,
-}
-
-impl<'w> Analysis<'w> {
-    pub(crate) fn of(workspace: &'w Workspace) -> Self {
-        Analysis { workspace, report: OnceCell::new() }
-    }
-
-    /// The findings of every lint; those that are off by default run too.
-    pub(crate) fn report(&self) -> &Report {
-        self.report.get_or_init(|| {
-            let levels = lints().map(|lint| (lint.id.to_owned(), lint.level.max(Level::Warn))).collect();
-            let config = Config { levels };
-            interlock_lints::run(self.workspace, &LockGraph::build(self.workspace), &config)
-        })
+/// Runs a check on the functions and the lock that it names.
+pub(crate) fn run(inquiry: &Inquiry<'_, '_>, kind: &CheckKind) -> Outcome {
+    let functions = kind.symbol().map(|symbol| subject::functions(inquiry.analysis.workspace, symbol)).transpose();
+    let lock = kind.lock().map(|name| subject::lock(inquiry.analysis, name)).transpose();
+    match (functions, lock) {
+        (Err(why), _) => Outcome::without_sites(Status::Unresolved(why)),
+        (_, Err(why)) => Outcome::without_sites(Status::Vacuous(why)),
+        (Ok(functions), Ok(lock)) => run_on(inquiry, kind, &functions.unwrap_or_default(), lock),
     }
 }
 
-/// Runs a check.
-pub(crate) fn run(analysis: &Analysis<'_>, kind: &CheckKind) -> Outcome {
-    let workspace = analysis.workspace;
-    let with_lock = |lock: &str, symbol: &Symbol, check: &dyn Fn(&LockClass, &[&Function]) -> Outcome| {
-        let functions = subject::functions(workspace, symbol)?;
-        match subject::lock(workspace, lock) {
-            Ok(class) => Ok(check(&class, &functions)),
-            Err(why) => Ok(Outcome::without_sites(Status::Vacuous(why))),
+/// Runs a check on these functions, and on the lock of this acquisition.
+pub(crate) fn run_on(
+    inquiry: &Inquiry<'_, '_>,
+    kind: &CheckKind,
+    functions: &[&Function],
+    lock: Option<&Acquisition>,
+) -> Outcome {
+    match (kind, lock) {
+        (CheckKind::LintAbsent { lint, .. }, _) => lint_absent::check(inquiry, lint, functions),
+        (CheckKind::CallPresent { call, .. }, _) => call_present::check(inquiry, call, functions),
+        (CheckKind::LockNotAcquiredWhile { .. }, Some(lock)) => {
+            lock_not_acquired_while::check(inquiry, lock, functions)
         }
-    };
-    let outcome: Result<Outcome, String> = match kind {
-        CheckKind::LintAbsent { lint, within } => {
-            subject::functions(workspace, within).map(|functions| lint_absent::check(analysis, lint, &functions))
+        (CheckKind::LockNotReachable { .. }, Some(lock)) => lock_not_reachable::check(inquiry, lock, functions),
+        (CheckKind::CallAbsentUnderLock { call, .. }, Some(lock)) => {
+            call_absent_under_lock::check(inquiry, call, lock, functions)
         }
-        CheckKind::LockNotAcquiredWhile { lock, within } => {
-            with_lock(lock, within, &|class, functions| lock_not_acquired_while::check(workspace, class, functions))
+        _ => {
+            let why = format!("checks of kind `{}` are not supported by this version", kind.word());
+            Outcome::without_sites(Status::NotRun(why))
         }
-        CheckKind::LockNotReachable { lock, from } => {
-            with_lock(lock, from, &|class, functions| lock_not_reachable::check(workspace, class, functions))
-        }
-        CheckKind::CallAbsentUnderLock { call, lock, within } => with_lock(lock, within, &|class, functions| {
-            call_absent_under_lock::check(workspace, call, class, functions)
-        }),
-        CheckKind::CallPresent { call, within } => {
-            subject::functions(workspace, within).map(|functions| call_present::check(workspace, call, &functions))
-        }
-        CheckKind::Unsupported(kind) => {
-            let why = format!("checks of kind `{kind}` are not supported by this version");
-            Ok(Outcome::without_sites(Status::NotRun(why)))
-        }
-    };
-    outcome.unwrap_or_else(|why| Outcome::without_sites(Status::Unresolved(why)))
-}
-
-/// Every point of the functions, their closures and async blocks.
-pub(crate) fn points<'w>(
-    workspace: &'w Workspace,
-    functions: &[&'w Function],
-) -> impl Iterator<Item = (&'w Body, &'w Point)> {
-    let bodies = functions.iter().flat_map(|function| &function.bodies).map(|id| workspace.body(*id));
-    bodies.flat_map(|body| body.points.iter().map(move |point| (body, point)))
-}
-
-/// The guards of a lock class that are held at a point.
-pub(crate) fn held_of<'p>(point: &'p Point, class: &LockClass) -> Option<&'p Held> {
-    point.held.iter().find(|held| held.acquisition.lock.class == *class)
-}
-
-/// What happens at a point, for people.
-pub(crate) fn what_happens(point: &Point) -> String {
-    match &point.kind {
-        PointKind::Acquire(acquisition) => {
-            format!("acquires `{}` by `{}`", acquisition.lock.class, acquisition.operation)
-        }
-        PointKind::Call(_) => {
-            let callee = Callee::at(point);
-            callee.map_or(String::new(), |callee| format!("calls `{}`", callee.name()))
-        }
-        PointKind::Await { .. } => "awaits".to_owned(),
-        PointKind::Spawn(spawn) => format!("starts a task by `{}`", spawn.function),
-        PointKind::GuardDiscarded(guard) => format!("discards the guard of `{}`", guard.acquisition.lock.class),
-        PointKind::FutureDropped { callee, .. } => format!("drops the future of `{callee}`"),
-        PointKind::HandleDropped { spawn, .. } => format!("drops the handle of `{}`", spawn.function),
     }
 }

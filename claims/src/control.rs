@@ -3,13 +3,18 @@
 //! A control counts when the checks that it names fail, or, when it names none, when at least one check of the
 //! claim does. Only checks that pass without the control can be made to fail by it.
 
-use interlock_source::{Edit, EditError, Function, Workspace};
+mod batches;
+mod plan;
 
-use crate::check::{self, Analysis};
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+
+use crate::analysis::Analysis;
+use crate::doubts::Inquiry;
 use crate::outcome::Status;
-use crate::place::changed_lines;
-use crate::subject::{counted, no_function};
-use crate::{Change, CheckResult, Control, ControlEdit, Evidence, Excerpt, Place};
+use crate::{CheckResult, Control, Evidence, Excerpt, Place, check};
+pub(crate) use batches::{Trial, run_all};
+pub(crate) use plan::Plan;
 
 /// What a control did.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -54,12 +59,8 @@ pub struct AppliedEdit {
     pub after: Excerpt,
 }
 
-/// A control that is not run, and why.
-pub(crate) fn not_run(control: &Control, why: &str) -> ControlResult {
-    without_edits(control, ControlVerdict::NotRun(why.to_owned()))
-}
-
-fn without_edits(control: &Control, verdict: ControlVerdict) -> ControlResult {
+/// The result of a control that was not applied.
+pub(crate) fn without_edits(control: &Control, verdict: ControlVerdict) -> ControlResult {
     ControlResult {
         title: control.title.clone(),
         edits: Vec::new(),
@@ -69,18 +70,15 @@ fn without_edits(control: &Control, verdict: ControlVerdict) -> ControlResult {
     }
 }
 
-/// Makes the edits and runs the checks that pass without them.
-pub(crate) fn run(workspace: &Workspace, control: &Control, checks: &[CheckResult]) -> ControlResult {
-    let (edited, edits) = match apply(workspace, control) {
-        Ok(applied) => applied,
-        Err(why) => return without_edits(control, ControlVerdict::CouldNotApply(why)),
-    };
-    let analysis = Analysis::of(&edited);
+/// Runs the checks that pass without a control in a workspace that has its edits.
+fn run(original: &Analysis<'_>, edited: &Analysis<'_>, trial: &Trial<'_>) -> ControlResult {
+    let Trial { control, checks, plan, .. } = trial;
+    let inquiry = Inquiry { analysis: edited, assumes: &[], builds: &[], trail: &RefCell::default() };
     let mut failed_checks = Vec::new();
     let mut evidence = Vec::new();
     let mut unnoticed = Vec::new();
     for (idx, check) in checks.iter().enumerate().filter(|(_, check)| check.outcome.status == Status::Pass) {
-        let outcome = check::run(&analysis, &check.check.kind);
+        let outcome = check::run(&inquiry, &check.check.kind);
         if outcome.status == Status::Fail {
             failed_checks.push(idx);
             evidence.extend(outcome.evidence);
@@ -88,8 +86,18 @@ pub(crate) fn run(workspace: &Workspace, control: &Control, checks: &[CheckResul
             unnoticed.push((idx, outcome.status));
         }
     }
-    let verdict = judge(control, &failed_checks, &unnoticed, checks);
-    ControlResult { title: control.title.clone(), edits, failed_checks, evidence, verdict }
+    let mut verdict = judge(control, &failed_checks, &unnoticed, checks);
+    if verdict == ControlVerdict::MadeFail
+        && let Some(callee) = missing_callees(edited, plan).difference(&missing_callees(original, plan)).next()
+    {
+        verdict = ControlVerdict::CouldNotApply(format!("the edited code calls `{callee}`, which is declared nowhere"));
+    }
+    ControlResult { title: control.title.clone(), edits: plan.edits.clone(), failed_checks, evidence, verdict }
+}
+
+fn missing_callees(analysis: &Analysis<'_>, plan: &Plan) -> BTreeSet<interlock_source::Name> {
+    let functions = plan.edits.iter().flat_map(|edit| analysis.workspace.find_functions(&edit.place.item));
+    functions.flat_map(|function| analysis.prover().missing_callees(function)).collect()
 }
 
 fn judge(control: &Control, failed: &[usize], unnoticed: &[(usize, Status)], checks: &[CheckResult]) -> ControlVerdict {
@@ -123,76 +131,4 @@ fn still(check: usize, unnoticed: &[(usize, Status)], checks: &[CheckResult]) ->
 fn with_control(idx: usize, status: &Status) -> String {
     let why = status.reason().map_or(String::new(), |why| format!(" ({why})"));
     format!("check {} is {} with it{why}", idx + 1, status.word())
-}
-
-/// The edited workspace and the edits as they were made, one after the other.
-fn apply(workspace: &Workspace, control: &Control) -> Result<(Workspace, Vec<AppliedEdit>), String> {
-    let mut current: Option<Workspace> = None;
-    let mut applied = Vec::new();
-    for edit in &control.edits {
-        let functions = workspace.find_functions(&edit.symbol);
-        if functions.is_empty() {
-            return Err(no_function(workspace, &edit.symbol));
-        }
-        let mut n_matches = 0;
-        for function in functions {
-            let before = current.as_ref().unwrap_or(workspace);
-            let (after, made) = apply_one(workspace, before, edit, function)?;
-            n_matches += made.matches;
-            applied.push(made);
-            current = Some(after);
-        }
-        check_matches(edit, n_matches)?;
-    }
-    let edited = current.ok_or("the control has no edit")?;
-    Ok((edited, applied))
-}
-
-/// An edit must change as many places as the manifest states, over all its functions.
-fn check_matches(edit: &ControlEdit, n_matches: usize) -> Result<(), String> {
-    if n_matches == edit.matches {
-        return Ok(());
-    }
-    let expected = counted(edit.matches, "place");
-    Err(format!("the edit of `{}` must change {expected}, it changes {n_matches}", edit.symbol))
-}
-
-/// Makes one edit of one function of the unedited `original`, in `before`.
-fn apply_one(
-    original: &Workspace,
-    before: &Workspace,
-    edit: &ControlEdit,
-    function: &Function,
-) -> Result<(Workspace, AppliedEdit), String> {
-    let ordinal = same_symbol(original, function).position(|other| other.span == function.span).unwrap_or(0);
-    let gone = || format!("`{}` is gone after an earlier edit", function.path);
-    let located = same_symbol(before, function).nth(ordinal).ok_or_else(gone)?;
-    let edits = [(located, edit_of(&edit.change))];
-    let (after, matches) = before.with_edits(&edits).map_err(|error: EditError| error.to_string())?;
-    let now = same_symbol(&after, function).nth(ordinal).ok_or_else(gone)?;
-    let (old_lines, new_lines) = changed_lines(&Excerpt::of(before, located.span), &Excerpt::of(&after, now.span));
-    let made = AppliedEdit {
-        symbol: edit.symbol.clone(),
-        place: Place::of_function(original, function),
-        matches: matches.iter().sum(),
-        before: old_lines,
-        after: new_lines,
-    };
-    Ok((after, made))
-}
-
-/// The functions of a file that have the path of `function`: one, unless several impls give the same.
-fn same_symbol<'w>(workspace: &'w Workspace, function: &Function) -> impl Iterator<Item = &'w Function> {
-    let (path, file) = (function.path, function.span.file);
-    workspace.functions().iter().filter(move |other| other.path == path && other.span.file == file)
-}
-
-fn edit_of(change: &Change) -> Edit {
-    match change.clone() {
-        Change::Replace { pattern, with } => Edit::Replace { pattern, with },
-        Change::InsertBefore { pattern, with } => Edit::InsertBefore { pattern, text: with },
-        Change::InsertAfter { pattern, with } => Edit::InsertAfter { pattern, text: with },
-        Change::InsertAtStart(text) => Edit::InsertAtStart { text },
-        Change::InsertAtEnd(text) => Edit::InsertAtEnd { text },
-    }
 }

@@ -1,68 +1,94 @@
-//! Calls with an unknown target that may acquire a lock class, judged by their name.
+//! Doubts: the prover's answers as evidence, less what the claim assumes and what other builds decide.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::cell::RefCell;
+use std::collections::BTreeSet;
 
 use interlock_lints::Certainty;
-use interlock_source::{Call, Dispatch, LockClass, LockFamily, PointKind, Workspace};
+use interlock_source::{Acquisition, CfgExpr, Doubt, Function, Goal, Name, Question, Subject, Workspace};
 
-use crate::callee::bare_name;
-use crate::outcome::{At, Evidence};
+use crate::analysis::Analysis;
+use crate::callee::{Callee, Fit};
+use crate::outcome::Evidence;
+use crate::{Assume, Assumed, Place};
 
-/// The doubts about one lock class.
-pub(crate) struct Doubts<'a> {
-    workspace: &'a Workspace,
-    class: &'a LockClass,
-    /// Methods by which the class is acquired somewhere: on an unknown receiver they may mean it.
-    operations: BTreeSet<String>,
-    known: BTreeMap<String, bool>,
+/// The run of a claim's checks in one build.
+pub(crate) struct Inquiry<'a, 'w> {
+    pub(crate) analysis: &'a Analysis<'w>,
+    pub(crate) assumes: &'a [Assume],
+    /// All builds in which the claim is decided.
+    pub(crate) builds: &'a [&'a Workspace],
+    pub(crate) trail: &'a RefCell<Trail>,
 }
 
-impl<'a> Doubts<'a> {
-    pub(crate) fn about(workspace: &'a Workspace, class: &'a LockClass) -> Self {
-        Doubts { workspace, class, operations: operations(workspace, class), known: BTreeMap::new() }
+/// The code that a claim's checks came by.
+#[derive(Debug, Default)]
+pub(crate) struct Trail {
+    /// Paths of the functions that were looked into.
+    pub(crate) followed: BTreeSet<Name>,
+    /// Code that no build has read: predicate, file and line.
+    pub(crate) left_out: BTreeSet<(String, String, u32)>,
+}
+
+impl Inquiry<'_, '_> {
+    /// True under a control, where only a counterexample counts.
+    pub(crate) fn is_control(&self) -> bool {
+        self.analysis.original.is_some()
     }
 
-    /// The doubt that a call raises, if it raises one.
-    pub(crate) fn of_call(&mut self, call: &Call, at: At<'_>) -> Option<Evidence> {
-        if call.dispatch == Dispatch::Unknown { self.of_unknown(&call.name, at) } else { None }
-    }
-
-    /// The doubt that a call with an unknown target raises.
-    pub(crate) fn of_unknown(&mut self, written: &str, at: At<'_>) -> Option<Evidence> {
-        let name = bare_name(written);
-        if !self.may_acquire(name) {
-            return None;
+    /// The ways on which functions may come to a goal.
+    pub(crate) fn doubts(&self, functions: &[&Function], under: Option<&Acquisition>, goal: Goal<'_>) -> Vec<Evidence> {
+        if self.is_control() {
+            return Vec::new();
         }
-        let message = format!("the target of `{name}` is not known and may acquire `{}`", self.class);
-        let assumption = format!("this `{name}` is one that acquires the lock");
-        Some(Evidence::new(Certainty::Assumed(assumption), at.place(self.workspace), message))
-    }
-
-    /// The doubt of a call chain that was not followed to its end.
-    pub(crate) fn cut_off(&self, at: At<'_>) -> Evidence {
-        let message = format!("more acquisitions than are followed; `{}` may be among the others", self.class);
-        let assumption = "an acquisition that was cut off is of this lock".to_owned();
-        Evidence::new(Certainty::Assumed(assumption), at.place(self.workspace), message)
-    }
-
-    fn may_acquire(&mut self, name: &str) -> bool {
-        if self.operations.contains(name) {
-            return true;
+        let workspace = self.analysis.workspace;
+        let is_assumed = |subject: &Subject| self.is_assumed(subject) || self.is_read_elsewhere(subject);
+        let answer = self.analysis.prover().answer(Question { functions, under, goal, is_assumed: &is_assumed });
+        let mut trail = self.trail.borrow_mut();
+        trail.followed.extend(answer.followed);
+        for step in answer.left_out.iter().filter(|step| !self.is_read_elsewhere(&step.subject)) {
+            let Subject::Cfg { predicate, .. } = &step.subject else { continue };
+            let file = workspace.file(step.span.file).path.clone();
+            trail.left_out.insert((predicate.to_string(), file, step.span.range.start.line));
         }
-        let (workspace, class) = (self.workspace, self.class);
-        *self.known.entry(name.to_owned()).or_insert_with(|| workspace.may_acquire_by_name(name, class))
+        answer.doubts.iter().map(|doubt| evidence(workspace, doubt)).collect()
+    }
+
+    /// True if somebody vouches for the function with that path.
+    pub(crate) fn vouches_for(&self, path: &str) -> bool {
+        self.is_assumed(&Subject::Call { name: path.into(), path: None })
+    }
+
+    fn is_assumed(&self, subject: &Subject) -> bool {
+        let assumed = || self.assumes.iter().map(|assume| &assume.about);
+        let Subject::Cfg { predicate, .. } = subject else {
+            let fits = |call: &str| Callee::of(subject).is_some_and(|callee| callee.fit(call) == Fit::Yes);
+            return assumed().any(|about| matches!(about, Assumed::Call(call) if fits(call)));
+        };
+        let plain = |text: &str| text.replace([' ', '"'], "");
+        let is_off = |part: &CfgExpr| {
+            assumed().any(|about| matches!(about, Assumed::Cfg(own) if plain(own) == plain(&part.to_string())))
+        };
+        predicate.value_given(&|part| is_off(part) || *part == CfgExpr::Flag("test".to_owned())) == Some(false)
+    }
+
+    fn is_read_elsewhere(&self, subject: &Subject) -> bool {
+        matches!(subject, Subject::Cfg { krate, predicate } if self.builds.iter().any(|build| build.is_on(*krate, predicate)))
     }
 }
 
-/// Methods that acquire the class. Those of maps (`get`, `insert`) are too common to be a doubt.
-fn operations(workspace: &Workspace, class: &LockClass) -> BTreeSet<String> {
-    let points = workspace.bodies().iter().flat_map(|body| &body.points);
-    let acquisitions = points.filter_map(|point| match &point.kind {
-        PointKind::Acquire(acquisition) if acquisition.lock.class == *class => Some(acquisition),
-        _ => None,
-    });
-    acquisitions
-        .filter(|acquisition| !matches!(acquisition.family, LockFamily::Map | LockFamily::Cell))
-        .map(|acquisition| acquisition.operation.to_string())
-        .collect()
+fn evidence(workspace: &Workspace, doubt: &Doubt) -> Evidence {
+    let (last, way) = doubt.steps.split_last().expect("a doubt has a step");
+    let name = |subject: &Subject| Callee::of(subject).map(|callee| callee.short_name()).unwrap_or_default();
+    let advice = match &last.subject {
+        Subject::Cfg { predicate, .. } => {
+            format!("add a `[[target.build]]` that has it, or assume `{}`", Assumed::Cfg(predicate.to_string()))
+        }
+        call => format!("if it does no harm, assume `{}`", Assumed::Call(name(call))),
+    };
+    let certainty = Certainty::Assumed("what was not followed does what the claim denies".to_owned());
+    let found =
+        Evidence::new(certainty, Place::new(workspace, last.span, &last.item), format!("{} ({advice})", doubt.message));
+    way.iter().fold(found, |found, step| {
+        found.because(Place::new(workspace, step.span, &step.item), format!("through `{}`", name(&step.subject)))
+    })
 }

@@ -3,6 +3,7 @@
 //!
 //! Nothing here renders, and nothing writes into the analysed tree, its target folder aside.
 
+mod analysis;
 mod audit;
 mod callee;
 mod check;
@@ -10,22 +11,29 @@ mod checks;
 mod control;
 mod doubts;
 mod manifest;
+mod mending;
 pub mod models;
 mod nearest;
+mod neighbours;
 mod outcome;
 mod place;
+mod points;
+mod reading;
 mod subject;
 mod symbol_record;
 mod traversal;
 mod verdict;
 
-pub use audit::{Activity, Audit, CheckResult, ClaimResult, ControlMode, NotRunPolicy, Progress, TargetInfo, run};
+pub use audit::{
+    Activity, Audit, CheckResult, ClaimResult, ControlMode, NotRunPolicy, Progress, TargetInfo, run, run_builds,
+};
 pub use control::{AppliedEdit, ControlResult, ControlVerdict};
 pub use manifest::{
-    Change, Check, CheckKind, Claim, Control, ControlEdit, Manifest, ManifestError, Problem, Symbol, Target,
-    TargetSource,
+    Assume, Assumed, Build, Change, Check, CheckKind, Claim, Control, ControlEdit, Manifest, ManifestError, Problem,
+    Symbol, Target, TargetSource,
 };
 pub use outcome::{Evidence, EvidenceStep, Outcome, Status};
 pub use place::{Excerpt, Place, Site};
+pub use reading::Reading;
 pub use symbol_record::{SymbolDigest, SymbolRecord};
 pub use verdict::{Confidence, Grounds, Verdict, recorded_verdict};

@@ -16,6 +16,8 @@ pub struct Manifest {
     pub digest: String,
     /// What is audited.
     pub target: Target,
+    /// The builds of the target in which each claim must hold, that of `[target]` first.
+    pub builds: Vec<Build>,
     /// The claims, in the order of the manifest; at least one.
     pub claims: Vec<Claim>,
 }
@@ -34,6 +36,54 @@ pub struct Target {
     pub source: TargetSource,
     /// Features that are on.
     pub features: Vec<String>,
+}
+
+/// A set of features and cfgs.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Build {
+    /// Features that are on.
+    pub features: Vec<String>,
+    /// Options as after `--cfg`.
+    pub cfgs: Vec<String>,
+    /// The default features are off.
+    pub no_default_features: bool,
+}
+
+impl fmt::Display for Build {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(if self.no_default_features { "no default features" } else { "default features" })?;
+        self.features.iter().try_for_each(|feature| write!(f, ", feature `{feature}`"))?;
+        self.cfgs.iter().try_for_each(|cfg| write!(f, ", cfg `{cfg}`"))
+    }
+}
+
+/// A statement that a person vouches for, so that a check need not follow it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Assume {
+    /// Line of the manifest.
+    pub line: usize,
+    /// The call or the builds.
+    pub about: Assumed,
+    /// The argument, for a reader to check.
+    pub reason: String,
+}
+
+/// The subject of an assumption.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Assumed {
+    /// Calls by a suffix of their path do nothing that the claim is about.
+    Call(String),
+    /// Builds in which a predicate holds are no part of the claim.
+    Cfg(String),
+}
+
+impl fmt::Display for Assumed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Assumed::Call(call) => write!(f, "call = \"{call}\""),
+            Assumed::Cfg(predicate) => write!(f, "cfg = '{predicate}'"),
+        }
+    }
 }
 
 /// Where the source of a target is.
@@ -71,6 +121,8 @@ pub struct Claim {
     pub checks: Vec<Check>,
     /// Changes that put the bug back.
     pub controls: Vec<Control>,
+    /// The statements that a person vouches for.
+    pub assumes: Vec<Assume>,
 }
 
 /// A function of the target, or a pattern with the number of functions that it must match.
@@ -162,6 +214,17 @@ impl CheckKind {
         }
     }
 
+    /// The lock that it names.
+    #[must_use]
+    pub fn lock(&self) -> Option<&str> {
+        match self {
+            CheckKind::LockNotAcquiredWhile { lock, .. }
+            | CheckKind::LockNotReachable { lock, .. }
+            | CheckKind::CallAbsentUnderLock { lock, .. } => Some(lock),
+            CheckKind::LintAbsent { .. } | CheckKind::CallPresent { .. } | CheckKind::Unsupported(_) => None,
+        }
+    }
+
     /// Whether it passes by finding nothing, so that only a control shows that it would find something.
     #[must_use]
     pub fn proves_absence(&self) -> bool {
@@ -244,6 +307,18 @@ pub enum Change {
     InsertAtStart(String),
     /// Puts the text last in the body.
     InsertAtEnd(String),
+}
+
+impl Change {
+    /// The key and the pattern that say where it is made, and the text that it puts there.
+    pub(crate) fn anchor(&self) -> Option<(&'static str, &str, &str)> {
+        match self {
+            Change::Replace { pattern, with } => Some(("replace", pattern, with)),
+            Change::InsertBefore { pattern, with } => Some(("insert_before", pattern, with)),
+            Change::InsertAfter { pattern, with } => Some(("insert_after", pattern, with)),
+            Change::InsertAtStart(_) | Change::InsertAtEnd(_) => None,
+        }
+    }
 }
 
 /// A line of a manifest that is wrong.

@@ -1,7 +1,9 @@
 //! What a check found: its status, the sites it looked at, and the evidence.
 
+use std::collections::BTreeSet;
+
 use interlock_lints::{Certainty, Finding};
-use interlock_source::{ChainStep, Span, Workspace};
+use interlock_source::{ChainStep, Workspace};
 
 use crate::{Place, Site};
 
@@ -55,6 +57,20 @@ pub struct Outcome {
 }
 
 impl Outcome {
+    /// The outcome of a check that must hold in two places: the worse one, with the sites of both.
+    pub(crate) fn and(self, other: Outcome) -> Outcome {
+        let rank = |outcome: &Outcome| (outcome.status == Status::Fail, outcome.status != Status::Pass);
+        let (mut worse, better) = if rank(&other) > rank(&self) { (other, self) } else { (self, other) };
+        if rank(&worse) == rank(&better) {
+            let new: Vec<Evidence> = better.evidence.into_iter().filter(|own| !worse.evidence.contains(own)).collect();
+            worse.evidence.extend(new);
+        }
+        worse.sites.extend(better.sites);
+        worse.sites.sort();
+        worse.sites.dedup();
+        worse
+    }
+
     /// A check that neither passed nor failed.
     pub(crate) fn without_sites(status: Status) -> Outcome {
         Outcome { status, sites: Vec::new(), evidence: Vec::new() }
@@ -111,7 +127,7 @@ impl Evidence {
         self
     }
 
-    fn is_assumed(&self) -> bool {
+    pub(crate) fn is_assumed(&self) -> bool {
         matches!(self.certainty, Certainty::Assumed(_))
     }
 }
@@ -125,12 +141,23 @@ pub(crate) struct Search {
 }
 
 impl Search {
+    /// Drops the counterexamples that rest on an assumption and go through a function that somebody vouches for.
+    pub(crate) fn vouched(mut self, is_vouched: impl Fn(&str) -> bool) -> Search {
+        self.counterexamples.retain(|found| {
+            let mut callees = found.steps.iter().filter(|step| step.place.item != found.steps[0].place.item);
+            !found.is_assumed() || !callees.any(|step| is_vouched(&step.place.item))
+        });
+        self
+    }
+
     /// The outcome of a proof of absence.
     ///
     /// A counterexample that rests on no assumption fails the check; one that does leaves it unresolved, as a
     /// doubt does. `vacuous` is the reason why nothing could have been found, where there is one.
     pub(crate) fn absence(self, vacuous: Option<String>) -> Outcome {
-        let Search { mut sites, mut counterexamples, doubts } = self;
+        let Search { mut sites, mut counterexamples, mut doubts } = self;
+        let mut seen = BTreeSet::new();
+        doubts.retain(|doubt| seen.insert((doubt.primary.clone(), doubt.message.clone())));
         sites.sort();
         sites.dedup();
         let is_refuted = counterexamples.iter().any(|evidence| !evidence.is_assumed());
@@ -150,22 +177,12 @@ impl Search {
 
 fn unresolved_reason(assumed: &[Evidence], doubts: &[Evidence]) -> String {
     match (assumed.len(), doubts) {
-        (0, [one]) => format!("{} at {}:{}", one.message, one.primary.file, one.primary.range.start.line),
-        (0, many) => format!("{} calls are not resolved, the first: {}", many.len(), many[0].message),
+        (0, [first, others @ ..]) => {
+            let more =
+                if others.is_empty() { String::new() } else { format!("{} doubts, the first at ", doubts.len()) };
+            format!("{more}{}:{}: {}", first.primary.file, first.primary.range.start.line, first.message)
+        }
         (1, _) => format!("a counterexample rests on an assumption: {}", assumed[0].message),
         (n, _) => format!("{n} counterexamples rest on assumptions, the first: {}", assumed[0].message),
-    }
-}
-
-/// A span with the function that it stands in.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct At<'a> {
-    pub(crate) span: Span,
-    pub(crate) item: &'a str,
-}
-
-impl At<'_> {
-    pub(crate) fn place(self, workspace: &Workspace) -> Place {
-        Place::new(workspace, self.span, self.item)
     }
 }

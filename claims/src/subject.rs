@@ -1,8 +1,9 @@
 //! From the names of a manifest to functions and lock classes of a workspace, or the reason why not.
 
-use interlock_source::{Function, LockClass, Workspace};
+use interlock_source::{Acquisition, Function, SymbolPattern, Workspace};
 
 use crate::Symbol;
+use crate::analysis::Analysis;
 use crate::nearest::{did_you_mean, nearest_paths};
 
 /// The functions that a symbol names; their number must be the one that the manifest states.
@@ -43,18 +44,25 @@ fn unread_part(workspace: &Workspace, functions: &[&Function]) -> Option<String>
     })
 }
 
-/// The lock class that a name stands for; it must be acquired somewhere.
-pub(crate) fn lock(workspace: &Workspace, name: &str) -> Result<LockClass, String> {
-    let mut found = workspace.find_locks(name);
+/// An acquisition of each lock class that a name fits.
+pub(crate) fn locks<'w>(analysis: &Analysis<'w>, name: &str) -> Vec<&'w Acquisition> {
+    let pattern = SymbolPattern::new(name);
+    let found = analysis.locks().iter().filter(|(class, _)| analysis.workspace.has_name(class, &pattern));
+    found.map(|(_, acquisition)| &***acquisition).collect()
+}
+
+/// An acquisition of the lock class that a name stands for; it must be acquired somewhere.
+pub(crate) fn lock<'w>(analysis: &Analysis<'w>, name: &str) -> Result<&'w Acquisition, String> {
+    let found = locks(analysis, name);
     match found.len() {
-        1 => Ok(found.remove(0)),
+        1 => Ok(found[0]),
         0 => {
-            let classes: Vec<String> = workspace.lock_classes().iter().map(ToString::to_string).collect();
+            let classes: Vec<String> = analysis.locks().keys().map(ToString::to_string).collect();
             let near = nearest_paths(name, classes.iter().map(String::as_str));
             Err(format!("nothing in the workspace acquires `{name}`, so the check cannot fail{}", did_you_mean(&near)))
         }
         n => {
-            let names: Vec<String> = found.iter().take(5).map(ToString::to_string).collect();
+            let names: Vec<String> = found.iter().take(5).map(|lock| lock.lock.class.to_string()).collect();
             Err(format!("`{name}` names {n} lock classes: `{}`", names.join("`, `")))
         }
     }

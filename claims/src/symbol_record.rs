@@ -1,8 +1,8 @@
 //! The symbols that a claim names and rests on: where they are, what they say, and their digests.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
-use interlock_source::{Function, Workspace};
+use interlock_source::{Function, Name, Workspace};
 
 use crate::manifest::sha256;
 use crate::{CheckResult, Claim, Excerpt, Place};
@@ -56,17 +56,25 @@ fn record(workspace: &Workspace, symbol: &str, function: &Function) -> SymbolRec
 }
 
 /// The digests of every function that a claim names or looked into, sorted by path.
-pub(crate) fn rests_on(workspace: &Workspace, symbols: &[SymbolRecord], checks: &[CheckResult]) -> Vec<SymbolDigest> {
+pub(crate) fn rests_on(
+    builds: &[&Workspace],
+    symbols: &[SymbolRecord],
+    checks: &[CheckResult],
+    followed: &BTreeSet<Name>,
+) -> Vec<SymbolDigest> {
     let named = symbols.iter().map(|symbol| symbol.place.item.as_str());
     let looked_into = checks.iter().flat_map(|check| &check.outcome.sites).map(|site| site.place.item.as_str());
-    let mut tokens: BTreeMap<&str, String> = named.chain(looked_into).map(|path| (path, String::new())).collect();
-    for function in workspace.functions() {
-        if let Some(tokens) = tokens.get_mut(function.path.as_str()) {
-            // Twins of one path, such as two targets that share a file, count in order.
-            let separator = if tokens.is_empty() { "" } else { "\n" };
-            tokens.push_str(separator);
-            tokens.push_str(&workspace.digest_text(function.span));
-        }
-    }
-    tokens.into_iter().map(|(path, tokens)| SymbolDigest { path: path.to_owned(), digest: sha256(&tokens) }).collect()
+    let paths: BTreeSet<&str> = named.chain(looked_into).chain(followed.iter().map(|path| &**path)).collect();
+    let digest = |path: &str| {
+        let has =
+            |build: &&&Workspace| build.functions().binary_search_by(|function| (*function.path).cmp(path)).is_ok();
+        let workspace = builds.iter().find(has).unwrap_or(&builds[0]);
+        let all = workspace.functions();
+        // Twins of one path, such as two targets that share a file, count in order.
+        let twins = all[all.partition_point(|function| *function.path < *path)..]
+            .iter()
+            .take_while(|function| *function.path == *path);
+        sha256(&twins.map(|function| workspace.digest_text(function.span)).collect::<Vec<_>>().join("\n"))
+    };
+    paths.into_iter().map(|path| SymbolDigest { path: path.to_owned(), digest: digest(path) }).collect()
 }

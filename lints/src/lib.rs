@@ -24,4 +24,4 @@ pub use finding::{Certainty, Finding, Level, Place, Step};
 pub use lint::Lint;
 pub use registry::{UnknownLint, find, lints};
 pub use report::Report;
-pub use run::run;
+pub use run::{run, run_by_place};

@@ -13,6 +13,25 @@ use crate::{Certainty, Config, Finding, Level, LintContext, Report, bounds, caus
 /// Runs every lint that is not off.
 #[must_use]
 pub fn run(workspace: &Workspace, graph: &LockGraph, config: &Config) -> Report {
+    // A suppression is of one place: what it covers goes before the places of a cause are joined.
+    let mut report = run_by_place(workspace, graph, config);
+    let (told, notes) = bounds::cut(report.findings);
+    report.findings = told;
+    let all = report.findings.iter_mut().chain(report.suppressed.iter_mut().map(|(finding, _)| finding));
+    all.for_each(|finding| finding.fingerprint = identity(workspace, finding));
+    report.findings = causes::join(report.findings);
+    report.suppressed = causes::join_suppressed(report.suppressed);
+    sort(&mut report.findings);
+    set_fingerprints(report.findings.iter_mut());
+    set_fingerprints(report.suppressed.iter_mut().map(|(finding, _)| finding));
+    report.coverage = workspace.coverage().clone();
+    report.coverage.notes.extend(notes);
+    report
+}
+
+/// Runs every lint that is not off, and reports each place by itself: none is cut off, joined or fingerprinted.
+#[must_use]
+pub fn run_by_place(workspace: &Workspace, graph: &LockGraph, config: &Config) -> Report {
     let context = LintContext { workspace, graph, config };
     let rules = RULES.par_iter().filter(|(lint, _)| config.level(lint) > Level::Allow);
     let found = rules.flat_map_iter(|(_, check)| {
@@ -28,20 +47,7 @@ pub fn run(workspace: &Workspace, graph: &LockGraph, config: &Config) -> Report 
     });
     let mut findings: Vec<Finding> = told.collect();
     sort(&mut findings);
-    // A suppression is of one place: what it covers goes before the places of a cause are joined.
-    let mut report = suppressions::apply(workspace, config, findings);
-    let (told, notes) = bounds::cut(report.findings);
-    report.findings = told;
-    let all = report.findings.iter_mut().chain(report.suppressed.iter_mut().map(|(finding, _)| finding));
-    all.for_each(|finding| finding.fingerprint = identity(workspace, finding));
-    report.findings = causes::join(report.findings);
-    report.suppressed = causes::join_suppressed(report.suppressed);
-    sort(&mut report.findings);
-    set_fingerprints(report.findings.iter_mut());
-    set_fingerprints(report.suppressed.iter_mut().map(|(finding, _)| finding));
-    report.coverage = workspace.coverage().clone();
-    report.coverage.notes.extend(notes);
-    report
+    suppressions::apply(workspace, config, findings)
 }
 
 /// The lint's level, raised by one or lowered by what the check said; an assumption is never `deny`.

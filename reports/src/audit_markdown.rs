@@ -50,12 +50,17 @@ pub fn audit_markdown(audit: &Audit, provenance: Provenance<'_>) -> String {
 
 fn push_header(text: &mut String, audit: &Audit, provenance: Provenance<'_>) {
     let (manifest, digest) = (code(&audit.manifest_file), code(&audit.config_digest));
+    let reading = &audit.reading;
     let fields = [
         ("Date", provenance.date.unwrap_or("not stated").to_owned()),
         ("Task", task(audit)),
         ("Status", summary::status(audit)),
         ("Target", target(&audit.target)),
-        ("Commit", provenance.commit.map_or("not stated".to_owned(), code)),
+        ("Commit", commit(audit, provenance)),
+        ("Source read", format!("SHA-256 {}", code(&reading.digest))),
+        ("Builds", listed((1..).zip(&reading.builds).map(|(number, build)| format!("({number}) {build}")))),
+        ("Models of the target's own", listed(reading.models.iter().cloned())),
+        ("Path dependencies not read", listed(reading.unread_dependencies.iter().map(|name| format!("`{name}`")))),
         ("Manifest", format!("{manifest}, SHA-256 {digest}")),
         ("Tool", format!("cargo-interlock {}, report schema {SCHEMA}", audit.tool_version)),
         ("Command", code(provenance.command)),
@@ -63,6 +68,16 @@ fn push_header(text: &mut String, audit: &Audit, provenance: Provenance<'_>) {
     for (name, value) in fields {
         text.push_str(&format!("- **{name}**: {value}\n"));
     }
+}
+
+fn commit(audit: &Audit, provenance: Provenance<'_>) -> String {
+    let differences = audit.reading.differences.iter().map(|difference| format!("; **{}**", flat(difference)));
+    [provenance.commit.map_or("not stated".to_owned(), code)].into_iter().chain(differences).collect()
+}
+
+fn listed(items: impl Iterator<Item = String>) -> String {
+    let items: Vec<String> = items.map(|item| flat(&item)).collect();
+    if items.is_empty() { "none".to_owned() } else { items.join("; ") }
 }
 
 fn task(audit: &Audit) -> String {

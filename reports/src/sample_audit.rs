@@ -99,7 +99,11 @@ fn claim(id: &str, verdict: Verdict, check: CheckResult, controls: Vec<(Control,
     };
     let checks = vec![check];
     ClaimResult {
+        assumed: Vec::new(),
+        unread: Vec::new(),
+        remarks: Vec::new(),
         claim: Claim {
+            assumes: Vec::new(),
             id: id.to_owned(),
             title: format!("The loop keeps its guard: {id}"),
             symptom: None,
@@ -170,6 +174,7 @@ pub(crate) fn audit() -> Audit {
     let target =
         Target { source: TargetSource::Path("../../mycrate".to_owned()), features: vec!["shared-lock".to_owned()] };
     Audit {
+        reading: interlock_claims::Reading { digest: "5e".repeat(32), ..Default::default() },
         target: TargetInfo { name: "mycrate".to_owned(), root: "/elsewhere/mycrate".into(), target },
         claims: vec![verified(), refuted(), inconclusive(), stale(), not_run()],
         coverage: sample::report().coverage,

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::cache::Key;
 use crate::encoding::{Code, Placed, decode_part, encode_part};
 use crate::facts::BodyKind;
-use crate::flow::build::build_function;
+use crate::flow::function::build_function;
 use crate::flow::graph::{Op, RawBody, Token};
 use crate::flow::tally::Tally;
 use crate::index::{Index, position};

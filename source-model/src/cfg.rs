@@ -1,6 +1,7 @@
 //! Conditional compilation: predicates as written, and the set of options they are judged by.
 
 use std::collections::BTreeSet;
+use std::fmt;
 
 /// A `cfg` predicate.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
@@ -15,6 +16,38 @@ pub enum CfgExpr {
     Any(Vec<CfgExpr>),
     /// `not(..)`
     Not(Box<CfgExpr>),
+}
+
+impl fmt::Display for CfgExpr {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let list = |parts: &[CfgExpr]| parts.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
+        match self {
+            CfgExpr::Flag(flag) => f.write_str(flag),
+            CfgExpr::KeyValue(key, value) => write!(f, "{key} = {value:?}"),
+            CfgExpr::All(parts) if parts.len() == 1 => parts[0].fmt(f),
+            CfgExpr::All(parts) => write!(f, "all({})", list(parts)),
+            CfgExpr::Any(parts) => write!(f, "any({})", list(parts)),
+            CfgExpr::Not(inner) => write!(f, "not({inner})"),
+        }
+    }
+}
+
+impl CfgExpr {
+    /// Its value in every build in which the predicates that `is_off` names are false; `None` where builds differ.
+    #[must_use]
+    pub fn value_given(&self, is_off: &dyn Fn(&CfgExpr) -> bool) -> Option<bool> {
+        let combined = |parts: &[CfgExpr], decides: bool| {
+            let values: Vec<_> = parts.iter().map(|part| part.value_given(is_off)).collect();
+            if values.contains(&Some(decides)) { Some(decides) } else { (!values.contains(&None)).then_some(!decides) }
+        };
+        match self {
+            _ if is_off(self) => Some(false),
+            CfgExpr::Flag(_) | CfgExpr::KeyValue(..) => None,
+            CfgExpr::All(parts) => combined(parts, false),
+            CfgExpr::Any(parts) => combined(parts, true),
+            CfgExpr::Not(inner) => inner.value_given(is_off).map(|value| !value),
+        }
+    }
 }
 
 /// The options that are on for one crate.
@@ -61,13 +94,16 @@ impl CfgSet {
         self
     }
 
-    /// Turns `flag` or `key="value"` on, as after `--cfg`.
+    /// Turns `flag` or `key="value"` on, as after `--cfg`; `not(flag)` turns one off.
     #[must_use]
     pub fn with_flag(mut self, flag: &str) -> CfgSet {
         match flag.split_once('=') {
             Some((key, value)) => {
                 let value = value.trim().trim_matches('"');
                 self.values.insert((key.trim().to_owned(), value.to_owned()));
+            }
+            None if let Some(off) = flag.trim().strip_prefix("not(").and_then(|rest| rest.strip_suffix(')')) => {
+                self.flags.remove(off.trim());
             }
             None => {
                 self.flags.insert(flag.trim().to_owned());

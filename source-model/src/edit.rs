@@ -1,5 +1,6 @@
 //! Edits of one function in memory: by token patterns, so that layout and comments do not matter.
 
+mod functions;
 mod statements;
 
 use std::collections::BTreeSet;

@@ -110,7 +110,10 @@ pub(crate) struct TypeData {
     pub(crate) module: ModuleId,
     pub(crate) shape: Shape,
     pub(crate) model: TypeModel,
-    pub(crate) derives_clone: bool,
+    /// The last segments of the traits that it derives.
+    pub(crate) derives: Box<[Name]>,
+    /// Its declaration with the attributes, in the file of its module.
+    pub(crate) range: crate::span::TextRange,
     pub(crate) is_public: bool,
 }
 

@@ -42,6 +42,7 @@ mod needs;
 mod objects;
 mod places;
 mod project;
+mod prover;
 mod resolve;
 mod sources;
 mod span;
@@ -75,6 +76,7 @@ pub use locks::{
 pub use models::{ModelError, Unknown, UserModel};
 pub use objects::Meeting;
 pub use project::{Edition, LoadError, LoadOptions};
+pub use prover::{Answer, Doubt, DoubtStep, Goal, LiveCall, Prover, Question, Subject};
 pub use sources::{SourceFile, Sources, in_pool};
 pub use span::{FileId, LineCol, Span, TextRange};
 pub use symbols::SymbolPattern;

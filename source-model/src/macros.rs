@@ -126,6 +126,11 @@ impl Macros {
         macros
     }
 
+    /// True if the workspace defines a macro of that name.
+    pub(crate) fn defines(&self, name: Name) -> bool {
+        self.by_name.get(&name).is_some_and(|known| !known.is_empty())
+    }
+
     /// Whether a file defines a macro.
     pub(crate) fn has_any_of(&self, file: &Path) -> bool {
         self.by_name.values().flatten().any(|known| known.definition.file == file)

@@ -135,8 +135,9 @@ impl Workspace {
         if first.class != second.class { None } else { self.objects.ways.meeting(path, other, &first.class) }
     }
 
-    /// Other names of a lock class that fit a symbol pattern: fields that get a clone of it.
-    pub(crate) fn has_name(&self, class: &LockClass, pattern: &SymbolPattern) -> bool {
+    /// True if a symbol pattern fits a lock class, or a field that gets a clone of it.
+    #[must_use]
+    pub fn has_name(&self, class: &LockClass, pattern: &SymbolPattern) -> bool {
         pattern.matches(&class.to_string())
             || self.objects.names.others(class).any(|other| pattern.matches(&other.to_string()))
     }

@@ -47,7 +47,7 @@ pub struct Sources {
     /// What earlier runs have kept.
     cache: Arc<Cache>,
     /// The macros that its files define.
-    macros: Arc<Macros>,
+    pub(crate) macros: Arc<Macros>,
 }
 
 /// A file.
@@ -104,6 +104,12 @@ impl SourceFile {
     #[must_use]
     pub fn text(&self) -> &str {
         self.text.get_or_init(|| mount::read_text(&self.absolute).unwrap_or_default().into())
+    }
+
+    /// The bytes of its text that a range covers.
+    #[must_use]
+    pub fn bytes(&self, range: TextRange) -> std::ops::Range<usize> {
+        crate::tokens::byte_range(self.text(), range)
     }
 
     /// Its items, decoded for as long as the caller keeps them.

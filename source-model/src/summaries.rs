@@ -346,6 +346,11 @@ impl Summaries {
         !polled.is_empty() && polled.iter().all(runs_through)
     }
 
+    /// True if no path through a body returns.
+    pub(crate) fn never_returns(&self, body: BodyId) -> bool {
+        self.summaries.get(&body).is_some_and(|summary| summary.never_returns)
+    }
+
     /// Whether only the last owner of a value drops it.
     pub(crate) fn asks_for_owners(&self) -> bool {
         !self.ignored.has(Condition::Owners)

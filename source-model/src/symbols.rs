@@ -22,6 +22,9 @@ impl SymbolPattern {
     /// Whether a path fits.
     #[must_use]
     pub fn matches(&self, path: &str) -> bool {
+        if self.segments.last().is_some_and(|last| last != "*" && !path.ends_with(last.as_str())) {
+            return false;
+        }
         let path: Vec<&str> = path.split("::").collect();
         let Some(skipped) = path.len().checked_sub(self.segments.len()) else { return false };
         if self.from_crate && skipped != 1 {

@@ -6,7 +6,7 @@ mod declared;
 mod making;
 mod parts;
 mod phases;
-mod processes;
+pub(crate) mod processes;
 mod roots;
 
 use std::sync::{Arc, OnceLock};

@@ -22,7 +22,7 @@ pub(crate) struct Usage {
     /// calls a private one the compiler warns: there are callers whom the analysis does not see.)
     internal: HashSet<u32>,
     /// Functions that are handed around by name.
-    named: HashSet<u32>,
+    pub(crate) named: HashSet<u32>,
     /// The functions with a struct expression of a type, by its path, outside tests.
     makers: HashMap<Name, HashSet<u32>>,
     /// The types that tests have struct expressions of.

@@ -4,49 +4,63 @@
 //! known and whose name is the callee's leaves the check unresolved.
 
 use interlock_lints::Certainty;
-use interlock_source::{Body, Function, Held, LockClass, Point, Workspace};
+use interlock_source::{Acquisition, Function, Goal, LockClass, Point, Subject, Workspace};
 
-use super::lock_not_acquired_while::held_step;
-use crate::callee::{Callee, Fit};
-use crate::check::{held_of, points, what_happens};
+use super::lock_not_acquired_while::{held_step, if_held};
+use crate::callee::{Callee, Fit, bare_name};
+use crate::doubts::Inquiry;
+use crate::nearest::{did_you_mean, nearest_paths};
 use crate::outcome::{Evidence, Outcome, Search};
 use crate::place::{Place, Site};
+use crate::points::{held_of, points, what_happens};
 use crate::traversal::{Reached, bodies_within};
 
-pub(crate) fn check(workspace: &Workspace, call: &str, class: &LockClass, functions: &[&Function]) -> Outcome {
+pub(crate) fn check(inquiry: &Inquiry<'_, '_>, call: &str, lock: &Acquisition, functions: &[&Function]) -> Outcome {
+    let (workspace, class) = (inquiry.analysis.workspace, &lock.lock.class);
     let mut search = Search::default();
     let mut under_lock = Vec::new();
     for (body, point) in points(workspace, functions) {
-        let Some(held) = held_of(point, class) else {
-            continue;
-        };
+        let Some(held) = held_of(point, class) else { continue };
         let what = format!("{} while `{class}` is held", what_happens(point));
         search.sites.push(Site::new(workspace, point.span, &body.item, what));
-        note(&mut search, direct(workspace, call, body, point, held));
-        under_lock.push((body, point));
+        if let Some(name) = fitting(call, point) {
+            let primary = Place::new(workspace, point.span, &body.item);
+            let found = Evidence::new(Certainty::Derived, primary, format!("`{name}` runs while `{class}` is held"));
+            search.counterexamples.push(if_held(inquiry, held, held_step(workspace, body, held, found)));
+        }
+        under_lock.extend((held.must || inquiry.is_control()).then_some((body, point)));
     }
     for reached in bodies_within(workspace, &under_lock) {
-        for point in &reached.body.points {
-            note(&mut search, within_calls(workspace, call, class, &reached, point));
-        }
+        let found =
+            reached.body.points.iter().filter_map(|point| within_calls(workspace, call, class, &reached, point));
+        search.counterexamples.extend(found);
     }
+    search.doubts = inquiry.doubts(functions, Some(lock), Goal::CallUnderOwnGuard(&|subject| may_be(subject, call)));
     let vacuous = search.sites.is_empty().then(|| format!("nothing happens while `{class}` is held"));
-    search.absence(vacuous)
+    search.vouched(|path| inquiry.vouches_for(path)).absence(vacuous.or_else(|| unknown_callee(inquiry, call)))
 }
 
-fn note(search: &mut Search, found: Option<(Fit, Evidence)>) {
-    match found {
-        Some((Fit::Yes, evidence)) => search.counterexamples.push(evidence),
-        Some((Fit::Maybe, evidence)) => search.doubts.push(evidence),
-        Some((Fit::No, _)) | None => {}
+/// True if a call has the callee's name. The manifest may name its trait, another path to it, or the wrong type.
+pub(crate) fn may_be(subject: &Subject, call: &str) -> bool {
+    let Subject::Call { name, path } = subject else { return false };
+    *name == bare_name(call) || path.is_some_and(|path| bare_name(&path) == bare_name(call))
+}
+
+/// A misspelt callee is absent everywhere.
+fn unknown_callee(inquiry: &Inquiry<'_, '_>, call: &str) -> Option<String> {
+    let workspace = inquiry.analysis.workspace;
+    let fits =
+        |path| Callee::of(&Subject::Call { name: path, path: Some(path) }).is_some_and(|own| own.fit(call) == Fit::Yes);
+    let is_called =
+        || workspace.bodies().iter().flat_map(|body| &body.points).any(|point| fitting(call, point).is_some());
+    if inquiry.is_control() || inquiry.analysis.prover().paths_named(bare_name(call)).any(fits) || is_called() {
+        return None;
     }
-}
-
-fn direct(workspace: &Workspace, call: &str, body: &Body, point: &Point, held: &Held) -> Option<(Fit, Evidence)> {
-    let (fit, certainty, message) = fitting(call, point)?;
-    let primary = Place::new(workspace, point.span, &body.item);
-    let message = format!("{message} while `{}` is held", held.acquisition.lock.class);
-    Some((fit, held_step(workspace, body, held, Evidence::new(certainty, primary, message))))
+    let near = nearest_paths(call, workspace.functions().iter().map(|function| function.path.as_str()));
+    Some(format!(
+        "nothing declares or calls `{call}`, so the check cannot fail; declare a library's function in a `[[model]]`{}",
+        did_you_mean(&near)
+    ))
 }
 
 fn within_calls(
@@ -55,28 +69,19 @@ fn within_calls(
     class: &LockClass,
     reached: &Reached<'_>,
     point: &Point,
-) -> Option<(Fit, Evidence)> {
-    let (fit, mut certainty, message) = fitting(call, point)?;
-    if reached.is_assumed {
-        certainty = Certainty::Assumed("this target of a call is the one that runs".to_owned());
-    }
-    let place = Place::new(workspace, point.span, &reached.body.item);
-    let first = reached.chain.first()?;
+) -> Option<Evidence> {
+    let (name, first) = (fitting(call, point)?, reached.chain.first()?);
+    let certainty = match reached.is_assumed {
+        true => Certainty::Assumed("this target of a call is the one that runs".to_owned()),
+        false => Certainty::Derived,
+    };
     let primary = Place::new(workspace, first.span, &first.item);
-    let message = format!("{message} within a call while `{class}` is held");
+    let message = format!("`{name}` runs within a call while `{class}` is held");
     let evidence = Evidence::new(certainty, primary, message).through(workspace, &reached.chain);
-    Some((fit, evidence.because(place, format!("`{call}` runs here"))))
+    Some(evidence.because(Place::new(workspace, point.span, &reached.body.item), format!("`{call}` runs here")))
 }
 
-fn fitting(call: &str, point: &Point) -> Option<(Fit, Certainty, String)> {
-    let callee = Callee::at(point)?;
-    let name = callee.name();
-    match callee.fit(call) {
-        Fit::Yes => Some((Fit::Yes, Certainty::Derived, format!("`{name}` runs"))),
-        Fit::Maybe => {
-            let certainty = Certainty::Assumed(format!("this `{name}` is `{call}`"));
-            Some((Fit::Maybe, certainty, format!("`{name}`, which may be `{call}`, runs")))
-        }
-        Fit::No => None,
-    }
+/// The name of the callee at a point, if it is the one of the check.
+fn fitting(call: &str, point: &Point) -> Option<String> {
+    Callee::at(point).filter(|callee| callee.fit(call) == Fit::Yes).map(|callee| callee.name())
 }

@@ -1,132 +1,162 @@
-//! `lint-absent`: no finding of a lint has its primary place or a step within a function.
+//! `lint-absent`: the bug that a lint looks for is not in a function.
 //!
-//! Suppressed findings count: a comment is no evidence. Sites are the points that the lint could have looked at.
+//! A finding with a place in the function refutes, a suppressed one too: a comment is no evidence. The lint's silence
+//! proves nothing, so the prover is asked the lint's question. Sites are the points that the lint could have looked at.
 
-use interlock_lints::Finding;
-use interlock_source::{Call, Dispatch, Function, LockFamily, Point, PointKind, Span, Workspace};
+use std::collections::BTreeSet;
 
-use crate::callee::bare_name;
-use crate::check::{Analysis, points, what_happens};
+use interlock_lints::{Certainty, Finding};
+use interlock_source::{Acquisition, Function, Goal, LockFamily, Point, PointKind, Workspace};
+
+use crate::doubts::Inquiry;
 use crate::outcome::{Evidence, Outcome, Search};
 use crate::place::{Place, Site};
-use interlock_lints::Certainty;
+use crate::points::{points, what_happens};
 
-pub(crate) fn check(analysis: &Analysis<'_>, lint: &str, functions: &[&Function]) -> Outcome {
-    let workspace = analysis.workspace;
-    let subject = Subject::of(lint);
-    let mut search = Search::default();
-    for (body, point) in points(workspace, functions) {
-        if subject.concerns(point) {
-            search.sites.push(Site::new(workspace, point.span, &body.item, what_happens(point)));
-        }
-        if let Some(name) = subject.unresolved(point) {
-            let place = Place::new(workspace, point.span, &body.item);
-            let certainty = Certainty::Assumed(format!("this `{name}` is what the lint looks for"));
-            let message = format!("the target of `{name}` is not known and may concern `{lint}`");
-            search.doubts.push(Evidence::new(certainty, place, message));
-        }
-    }
-    let spans: Vec<Span> = functions.iter().map(|function| function.span).collect();
-    search.counterexamples = findings(analysis, lint, &spans);
-    let vacuous = search.sites.is_empty().then(|| format!("the function has no {} to look at", subject.noun()));
-    search.absence(vacuous)
-}
-
-fn findings(analysis: &Analysis<'_>, lint: &str, within: &[Span]) -> Vec<Evidence> {
-    let report = analysis.report();
-    let workspace: &Workspace = analysis.workspace;
-    let concerns = |finding: &Finding| finding.lint.id == lint && touches(finding, within);
-    let standing = report.findings.iter().filter(|finding| concerns(finding));
-    let mut evidence: Vec<Evidence> = standing.map(|finding| Evidence::of_finding(workspace, finding)).collect();
-    for (finding, reason) in report.suppressed.iter().filter(|(finding, _)| concerns(finding)) {
-        let found = Evidence::of_finding(workspace, finding);
-        evidence.push(Evidence { message: format!("{} (suppressed: {reason})", found.message), ..found });
-    }
-    evidence
-}
-
-fn touches(finding: &Finding, within: &[Span]) -> bool {
-    let steps = finding.steps.iter().map(|step| step.place.span);
-    let mut spans = std::iter::once(finding.primary.span).chain(steps);
-    spans.any(|span| within.iter().any(|outer| outer.file == span.file && outer.range.contains(span.range)))
-}
-
-/// What a lint looks at.
+/// The things that a lint looks at.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Subject {
-    Locks,
-    Maps,
+    /// Locks of these families, with the words for their operations.
+    Locks(&'static [LockFamily], &'static str),
     Calls,
     Tasks,
     Anything,
 }
 
-/// Calls that acquire a lock, when their receiver is one.
-const LOCK_OPERATIONS: [&str; 7] =
-    ["lock", "read", "write", "lock_owned", "read_owned", "write_owned", "upgradable_read"];
+/// The lints about a thread that comes back to a lock which it has.
+pub(crate) const REENTRIES: [&str; 4] =
+    ["reentrant-lock", "recursive-read", "dashmap-mutation-in-iteration", "dashmap-guard-reentry"];
 
-/// Calls that change a concurrent map, when their receiver is one.
-const MAP_OPERATIONS: [&str; 7] = ["insert", "remove", "entry", "get_mut", "retain", "clear", "alter"];
+pub(crate) fn check(inquiry: &Inquiry<'_, '_>, lint: &str, functions: &[&Function]) -> Outcome {
+    let workspace = inquiry.analysis.workspace;
+    let subject = Subject::of(lint);
+    let mut search = Search::default();
+    for (body, point) in points(workspace, functions).filter(|(_, point)| subject.concerns(point)) {
+        search.sites.push(Site::new(workspace, point.span, &body.item, what_happens(point)));
+    }
+    let findings =
+        inquiry.analysis.findings().filter(|(finding, _)| finding.lint.id == lint && touches(finding, functions));
+    let mut vacuous = search.sites.is_empty().then(|| nothing_to_see(workspace, lint, functions));
+    for (finding, reason) in findings {
+        if inquiry.analysis.original.is_some_and(|original| !is_about_own_lock(original, finding, functions)) {
+            vacuous = Some(format!(
+                "the control's bug is about `{}`, which the function does not use",
+                finding.locks.join("`, `")
+            ));
+            continue;
+        }
+        let found = Evidence::of_finding(workspace, finding);
+        let suppressed = reason.map(|reason| format!(" (suppressed: {reason})")).unwrap_or_default();
+        search.counterexamples.push(Evidence { message: found.message + &suppressed, ..found });
+    }
+    if !inquiry.is_control() {
+        search.doubts = doubts(inquiry, lint, functions);
+    }
+    search.vouched(|path| inquiry.vouches_for(path)).absence(vacuous)
+}
+
+/// The question of a lint, asked from above.
+fn doubts(inquiry: &Inquiry<'_, '_>, lint: &str, functions: &[&Function]) -> Vec<Evidence> {
+    let goal = match lint {
+        "unawaited-future" => Goal::LostFuture,
+        "let-underscore-guard" => Goal::LostGuard,
+        _ => Goal::Unread,
+    };
+    let mut doubts = inquiry.doubts(functions, None, goal);
+    for guard in inquiry.analysis.prover().guards_within(functions) {
+        let goal = match lint {
+            _ if matches!(guard.family, LockFamily::Cell | LockFamily::Semaphore) => continue,
+            _ if REENTRIES.contains(&lint) => Goal::Reentry(&guard),
+            "guard-across-await" if guard.blocking_guard => Goal::Suspension,
+            "lock-order-inversion" => {
+                doubts.extend(ring_through(inquiry, &guard, functions[0]));
+                Goal::HiddenOrder
+            }
+            _ => continue,
+        };
+        doubts.extend(inquiry.doubts(functions, Some(&guard), goal));
+    }
+    doubts
+}
+
+/// The lint leaves out the rings whose parties it takes never to meet.
+fn ring_through(inquiry: &Inquiry<'_, '_>, guard: &Acquisition, function: &Function) -> Option<Evidence> {
+    let (graph, class) = (inquiry.analysis.graph(), &guard.lock.class);
+    let is_on_ring = graph.rings().iter().flatten().any(|node| graph.nodes[*node].class == *class);
+    (is_on_ring && !inquiry.vouches_for(&class.to_string())).then(|| {
+        let certainty = Certainty::Assumed("the parties of that ring meet".to_owned());
+        let message = format!(
+            "`{class}` is on a ring of the lock graph (if its parties never meet, assume `call = \"{class}\"`)"
+        );
+        Evidence::new(certainty, Place::new(inquiry.analysis.workspace, guard.span, &function.path), message)
+    })
+}
+
+/// The reason why a lint has nothing to look at, with the lint that has.
+fn nothing_to_see(workspace: &Workspace, lint: &str, functions: &[&Function]) -> String {
+    let sees = |other: &&str| points(workspace, functions).any(|(_, point)| Subject::of(other).concerns(point));
+    let other = REENTRIES.into_iter().find(sees).filter(|_| REENTRIES.contains(&lint));
+    let advice = other.map(|other| format!(": `{lint}` cannot see its locks, write `lint = \"{other}\"`"));
+    format!("the function has no {} to look at{}", Subject::of(lint).noun(), advice.unwrap_or_default())
+}
+
+/// The classes that functions acquire or hold, themselves or in calls.
+pub(crate) fn locks_of(workspace: &Workspace, functions: &[&Function]) -> BTreeSet<String> {
+    let effects = points(workspace, functions).flat_map(|(body, point)| workspace.effects(body, point));
+    effects.map(|effect| effect.acquisition.lock.class.to_string()).collect()
+}
+
+/// A control that brings a lock of its own shows nothing about the function.
+fn is_about_own_lock(original: &Workspace, finding: &Finding, functions: &[&Function]) -> bool {
+    let before: Vec<&Function> =
+        functions.iter().flat_map(|function| original.find_functions(&function.path)).collect();
+    let own = locks_of(original, &before);
+    finding.locks.is_empty() || finding.locks.iter().any(|lock| own.contains(lock))
+}
+
+pub(crate) fn touches(finding: &Finding, functions: &[&Function]) -> bool {
+    let steps = finding.steps.iter().map(|step| step.place.span);
+    let mut spans = std::iter::once(finding.primary.span).chain(steps);
+    spans.any(|span| functions.iter().any(|own| own.span.file == span.file && own.span.range.contains(span.range)))
+}
 
 impl Subject {
     fn of(lint: &str) -> Subject {
+        use LockFamily::{Map, Mutex, RwLock, Semaphore};
         match lint {
-            "dashmap-mutation-in-iteration" | "dashmap-guard-reentry" => Subject::Maps,
-            "unawaited-future" | "blocking-in-async" | "swallowed-io-error" => Subject::Calls,
+            "dashmap-mutation-in-iteration" | "dashmap-guard-reentry" => {
+                Subject::Locks(&[Map], "operation on a concurrent map")
+            }
+            "reentrant-lock" => Subject::Locks(&[Mutex, RwLock], "mutex and no reader-writer lock"),
+            "recursive-read" => Subject::Locks(&[RwLock], "reader-writer lock"),
+            "lock-order-inversion" | "guard-across-await" | "temporary-guard-extended" | "let-underscore-guard" => {
+                Subject::Locks(&[Map, Mutex, RwLock, Semaphore], "acquisition and no held guard")
+            }
+            "unawaited-future" => Subject::Calls,
             "dropped-task-handle" => Subject::Tasks,
-            "reentrant-lock"
-            | "recursive-read"
-            | "lock-order-inversion"
-            | "guard-across-await"
-            | "guard-held-over-io"
-            | "guard-held-over-blocking-wait"
-            | "temporary-guard-extended"
-            | "let-underscore-guard"
-            | "callback-under-lock" => Subject::Locks,
             _ => Subject::Anything,
         }
     }
 
     fn noun(self) -> &'static str {
         match self {
-            Subject::Locks => "acquisition and no held guard",
-            Subject::Maps => "operation on a concurrent map",
+            Subject::Locks(_, noun) => noun,
             Subject::Calls => "call",
             Subject::Tasks => "started task",
             Subject::Anything => "call, acquisition or await point",
         }
     }
 
-    /// Whether the lint could look at the point.
+    /// True if the lint could look at the point.
     fn concerns(self, point: &Point) -> bool {
         match self {
-            Subject::Locks => matches!(point.kind, PointKind::Acquire(_)) || !point.held.is_empty(),
-            Subject::Maps => is_map_operation(point) || holds_map(point),
+            Subject::Locks(families, _) => {
+                matches!(&point.kind, PointKind::Acquire(own) if families.contains(&own.family))
+                    || point.held.iter().any(|held| families.contains(&held.acquisition.family))
+            }
             Subject::Calls => matches!(point.kind, PointKind::Call(_) | PointKind::FutureDropped { .. }),
             Subject::Tasks => matches!(point.kind, PointKind::Spawn(_)),
             Subject::Anything => true,
         }
     }
-
-    /// The name of an unresolved call that the lint may have had to look at.
-    fn unresolved(self, point: &Point) -> Option<&str> {
-        let PointKind::Call(Call { name, dispatch: Dispatch::Unknown, .. }) = &point.kind else {
-            return None;
-        };
-        let name = bare_name(name);
-        let is_doubt = match self {
-            Subject::Locks => LOCK_OPERATIONS.contains(&name),
-            Subject::Maps => holds_map(point) && MAP_OPERATIONS.contains(&name),
-            Subject::Calls | Subject::Tasks | Subject::Anything => false,
-        };
-        is_doubt.then_some(name)
-    }
-}
-
-fn is_map_operation(point: &Point) -> bool {
-    matches!(&point.kind, PointKind::Acquire(acquisition) if acquisition.family == LockFamily::Map)
-}
-
-fn holds_map(point: &Point) -> bool {
-    point.held.iter().any(|held| held.acquisition.family == LockFamily::Map)
 }

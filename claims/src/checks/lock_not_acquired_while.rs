@@ -1,44 +1,58 @@
 //! `lock-not-acquired-while`: a function never waits for a lock class while it holds a guard of it.
 //!
-//! Sites are the acquisitions of the class in the function and every point at which a guard of it is held. A guard
-//! that is held on some paths only counts as held. Acquisitions that never wait (`try_lock`) do not fail the check.
+//! Sites are the acquisitions of the class in the function and every point at which a guard of it is held. A callee that
+//! waits for a guard of its own counts, too. One `try_lock` does not wait; a loop of them and a timeout do.
 
 use interlock_lints::Certainty;
-use interlock_source::{Body, Effect, Function, Held, LockClass, Point, PointKind, Wait, Workspace};
+use interlock_source::{Acquisition, Body, Effect, Function, Goal, Held, LockClass, Point, PointKind, Wait, Workspace};
 
-use crate::check::{held_of, points, what_happens};
-use crate::doubts::Doubts;
-use crate::outcome::{At, Evidence, Outcome, Search};
+use crate::doubts::Inquiry;
+use crate::outcome::{Evidence, Outcome, Search};
 use crate::place::{Place, Site};
+use crate::points::{held_of, points, what_happens};
 use crate::traversal::bodies_within;
 
-pub(crate) fn check(workspace: &Workspace, class: &LockClass, functions: &[&Function]) -> Outcome {
+pub(crate) fn check(inquiry: &Inquiry<'_, '_>, lock: &Acquisition, functions: &[&Function]) -> Outcome {
+    let (workspace, class) = (inquiry.analysis.workspace, &lock.lock.class);
     let mut search = Search::default();
-    let mut doubts = Doubts::about(workspace, class);
-    let mut under_lock = Vec::new();
-    for (body, point) in points(workspace, functions) {
-        if let Some(held) = held_of(point, class) {
+    let own: Vec<_> = points(workspace, functions).collect();
+    for (body, point) in &own {
+        if held_of(point, class).is_some() {
             let what = format!("{} while `{class}` is held", what_happens(point));
             search.sites.push(Site::new(workspace, point.span, &body.item, what));
-            search.counterexamples.extend(reentries(workspace, class, body, point, held));
-            under_lock.push((body, point));
+            search.counterexamples.extend(reentries(inquiry, class, body, point));
         } else if yields_guard(point, class) {
             search.sites.push(Site::new(workspace, point.span, &body.item, what_happens(point)));
         }
     }
-    search.doubts = doubts_under_lock(workspace, &under_lock, &mut doubts);
+    let is_own = |body: &Body| functions.iter().any(|function| function.bodies.contains(&body.id));
+    for callee in bodies_within(workspace, &own).iter().filter(|callee| !callee.is_assumed && !is_own(callee.body)) {
+        search
+            .counterexamples
+            .extend(callee.body.points.iter().flat_map(|point| reentries(inquiry, class, callee.body, point)));
+    }
+    search.doubts = inquiry.doubts(functions, Some(lock), Goal::Lock(lock));
     let vacuous = search.sites.is_empty().then(|| format!("the function never holds `{class}`"));
-    search.absence(vacuous)
+    search.vouched(|path| inquiry.vouches_for(path)).absence(vacuous)
 }
 
 fn yields_guard(point: &Point, class: &LockClass) -> bool {
     matches!(&point.kind, PointKind::Acquire(acquisition) if acquisition.lock.class == *class && !acquisition.momentary)
 }
 
-fn reentries(workspace: &Workspace, class: &LockClass, body: &Body, point: &Point, held: &Held) -> Vec<Evidence> {
+fn reentries(inquiry: &Inquiry<'_, '_>, class: &LockClass, body: &Body, point: &Point) -> Vec<Evidence> {
+    let (workspace, Some(held)) = (inquiry.analysis.workspace, held_of(point, class)) else { return Vec::new() };
     let effects = workspace.effects(body, point).into_iter();
     let again = effects.filter(|effect| waits_for(effect, class) && effect.is_under(held));
-    again.map(|effect| reentry(workspace, body, point, held, &effect)).collect()
+    again.map(|effect| if_held(inquiry, held, reentry(workspace, body, point, held, &effect))).collect()
+}
+
+/// A guard that only some paths hold refutes nothing: no run may take them. A control is noticed all the same.
+pub(crate) fn if_held(inquiry: &Inquiry<'_, '_>, held: &Held, evidence: Evidence) -> Evidence {
+    if held.must || inquiry.is_control() {
+        return evidence;
+    }
+    Evidence { certainty: Certainty::Assumed("a path is taken on which the guard is held".to_owned()), ..evidence }
 }
 
 /// Whether an effect acquires the class and may wait for it.
@@ -69,28 +83,5 @@ pub(crate) fn certainty(effect: &Effect) -> Certainty {
     match effect.assumed {
         Some(assumption) => Certainty::Assumed(assumption.text().to_owned()),
         None => Certainty::Derived,
-    }
-}
-
-/// The unresolved calls that run under the lock, directly or within other calls, and may acquire it.
-fn doubts_under_lock<'w>(
-    workspace: &'w Workspace,
-    under_lock: &[(&'w Body, &'w Point)],
-    doubts: &mut Doubts<'_>,
-) -> Vec<Evidence> {
-    let mut found: Vec<Evidence> =
-        under_lock.iter().filter_map(|(body, point)| doubt_at(body, point, doubts)).collect();
-    for reached in bodies_within(workspace, under_lock) {
-        for point in &reached.body.points {
-            found.extend(doubt_at(reached.body, point, doubts).map(|doubt| doubt.through(workspace, &reached.chain)));
-        }
-    }
-    found
-}
-
-fn doubt_at(body: &Body, point: &Point, doubts: &mut Doubts<'_>) -> Option<Evidence> {
-    match &point.kind {
-        PointKind::Call(call) => doubts.of_call(call, At { span: point.span, item: &body.item }),
-        _ => None,
     }
 }

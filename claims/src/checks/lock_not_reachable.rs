@@ -1,34 +1,28 @@
 //! `lock-not-reachable`: no call chain from a function waits for a lock class.
 //!
-//! Spawned tasks and the receivers of channels are other roots: what they acquire does not count. Sites are the
-//! calls and acquisitions looked at. An unresolved call that may acquire the class leaves the check unresolved.
+//! Spawned tasks and the receivers of channels are other roots: what they acquire does not count, unless the function
+//! waits for them. Sites are the calls and acquisitions looked at.
 
-use interlock_source::{Effect, Function, LockClass, Point, PointKind, Reach, Workspace};
+use interlock_source::{Acquisition, Effect, Function, Goal, Point, PointKind, Reach, Workspace};
 
 use super::lock_not_acquired_while::{certainty, waits_for};
-use crate::check::what_happens;
-use crate::doubts::Doubts;
-use crate::outcome::{At, Evidence, Outcome, Search};
+use crate::doubts::Inquiry;
+use crate::outcome::{Evidence, Outcome, Search};
 use crate::place::{Place, Site};
+use crate::points::what_happens;
 
-pub(crate) fn check(workspace: &Workspace, class: &LockClass, functions: &[&Function]) -> Outcome {
+pub(crate) fn check(inquiry: &Inquiry<'_, '_>, lock: &Acquisition, functions: &[&Function]) -> Outcome {
+    let workspace = inquiry.analysis.workspace;
     let mut search = Search::default();
-    let mut doubts = Doubts::about(workspace, class);
     for function in functions {
         let reach = workspace.reach(function);
         search.sites.extend(sites(workspace, &reach));
-        let effects = reach.effects.iter().filter(|effect| waits_for(effect, class));
+        let effects = reach.effects.iter().filter(|effect| waits_for(effect, &lock.lock.class));
         search.counterexamples.extend(effects.map(|effect| counterexample(workspace, function, effect)));
-        if reach.cut_off {
-            let at = At { span: function.span, item: &function.path };
-            search.doubts.push(doubts.cut_off(at));
-        }
-        for (span, name, item) in &reach.unknown_calls {
-            search.doubts.extend(doubts.of_unknown(name, At { span: *span, item }));
-        }
     }
+    search.doubts = inquiry.doubts(functions, None, Goal::Lock(lock));
     let vacuous = search.sites.is_empty().then(|| "the function calls and acquires nothing".to_owned());
-    search.absence(vacuous)
+    search.vouched(|path| inquiry.vouches_for(path)).absence(vacuous)
 }
 
 fn sites(workspace: &Workspace, reach: &Reach) -> Vec<Site> {

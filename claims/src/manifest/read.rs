@@ -7,8 +7,8 @@ use toml::de::{DeTable, DeValue};
 
 use super::table::{Document, Located, Table};
 use super::{
-    Change, Check, CheckKind, Claim, Control, ControlEdit, Manifest, ManifestError, Problem, Symbol, Target,
-    TargetSource, sha256,
+    Assume, Assumed, Build, Change, Check, CheckKind, Claim, Control, ControlEdit, Manifest, ManifestError, Problem,
+    Symbol, Target, TargetSource, sha256,
 };
 use crate::nearest::{did_you_mean, nearest};
 
@@ -37,24 +37,47 @@ pub(super) fn manifest(file: &str, text: &str) -> Result<Manifest, ManifestError
     };
     let problems = document.into_problems();
     match target {
-        Some(target) if problems.is_empty() => {
-            Ok(Manifest { file: file.to_owned(), digest: sha256(text), target, claims })
+        Some((target, builds)) if problems.is_empty() => {
+            Ok(Manifest { file: file.to_owned(), digest: sha256(text), target, builds, claims })
         }
         _ => Err(failed(problems)),
     }
 }
 
-fn syntax_problem(document: &Document<'_>, error: &toml::de::Error) -> Problem {
+fn syntax_problem(document: &Document, error: &toml::de::Error) -> Problem {
     let line = document.line(error.span().unwrap_or(0..0));
     Problem { line, message: error.message().to_owned() }
 }
 
-fn target(root: &Table<'_>) -> Option<Target> {
+fn target(root: &Table<'_>) -> Option<(Target, Vec<Build>)> {
     let table = root.table("target", "`[target]`")?;
     let source = target_source(&table);
-    let features = table.texts("features");
+    let others = table.tables("build", "`[[target.build]]`");
+    let builds: Vec<Build> = std::iter::once(&table).chain(&others).map(build).collect();
+    Some((Target { source: source?, features: builds[0].features.clone() }, builds))
+}
+
+fn build(table: &Table<'_>) -> Build {
+    let no_default_features = table.flag("default_features") == Some(false);
+    let build = Build { features: table.texts("features"), cfgs: table.texts("cfg"), no_default_features };
     table.reject_unknown_keys();
-    Some(Target { source: source?, features })
+    build
+}
+
+fn assume(table: &Table<'_>) -> Option<Assume> {
+    let about = match (table.text("call"), table.text("cfg")) {
+        (Some(call), None) if call.value.contains(char::is_alphanumeric) && !call.value.contains('*') => {
+            Some(Assumed::Call(call.value))
+        }
+        (None, Some(predicate)) => Some(Assumed::Cfg(predicate.value)),
+        _ => None,
+    };
+    if about.is_none() {
+        table.document.problem(table.line, "`[[claim.assume]]` needs either `call`, a name without `*`, or `cfg`");
+    }
+    let reason = table.required("reason").value;
+    table.reject_unknown_keys();
+    Some(Assume { line: table.line, about: about?, reason })
 }
 
 fn target_source(table: &Table<'_>) -> Option<TargetSource> {
@@ -105,6 +128,7 @@ fn claim(table: &Table<'_>) -> Claim {
             .collect(),
         checks: table.tables("check", "`[[claim.check]]`").iter().map(check).collect(),
         controls: table.tables("control", "`[[claim.control]]`").iter().map(control).collect(),
+        assumes: table.tables("assume", "`[[claim.assume]]`").iter().filter_map(assume).collect(),
     };
     if claim.checks.is_empty() {
         table.document.problem(table.line, "`[[claim]]` has no `[[claim.check]]`");

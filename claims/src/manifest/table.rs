@@ -10,18 +10,19 @@ use super::Problem;
 use crate::nearest::nearest;
 
 /// A manifest's text and what is wrong in it so far.
-pub(super) struct Document<'a> {
-    text: &'a str,
+pub(super) struct Document {
+    /// The positions of its line ends.
+    newlines: Vec<usize>,
     problems: RefCell<Vec<Problem>>,
 }
 
-impl<'a> Document<'a> {
-    pub(super) fn new(text: &'a str) -> Self {
-        Document { text, problems: RefCell::default() }
+impl Document {
+    pub(super) fn new(text: &str) -> Self {
+        Document { newlines: text.match_indices('\n').map(|(at, _)| at).collect(), problems: RefCell::default() }
     }
 
     pub(super) fn line(&self, span: Range<usize>) -> usize {
-        1 + self.text.bytes().take(span.start).filter(|byte| *byte == b'\n').count()
+        1 + self.newlines.partition_point(|at| *at < span.start)
     }
 
     pub(super) fn problem(&self, line: usize, message: impl Into<String>) {
@@ -46,13 +47,13 @@ pub(super) struct Table<'a> {
     /// What the table is, for messages.
     what: &'static str,
     pub(super) line: usize,
-    pub(super) document: &'a Document<'a>,
+    pub(super) document: &'a Document,
     entries: &'a DeTable<'a>,
     known: RefCell<Vec<&'static str>>,
 }
 
 impl<'a> Table<'a> {
-    pub(super) fn new(what: &'static str, line: usize, document: &'a Document<'a>, entries: &'a DeTable<'a>) -> Self {
+    pub(super) fn new(what: &'static str, line: usize, document: &'a Document, entries: &'a DeTable<'a>) -> Self {
         Table { what, line, document, entries, known: RefCell::default() }
     }
 
@@ -65,6 +66,15 @@ impl<'a> Table<'a> {
     /// Whether the table has the key, which is known from here on.
     pub(super) fn has(&self, key: &'static str) -> bool {
         self.get(key).is_some()
+    }
+
+    pub(super) fn flag(&self, key: &'static str) -> Option<bool> {
+        let value = self.get(key)?;
+        let flag = value.get_ref().as_bool();
+        if flag.is_none() {
+            self.wrong_type(key, value, "`true` or `false`");
+        }
+        flag
     }
 
     fn wrong_type(&self, key: &str, value: &Spanned<DeValue<'_>>, expected: &str) {

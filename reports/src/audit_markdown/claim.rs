@@ -17,6 +17,8 @@ pub(crate) fn push_claim(text: &mut String, links: &Links, position: usize, resu
     text.push_str(&format!("**{}**{}\n\n", result.verdict, because(result)));
     text.push_str(&format!("- id: {}\n", code(&claim.id)));
     text.push_str(&format!("- origin: {}\n", stated(claim.origin.as_deref())));
+    let statements = claim.checks.iter().map(|check| check.kind.to_string());
+    text.push_str(&format!("- decided: {}\n", super::listed(statements)));
     text.push_str(&format!("- method: {}\n", method(result)));
     push_issue(text, result);
     text.push_str("\n### Implementation\n");
@@ -33,7 +35,7 @@ pub(crate) fn push_claim(text: &mut String, links: &Links, position: usize, resu
 /// What the verdict rests on, after its word.
 pub(crate) fn because(result: &ClaimResult) -> String {
     match &result.verdict {
-        Verdict::Verified => format!(": {}", verified(result)),
+        Verdict::Verified => format!(": {}{}", verified(result), on_assumptions(result)),
         Verdict::Refuted => format!(": {}", refuted(&result.checks)),
         Verdict::Inconclusive(why) | Verdict::NotRun(why) => format!(": {}", flat(why)),
         Verdict::Stale => ": a function that the recorded verdict rests on has changed since".to_owned(),
@@ -125,12 +127,26 @@ fn push_status(text: &mut String, result: &ClaimResult, command: &str) {
     text.push_str(&format!("\n### Status\n\n**{}**\n\n", result.verdict));
     text.push_str(&format!("- confidence: {}\n", confidence(result)));
     text.push_str(&format!("- assumptions: {}\n", assumptions(result)));
+    for assume in &result.assumed {
+        let (about, reason) = (code(&assume.about.to_string()), flat(&assume.reason));
+        text.push_str(&format!("- vouched for on line {}: {about}: {reason}\n", assume.line));
+    }
+    result.unread.iter().for_each(|unread| text.push_str(&format!("- not read: {}\n", flat(unread))));
+    result.remarks.iter().for_each(|remark| text.push_str(&format!("- remark: {}\n", flat(remark))));
     text.push_str(&format!("- re-check: {}\n", code(command)));
+}
+
+/// The words that follow a verdict or confidence which rests on somebody's word.
+pub(crate) fn on_assumptions(result: &ClaimResult) -> String {
+    match result.assumed.len() {
+        0 => String::new(),
+        n => format!(", on {}", counted(n, "assumption")),
+    }
 }
 
 fn confidence(result: &ClaimResult) -> String {
     match result.confidence {
-        Some(confidence) => format!("{confidence} ({})", result.grounds.names().join(", ")),
+        Some(confidence) => format!("{confidence} ({}){}", result.grounds.names().join(", "), on_assumptions(result)),
         None => "none, only a VERIFIED has one".to_owned(),
     }
 }

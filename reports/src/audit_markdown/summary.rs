@@ -2,7 +2,7 @@
 
 use interlock_claims::{Audit, CheckResult, ClaimResult, ControlMode, ControlResult, ControlVerdict, Status};
 
-use super::claim::because;
+use super::claim::{because, on_assumptions};
 use super::flat;
 use super::link::Links;
 use crate::coverage_text::counted;
@@ -71,7 +71,7 @@ fn row(links: &Links, position: usize, result: &ClaimResult) -> String {
         result.checks.iter().map(|check| check.outcome.sites.len()).sum::<usize>().to_string(),
         of(result.controls.iter().filter(|control| is_noticed(control)).count(), result.controls.len()),
         result.verdict.to_string(),
-        result.confidence.map_or("none".to_owned(), |confidence| confidence.to_string()),
+        result.confidence.map_or("none".to_owned(), |confidence| format!("{confidence}{}", on_assumptions(result))),
     ];
     format!("| {} |\n", cells.join(" | "))
 }

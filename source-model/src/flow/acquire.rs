@@ -22,6 +22,8 @@ impl Builder<'_> {
     ) -> Value {
         let data = self.index.fn_data(site.function);
         let acquisition = self.acquisition(site, model, values, &ty);
+        let lock = site.self_ty.as_ref().or(values.first().map(|first| &first.ty));
+        self.note_traced(|call| call.acquires = lock.map(|lock| (acquisition.clone(), lock.peeled().clone())));
         let is_future = self.index.is_future(&ty);
         let output = if is_future { self.index.awaited(&ty) } else { ty.clone() };
         let fallible = model.is_try || self.is_optional(&output);

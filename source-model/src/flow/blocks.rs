@@ -6,6 +6,7 @@ use crate::facts::Construct;
 use crate::flow::build::{Builder, Value};
 use crate::flow::exprs::merged;
 use crate::flow::graph::Op;
+use crate::flow::trace::Form;
 use crate::ir::{Block, Expr, ExprKind, LetStmt, Pat, Stmt, StmtKind};
 use crate::project::Edition;
 use crate::span::TextRange;
@@ -23,12 +24,15 @@ impl Builder<'_> {
         self.env.push(HashMap::default());
         let index = self.index;
         let is_on = |stmt: &&Stmt| index.predicate_holds(outer, stmt.cfg.as_ref());
-        let mut stmts = block.stmts.iter().filter(is_on);
-        let chosen = block.stmts.iter().rfind(is_on).and_then(conditional_value).filter(|_| block.tail.is_none());
-        if chosen.is_some() {
-            stmts.next_back();
+        let last = block.stmts.iter().rfind(is_on).filter(|_| block.tail.is_none());
+        let chosen = last.and_then(conditional_value);
+        for stmt in &block.stmts {
+            if !is_on(&stmt) {
+                self.note_off(stmt.range, stmt.cfg.as_ref());
+            } else if chosen.is_none() || !last.is_some_and(|last| std::ptr::eq(last, stmt)) {
+                self.statement(stmt);
+            }
         }
-        stmts.for_each(|stmt| self.statement(stmt));
         let value = match block.tail.as_deref().or(chosen) {
             Some(tail) => self.tail(tail, block.range, extendable),
             None => self.end_of_block(block),
@@ -67,12 +71,17 @@ impl Builder<'_> {
 
     fn statement(&mut self, stmt: &Stmt) {
         self.push_scope(false);
-        match &stmt.kind {
-            StmtKind::Let(binding) => self.let_statement(binding),
-            StmtKind::Expr(expr) => {
-                self.expr(expr);
+        let form = |_: &Self| match stmt.kind {
+            StmtKind::Let(_) => Form::Let,
+            StmtKind::Expr(_) => Form::Statement(stmt.cfg.clone()),
+        };
+        self.traced(stmt.range, form, |builder| {
+            match &stmt.kind {
+                StmtKind::Let(binding) => builder.let_statement(binding),
+                StmtKind::Expr(expr) => drop(builder.expr(expr)),
             }
-        }
+            Value::unit()
+        });
         self.pop_scope();
     }
 
@@ -93,6 +102,7 @@ impl Builder<'_> {
         self.extendable = None;
         self.extend_to = None;
         value.ty = merged(declared, value.ty);
+        self.note_declared(&value.ty);
         if binds_by_ref && !is_place(init) {
             value = self.lift(value, block);
         }
@@ -100,6 +110,7 @@ impl Builder<'_> {
             self.discard(pat, &value, init);
             self.bind(pat, value);
             self.note_bound(pat, init);
+            self.note_constant(pat);
             return;
         };
         let passed = self.new_block();

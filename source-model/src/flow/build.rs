@@ -9,11 +9,12 @@ use rustc_hash::FxHashMap as HashMap;
 use crate::facts::BodyKind;
 use crate::flow::captures::MovedIn;
 use crate::flow::extensions::Extension;
-use crate::flow::given::{FIRST_CONST, Fact};
+use crate::flow::given::Fact;
 use crate::flow::graph::{BasicBlock, Op, Place, RawBody, RawCall, SlotId, Token};
 use crate::flow::objects::Building;
 use crate::flow::tally::Tally;
-use crate::index::{FnData, Index, Owner, position};
+use crate::flow::trace::Trace;
+use crate::index::{FnData, Index, position};
 use crate::infer::TypeScope;
 use crate::ir::Name;
 use crate::locks::{Acquisition, BodyId};
@@ -21,13 +22,6 @@ use crate::objects::Construction;
 use crate::project::Edition;
 use crate::span::{FileId, Span, TextRange};
 use crate::types::{FnId, Ty};
-
-/// What lowering a function yields.
-#[derive(Debug, Default)]
-pub(crate) struct BuiltFn {
-    pub(crate) bodies: Vec<RawBody>,
-    pub(crate) tally: Tally,
-}
 
 /// What an expression yields.
 #[derive(Clone, Debug)]
@@ -197,33 +191,12 @@ pub(crate) struct Builder<'a> {
     pub(crate) yielded: HashMap<BodyId, Place>,
     /// What variables that are conditions show, by their binding: where they are false, and where they are true.
     pub(crate) conditions: HashMap<u32, [Vec<Fact>; 2]>,
-}
-
-/// Lowers a function with a body.
-pub(crate) fn build_function(index: &Index, id: FnId) -> BuiltFn {
-    let data = index.fn_data(id);
-    let Some(code) = &data.def.body else { return BuiltFn::default() };
-    let mut builder = Builder::new(index, id, data);
-    let kind = if data.def.is_async { BodyKind::AsyncFunction } else { BodyKind::Function };
-    builder.enter(kind, data.span);
-    builder.parameters(data);
-    let block = code.decode();
-    builder.note_unseen(data, &block);
-    let value = builder.block(&block);
-    builder.yields_object(&value.place);
-    let chain = if data.def.is_async { Vec::new() } else { value.chain.clone() };
-    let ty = builder.finish_with(value);
-    builder.leave();
-    let chain = builder.body_of_chain(chain, data.span);
-    builder.done.sort_by_key(|body| body.id.part);
-    builder.done[0].yields = builder.future_in(&ty).or(chain);
-    let declared = index.lower(&data.def.ret, &builder.types);
-    builder.done[0].keeps_guards = !index.may_hold_guard(&declared);
-    BuiltFn { bodies: builder.done, tally: builder.tally }
+    /// Kept for audits alone.
+    pub(crate) trace: Option<Trace>,
 }
 
 impl<'a> Builder<'a> {
-    fn new(index: &'a Index, id: FnId, data: &'a FnData) -> Builder<'a> {
+    pub(super) fn new(index: &'a Index, id: FnId, data: &'a FnData) -> Builder<'a> {
         Builder {
             index,
             function: id.0,
@@ -248,43 +221,7 @@ impl<'a> Builder<'a> {
             building: None,
             yielded: HashMap::default(),
             conditions: HashMap::default(),
-        }
-    }
-
-    fn parameters(&mut self, data: &FnData) {
-        let body = self.state().id;
-        let mut index = 0;
-        if let Some(self_param) = &data.def.self_param {
-            let own = self.types.self_ty.clone().unwrap_or(Ty::Unknown("self outside an impl"));
-            let ty = match &self_param.ty {
-                Some(written) => self.index.lower(written, &self.types),
-                None if self_param.by_ref => Ty::reference(own),
-                None => own,
-            };
-            let place = self.param_place(body, 0, &"self".into());
-            self.declare("self".into(), Value::of(ty).at(place), None);
-            index = 1;
-        }
-        debug_assert!(matches!(data.owner, Owner::Module) || self.types.self_ty.is_some());
-        for param in &data.def.params {
-            let ty = self.index.lower(&param.ty, &self.types);
-            let name = crate::flow::patterns::first_name(&param.pat).unwrap_or_else(|| "_".into());
-            let place = self.param_place(body, index, &name);
-            let slot = self.owns(&ty).then(|| self.new_slot(Some(name)));
-            if let Some(slot) = slot {
-                self.make_value(&ty, slot, data.span);
-                if self.is_bare_guard(&ty) {
-                    let token = self.new_token(Token::Given { param: index });
-                    self.op(Op::Make { token, slot });
-                }
-            }
-            let value = Value { owner: slot, ..Value::of(ty).at(place) };
-            self.bind(&param.pat, value);
-            index += 1;
-        }
-        for (at, name) in data.def.generics.consts.iter().enumerate() {
-            let place = self.param_place(body, FIRST_CONST + position(at), name);
-            self.declare(*name, Value::of(Ty::Scalar).at(place), None);
+            trace: None,
         }
     }
 
@@ -478,6 +415,7 @@ impl<'a> Builder<'a> {
     // ---- variables ----
 
     pub(crate) fn declare(&mut self, name: Name, value: Value, body: Option<BodyId>) {
+        self.trace.iter_mut().for_each(|trace| trace.shadow(name));
         let body = body.unwrap_or(self.state().id);
         let scope = self.state().scopes.iter().rposition(|scope| scope.is_block).unwrap_or(0);
         self.env.last_mut().expect("an environment").insert(name, Local { value, body, scope });

@@ -90,7 +90,7 @@ impl Builder<'_> {
         let index = self.index;
         let found = index.method_taking(receiver, name, n_args)?;
         let is_visible = |of_trait: TraitId| {
-            index.crate_of(index.trait_data(of_trait).module).is_model
+            !index.is_own_trait(of_trait)
                 || index.trait_impl_of(FnId(self.function)).is_some_and(|own| own.of_trait == Some(of_trait))
                 || index.names_trait(self.types.module, of_trait)
         };

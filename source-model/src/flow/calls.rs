@@ -10,6 +10,7 @@ use crate::flow::exprs::position_name;
 use crate::flow::given::Given;
 use crate::flow::graph::{Op, Place, RawCall, Runnable};
 use crate::flow::implicit::DISPLAY;
+use crate::flow::trace::Called;
 use crate::index::Shape;
 use crate::ir::{Expr, ExprKind, Name, TypeRef};
 use crate::locks::LockClass;
@@ -265,6 +266,7 @@ impl Builder<'_> {
         handed: Vec<(u32, Runnable)>,
     ) {
         let span = self.span(range);
+        self.note_traced(|call| _ = call.callee.get_or_insert(path.map_or(Called::Unknown, Called::Outside)));
         let dispatch = if path.is_ok() { Dispatch::Outside } else { Dispatch::Unknown };
         self.count(dispatch, span, path.err().unwrap_or_default());
         let call = RawCall {
@@ -306,11 +308,9 @@ impl Builder<'_> {
             let value = self.expr(callee);
             return self.call_value(range, &value, args, None);
         };
-        if path.qself.is_none()
-            && path.segments.len() == 1
-            && let Some(local) = self.local(&path.segments[0].name)
-        {
-            return self.call_value(range, &local.value, args, Some(&path.segments[0].name));
+        if path.qself.is_none() && path.segments.len() == 1 && self.peek(&path.segments[0].name).is_some() {
+            let value = self.expr(callee);
+            return self.call_value(range, &value, args, Some(&path.segments[0].name));
         }
         let turbofish = path.segments.last().map(|last| last.args.as_slice()).unwrap_or_default();
         let name = path.segments.last().map(|last| last.name.clone()).unwrap_or_default();
@@ -347,6 +347,7 @@ impl Builder<'_> {
 
     /// A call through a value: a closure, a function pointer, a boxed callback.
     fn call_value(&mut self, range: TextRange, callee: &Value, args: &[Expr], name: Option<&Name>) -> Value {
+        self.note_traced(|call| call.callee = Some(Called::Value));
         let callable = self.callable(&callee.ty);
         let values: Vec<Value> = args.iter().map(|arg| self.operand(arg, Construct::Argument, range)).collect();
         values.iter().for_each(|value| self.consume(value));

@@ -175,10 +175,11 @@ impl Builder<'_> {
         let entry = self.state().current;
         let module = self.types.module;
         for (at, arm) in arms.iter().enumerate() {
+            self.switch_to(entry);
             if !self.index.predicate_holds(module, arm.cfg.as_ref()) {
+                self.note_off(arm.body.range, arm.cfg.as_ref());
                 continue;
             }
-            self.switch_to(entry);
             self.continue_in_new();
             self.arm_reached(arm, &arms[..at], value);
             let bound = self.arm(value, arm, extendable);

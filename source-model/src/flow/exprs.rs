@@ -18,8 +18,8 @@ use crate::types::{CallableTy, Ty, TypeId, segment_names};
 use std::sync::Arc;
 
 impl Builder<'_> {
-    /// Lowers an expression in evaluation order.
-    pub(crate) fn expr(&mut self, expr: &Expr) -> Value {
+    /// Lowers an expression by its kind.
+    pub(super) fn untraced(&mut self, expr: &Expr) -> Value {
         let awaiting = std::mem::take(&mut self.awaiting);
         let extend_to = self.extend_to.take();
         let extendable = self.extendable.take();

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::flow::build::{Builder, Value};
 use crate::flow::graph::Runnable;
-use crate::index::position;
+use crate::index::{Index, position};
 use crate::locks::BodyId;
 use crate::objects::Construction;
 use crate::types::{CallableTy, FnId, Ty, TypeId};
@@ -34,20 +34,12 @@ impl Builder<'_> {
     pub(super) fn handed(&self, name: &str, args: &[Value]) -> Vec<(u32, Runnable)> {
         let keeps = |(_, value): &(usize, &Value)| self.callable(&value.ty).is_some();
         let mut given = args.iter().enumerate().filter(keeps).peekable();
-        if given.peek().is_none() || self.runs_at_once(name) {
+        if given.peek().is_none() || self.index.runs_at_once(name) {
             return Vec::new();
         }
         let given = given.filter_map(|(at, value)| Some((position(at), self.runnable(value)?)));
         let is_free = |body: BodyId| body.part == 0 || !self.bound.contains(&body);
         given.filter(|(_, runnable)| runnable.bodies().into_iter().all(is_free)).collect()
-    }
-
-    fn runs_at_once(&self, name: &str) -> bool {
-        let known = &self.index.well_known;
-        let has = |ty: TypeId| self.index.impls_of_type(ty).any(|data| data.fns.keys().any(|own| own == name));
-        self.index.trait_data(known.iterator).fns.keys().any(|own| own == name)
-            || has(known.option)
-            || has(known.result)
     }
 
     /// A variable of another body is used: closures between the two are bound to where it lives if they borrow it.
@@ -56,5 +48,14 @@ impl Builder<'_> {
         let borrowing: Vec<BodyId> =
             between.filter(|state| !state.takes || matches!(ty, Ty::Ref(_))).map(|state| state.id).collect();
         self.bound.extend(borrowing);
+    }
+}
+
+impl Index {
+    /// True if `Iterator`, `Option` or `Result` have a method of that name: it keeps no closure beyond its result.
+    pub(crate) fn runs_at_once(&self, name: &str) -> bool {
+        let known = &self.well_known;
+        let has = |ty: TypeId| self.impls_of_type(ty).any(|data| data.fns.keys().any(|own| own == name));
+        self.trait_data(known.iterator).fns.keys().any(|own| own == name) || has(known.option) || has(known.result)
     }
 }

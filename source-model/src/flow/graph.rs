@@ -114,6 +114,8 @@ pub(crate) enum Op {
     Await { span: Span, at: Span, polls: Box<[BodyId]> },
     /// Code that was not read: it may suspend the task.
     Unread,
+    /// An expression of the trace begins; or it ends, with the slots that own its value.
+    Mark { expr: usize, owners: Option<Box<[SlotId]>> },
     /// A task starts.
     Spawn { spawn: Box<Spawn>, span: Span },
     /// A future or handle comes to be in a slot.
@@ -181,4 +183,26 @@ pub(crate) struct RawBody {
     pub(crate) keeps_guards: bool,
     /// What is constructed in it.
     pub(crate) made: Vec<Construction>,
+}
+
+/// The blocks that the first one leads to, each before its successors but for loops.
+pub(super) fn reverse_postorder(body: &RawBody) -> Vec<u32> {
+    let mut seen = vec![false; body.blocks.len()];
+    let mut order = Vec::with_capacity(body.blocks.len());
+    // Each entry: a block, and how many of its successors have been visited.
+    let mut stack: Vec<(u32, usize)> = vec![(0, 0)];
+    seen[0] = true;
+    while let Some((block, visited)) = stack.pop() {
+        match body.blocks[block as usize].successors.iter().rev().nth(visited) {
+            Some(next) => {
+                stack.push((block, visited + 1));
+                if !std::mem::replace(&mut seen[*next as usize], true) {
+                    stack.push((*next, 0));
+                }
+            }
+            None => order.push(block),
+        }
+    }
+    order.reverse();
+    order
 }

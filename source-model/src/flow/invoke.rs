@@ -7,6 +7,7 @@ use crate::flow::calls::Site;
 use crate::flow::combined::{bounded, may_run};
 use crate::flow::exprs::merged;
 use crate::flow::graph::{Op, Place, RawCall, SlotId, Token};
+use crate::flow::trace::{Called, Form};
 use crate::index::{FnData, Owner};
 use crate::infer::TypeScope;
 use crate::ir::{ExprKind, Generics};
@@ -24,6 +25,10 @@ impl Builder<'_> {
     pub(super) fn run(&mut self, site: Site<'_>) -> Value {
         let index = self.index;
         let data = index.fn_data(site.function);
+        let Site { function, through_trait, .. } = site;
+        self.note_traced(|call| {
+            call.callee = Some(Called::Function { function, through_trait, self_ty: site.self_ty.clone() })
+        });
         let mut scope = index.fn_scope(data, site.self_ty.as_ref());
         let generics = index.all_generics(data);
         for (param, written) in data.def.generics.params.iter().zip(site.turbofish) {
@@ -110,7 +115,7 @@ impl Builder<'_> {
                         Ty::Callable(callable) => Some(&**callable),
                         _ => None,
                     };
-                    self.closure(def, expected, &given_place)
+                    self.traced(arg.range, |_| Form::Closure, |builder| builder.closure(def, expected, &given_place))
                 }
                 _ => self.operand(arg, Construct::Argument, site.range),
             };

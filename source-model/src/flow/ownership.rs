@@ -187,7 +187,7 @@ impl Builder<'_> {
 
     /// A guard that is surely there: not inside an `Option` or `Result`.
     pub(crate) fn is_bare_guard(&self, ty: &Ty) -> bool {
-        matches!(ty, Ty::Adt(id, _) if self.index.type_data(*id).model.guard.is_some())
+        self.index.is_guard(ty)
     }
 
     /// Whether every value of the type owns a guard.

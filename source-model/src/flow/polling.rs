@@ -43,8 +43,12 @@ const ABOUT_TEXT: [&str; 12] =
 
 /// Whether a macro that is given these is one that puts a text together, as those that log do.
 pub(super) fn is_about_text(name: &str, exprs: &[Expr]) -> bool {
+    is_named_as_text(name) && exprs.iter().any(|expr| matches!(expr.kind, ExprKind::Literal(Literal::Str)))
+}
+
+/// True for the name of a macro that logs or puts a text together.
+pub(crate) fn is_named_as_text(name: &str) -> bool {
     ABOUT_TEXT.iter().any(|end| name.ends_with(end))
-        && exprs.iter().any(|expr| matches!(expr.kind, ExprKind::Literal(Literal::Str)))
 }
 
 /// Whether a function does nothing: it is yet to be written, or is there for another platform.

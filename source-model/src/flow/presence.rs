@@ -213,6 +213,11 @@ impl Builder<'_> {
     /// A condition with an edge to where it fails. `slot.is_some()` and its like say what is there on each side.
     pub(super) fn plain_condition(&mut self, cond: &Expr, failed: u32) {
         self.in_scope(|builder| builder.expr(cond));
+        match self.last_constant() {
+            Some(true) => return,
+            Some(false) => return self.goto(failed),
+            None => {}
+        }
         let asked = self.asked_slot(cond);
         if asked.is_none() && !self.shows(cond) {
             self.edge(failed);

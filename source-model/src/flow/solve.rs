@@ -11,9 +11,10 @@ use crate::flow::callbacks::{self, Callback, public_call};
 use crate::flow::closures::run_of;
 use crate::flow::elsewhere::Elsewhere;
 use crate::flow::given::Claim;
-use crate::flow::graph::{Op, Place, RESULT, RawBody, RawCall, SlotId, Token};
+use crate::flow::graph::{Op, Place, RESULT, RawBody, RawCall, SlotId, Token, reverse_postorder};
 use crate::flow::held::{self, GivenGuards};
 use crate::flow::known::Known as Facts;
+use crate::flow::marks::{Mark, mark};
 use crate::flow::orders;
 use crate::flow::owned::Owned;
 use crate::ir::Name;
@@ -77,6 +78,8 @@ pub(crate) struct Solved {
     pub(crate) returns: bool,
     /// It is a future that is ready as soon as it is polled.
     pub(crate) runs_through: bool,
+    /// Of a graph with a trace.
+    pub(crate) marks: Vec<Mark>,
 }
 
 /// Solves a body, given the summaries of what it calls.
@@ -102,27 +105,6 @@ fn own_tokens(body: &RawBody, summaries: &Summaries) -> Vec<Known> {
         }
     });
     own.collect()
-}
-
-fn reverse_postorder(body: &RawBody) -> Vec<u32> {
-    let mut seen = vec![false; body.blocks.len()];
-    let mut order = Vec::with_capacity(body.blocks.len());
-    // Each entry: a block, and how many of its successors have been visited.
-    let mut stack: Vec<(u32, usize)> = vec![(0, 0)];
-    seen[0] = true;
-    while let Some((block, visited)) = stack.pop() {
-        match body.blocks[block as usize].successors.iter().rev().nth(visited) {
-            Some(next) => {
-                stack.push((block, visited + 1));
-                if !std::mem::replace(&mut seen[*next as usize], true) {
-                    stack.push((*next, 0));
-                }
-            }
-            None => order.push(block),
-        }
-    }
-    order.reverse();
-    order
 }
 
 struct Flow<'a> {
@@ -215,13 +197,12 @@ impl Flow<'_> {
                 state.keep(*slot, |token| !has_other_owner(&known[token as usize], *is_shared));
             }
             Op::Confirm { slot } => self.confirm(state, *slot),
-            Op::Refute { slot } => {
-                state.keep(*slot, |token| !is_fallible(&known[token as usize]));
-            }
+            Op::Refute { slot } => state.keep(*slot, |token| !is_fallible(&known[token as usize])),
             Op::Acquire { slot: None, .. }
             | Op::Call { result: None, .. }
             | Op::Await { .. }
             | Op::Unread
+            | Op::Mark { .. }
             | Op::Spawn { .. }
             | Op::Cloned { .. }
             | Op::Learn { .. }
@@ -356,6 +337,7 @@ impl Flow<'_> {
                 solved.runs_through = false;
                 (*span, PointKind::Await { at: *at })
             }
+            Op::Mark { expr, owners } => return solved.marks.push(mark(&self.known, state, *expr, owners.as_deref())),
             Op::Unread => {
                 solved.runs_through = false;
                 return;

@@ -100,9 +100,17 @@ impl Collector<'_, '_> {
         } else {
             TypeModel::default()
         };
-        let mut derived = item.attrs.iter().filter(|attr| attr.name == "derive").flat_map(|attr| &attr.args);
-        let derives_clone = derived.any(|path| path.rsplit("::").next() == Some("Clone"));
-        self.index.types.push(TypeData { path, module, shape, model, derives_clone, is_public: item.is_public });
+        let derived = item.attrs.iter().filter(|attr| attr.name == "derive").flat_map(|attr| &attr.args);
+        let derives = derived.filter_map(|path| path.rsplit("::").next()).map(Name::new).collect();
+        self.index.types.push(TypeData {
+            path,
+            module,
+            shape,
+            model,
+            derives,
+            range: item.range,
+            is_public: item.is_public,
+        });
         self.define(module, &item.name, Def::Type(id));
     }
 

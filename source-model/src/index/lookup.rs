@@ -72,6 +72,16 @@ impl Index {
         self.crate_of(self.type_data(ty).module).is_model
     }
 
+    /// True for a trait that the workspace declares.
+    pub(crate) fn is_own_trait(&self, of_trait: TraitId) -> bool {
+        !self.crate_of(self.trait_data(of_trait).module).is_model
+    }
+
+    /// True for a guard itself, not for what holds one.
+    pub(crate) fn is_guard(&self, ty: &Ty) -> bool {
+        matches!(ty, Ty::Adt(id, _) if self.type_data(*id).model.guard.is_some())
+    }
+
     /// Whether a type is a lock, by a model or by what it implements.
     pub(crate) fn is_lock(&self, ty: &Ty) -> bool {
         match ty {

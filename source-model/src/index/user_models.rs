@@ -1,6 +1,6 @@
 //! Models that the user wrote, in place of curated ones and of source.
 
-use super::{Def, Index, MODEL_FILES, ModuleData, position};
+use super::{Def, FnData, Index, MODEL_FILES, ModuleData, position};
 use crate::ir::Name;
 use crate::lower::parse_file;
 use crate::models::MODELS;
@@ -18,6 +18,11 @@ impl Index {
             self.add_model(&model.krate, file, &ir.items, sources);
         }
         self.pending_impls.extend(curated);
+    }
+
+    /// True for a function that a model of the user declares.
+    pub(crate) fn is_of_user_model(&self, data: &FnData) -> bool {
+        self.module(data.module).file.0 >= MODEL_FILES + position(MODELS.len())
     }
 
     /// Lets paths find the user's models before curated ones, and in place of the source that they describe.

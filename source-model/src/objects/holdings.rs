@@ -89,6 +89,11 @@ impl Workspace {
         self.objects.holdings.own.contains(field) && !is_cloned()
     }
 
+    /// True if a field is a lock, or points to one that is made for it: two such fields are two locks.
+    pub(crate) fn declares_lock(&self, field: &LockClass) -> bool {
+        !self.is_pointed_to(field) || self.objects.holdings.own.contains(field)
+    }
+
     /// Whether some construction gives two fields one object.
     #[must_use]
     pub fn share_object(&self, first: &LockClass, second: &LockClass) -> bool {

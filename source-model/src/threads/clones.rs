@@ -17,7 +17,13 @@ impl Workspace {
 pub(super) fn clonable(index: &Index) -> HashSet<Name> {
     let is_clone = |data: &&ImplData| data.trait_name().is_some_and(|name| name == "Clone");
     let written = index.impls.iter().filter(is_clone).filter_map(|data| Some(index.type_data(data.self_type?)));
-    index.types.iter().filter(|data| data.derives_clone).chain(written).map(|data| data.path).collect()
+    index
+        .types
+        .iter()
+        .filter(|data| data.derives.iter().any(|name| name == "Clone"))
+        .chain(written)
+        .map(|data| data.path)
+        .collect()
 }
 
 #[cfg(test)]

@@ -1,0 +1,57 @@
+//! A workspace with all that checks derive from it, each part made when the first check asks for it.
+
+use std::cell::OnceCell;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use interlock_lints::{Config, Finding, Level, Report, lints};
+use interlock_lockgraph::LockGraph;
+use interlock_source::{Acquisition, LockClass, PointKind, Prover, Workspace};
+
+/// One build of the target, or the target with a control's edits.
+pub(crate) struct Analysis<'w> {
+    pub(crate) workspace: &'w Workspace,
+    /// The workspace without the edits, where this is a control's.
+    pub(crate) original: Option<&'w Workspace>,
+    graph: OnceCell<LockGraph>,
+    report: OnceCell<Report>,
+    prover: OnceCell<Prover<'w>>,
+    locks: OnceCell<BTreeMap<&'w LockClass, &'w Arc<Acquisition>>>,
+}
+
+impl<'w> Analysis<'w> {
+    pub(crate) fn of(workspace: &'w Workspace, original: Option<&'w Workspace>) -> Self {
+        let (graph, report, prover, locks) = Default::default();
+        Analysis { workspace, original, graph, report, prover, locks }
+    }
+
+    pub(crate) fn graph(&self) -> &LockGraph {
+        self.graph.get_or_init(|| LockGraph::build(self.workspace))
+    }
+
+    /// The findings of every lint, also of those that are off, each with the reason of the comment that suppresses it.
+    pub(crate) fn findings(&self) -> impl Iterator<Item = (&Finding, Option<&str>)> {
+        let report = self.report.get_or_init(|| {
+            let levels = lints().map(|lint| (lint.id.to_owned(), lint.level.max(Level::Warn))).collect();
+            interlock_lints::run_by_place(self.workspace, self.graph(), &Config { levels })
+        });
+        let suppressed = report.suppressed.iter().map(|(finding, reason)| (finding, Some(reason.as_str())));
+        report.findings.iter().map(|finding| (finding, None)).chain(suppressed)
+    }
+
+    pub(crate) fn prover(&self) -> &Prover<'w> {
+        self.prover.get_or_init(|| Prover::of(self.workspace))
+    }
+
+    /// One acquisition of each lock class.
+    pub(crate) fn locks(&self) -> &BTreeMap<&'w LockClass, &'w Arc<Acquisition>> {
+        self.locks.get_or_init(|| {
+            let points = self.workspace.bodies().iter().flat_map(|body| &body.points);
+            let acquired = points.filter_map(|point| match &point.kind {
+                PointKind::Acquire(acquisition) => Some((&acquisition.lock.class, acquisition)),
+                _ => None,
+            });
+            acquired.collect()
+        })
+    }
+}

@@ -1,0 +1,161 @@
+//! One claim on its way to a verdict: its checks in every build, and the assumptions that these need.
+
+use std::cell::RefCell;
+
+use interlock_source::Workspace;
+
+use crate::analysis::Analysis;
+use crate::doubts::{Inquiry, Trail};
+use crate::neighbours::{Neighbours, pasted};
+use crate::outcome::{Outcome, Status};
+use crate::subject::counted;
+use crate::symbol_record::{named_symbols, rests_on};
+use crate::verdict::{Grounds, Verdict, confidence, verdict};
+use crate::{Assume, CheckResult, Claim, ClaimResult, ControlResult, check, mending, subject};
+
+/// Places that are named for one predicate; more are counted.
+const N_PLACES_MAX: usize = 8;
+
+/// The weight of the same bug beside what a check names.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum NextDoor {
+    Remark,
+    Doubt,
+}
+
+/// A claim whose checks have run.
+pub(super) struct Checked<'m> {
+    pub(super) claim: &'m Claim,
+    pub(super) checks: Vec<CheckResult>,
+    pub(super) trail: Trail,
+    pub(super) controls: Vec<ControlResult>,
+    pub(super) remarks: Vec<String>,
+    /// Doubts about the manifest.
+    doubts: Vec<String>,
+    assumed: Vec<Assume>,
+}
+
+impl<'m> Checked<'m> {
+    /// Runs the checks, and again without each assumption: one that changes nothing is not needed.
+    pub(super) fn of(
+        builds: &[Analysis<'_>],
+        all: &[Claim],
+        claim: &'m Claim,
+        next_door: NextDoor,
+        tell: &mut dyn FnMut(usize),
+    ) -> Checked<'m> {
+        let mut checked = Checked::assuming(builds, claim, claim.assumes.clone(), tell);
+        let mut needless = Vec::new();
+        for assume in &claim.assumes {
+            let others = checked.assumed.iter().filter(|other| *other != assume).cloned().collect();
+            let without = Checked::assuming(builds, claim, others, &mut |_| ());
+            if without.checks == checked.checks && without.doubts == checked.doubts {
+                needless.push(format!(
+                    "the assumption `{}` on line {} is not needed: remove it",
+                    assume.about, assume.line
+                ));
+                checked = without;
+            }
+        }
+        // A check that fails, or finds nothing to look at, needs none.
+        if checked.checks.iter().all(|check| check.outcome.status == Status::Pass) {
+            checked.remarks.append(&mut needless);
+        }
+        checked.doubts.extend(pasted(claim, all));
+        if next_door == NextDoor::Remark {
+            checked.remarks.append(&mut checked.doubts);
+        }
+        checked
+    }
+
+    fn assuming(
+        builds: &[Analysis<'_>],
+        claim: &'m Claim,
+        assumed: Vec<Assume>,
+        tell: &mut dyn FnMut(usize),
+    ) -> Checked<'m> {
+        let (trail, mut neighbours, mut checks) = (RefCell::default(), Neighbours::default(), Vec::new());
+        let workspaces: Vec<&Workspace> = builds.iter().map(|build| build.workspace).collect();
+        for (idx, check) in claim.checks.iter().enumerate() {
+            tell(idx);
+            let outcomes = builds.iter().enumerate().map(|(at, analysis)| {
+                let inquiry = Inquiry { analysis, assumes: &assumed, builds: &workspaces, trail: &trail };
+                let outcome = check::run(&inquiry, &check.kind);
+                if outcome.status == Status::Pass {
+                    neighbours.add(&inquiry, claim, &check.kind);
+                }
+                if at == 0 { outcome } else { in_build(at + 1, outcome) }
+            });
+            checks.extend(outcomes.reduce(Outcome::and).map(|outcome| CheckResult { check: check.clone(), outcome }));
+        }
+        if checks.iter().all(|check| check.outcome.status == Status::Pass) {
+            neighbours.add_title(
+                &Inquiry { analysis: &builds[0], assumes: &assumed, builds: &workspaces, trail: &trail },
+                claim,
+            );
+        }
+        let (remarks, doubts) = (neighbours.twins.into_iter().collect(), neighbours.doubts.into_iter().collect());
+        Checked { claim, checks, trail: trail.into_inner(), controls: Vec::new(), remarks, doubts, assumed }
+    }
+
+    pub(super) fn result(self, builds: &[Analysis<'_>]) -> ClaimResult {
+        let Checked { claim, checks, trail, controls, remarks, doubts, assumed } = self;
+        let workspaces: Vec<&Workspace> = builds.iter().map(|build| build.workspace).collect();
+        let verdict = match scope_verdict(workspaces[0], claim, verdict(&checks, &controls)) {
+            Verdict::Verified if !doubts.is_empty() => Verdict::Inconclusive(doubts.join("; ")),
+            Verdict::Inconclusive(why) => {
+                let advice = mending::for_names(&builds[0], claim);
+                Verdict::Inconclusive([why].into_iter().chain(doubts).chain(advice).collect::<Vec<_>>().join("; "))
+            }
+            verdict => verdict,
+        };
+        let (grounds, symbols) = (Grounds::of(&checks, &controls), named_symbols(workspaces[0], claim));
+        ClaimResult {
+            claim: claim.clone(),
+            confidence: confidence(&verdict, grounds),
+            verdict,
+            grounds,
+            rests_on: rests_on(&workspaces, &symbols, &checks, &trail.followed),
+            checks,
+            controls,
+            symbols,
+            assumed,
+            unread: unread(&trail),
+            remarks,
+        }
+    }
+}
+
+/// The outcome of a further build, which says so where it is not a pass.
+fn in_build(number: usize, mut outcome: Outcome) -> Outcome {
+    let prefix = format!("in build {number}: ");
+    match &mut outcome.status {
+        Status::Vacuous(why) | Status::Unresolved(why) => why.insert_str(0, &prefix),
+        Status::Fail => outcome.evidence.iter_mut().for_each(|found| found.message.insert_str(0, &prefix)),
+        Status::Pass | Status::NotRun(_) => {}
+    }
+    outcome
+}
+
+fn unread(trail: &Trail) -> Vec<String> {
+    let all: Vec<_> = trail.left_out.iter().collect();
+    let sentence = |same: &[&(String, String, u32)]| {
+        let places: Vec<String> =
+            same.iter().take(N_PLACES_MAX).map(|(_, file, line)| format!("{file}:{line}")).collect();
+        let more = if same.len() > places.len() { ", .." } else { "" };
+        format!("{} behind `cfg({})`: {}{more}", counted(same.len(), "place"), same[0].0, places.join(", "))
+    };
+    all.chunk_by(|one, other| one.0 == other.0).map(sentence).collect()
+}
+
+/// A claim whose scope names something that does not exist is not VERIFIED.
+fn scope_verdict(workspace: &Workspace, claim: &Claim, verdict: Verdict) -> Verdict {
+    if verdict != Verdict::Verified {
+        return verdict;
+    }
+    let missing = claim.scope.iter().filter_map(|symbol| subject::functions(workspace, symbol).err());
+    match missing.collect::<Vec<_>>() {
+        missing if missing.is_empty() => verdict,
+        missing => Verdict::Inconclusive(format!("scope: {}", missing.join("; "))),
+    }
+}

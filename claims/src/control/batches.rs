@@ -1,0 +1,98 @@
+//! Controls that share one analysis: none of them edits what the checks of another look into.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use interlock_source::{Name, Span};
+
+use super::{Plan, run, without_edits};
+use crate::analysis::Analysis;
+use crate::{CheckResult, Control, ControlResult, ControlVerdict};
+
+/// Up to so many controls have an analysis each, in which no other edit moves the lines of their evidence.
+const N_ALONE: usize = 16;
+
+/// A control that is ready to run.
+pub(crate) struct Trial<'a> {
+    pub(crate) control: &'a Control,
+    pub(crate) checks: &'a [CheckResult],
+    pub(crate) plan: Plan,
+    /// The functions that the checks look into.
+    pub(crate) followed: &'a BTreeSet<Name>,
+}
+
+#[derive(Default)]
+struct Batch {
+    /// Positions of its trials.
+    trials: Vec<usize>,
+    texts: BTreeMap<Span, String>,
+    edited: BTreeSet<Name>,
+    followed: BTreeSet<Name>,
+}
+
+/// The results of the trials, in their order. `announce` is told the position of each before it runs.
+pub(crate) fn run_all(
+    original: &Analysis<'_>,
+    trials: &[Trial<'_>],
+    announce: &mut dyn FnMut(usize),
+) -> Vec<ControlResult> {
+    let mut batches: Vec<Batch> = Vec::new();
+    for (at, trial) in trials.iter().enumerate() {
+        match batches.iter_mut().find(|batch| trials.len() > N_ALONE && batch.admits(trial)) {
+            Some(batch) => batch.add(at, trial),
+            None => batches.push(Batch::of(at, trial)),
+        }
+    }
+    let mut results = BTreeMap::new();
+    batches.reverse();
+    while let Some(batch) = batches.pop() {
+        let workspace = original.workspace.with_texts(&batch.texts);
+        let edited = workspace.as_ref().map(|workspace| Analysis::of(workspace, Some(original.workspace)));
+        for (at, trial) in batch.trials.iter().map(|at| (*at, &trials[*at])) {
+            announce(at);
+            let result = edited.as_ref().map(|edited| run(original, edited, trial));
+            if batch.trials.len() > 1 && result.as_ref().is_none_or(|result| batch.has_helped(trial, result)) {
+                batches.push(Batch::of(at, trial));
+                continue;
+            }
+            let overlap = || ControlVerdict::CouldNotApply("it edits a function and one within that".to_owned());
+            results.insert(at, result.unwrap_or_else(|| without_edits(trial.control, overlap())));
+        }
+    }
+    results.into_values().collect()
+}
+
+impl Trial<'_> {
+    fn edited(&self) -> impl Iterator<Item = Name> {
+        self.plan.edits.iter().map(|edit| Name::new(&edit.place.item))
+    }
+}
+
+impl Batch {
+    fn of(at: usize, trial: &Trial<'_>) -> Batch {
+        let mut batch = Batch::default();
+        batch.add(at, trial);
+        batch
+    }
+
+    fn admits(&self, trial: &Trial<'_>) -> bool {
+        let is_apart =
+            || trial.edited().all(|own| !self.followed.contains(&own)) && self.edited.is_disjoint(trial.followed);
+        self.texts == trial.plan.texts || is_apart()
+    }
+
+    fn add(&mut self, at: usize, trial: &Trial<'_>) {
+        self.trials.push(at);
+        self.texts.extend(trial.plan.texts.clone());
+        self.edited.extend(trial.edited());
+        self.followed.extend(trial.edited().chain(trial.followed.iter().copied()));
+    }
+
+    /// True if a failure goes through a function that another control has edited.
+    fn has_helped(&self, trial: &Trial<'_>, result: &ControlResult) -> bool {
+        let places =
+            result.evidence.iter().flat_map(|found| found.steps.iter().map(|step| &step.place).chain([&found.primary]));
+        places
+            .map(|place| Name::new(&place.item))
+            .any(|item| self.edited.contains(&item) && !trial.edited().any(|own| own == item))
+    }
+}

@@ -1,0 +1,112 @@
+//! The plan of a control: the text that each function has after its edits.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use interlock_source::{Edit, EditError, Function, Name, Span};
+
+use crate::analysis::Analysis;
+use crate::callee::bare_name;
+use crate::mending::{for_pattern, renamed_in, tokens, with_text};
+use crate::place::changed_lines;
+use crate::subject::{counted, no_function};
+use crate::{AppliedEdit, Change, Control, ControlEdit, Excerpt, Place};
+
+/// The edits of a control, made on text.
+#[derive(Debug, Default)]
+pub(crate) struct Plan {
+    /// The new text of each function.
+    pub(super) texts: BTreeMap<Span, String>,
+    pub(super) edits: Vec<AppliedEdit>,
+    /// The reason why an edit was made elsewhere than the manifest says.
+    pub(crate) moved: Option<String>,
+}
+
+impl Plan {
+    /// Makes the edits one after the other. `followed` are the functions that the claim's checks looked into.
+    pub(crate) fn of(analysis: &Analysis<'_>, control: &Control, followed: &BTreeSet<Name>) -> Result<Plan, String> {
+        let workspace = analysis.workspace;
+        let mut plan = Plan::default();
+        for edit in &control.edits {
+            let functions = workspace.find_functions(&edit.symbol);
+            if functions.is_empty() {
+                return Err(no_function(workspace, &edit.symbol));
+            }
+            let mut n_matches = 0;
+            for function in functions {
+                let original = workspace.text(function.span);
+                let before = plan.texts.get(&function.span).map_or(original, String::as_str);
+                let (after, matches) = match workspace.edit_text(function, before, &edit_of(&edit.change)) {
+                    Err(error @ EditError::NoMatch(_)) => {
+                        let moved =
+                            moved(analysis, function, &edit.change, followed).filter(|_| control.edits.len() == 1);
+                        let advice =
+                            || for_pattern(workspace, function, &edit.change).map(|advice| format!("; {advice}"));
+                        let (text, line) = moved.ok_or_else(|| format!("{error}{}", advice().unwrap_or_default()))?;
+                        plan.moved = Some(format!("{error}, so its text was put under the guard at line {line}"));
+                        (text, 1)
+                    }
+                    made => made.map_err(|error| error.to_string())?,
+                };
+                let lines = Excerpt::of(workspace, function.span);
+                let with = |text: &str| Excerpt { text: lines.text.replacen(original, text, 1), ..lines.clone() };
+                let (old, new) = changed_lines(&with(before), &with(&after));
+                let place = Place::of_function(workspace, function);
+                plan.edits.push(AppliedEdit { symbol: edit.symbol.clone(), place, matches, before: old, after: new });
+                plan.texts.insert(function.span, after);
+                n_matches += matches;
+            }
+            check_matches(edit, n_matches)?;
+        }
+        if plan.edits.is_empty() { Err("the control has no edit".to_owned()) } else { Ok(plan) }
+    }
+}
+
+/// The function with a control's text under its guard, and the line of that, where a refactoring has taken the pattern
+/// away and left its work: into a callee that the checks follow, or into another expression on the same variable.
+fn moved(
+    analysis: &Analysis<'_>,
+    function: &Function,
+    change: &Change,
+    followed: &BTreeSet<Name>,
+) -> Option<(String, u32)> {
+    let workspace = analysis.workspace;
+    let (_, pattern, with) = change.anchor()?;
+    let has_word = |span: Span, word: &str| workspace.digest_text(span).split(' ').any(|own| own == word);
+    let mut guarded = analysis.prover().guarded_code(function).into_iter();
+    let at = match with_text(workspace, pattern).as_slice() {
+        [callee] if followed.contains(&callee.path) => {
+            guarded.rfind(|code| has_word(*code, bare_name(&callee.path)))?
+        }
+        [] if !matches!(change, Change::Replace { .. }) && renamed_in(workspace, function, pattern).is_none() => {
+            let tokens = tokens(pattern);
+            let variable =
+                tokens.split_once(" . ").map(|(variable, _)| variable).filter(|variable| *variable != "self")?;
+            guarded.next().filter(|_| has_word(function.span, variable))?
+        }
+        _ => return None,
+    };
+    let file = workspace.file(function.span.file);
+    let (whole, code) = (file.bytes(function.span.range), file.bytes(at.range));
+    let (before, after) = (file.text().get(whole.start..code.start)?, file.text().get(code.end..whole.end)?);
+    let text = format!("{before}{{ {}; {} }}{after}", with.trim().trim_end_matches(';'), workspace.text(at));
+    Some((text, at.range.start.line))
+}
+
+/// An edit must change as many places as the manifest states, over all its functions.
+fn check_matches(edit: &ControlEdit, n_matches: usize) -> Result<(), String> {
+    if n_matches == edit.matches {
+        return Ok(());
+    }
+    let expected = counted(edit.matches, "place");
+    Err(format!("the edit of `{}` must change {expected}, it changes {n_matches}", edit.symbol))
+}
+
+fn edit_of(change: &Change) -> Edit {
+    match change.clone() {
+        Change::Replace { pattern, with } => Edit::Replace { pattern, with },
+        Change::InsertBefore { pattern, with } => Edit::InsertBefore { pattern, text: with },
+        Change::InsertAfter { pattern, with } => Edit::InsertAfter { pattern, text: with },
+        Change::InsertAtStart(text) => Edit::InsertAtStart { text },
+        Change::InsertAtEnd(text) => Edit::InsertAtEnd { text },
+    }
+}

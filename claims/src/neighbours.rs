@@ -1,0 +1,193 @@
+//! Signs that a check which passes looks at the wrong place: its bug is next door.
+
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+
+use interlock_lints::{Certainty, Level};
+use interlock_source::{BodyId, Function, Goal, Point, PointKind, SymbolPattern};
+
+use crate::checks::call_absent_under_lock::may_be;
+use crate::checks::lint_absent::{REENTRIES, locks_of, touches};
+use crate::checks::lock_not_acquired_while::waits_for;
+use crate::doubts::Inquiry;
+use crate::nearest::last_two_segments;
+use crate::outcome::{Evidence, Status};
+use crate::{Change, CheckKind, Claim, check, subject};
+
+/// The remarks on a check's surroundings.
+#[derive(Debug, Default)]
+pub(crate) struct Neighbours {
+    /// The same bug stands outside of what the check names.
+    pub(crate) doubts: BTreeSet<String>,
+    /// Functions and locks with the same name, for which the check does not fail.
+    pub(crate) twins: BTreeSet<String>,
+}
+
+impl Neighbours {
+    pub(crate) fn add(&mut self, inquiry: &Inquiry<'_, '_>, claim: &Claim, kind: &CheckKind) {
+        let Some(Ok(functions)) = kind.symbol().map(|symbol| subject::functions(inquiry.analysis.workspace, symbol))
+        else {
+            return;
+        };
+        self.add_twins(inquiry, kind, &functions);
+        self.add_callees_guards(inquiry, kind, &functions);
+        self.add_callers_guards(inquiry, kind, &functions);
+        let scope = claim.scope.iter().flat_map(|symbol| inquiry.analysis.workspace.find_functions(&symbol.pattern));
+        self.add_findings(inquiry, kind, &functions.iter().copied().chain(scope).collect::<Vec<_>>());
+    }
+
+    /// Looks for the call of `call-absent-under-lock` under a guard that a callee acquires.
+    fn add_callees_guards(&mut self, inquiry: &Inquiry<'_, '_>, kind: &CheckKind, functions: &[&Function]) {
+        let CheckKind::CallAbsentUnderLock { call, lock, .. } = kind else { return };
+        let Ok(lock) = subject::lock(inquiry.analysis, lock) else { return };
+        let doubts = inquiry.doubts(functions, Some(lock), Goal::Call(&|subject| may_be(subject, call)));
+        self.doubts.extend(doubts.first().map(|Evidence { primary, message, .. }| {
+            format!("under a callee's guard at {}:{}: {message}", primary.file, primary.range.start.line)
+        }));
+    }
+
+    /// Looks for a lock that the functions wait for and a caller holds, where the check is about no guard of their own.
+    fn add_callers_guards(&mut self, inquiry: &Inquiry<'_, '_>, kind: &CheckKind, functions: &[&Function]) {
+        if !matches!(kind, CheckKind::LockNotReachable { .. } | CheckKind::CallPresent { .. }) {
+            return;
+        }
+        let workspace = inquiry.analysis.workspace;
+        let is_named = |target: &BodyId| functions.iter().any(|function| function.bodies.first() == Some(target));
+        let calls = |point: &&Point| {
+            !point.held.is_empty() && matches!(&point.kind, PointKind::Call(call) if call.targets.iter().any(is_named))
+        };
+        for (body, point) in
+            workspace.bodies().iter().flat_map(|body| body.points.iter().filter(calls).map(move |point| (body, point)))
+        {
+            let effects = workspace.effects(body, point);
+            let mut classes = point.held.iter().map(|held| &held.acquisition.lock.class);
+            let wanted = classes.find(|class| effects.iter().any(|effect| waits_for(effect, class)));
+            self.doubts.extend(wanted.filter(|_| !inquiry.vouches_for(&body.item)).map(|class| {
+                format!(
+                    "the function waits for `{class}`, which its caller `{}` holds{}",
+                    body.item,
+                    advice(&body.item)
+                )
+            }));
+        }
+    }
+
+    /// Looks for functions and locks that the title names, as a path or with an underscore, and no check looks at.
+    pub(crate) fn add_title(&mut self, inquiry: &Inquiry<'_, '_>, claim: &Claim) {
+        let (analysis, trail) = (inquiry.analysis, inquiry.trail.borrow());
+        let mut named: Vec<String> = trail.followed.iter().map(ToString::to_string).collect();
+        for kind in claim.checks.iter().map(|check| &check.kind) {
+            named.extend(kind.to_string().split('`').skip(1).step_by(2).map(str::to_owned));
+            named.extend(
+                kind.lock()
+                    .iter()
+                    .flat_map(|name| subject::locks(analysis, name))
+                    .map(|lock| lock.lock.class.to_string()),
+            );
+            if let CheckKind::LintAbsent { within, .. } = kind {
+                named.extend(locks_of(analysis.workspace, &analysis.workspace.find_functions(&within.pattern)));
+            }
+        }
+        let words = claim
+            .title
+            .split(|c: char| !(c.is_alphanumeric() || c == '_' || c == ':'))
+            .map(|word| word.trim_matches(':'));
+        for word in words.filter(|word| word.contains("::") || word.contains('_')) {
+            let exists =
+                !analysis.workspace.find_functions(word).is_empty() || !subject::locks(analysis, word).is_empty();
+            let is_named =
+                |path: &String| SymbolPattern::new(word).matches(path) || SymbolPattern::new(path).matches(word);
+            if exists && !named.iter().any(is_named) {
+                self.doubts.insert(format!("the title names `{word}`, and no check looks at it"));
+            }
+        }
+    }
+
+    /// Runs the check on functions and locks whose type and name are the same.
+    fn add_twins(&mut self, inquiry: &Inquiry<'_, '_>, kind: &CheckKind, functions: &[&Function]) {
+        let analysis = inquiry.analysis;
+        let own = kind.lock().and_then(|name| subject::lock(analysis, name).ok());
+        let locks: Vec<_> = match own {
+            Some(own) => {
+                subject::locks(analysis, last_two_segments(&own.lock.class.to_string())).into_iter().map(Some).collect()
+            }
+            None => vec![None],
+        };
+        let aside = Inquiry { trail: &RefCell::default(), ..*inquiry };
+        for twin in
+            functions.iter().flat_map(|function| analysis.workspace.find_functions(twin_pattern(&function.path)))
+        {
+            for lock in locks.iter().filter(|lock| !functions.contains(&twin) || **lock != own) {
+                let name = match lock {
+                    Some(lock) if functions.contains(&twin) => lock.lock.class.to_string(),
+                    _ => twin.path.to_string(),
+                };
+                if !inquiry.vouches_for(&name) && check::run_on(&aside, kind, &[twin], *lock).status == Status::Fail {
+                    self.doubts
+                        .insert(format!("the check fails for `{name}`, which has the same name{}", advice(&name)));
+                }
+                self.twins
+                    .insert(format!("`{name}` has the same name as what a check names, and is no part of the claim"));
+            }
+        }
+    }
+
+    /// Looks for a certain hang on the check's locks, and for one of any lock within its functions.
+    fn add_findings(&mut self, inquiry: &Inquiry<'_, '_>, kind: &CheckKind, functions: &[&Function]) {
+        let analysis = inquiry.analysis;
+        let (lint, locks) = match kind {
+            CheckKind::LintAbsent { lint, .. } => (Some(lint.as_str()), locks_of(analysis.workspace, functions)),
+            _ => (
+                None,
+                kind.lock()
+                    .iter()
+                    .flat_map(|name| subject::locks(analysis, name))
+                    .map(|lock| lock.lock.class.to_string())
+                    .collect(),
+            ),
+        };
+        for (finding, _) in analysis
+            .findings()
+            .filter(|(finding, _)| finding.certainty == Certainty::Derived && finding.level > Level::Note)
+        {
+            let is_hang = REENTRIES.contains(&finding.lint.id);
+            let is_same_bug = lint.is_none_or(|lint| REENTRIES.contains(&lint)) && is_hang;
+            let is_same_lock = finding.locks.iter().any(|lock| locks.contains(lock));
+            let holder = &finding.steps.first().map_or(&finding.primary, |step| &step.place).item;
+            if ((is_same_bug && is_same_lock) || (is_hang && touches(finding, functions)))
+                && !inquiry.vouches_for(holder)
+            {
+                self.doubts.insert(format!(
+                    "the checks pass over a bug in `{holder}`: {}{}",
+                    finding.message,
+                    advice(holder)
+                ));
+                return;
+            }
+        }
+    }
+}
+
+/// The doubt about a claim that says something else than another with the same checks and controls: one was pasted.
+pub(crate) fn pasted(claim: &Claim, all: &[Claim]) -> Option<String> {
+    fn edits(claim: &Claim) -> impl Iterator<Item = (&String, &Change)> {
+        claim.controls.iter().flat_map(|control| &control.edits).map(|edit| (&edit.symbol, &edit.change))
+    }
+    let words = |claim: &Claim| claim.title.replace(|c: char| !c.is_alphabetic(), "");
+    let other = all.iter().find(|other| {
+        other.checks.iter().map(|check| &check.kind).eq(claim.checks.iter().map(|check| &check.kind))
+            && edits(other).eq(edits(claim))
+            && words(other) != words(claim)
+    })?;
+    Some(format!("`{}` has the same checks and controls under another title: adapt them, or join the claims", other.id))
+}
+
+/// A method by its type and name, a function by its name.
+fn twin_pattern(path: &str) -> &str {
+    let two = last_two_segments(path);
+    if two.starts_with(char::is_uppercase) { two } else { two.rsplit("::").next().unwrap_or(two) }
+}
+
+fn advice(name: &str) -> String {
+    format!(" (name it in a check; or, if the claim is not about it, assume `call = \"{name}\"`)")
+}

@@ -1,0 +1,294 @@
+//! Each rule of `docs/doubts.md`: code that comes back to a lock on a hidden way, and its twin that takes another lock.
+
+use interlock_claims::{ClaimResult, ControlMode, Manifest, Status, Verdict, run_builds};
+use interlock_source::{Edition, Sources, Workspace};
+
+const NODE: &str = "
+use std::sync::{Arc, LazyLock, Mutex, MutexGuard, mpsc};
+pub struct Node { log: Mutex<Vec<u8>>, other: Mutex<u32>, hook: Box<dyn Fn()> }
+pub struct Handle(Arc<Node>);
+static NODE: LazyLock<Node> = LazyLock::new(|| unreachable!());
+impl Node {
+    fn touch(&self) -> u8 { drop(self.TOUCHED.lock()); 0 }
+    async fn stop(&self) {}
+}
+";
+
+const NO_REENTRY: &str = "
+[[claim.check]]
+kind = 'lock-not-acquired-while'
+lock = 'Node::log'
+within = 'append'
+[[claim.control]]
+edit = 'append'
+insert_before = 'log.push(1)'
+with = 'let again = node.log.lock();'
+";
+
+fn decide(text: &str, claim: &str) -> ClaimResult {
+    let manifest = format!("[target]\npath = '.'\n[[claim]]\nid = 'c'\ntitle = 't'\n{claim}");
+    let manifest = Manifest::parse("audit.toml", &manifest).unwrap_or_else(|error| panic!("{error}"));
+    let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, text));
+    assert_eq!(workspace.coverage().unparsed, []);
+    run_builds(&manifest, &[&workspace], ControlMode::Run, &mut |_| ()).claims.remove(0)
+}
+
+/// `LOCK` in `body` stands for the statements that acquire the guard; without it they come first.
+fn program(touched: &str, items: &str, body: &str) -> String {
+    let body = if body.contains("LOCK") { body.to_owned() } else { format!("LOCK {body}") };
+    let body = body.replace("LOCK", "let mut log = node.log.lock().unwrap(); log.push(1);");
+    format!("{NODE}{items}\npub async fn append(node: &Arc<Node>, handle: &Handle, n: u8) {{ {body} }}")
+        .replace("TOUCHED", touched)
+}
+
+#[track_caller]
+fn check_twins(items: &str, body: &str) {
+    assert_ne!(decide(&program("log", items, body), NO_REENTRY).checks[0].outcome.status, Status::Pass, "{body}");
+    assert_eq!(decide(&program("other", items, body), NO_REENTRY).verdict, Verdict::Verified, "{body}");
+}
+
+#[track_caller]
+fn check_doubt(text: &str, claim: &str, expected: &str) {
+    let verdict = decide(text, claim).verdict;
+    assert!(matches!(&verdict, Verdict::Inconclusive(why) if why.contains(expected)), "{verdict:?}");
+}
+
+fn passes(check: &str, body: &str) -> bool {
+    let claim = format!("[[claim.check]]\nwithin = 'append'\n{check}");
+    decide(
+        &format!("{NODE} pub async fn append(node: &Node, n: u8, is_idle: bool) {{ {body} }}")
+            .replace("TOUCHED", "log"),
+        &claim,
+    )
+    .checks[0]
+        .outcome
+        .status
+        == Status::Pass
+}
+
+fn assuming(about: &str) -> String {
+    format!("{NO_REENTRY}[[claim.assume]]\n{about}\nreason = 'read it'\n")
+}
+
+#[test]
+fn the_traits_of_the_standard_library_are_followed() {
+    check_twins(
+        "impl Drop for Handle { fn drop(&mut self) { self.0.touch(); } }",
+        "let mut all = vec![Handle(node.clone())]; LOCK all.truncate(0);",
+    );
+    check_twins(
+        "impl From<&Handle> for u8 { fn from(own: &Handle) -> u8 { own.0.touch() } }",
+        "log.push(handle.into());",
+    );
+    check_twins(
+        "impl PartialEq for Handle { fn eq(&self, _: &Self) -> bool { self.0.touch() == 0 } }",
+        "[handle].contains(&handle);",
+    );
+    check_twins(
+        "struct Id(u8); impl Default for Id { fn default() -> Id { Id(NODE.touch()) } }",
+        "let id: Id = None.unwrap_or_default();",
+    );
+}
+
+#[test]
+fn a_derive_comes_to_the_fields() {
+    let items = "#[derive(Debug)] struct Outer<'a>(&'a Handle);
+        impl std::fmt::Debug for Handle {
+            fn fmt(&self, _: &mut std::fmt::Formatter) -> std::fmt::Result { self.0.touch(); Ok(()) }
+        }";
+    check_twins(items, r#"println!("{:?}", Outer(handle));"#);
+}
+
+#[test]
+fn a_derive_calls_what_its_attributes_name() {
+    let items = r#"#[derive(serde::Serialize)] struct Entry { #[serde(skip_serializing_if = "is_old")] term: u8 }
+        fn is_old(term: &u8) -> bool { *term < NODE.touch() }"#;
+    check_twins(items, "serde_json::to_string(&Entry { term: n });");
+}
+
+#[test]
+fn a_lazy_static_runs_its_initialiser() {
+    check_twins("static FIRST: LazyLock<u8> = LazyLock::new(|| NODE.touch());", "log.push(*FIRST);");
+}
+
+#[test]
+fn another_crate_runs_what_it_is_given() {
+    check_twins("", "backoff::retry(|| node.touch());");
+    check_twins("", "backoff::with_lock(&node.TOUCHED);");
+    let writer =
+        "impl std::io::Write for Handle { fn flush(&mut self) -> std::io::Result<()> { self.0.touch(); Ok(()) } }";
+    check_twins(writer, "let mut out = std::io::BufWriter::new(Handle(node.clone())); LOCK out.flush();");
+}
+
+#[test]
+fn waiting_for_a_task_is_waiting_for_its_locks() {
+    check_twins("", "std::thread::spawn(|| NODE.touch()).join();");
+    check_twins("", "tokio::spawn(async { NODE.touch() }).await;");
+    check_twins("", "std::thread::scope(|scope| { scope.spawn(|| node.touch()); });");
+    check_twins("", "for _ in 0..n { if node.TOUCHED.try_lock().is_ok() { break; } }");
+    check_doubt(
+        &program("other", "", "let (_, reply) = mpsc::channel::<u8>(); reply.recv();"),
+        NO_REENTRY,
+        "may wait for another task",
+    );
+    assert_eq!(
+        decide(&program("log", "", "std::thread::spawn(|| NODE.touch());"), NO_REENTRY).verdict,
+        Verdict::Verified
+    );
+}
+
+#[test]
+fn a_guard_lives_on_where_it_is_handed() {
+    check_twins("fn finish(node: &Node, log: MutexGuard<Vec<u8>>) { node.touch(); }", "finish(node, log);");
+    check_doubt(&program("other", "", "std::mem::forget(log);"), NO_REENTRY, "may keep a guard");
+}
+
+#[test]
+fn a_stored_function_is_a_doubt_until_somebody_vouches_for_it() {
+    let text = program("other", "", "(node.hook)();");
+    check_doubt(&text, NO_REENTRY, "assume `call = \"hook\"`");
+    check_doubt(&text, &assuming("call = 'touch'"), "assume `call = \"hook\"`");
+    let result = decide(&text, &assuming("call = 'hook'"));
+    assert_eq!((result.verdict, result.assumed.len(), result.remarks.len()), (Verdict::Verified, 1, 0));
+}
+
+#[test]
+fn an_assumption_that_is_not_needed_is_told() {
+    let result = decide(&program("other", "", ""), &assuming("call = 'hook'"));
+    assert_eq!((result.verdict, result.assumed.len()), (Verdict::Verified, 0));
+    assert!(result.remarks[0].contains("is not needed"), "{:?}", result.remarks);
+}
+
+#[test]
+fn an_assumption_does_not_hide_a_counterexample() {
+    assert_eq!(
+        decide(&program("log", "", "node.touch();"), &assuming("call = 'Node::touch'")).verdict,
+        Verdict::Refuted
+    );
+}
+
+#[test]
+fn code_that_was_not_read_is_in_the_way() {
+    let text = program("log", "", r#"#[cfg(feature = "metrics")] node.touch();"#);
+    check_doubt(&text, NO_REENTRY, "cfg(feature = \"metrics\")");
+    let result = decide(&text, &assuming("cfg = 'feature = \"metrics\"'"));
+    assert_eq!(result.verdict, Verdict::Verified);
+    assert!(result.unread[0].starts_with("1 place behind"), "{:?}", result.unread);
+    check_doubt(&program("other", r#"include!(concat!(env!("OUT_DIR"), "/more.rs"));"#, ""), NO_REENTRY, "include!");
+}
+
+#[test]
+fn a_call_is_present_only_on_a_live_path() {
+    let is_present = |body| passes("kind = 'call-present'\ncall = 'Node::touch'", body);
+    for live in ["node.touch();", "for _ in 0..n { node.touch(); }", "let call = || node.touch(); call();"] {
+        assert!(is_present(live), "{live}");
+    }
+    for dead in
+        ["if false { node.touch(); }", "return; node.touch();", "let call = || node.touch();", "other::make().touch();"]
+    {
+        assert!(!is_present(dead), "{dead}");
+    }
+}
+
+#[test]
+fn a_future_is_polled_only_if_nothing_can_come_between() {
+    let is_polled = |body| passes("kind = 'lint-absent'\nlint = 'unawaited-future'", body);
+    assert!(is_polled("let stop = node.stop(); node.touch(); stop.await;"));
+    assert!(!is_polled("let stop = node.stop(); if is_idle { return; } stop.await;"));
+    assert!(!is_polled("let stop = node.stop(); if is_idle { stop.await; }"));
+    assert!(!is_polled("tokio::select! { biased; _ = async {} => {} _ = node.stop() => {} }"));
+}
+
+#[test]
+fn a_guard_that_the_next_statement_consumes_guards_nothing() {
+    let is_kept = |body| passes("kind = 'lint-absent'\nlint = 'let-underscore-guard'", body);
+    assert!(is_kept("let turn = node.other.lock().ok(); node.touch();"));
+    assert!(!is_kept("let turn = node.other.lock().ok(); let turn = turn.map(|own| *own); node.touch();"));
+}
+
+#[test]
+fn a_control_calls_only_what_is_declared() {
+    let claim = NO_REENTRY.replace("let again", "node.flush_all(); let again");
+    check_doubt(&program("other", "", ""), &claim, "`flush_all`, which is declared nowhere");
+}
+
+#[test]
+fn the_same_bug_in_a_twin_function_is_a_doubt() {
+    let twin = "pub mod old { pub fn append(node: &crate::Node) { let log = node.log.lock(); node.touch(); } }";
+    let claim = NO_REENTRY.replace("'append'", "'crate::append'");
+    check_doubt(&program("log", twin, ""), &claim, "`example::old::append`, which has the same name");
+    assert_eq!(decide(&program("other", twin, ""), &claim).verdict, Verdict::Verified);
+}
+
+#[test]
+fn a_renaming_is_answered_with_the_line_to_write() {
+    let text = program("other", "", "");
+    check_doubt(&text.replace("fn append", "fn add"), NO_REENTRY, "write `within = \"example::add\"`");
+    check_doubt(&text.replace("log:", "wal:").replace(".log", ".wal"), NO_REENTRY, "write `lock = \"Node::wal\"`");
+    check_doubt(&text, &NO_REENTRY.replace("log.push", "held.push"), "write `insert_before = \"log.push(1)\"`");
+}
+
+#[test]
+fn a_verdict_rests_on_every_callee_that_was_followed() {
+    let rests_on = |shown: &str, unused: &str| {
+        let items = format!(
+            "impl From<&Handle> for u8 {{ fn from(_: &Handle) -> u8 {{ {shown} }} }} fn unused() -> u8 {{ {unused} }}"
+        );
+        decide(&program("other", &items, "log.push(handle.into());"), NO_REENTRY).rests_on
+    };
+    assert_ne!(rests_on("1", "1"), rests_on("2", "1"));
+    assert_eq!(rests_on("1", "1"), rests_on("1", "2"));
+}
+
+#[test]
+fn controls_that_share_an_analysis_are_judged_each_by_its_own_edit() {
+    let (mut text, mut manifest) = (NODE.replace("TOUCHED", "other"), "[target]\npath = '.'\n".to_owned());
+    for n in 0..20 {
+        text += &format!("pub fn f{n}(node: &Node) {{ let mut log = node.log.lock().unwrap(); log.push(1); }}\n");
+        let claim = NO_REENTRY.replace("append", &format!("f{n}"));
+        let claim = if n % 3 == 0 { claim.replace("node.log", "node.other") } else { claim };
+        manifest += &format!("[[claim]]\nid = 'c{n}'\ntitle = 't'\n{claim}");
+    }
+    let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &text));
+    let audit =
+        run_builds(&Manifest::parse("audit.toml", &manifest).unwrap(), &[&workspace], ControlMode::Run, &mut |_| ());
+    let verified: Vec<bool> = audit.claims.iter().map(|claim| claim.verdict == Verdict::Verified).collect();
+    assert_eq!(verified, (0..20).map(|n| n % 3 != 0).collect::<Vec<_>>());
+}
+
+#[test]
+fn pasted_checks_are_a_doubt() {
+    let both = format!("{NO_REENTRY}[[claim]]\nid = 'd'\ntitle = 'something else'\n{NO_REENTRY}");
+    check_doubt(&program("other", "", ""), &both, "`d` has the same checks and controls");
+}
+
+#[test]
+fn a_lock_that_a_caller_holds_is_a_doubt() {
+    let claim = "[[claim.check]]\nkind = 'call-present'\ncall = 'Node::touch'\nwithin = 'scan'";
+    let text = |touched| program(touched, "fn scan() { NODE.touch(); }", "scan();");
+    check_doubt(&text("log"), claim, "which its caller `example::append` holds");
+    assert_eq!(decide(&text("other"), claim).verdict, Verdict::Verified);
+}
+
+#[test]
+fn a_call_under_the_guard_of_a_callee_is_a_doubt() {
+    let claim = NO_REENTRY
+        .replace("lock-not-acquired-while'", "call-absent-under-lock'\ncall = 'persist'")
+        .replace("node.log.lock()", "persist()");
+    let items = "fn persist() {} fn flush(node: &Node) { let held = node.TOUCHED.lock(); persist(); }";
+    check_doubt(&program("log", items, "flush(node); LOCK"), &claim, "under a callee's guard");
+    assert_eq!(decide(&program("other", items, "flush(node); LOCK"), &claim).verdict, Verdict::Verified);
+}
+
+#[test]
+fn an_alias_of_another_build_is_in_the_way() {
+    let items = "#[cfg(not(loud))] use quiet as note; #[cfg(loud)] use noisy as note; fn quiet() {} fn noisy() { NODE.touch(); }";
+    check_doubt(&program("log", items, "note();"), NO_REENTRY, "has another `note`");
+}
+
+#[test]
+fn a_stored_function_that_locks_twice_by_itself_is_in_the_way() {
+    let items =
+        "pub fn install(node: &mut Node) { node.hook = Box::new(|| { let log = NODE.log.lock(); NODE.touch(); }); }";
+    check_twins(items, "(node.hook)(); LOCK");
+}

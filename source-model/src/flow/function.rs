@@ -1,0 +1,82 @@
+//! A function as a whole: its parameters, its block, and what it hands to its caller.
+
+use crate::facts::BodyKind;
+use crate::flow::build::{Builder, Value};
+use crate::flow::given::FIRST_CONST;
+use crate::flow::graph::{Op, RawBody, Token};
+use crate::flow::tally::Tally;
+use crate::index::{FnData, Index, Owner, position};
+use crate::types::{FnId, Ty};
+
+/// The graphs of a function, and the counts for the coverage.
+#[derive(Debug, Default)]
+pub(crate) struct BuiltFn {
+    pub(crate) bodies: Vec<RawBody>,
+    pub(crate) tally: Tally,
+}
+
+/// Lowers a function with a body.
+pub(crate) fn build_function(index: &Index, id: FnId) -> BuiltFn {
+    let mut builder = Builder::new(index, id, index.fn_data(id));
+    builder.function_body();
+    BuiltFn { bodies: builder.done, tally: builder.tally }
+}
+
+impl Builder<'_> {
+    pub(super) fn function_body(&mut self) {
+        let data = self.index.fn_data(FnId(self.function));
+        let Some(code) = &data.def.body else { return };
+        let kind = if data.def.is_async { BodyKind::AsyncFunction } else { BodyKind::Function };
+        self.enter(kind, data.span);
+        self.parameters(data);
+        let block = code.decode();
+        self.note_unseen(data, &block);
+        let value = self.block(&block);
+        self.yields_object(&value.place);
+        let chain = if data.def.is_async { Vec::new() } else { value.chain.clone() };
+        let ty = self.finish_with(value);
+        self.leave();
+        let chain = self.body_of_chain(chain, data.span);
+        self.done.sort_by_key(|body| body.id.part);
+        self.done[0].yields = self.future_in(&ty).or(chain);
+        let declared = self.index.lower(&data.def.ret, &self.types);
+        self.done[0].keeps_guards = !self.index.may_hold_guard(&declared);
+    }
+
+    fn parameters(&mut self, data: &FnData) {
+        let body = self.state().id;
+        let mut index = 0;
+        if let Some(self_param) = &data.def.self_param {
+            let own = self.types.self_ty.clone().unwrap_or(Ty::Unknown("self outside an impl"));
+            let ty = match &self_param.ty {
+                Some(written) => self.index.lower(written, &self.types),
+                None if self_param.by_ref => Ty::reference(own),
+                None => own,
+            };
+            let place = self.param_place(body, 0, &"self".into());
+            self.declare("self".into(), Value::of(ty).at(place), None);
+            index = 1;
+        }
+        debug_assert!(matches!(data.owner, Owner::Module) || self.types.self_ty.is_some());
+        for param in &data.def.params {
+            let ty = self.index.lower(&param.ty, &self.types);
+            let name = crate::flow::patterns::first_name(&param.pat).unwrap_or_else(|| "_".into());
+            let place = self.param_place(body, index, &name);
+            let slot = self.owns(&ty).then(|| self.new_slot(Some(name)));
+            if let Some(slot) = slot {
+                self.make_value(&ty, slot, data.span);
+                if self.is_bare_guard(&ty) {
+                    let token = self.new_token(Token::Given { param: index });
+                    self.op(Op::Make { token, slot });
+                }
+            }
+            let value = Value { owner: slot, ..Value::of(ty).at(place) };
+            self.bind(&param.pat, value);
+            index += 1;
+        }
+        for (at, name) in data.def.generics.consts.iter().enumerate() {
+            let place = self.param_place(body, FIRST_CONST + position(at), name);
+            self.declare(*name, Value::of(Ty::Scalar).at(place), None);
+        }
+    }
+}

@@ -1,0 +1,28 @@
+//! The guards that are held before and behind each expression of a trace.
+
+use std::sync::Arc;
+
+use crate::flow::graph::SlotId;
+use crate::flow::owned::Owned;
+use crate::flow::solve::Known;
+use crate::locks::Acquisition;
+
+/// The state at a mark that some path reaches.
+#[derive(Clone, Debug)]
+pub(crate) struct Mark {
+    /// Position of the expression in its trace.
+    pub(crate) expr: usize,
+    /// The guards that are held on some path.
+    pub(crate) held: Vec<Arc<Acquisition>>,
+    /// At the end of the expression, those of them that its value owns.
+    pub(crate) owned: Option<Vec<Arc<Acquisition>>>,
+}
+
+pub(super) fn mark(known: &[Known], state: &Owned, expr: usize, owners: Option<&[SlotId]>) -> Mark {
+    let guard = |(_, token, _): (SlotId, u32, bool)| match &known[token as usize] {
+        Known::Guard { acquisition, .. } => Some(Arc::clone(acquisition)),
+        _ => None,
+    };
+    let owned = |owners: &[SlotId]| state.iter().filter(|(slot, ..)| owners.contains(slot)).filter_map(guard).collect();
+    Mark { expr, held: state.iter().filter_map(guard).collect(), owned: owners.map(owned) }
+}

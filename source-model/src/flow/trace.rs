@@ -1,0 +1,343 @@
+//! Traces: every expression of a function with its value and its callee, as lowering met it.
+//!
+//! Only audits ask for one. A traced graph has a mark before and behind each expression, and lacks the branches that a
+//! constant condition never takes.
+
+use rustc_hash::FxHashMap as HashMap;
+
+use crate::cfg::CfgExpr;
+use crate::facts::BodyKind;
+use crate::flow::build::{Builder, Value};
+use crate::flow::exprs::merged;
+use crate::flow::graph::{Op, Place, RawBody};
+use crate::index::{Def, Index};
+use crate::infer::TypeScope;
+use crate::ir::{BinaryOp, Code, Expr, ExprKind, Literal, MacroArgs, Name, Pat, PathRef, UnaryOp};
+use crate::locks::{Acquisition, BodyId};
+use crate::resolve::Namespace;
+use crate::span::{Span, TextRange};
+use crate::types::{FnId, TraitId, Ty};
+
+/// The first part number of the bodies in a static's initialiser: no function has as many.
+const FIRST_PART_OF_STATIC: u32 = 1 << 24;
+
+/// The expressions and statements of one function, outer ones first.
+#[derive(Debug, Default)]
+pub(crate) struct Trace {
+    pub(crate) exprs: Vec<Traced>,
+    /// Positions of those that are being lowered.
+    open: Vec<usize>,
+    /// Variables that are `true` or `false` for good.
+    constants: HashMap<Name, (Place, bool)>,
+}
+
+/// An expression or statement.
+#[derive(Debug)]
+pub(crate) struct Traced {
+    pub(crate) body: BodyId,
+    pub(crate) span: Span,
+    pub(crate) form: Form,
+    pub(crate) value: Value,
+    pub(crate) parent: Option<usize>,
+    /// In order of evaluation: the receiver of a method comes first, and so does the right side of an assignment.
+    pub(crate) children: Vec<usize>,
+    pub(crate) callee: Option<Called>,
+    /// The acquisition that it is, with the type of the lock.
+    pub(crate) acquires: Option<(Acquisition, Ty)>,
+    pub(crate) constant: Option<bool>,
+}
+
+/// The kind of an expression or statement.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum Form {
+    Variable(Name),
+    Static(u32),
+    /// Any other path, by its last segment.
+    Item(Name),
+    Field(Name),
+    Method(Name),
+    Call(Name),
+    Macro {
+        name: Name,
+        is_read: bool,
+    },
+    Await,
+    Try,
+    Borrow,
+    Deref,
+    Not,
+    And,
+    Or,
+    /// Any other operator, or an index.
+    Operator,
+    /// An argument of a format string.
+    Shown,
+    Assign,
+    /// A struct, tuple or array expression, or a cast.
+    Aggregate,
+    /// A closure or async block.
+    Closure,
+    /// `if` or `match`.
+    Branch,
+    For,
+    While {
+        is_let: bool,
+    },
+    Loop,
+    Block,
+    /// `return`, `break` or `continue`.
+    Exit,
+    Literal(Option<bool>),
+    Let,
+    /// An expression statement, with the predicate that holds for it.
+    Statement(Option<CfgExpr>),
+    /// A statement or arm whose predicate does not hold.
+    Off(CfgExpr),
+    /// Syntax that is not modelled.
+    Opaque,
+    Other,
+}
+
+/// The callee of a call.
+#[derive(Clone, Debug)]
+pub(crate) enum Called {
+    /// A function of the workspace or of a model.
+    Function {
+        function: FnId,
+        through_trait: Option<TraitId>,
+        self_ty: Option<Ty>,
+    },
+    /// The first child: a closure or function pointer.
+    Value,
+    /// A function that is known by its path alone.
+    Outside(Name),
+    Unknown,
+}
+
+/// Lowers a function with a trace.
+pub(crate) fn trace_function(index: &Index, id: FnId) -> (Trace, Vec<RawBody>) {
+    let mut builder = Builder::new(index, id, index.fn_data(id));
+    builder.trace = Some(Trace::default());
+    builder.function_body();
+    (builder.trace.unwrap_or_default(), builder.done)
+}
+
+/// The trace of a static's initialiser, which a function may be the first to run.
+pub(crate) fn trace_static(index: &Index, id: u32, user: FnId) -> Trace {
+    let data = &index.statics[id as usize];
+    let Some(init) = &data.def.init else { return Trace::default() };
+    let mut builder = Builder::new(index, user, index.fn_data(user));
+    builder.trace = Some(Trace::default());
+    builder.types = TypeScope::of_module(data.module);
+    builder.file = index.module(data.module).file;
+    builder.n_parts = FIRST_PART_OF_STATIC;
+    builder.enter(BodyKind::Closure, builder.span(init.range));
+    builder.expr(&init.decode());
+    builder.trace.unwrap_or_default()
+}
+
+impl Builder<'_> {
+    /// Lowers an expression in evaluation order.
+    pub(crate) fn expr(&mut self, expr: &Expr) -> Value {
+        self.traced(expr.range, |builder| builder.form_of(expr), |builder| builder.untraced(expr))
+    }
+
+    /// Runs `lower`, and notes its value where a trace is kept.
+    pub(super) fn traced(
+        &mut self,
+        range: TextRange,
+        form: impl FnOnce(&Self) -> Form,
+        lower: impl FnOnce(&mut Self) -> Value,
+    ) -> Value {
+        if self.trace.is_none() {
+            return lower(self);
+        }
+        self.open_traced(range, form(self));
+        let value = lower(self);
+        self.close_traced(&value);
+        value
+    }
+
+    fn open_traced(&mut self, range: TextRange, form: Form) {
+        let (body, span) = (self.state().id, self.span(range));
+        let Some(trace) = &mut self.trace else { return };
+        let (at, parent) = (trace.exprs.len(), trace.open.last().copied());
+        let (value, children) = (Value::unit(), Vec::new());
+        trace.exprs.push(Traced {
+            body,
+            span,
+            form,
+            value,
+            parent,
+            children,
+            callee: None,
+            acquires: None,
+            constant: None,
+        });
+        parent.into_iter().for_each(|parent| trace.exprs[parent].children.push(at));
+        trace.open.push(at);
+        self.op(Op::Mark { expr: at, owners: None });
+    }
+
+    fn close_traced(&mut self, value: &Value) {
+        let Some((at, trace)) = self.trace.as_mut().and_then(|trace| Some((trace.open.pop()?, trace))) else { return };
+        let is_generic = !self.types.generics.is_empty() || matches!(self.types.self_ty, Some(Ty::Param(..)));
+        let ty = if is_generic { value.ty.clone() } else { without_params(&value.ty) };
+        trace.exprs[at].value = Value { ty, ..value.clone() };
+        trace.exprs[at].constant = trace.constant_of(self.index, at);
+        self.op(Op::Mark { expr: at, owners: Some(value.slots().into()) });
+    }
+
+    /// Notes more of the expression that is being lowered.
+    pub(super) fn note_traced(&mut self, note: impl FnOnce(&mut Traced)) {
+        if let Some(trace) = &mut self.trace
+            && let Some(at) = trace.open.last()
+        {
+            note(&mut trace.exprs[*at]);
+        }
+    }
+
+    /// Notes code that is left out.
+    pub(super) fn note_off(&mut self, range: TextRange, predicate: Option<&CfgExpr>) {
+        if let Some(predicate) = predicate {
+            self.traced(range, |_| Form::Off(predicate.clone()), |_| Value::unit());
+        }
+    }
+
+    /// The constant that the expression lowered last is.
+    pub(super) fn last_constant(&self) -> Option<bool> {
+        let trace = self.trace.as_ref()?;
+        trace.exprs[*trace.exprs[*trace.open.last()?].children.last()?].constant
+    }
+
+    /// Fills what is open in the type of the expression lowered last from that of its variable.
+    pub(super) fn note_declared(&mut self, declared: &Ty) {
+        if let Some(trace) = &mut self.trace
+            && let Some(&at) = trace.open.last().and_then(|open| trace.exprs[*open].children.last())
+        {
+            trace.exprs[at].value.ty = merged(trace.exprs[at].value.ty.clone(), without_params(declared));
+        }
+    }
+
+    /// Notes a variable that was just bound to a constant.
+    pub(super) fn note_constant(&mut self, pat: &Pat) {
+        if let (Pat::Bind { name, mutable: false, by_ref: false, .. }, Some(constant)) = (pat, self.last_constant())
+            && let (Some(local), Some(trace)) = (self.peek(name), &mut self.trace)
+        {
+            trace.constants.insert(*name, (local.value.place, constant));
+        }
+    }
+
+    fn form_of(&self, expr: &Expr) -> Form {
+        match &expr.kind {
+            ExprKind::Path(path) => self.form_of_path(path),
+            ExprKind::Field { name, .. } => Form::Field(*name),
+            ExprKind::MethodCall { method, .. } => Form::Method(*method),
+            ExprKind::Call { callee, .. } => Form::Call(match &callee.kind {
+                ExprKind::Path(path) => last_name(path),
+                _ => Name::default(),
+            }),
+            ExprKind::Macro(call) => Form::Macro {
+                name: call.path.last().copied().unwrap_or_default(),
+                is_read: !matches!(call.args, MacroArgs::Unread),
+            },
+            ExprKind::Repeat { .. } => Form::Macro { name: "vec".into(), is_read: true },
+            ExprKind::Await(_) => Form::Await,
+            ExprKind::Try(_) => Form::Try,
+            ExprKind::Ref(_) => Form::Borrow,
+            ExprKind::Deref(_) => Form::Deref,
+            ExprKind::Unary { op: UnaryOp::Not, .. } => Form::Not,
+            ExprKind::Unary { op: UnaryOp::Debug | UnaryOp::Display, .. } => Form::Shown,
+            ExprKind::Binary { op: BinaryOp::And, .. } => Form::And,
+            ExprKind::Binary { op: BinaryOp::Or, .. } => Form::Or,
+            ExprKind::Unary { .. } | ExprKind::Binary { .. } | ExprKind::AssignOp { .. } | ExprKind::Index { .. } => {
+                Form::Operator
+            }
+            ExprKind::Assign { .. } => Form::Assign,
+            ExprKind::Struct { .. } | ExprKind::Tuple(_) | ExprKind::Array(_) | ExprKind::Cast { .. } => {
+                Form::Aggregate
+            }
+            ExprKind::Closure(_) | ExprKind::Async { .. } => Form::Closure,
+            ExprKind::If { .. } | ExprKind::Match { .. } => Form::Branch,
+            ExprKind::For { .. } => Form::For,
+            ExprKind::While { cond, .. } => Form::While { is_let: matches!(cond.kind, ExprKind::Let { .. }) },
+            ExprKind::Loop { .. } => Form::Loop,
+            ExprKind::Block { label: None, .. } => Form::Block,
+            ExprKind::Return(_) | ExprKind::Break { .. } | ExprKind::Continue { .. } => Form::Exit,
+            ExprKind::Literal(Literal::Bool(value)) => Form::Literal(Some(*value)),
+            ExprKind::Literal(_) => Form::Literal(None),
+            ExprKind::Opaque => Form::Opaque,
+            ExprKind::Block { .. } | ExprKind::Let { .. } | ExprKind::Range(_) => Form::Other,
+        }
+    }
+
+    fn form_of_path(&self, path: &PathRef) -> Form {
+        let name = last_name(path);
+        if path.qself.is_none() && path.segments.len() == 1 && self.peek(&name).is_some() {
+            return Form::Variable(name);
+        }
+        match self.index.resolve_path(self.types.module, path, Namespace::Values).map(|found| found.def) {
+            Some(Def::Static(id)) => Form::Static(id),
+            _ => Form::Item(name),
+        }
+    }
+}
+
+impl Trace {
+    /// A variable of that name is declared: it is not the constant that an earlier one was.
+    pub(super) fn shadow(&mut self, name: Name) {
+        self.constants.remove(&name);
+    }
+
+    /// The expressions around one, from the inside out.
+    pub(crate) fn ancestors(&self, at: usize) -> impl Iterator<Item = usize> {
+        std::iter::successors(self.exprs[at].parent, |at| self.exprs[*at].parent)
+    }
+
+    /// An expression and all within it.
+    pub(crate) fn within(&self, at: usize) -> &[Traced] {
+        let last = std::iter::successors(Some(at), |at| self.exprs[*at].children.last().copied()).last();
+        &self.exprs[at..=last.unwrap_or(at)]
+    }
+
+    fn constant_of(&self, index: &Index, at: usize) -> Option<bool> {
+        let expr = &self.exprs[at];
+        let mut parts = expr.children.iter().map(|child| self.exprs[*child].constant);
+        match expr.form {
+            Form::Literal(value) => value,
+            Form::Not => parts.next()?.map(|value| !value),
+            Form::Block => parts.next_back()?,
+            Form::And | Form::Or => {
+                let (decides, both) = (Some(expr.form == Form::Or), [parts.next()?, parts.next()?]);
+                if both.contains(&decides) { decides } else { both[0].and(both[1]) }
+            }
+            Form::Variable(name) => {
+                let (place, value) = self.constants.get(&name)?;
+                (place.path.is_some() && *place == expr.value.place).then_some(*value)
+            }
+            Form::Static(id) => {
+                let def = &index.statics[id as usize].def;
+                def.init.as_ref().and_then(Code::flag).filter(|_| def.is_const)
+            }
+            _ => None,
+        }
+    }
+}
+
+/// The type with the parameters that a callee left open, as in the result of `Vec::new()`, as unknown ones.
+fn without_params(ty: &Ty) -> Ty {
+    let all = |types: &[Ty]| types.iter().map(without_params).collect();
+    match ty {
+        Ty::Param(..) => Ty::Unknown("inferred type argument"),
+        Ty::Adt(id, args) => Ty::Adt(*id, all(args)),
+        Ty::Outside(path, args) => Ty::Outside(*path, all(args)),
+        Ty::Tuple(parts) => Ty::Tuple(all(parts)),
+        Ty::Ref(inner) => Ty::reference(without_params(inner)),
+        Ty::Slice(inner) => Ty::Slice(without_params(inner).into()),
+        other => other.clone(),
+    }
+}
+
+fn last_name(path: &PathRef) -> Name {
+    path.segments.last().map(|last| last.name).unwrap_or_default()
+}

@@ -1,0 +1,294 @@
+//! The events of a body: one for each expression that may run something, and for each point of the flow.
+
+use std::sync::Arc;
+
+use crate::cfg::CfgExpr;
+use crate::facts::{Point, PointKind};
+use crate::flow::polling::is_named_as_text;
+use crate::flow::trace::Form;
+use crate::ir::Name;
+use crate::locks::{BodyId, LockFamily};
+use crate::prover::leads::{Escaped, Event, Lead, Node, Use};
+use crate::prover::lowered::{Cursor, Lowered, first_segment, last_segment};
+use crate::prover::values::{Origin, Walk};
+use crate::prover::{DoubtStep, Prover, Subject};
+use crate::types::{FnId, Ty};
+
+/// Crates whose macros hand a text to whatever was installed to take it.
+const LOGGING: [&str; 5] = ["log", "slog", "tracing", "tracing_core", "tracing_subscriber"];
+
+/// Macros that run nothing.
+const INERT: [&str; 13] = [
+    "cfg",
+    "column",
+    "concat",
+    "env",
+    "file",
+    "include_bytes",
+    "include_str",
+    "line",
+    "matches",
+    "module_path",
+    "option_env",
+    "pin",
+    "stringify",
+];
+
+impl Prover<'_> {
+    pub(super) fn body_events(&self, body: BodyId) -> Vec<Event> {
+        let function = FnId(body.function);
+        if self.index.fn_data(function).is_model {
+            return Vec::new();
+        }
+        let lowered = self.lowered(function);
+        let Some(points) = lowered.points.get(body.part as usize) else { return Vec::new() };
+        let mut events: Vec<Event> = self.exprs(&lowered).filter(|expr| expr.body == body).map(Cursor::event).collect();
+        events.extend(self.exprs(&lowered).filter(|expr| expr.body == body).filter_map(Cursor::event_within));
+        events.extend(points.iter().filter_map(|point| point_event(&lowered, point)));
+        events.retain(|event| !event.leads.is_empty());
+        if body.part == 0 {
+            events.extend(self.unread_of_function(&lowered));
+            events.push(self.entry_event(function));
+        }
+        events
+    }
+
+    /// A function is called, and `#[instrument]` shows its arguments.
+    fn entry_event(&self, function: FnId) -> Event {
+        let (index, data) = (&self.index, self.index.fn_data(function));
+        let mut leads = vec![Lead::Callee];
+        let text = self.workspace.digest_text(data.span);
+        let attributes = text.split(" fn ").next().filter(|head| head.starts_with('#')).unwrap_or_default();
+        if attributes.contains("instrument") {
+            let scope = index.fn_scope(data, None);
+            let walk = Walk { index, used: Use::Format, origin: Origin::Given, function: Some(function), class: None };
+            let types = data.def.params.iter().map(|param| index.lower(&param.ty, &scope)).chain(scope.self_ty.clone());
+            types.for_each(|ty| walk.through(&ty, &mut leads));
+            let called = attributes.split(" (").filter_map(|before| Name::find(before.rsplit(' ').next()?));
+            leads.extend(called.flat_map(|name| self.named(name)).map(Lead::may_call));
+        }
+        Event { step: Some(self.function_step(function)), leads, ..Event::default() }
+    }
+
+    pub(super) fn function_step(&self, function: FnId) -> DoubtStep {
+        let data = self.index.fn_data(function);
+        DoubtStep {
+            span: data.span,
+            item: data.path,
+            subject: Subject::Call { name: data.name, path: Some(data.path) },
+        }
+    }
+}
+
+/// A point says better than the expressions when a future is polled, a closure called or a value dropped.
+fn point_event(lowered: &Lowered, point: &Point) -> Option<Event> {
+    let (name, path, leads) = match &point.kind {
+        PointKind::Call(call) => {
+            let targets = call.targets.iter().map(|target| Lead::Calls(*target));
+            (call.name, call.path, targets.chain([Lead::Callee]).collect())
+        }
+        PointKind::Acquire(acquisition) => {
+            let path = format!("{}::{}", acquisition.lock_type, acquisition.operation).into();
+            (acquisition.operation, Some(path), vec![Lead::Acquires(Arc::clone(acquisition))])
+        }
+        PointKind::Await { .. } => ("await".into(), None, vec![Lead::Suspends]),
+        _ => return None,
+    };
+    let step = Some(DoubtStep { span: point.span, item: lowered.item, subject: Subject::Call { name, path } });
+    let held = point.held.iter().map(|held| Arc::clone(&held.acquisition)).collect();
+    Some(Event { step, held, in_loop: None, leads })
+}
+
+impl Cursor<'_> {
+    pub(super) fn event(self) -> Event {
+        let (mut step, mut leads) = (self.step(), Vec::new());
+        let krate = first_segment(&self.lowered.item).into();
+        match &self.form {
+            Form::Off(predicate) => {
+                step.subject = Subject::Cfg { krate, predicate: predicate.clone() };
+                leads.push(Lead::Unread("has code here that was not read".into()));
+            }
+            // Other builds lack this statement, and keep the guards that it drops.
+            Form::Statement(Some(predicate)) => {
+                step.subject = Subject::Cfg { krate, predicate: CfgExpr::Not(Box::new(predicate.clone())) };
+                let dropped = self.guards().before.iter().filter(|guard| !self.guards().after.contains(guard));
+                leads.extend(dropped.map(|guard| Lead::Escapes(Escaped::Of(Arc::clone(guard)))));
+            }
+            _ => self.leads(&mut leads),
+        }
+        let mut held = self.guards().before.clone();
+        let n_operands = match self.form {
+            Form::Loop | Form::While { .. } | Form::Block | Form::Branch => 0,
+            Form::For => 1,
+            _ => usize::MAX,
+        };
+        held.extend(self.operands().take(n_operands).flat_map(|operand| operand.guards().after.iter().cloned()));
+        let in_loop = self.innermost_loop().map(|outer| outer.guards().before.clone());
+        Event { step: Some(step), held, in_loop, leads }
+    }
+
+    /// The event of what a map does under the lock of a shard: it compares keys, drops values, and calls closures.
+    pub(super) fn event_within(self) -> Option<Event> {
+        let (acquisition, _) =
+            self.acquires.as_ref().filter(|(own, _)| own.family == LockFamily::Map || own.momentary)?;
+        let mut leads = Vec::new();
+        self.call_leads(&mut leads);
+        leads.retain(|lead| !matches!(lead, Lead::Acquires(_) | Lead::Callee | Lead::Waits));
+        Some(Event { step: Some(self.step()), held: vec![Arc::new(acquisition.clone())], in_loop: None, leads })
+    }
+
+    fn leads(self, leads: &mut Vec<Lead>) {
+        let on_operands =
+            |used: Use, leads: &mut Vec<Lead>| self.operands().for_each(|operand| operand.used(used, leads));
+        self.call_leads(leads);
+        match self.form {
+            Form::Static(id) => leads.push(Lead::May(Node::Static(id, self.lowered.function))),
+            Form::Item(name) => self.item_leads(name, leads),
+            Form::Closure if !self.is_detached() => {
+                leads.extend(
+                    self.children.first().map(|code| Lead::May(Node::Body(self.lowered.trace.exprs[*code].body))),
+                );
+            }
+            Form::Macro { name, is_read } => self.macro_leads(name, is_read, leads),
+            Form::Await => self.operands().for_each(|future| future.polled(leads)),
+            Form::Method(name) if name == "join" || name == "block_on" => {
+                self.operands().next_back().into_iter().for_each(|future| future.polled(leads))
+            }
+            Form::For if self.acquires.is_none() => self.operands().take(1).for_each(|head| head.used(Use::Run, leads)),
+            Form::Try => {
+                let results = self.operands().filter(|own| own.value.ty.head() != Some(self.index().well_known.option));
+                results.for_each(|result| self.implementations(&["From"], Some(&result.value.ty.arg(1)), None, leads));
+            }
+            Form::Operator | Form::Not => {
+                on_operands(Use::Operate, leads);
+                // The operators of a map insert, get and remove.
+                let maps = self.operands().filter(|own| self.index().is_lock(own.value.ty.peeled()));
+                maps.for_each(|map| map.used(Use::Reach, leads));
+            }
+            Form::Shown => on_operands(Use::Format, leads),
+            Form::Opaque => leads.push(Lead::Unread("has syntax that was not read".into())),
+            _ => {}
+        }
+        self.dereferences(leads);
+        if self.may_be_dropped() {
+            self.used(Use::Drop, leads);
+        }
+        self.escapes(leads);
+        leads.extend(self.polling());
+        leads.extend((self.callee.is_some() && self.name().starts_with("block_on")).then_some(Lead::Suspends));
+        leads.extend(self.loses_future().then_some(Lead::LosesFuture));
+        leads.extend(self.loses_guard().then_some(Lead::LosesGuard));
+    }
+
+    /// Adds what polling its value runs. The call of an `async fn` has said that itself.
+    fn polled(self, leads: &mut Vec<Lead>) {
+        if self.declaration().is_some_and(|data| data.is_async) {
+            return;
+        }
+        self.used(Use::Run, leads);
+        let is_taken_out = matches!(self.name().as_str(), "unwrap" | "expect" | "clone" | "as_mut");
+        let is_unknown =
+            matches!(self.value.ty.peeled(), Ty::Unknown(_) | Ty::Outside(..)) && self.value.within.is_empty();
+        let is_awaited = self.around().next().is_some_and(|outer| outer.name() != "join");
+        leads.extend((is_unknown && is_awaited && (self.callee.is_none() || is_taken_out)).then_some(Lead::Waits));
+    }
+
+    /// A function by its name may be called by whoever gets it.
+    fn item_leads(self, name: Name, leads: &mut Vec<Lead>) {
+        if self.is_detached() {
+            return;
+        }
+        let index = self.index();
+        if let Ty::Callable(callable) = &self.value.ty {
+            self.used(Use::Run, leads);
+            // A function of a library may acquire what it takes.
+            let locks = callable.params.iter().filter(|ty| callable.body.is_none() && index.is_lock(ty.peeled()));
+            leads.extend(locks.map(|lock| Lead::Exposes(None, lock.peeled().clone())));
+        } else if name.starts_with(char::is_lowercase) {
+            leads.extend(self.prover.named(name).map(Lead::may_call));
+        }
+        if name == "to_string" {
+            self.implementations(&["Display"], None, None, leads);
+        }
+        leads.extend(matches!(name.as_str(), "join" | "recv" | "wait").then_some(Lead::Waits));
+        leads.push(Lead::Callee);
+        self.by_result(leads);
+    }
+
+    fn macro_leads(self, name: Name, is_read: bool, leads: &mut Vec<Lead>) {
+        if INERT.contains(&name.as_str()) {
+            return;
+        }
+        if !is_read || name == "include" || self.prover.workspace.sources.macros.defines(name) {
+            leads.push(Lead::Unread("stands for code that was not read".into()));
+        }
+        leads.push(Lead::Callee);
+        let uses: &[Use] = match name.as_str() {
+            "vec" | "smallvec" => &[Use::Clone],
+            "join" | "try_join" | "select" | "select_biased" => {
+                let futures: Vec<_> =
+                    self.operands().filter(|own| !matches!(own.form, Form::Block | Form::Exit)).collect();
+                return futures.into_iter().for_each(|future| future.polled(leads));
+            }
+            "write" | "writeln" | "panic" | "unreachable" | "todo" | "unimplemented" | "dbg" | "bail" | "anyhow"
+            | "ensure" => &[Use::Format, Use::Operate],
+            _ if name.contains("assert") => &[Use::Format, Use::Operate],
+            _ if name.contains("print") || name.starts_with("format") => &[Use::Format],
+            _ if is_named_as_text(&name) || name.ends_with("span") => {
+                leads.extend(LOGGING.map(|krate| Lead::May(Node::KeptBy(krate.into()))));
+                &[Use::Format]
+            }
+            _ => &[Use::Any],
+        };
+        self.operands().for_each(|operand| uses.iter().for_each(|used| operand.used(*used, leads)));
+    }
+
+    /// The compiler may dereference any value, and the first use of a lazy cell runs its initialiser.
+    fn dereferences(self, leads: &mut Vec<Lead>) {
+        let index = self.index();
+        let has_field = |outer: Cursor<'_>| match (&outer.form, self.value.ty.peeled().head()) {
+            (Form::Field(name), Some(ty)) => index.type_data(ty).fields().any(|field| field.name == *name),
+            _ => false,
+        };
+        if self.around().next().is_some_and(has_field) {
+            return;
+        }
+        for ty in index.derefs(&self.value.ty).filter_map(|ty| ty.head()) {
+            if index.is_model_type(ty) {
+                let is_lazy = last_segment(&index.type_data(ty).path).starts_with("Lazy");
+                leads.extend(
+                    (is_lazy && matches!(self.form, Form::Field(_) | Form::Variable(_))).then_some(Lead::Stored),
+                );
+                continue;
+            }
+            let impls = index.impls_of_type(ty).filter(|data| data.of_trait.is_some_and(|own| index.is_deref(own)));
+            leads.extend(impls.flat_map(|data| data.fns.values().copied()).map(Lead::may_call));
+        }
+        if matches!(self.form, Form::Deref | Form::Field(_))
+            && self
+                .operands()
+                .any(|own| matches!(own.value.ty.peeled(), Ty::Unknown(_) | Ty::Param(..) | Ty::Outside(..)))
+        {
+            self.operands().for_each(|operand| operand.used(Use::Operate, leads));
+        }
+    }
+
+    /// True if a value is made or moved here: it may go before the guards around it do.
+    fn may_be_dropped(self) -> bool {
+        let is_overwritten = self.around().next().is_some_and(|outer| outer.form == Form::Assign);
+        let is_shown = self
+            .around()
+            .next()
+            .is_some_and(|outer| matches!(outer.form, Form::Macro { name, .. } if is_named_as_text(&name)));
+        match self.form {
+            // The clone of an `Arc` leaves the original where it is.
+            Form::Method(name) | Form::Call(name) if name == "clone" => {
+                !self.value.ty.head().is_some_and(|ty| self.index().well_known.shares(ty))
+            }
+            Form::Method(_) | Form::Call(_) => !self.declaration().is_some_and(|data| data.is_async),
+            Form::Aggregate | Form::Item(_) | Form::Await | Form::Macro { .. } => true,
+            Form::Variable(_) | Form::Field(_) | Form::Static(_) => self.is_moved() && !is_shown,
+            _ => is_overwritten,
+        }
+    }
+}

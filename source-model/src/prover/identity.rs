@@ -1,0 +1,100 @@
+//! Lock identity from above: two locks are one unless their declarations or their types say that they are two.
+
+use crate::ir::Name;
+use crate::locks::{Acquisition, LockClass};
+use crate::prover::Prover;
+use crate::prover::leads::Escaped;
+use crate::prover::lowered::first_segment;
+use crate::prover::values::contains;
+use crate::types::Ty;
+
+/// The lock of a question.
+pub(super) struct Lock<'a> {
+    prover: &'a Prover<'a>,
+    pub(super) acquisition: &'a Acquisition,
+    ty: Ty,
+}
+
+impl Prover<'_> {
+    /// The type of the lock, where it is acquired.
+    fn lock_type(&self, acquisition: &Acquisition) -> Ty {
+        let found = self.acquired_in.get(&acquisition.span).and_then(|function| {
+            let lowered = self.lowered(*function);
+            let all = lowered.trace.exprs.iter().filter_map(|expr| expr.acquires.as_ref());
+            let mut here = all.filter(|(own, _)| (own.span, own.in_macro) == (acquisition.span, acquisition.in_macro));
+            here.next().map(|(_, ty)| ty.clone())
+        });
+        found.unwrap_or(Ty::Unknown("lock"))
+    }
+
+    /// True for the acquisition of a parameter whose type the callers choose.
+    pub(super) fn is_generic(&self, acquisition: &Acquisition) -> bool {
+        let is_whole = acquisition.lock.path.as_ref().is_some_and(|path| path.projections.is_empty());
+        matches!(acquisition.lock.class, LockClass::Param { .. })
+            && is_whole
+            && contains(&self.lock_type(acquisition), &|ty| matches!(ty, Ty::Param(..)))
+    }
+}
+
+impl<'a> Lock<'a> {
+    pub(super) fn of(prover: &'a Prover<'a>, acquisition: &'a Acquisition) -> Lock<'a> {
+        Lock { prover, acquisition, ty: prover.lock_type(acquisition) }
+    }
+
+    pub(super) fn may_be(&self, other: &Acquisition) -> bool {
+        let own = self.acquisition;
+        other.lock.class == own.lock.class
+            || (other.family == own.family && self.may_be_at(Some(&other.lock.class), &self.prover.lock_type(other)))
+    }
+
+    /// True if a value of that declaration and type may be this lock.
+    pub(super) fn may_be_at(&self, class: Option<&LockClass>, ty: &Ty) -> bool {
+        let (workspace, own) = (self.prover.workspace, &self.acquisition.lock.class);
+        let is_static = |class: &LockClass| matches!(class, LockClass::Static(_));
+        let are_two = class.is_some_and(|other| {
+            // A static may hold a clone of what a field points to.
+            let is_shared = |one: &LockClass, other: &LockClass| is_static(one) && workspace.is_pointed_to(other);
+            workspace.declares_lock(own)
+                && workspace.declares_lock(other)
+                && !is_shared(own, other)
+                && !is_shared(other, own)
+        });
+        class == Some(own) || (!are_two && *ty != Ty::Never && may_be_equal(&self.ty, ty))
+    }
+
+    /// True if a method of that name acquires locks of its type.
+    pub(super) fn has_operation(&self, name: Name) -> bool {
+        let index = &self.prover.index;
+        let found = index.method(&self.ty, &name);
+        name == self.acquisition.operation
+            || found.is_some_and(|found| index.fn_data(found.function).model.acquire.is_some())
+    }
+
+    pub(super) fn may_have(&self, guard: &Escaped) -> bool {
+        match guard {
+            Escaped::Of(acquisition) => self.may_be(acquisition),
+            Escaped::Typed(ty) => {
+                let path = self.prover.index.show(ty);
+                let is_mapped = path.contains("Mapped") || path.contains("Iter");
+                first_segment(&path) == first_segment(&self.acquisition.lock_type)
+                    && (is_mapped || all_may_be_equal(ty.args(), self.ty.args()))
+            }
+        }
+    }
+}
+
+/// False only for two types that are known to differ.
+pub(super) fn may_be_equal(one: &Ty, other: &Ty) -> bool {
+    match (one, other) {
+        (Ty::Unknown(_) | Ty::Param(..) | Ty::Dyn(_), _) | (_, Ty::Unknown(_) | Ty::Param(..) | Ty::Dyn(_)) => true,
+        (Ty::Adt(a, these), Ty::Adt(b, those)) => a == b && all_may_be_equal(these, those),
+        (Ty::Tuple(these), Ty::Tuple(those)) => these.len() == those.len() && all_may_be_equal(these, those),
+        (Ty::Outside(a, _), Ty::Outside(b, _)) => a.rsplit("::").next() == b.rsplit("::").next(),
+        (Ty::Ref(a), Ty::Ref(b)) | (Ty::Slice(a), Ty::Slice(b)) => may_be_equal(a, b),
+        _ => std::mem::discriminant(one) == std::mem::discriminant(other),
+    }
+}
+
+fn all_may_be_equal(these: &[Ty], those: &[Ty]) -> bool {
+    these.iter().zip(those).all(|(one, other)| may_be_equal(one, other))
+}

@@ -1,0 +1,232 @@
+//! The events of each node: of bodies, and of the sets of code that types and crates stand for.
+
+use std::rc::Rc;
+
+use crate::facts::{Body, BodyKind, PointKind};
+use crate::index::{Def, ImplData, TypeData, position};
+use crate::infer::TypeScope;
+use crate::ir::Name;
+use crate::locks::LockClass;
+use crate::prover::Prover;
+use crate::prover::leads::{Event, Lead, Node, Use};
+use crate::prover::lowered::{Cursor, first_segment};
+use crate::prover::values::{Origin, Walk, contains};
+use crate::resolve::Namespace;
+use crate::span::Span;
+use crate::types::{FnId, Ty, TypeId};
+
+const STANDARD_DERIVES: [&str; 9] =
+    ["Clone", "Copy", "Debug", "Default", "Eq", "Hash", "Ord", "PartialEq", "PartialOrd"];
+const FORMATS: [&str; 9] =
+    ["Binary", "Debug", "Display", "Error", "LowerExp", "LowerHex", "Octal", "Pointer", "UpperHex"];
+const RUNS: [&str; 6] = ["DoubleEndedIterator", "Future", "IntoFuture", "IntoIterator", "Iterator", "Stream"];
+
+/// True if a macro of another crate writes code for the type, which sees its fields.
+pub(super) fn has_foreign_derive(data: &TypeData) -> bool {
+    data.derives.iter().any(|name| !STANDARD_DERIVES.contains(&name.as_str()))
+}
+
+impl Use {
+    /// True if it may call methods of the trait of that name.
+    pub(super) fn calls(self, name: &str) -> bool {
+        match self {
+            Use::Drop => name == "Drop",
+            Use::Clone => matches!(name, "Clone" | "ToOwned"),
+            Use::Format => FORMATS.contains(&name),
+            Use::Run => RUNS.contains(&name),
+            Use::Operate => {
+                !matches!(name, "Drop" | "Default" | "From" | "TryFrom" | "FromStr") && !FORMATS.contains(&name)
+            }
+            Use::Any => name != "Drop",
+            Use::Reach => false,
+        }
+    }
+}
+
+impl Prover<'_> {
+    pub(super) fn events(&self, node: Node) -> Rc<[Event]> {
+        let known = self.events.borrow().get(&node).cloned();
+        known.unwrap_or_else(|| {
+            let events: Rc<[Event]> = self.new_events(node).into();
+            self.events.borrow_mut().insert(node, Rc::clone(&events));
+            events
+        })
+    }
+
+    fn new_events(&self, node: Node) -> Vec<Event> {
+        let index = &self.index;
+        let leads = match node {
+            Node::Body(body) => return self.body_events(body),
+            Node::Static(id, function) => {
+                let lowered = self.lowered_static(id, function);
+                let events = self.exprs(&lowered).map(Cursor::event);
+                return events.chain(self.unread_of_name(lowered.item)).collect();
+            }
+            Node::Type(ty, used) => {
+                let own = Event { leads: self.type_leads(ty, used), ..Event::default() };
+                return self.unread_of_type(ty, used).into_iter().chain([own]).collect();
+            }
+            Node::Variables(function, used) => return self.variable_events(function, used),
+            Node::AnyType(used) => {
+                let types = (0..position(index.types.len())).map(TypeId).filter(|ty| !index.is_model_type(*ty));
+                types.map(|ty| Lead::May(Node::Type(ty, used))).collect()
+            }
+            Node::Wrapped(function, ty) => self.wrapped_in(function, ty),
+            Node::AnyStored => self.any_stored(),
+            Node::KeptBy(krate) => self.kept_by(krate),
+            // These depend on the callers that a search has met.
+            Node::Arguments(..) => Vec::new(),
+        };
+        vec![Event { leads, ..Event::default() }]
+    }
+
+    fn variable_events(&self, function: FnId, used: Use) -> Vec<Event> {
+        let lowered = self.lowered(function);
+        let event = |expr: Cursor<'_>| {
+            let mut leads = Vec::new();
+            expr.used(used, &mut leads);
+            Event { step: Some(expr.step()), leads, ..Event::default() }
+        };
+        self.exprs(&lowered).filter(|expr| expr.is_kept()).map(event).collect()
+    }
+
+    fn any_stored(&self) -> Vec<Lead> {
+        let (index, bodies) = (&self.index, self.workspace.bodies());
+        let is_value = |body: &&Body| match body.kind {
+            BodyKind::Closure => true,
+            BodyKind::AsyncBlock => false,
+            BodyKind::Function | BodyKind::AsyncFunction => self.workspace.usage.named.contains(&body.id.function),
+        };
+        let values = bodies.iter().filter(|body| !body.is_test).filter(is_value).map(|body| Node::Body(body.id));
+        let statics = (0..).zip(&index.statics).filter(|(_, data)| !index.crate_of(data.module).is_model);
+        let statics = statics.filter_map(|(id, _)| Some(Node::Static(id, FnId(bodies.first()?.id.function))));
+        values.chain(statics).map(Lead::May).collect()
+    }
+
+    fn wrapped_in(&self, function: FnId, ty: Name) -> Vec<Lead> {
+        let (lowered, mut leads) = (self.lowered(function), Vec::new());
+        let makes = |call: &Cursor<'_>| {
+            call.callee.is_some()
+                && call.declaration().is_none()
+                && matches!(call.value.ty, Ty::Outside(own, _) if own == ty)
+        };
+        self.exprs(&lowered)
+            .filter(makes)
+            .flat_map(Cursor::operands)
+            .for_each(|given| given.used(Use::Any, &mut leads));
+        leads
+    }
+
+    /// The methods of those implementations whose traits other crates can name.
+    fn methods<'a>(&self, impls: impl Iterator<Item = &'a ImplData>) -> Vec<Lead> {
+        let foreign = impls.filter(|data| data.of_trait.is_none_or(|own| !self.index.is_own_trait(own)));
+        let mut functions: Vec<FnId> = foreign.flat_map(|data| data.fns.values().copied()).collect();
+        functions.sort_unstable();
+        functions.into_iter().map(Lead::may_call).collect()
+    }
+
+    fn type_leads(&self, ty: TypeId, used: Use) -> Vec<Lead> {
+        let (index, data) = (&self.index, self.index.type_data(ty));
+        let is_called = |own: &&ImplData| {
+            own.trait_name().is_some_and(|name| used.calls(&name))
+                && (used != Use::Operate || self.crate_of_trait(own).is_none())
+        };
+        let mut leads = self.methods(index.impls_of_type(ty).filter(is_called));
+        if matches!(used, Use::Any | Use::Format) {
+            leads.extend(self.named_in_attributes(data));
+        }
+        // Fields are private to the workspace: only the compiler's glue and derives come to them.
+        let derives =
+            |used: &Use| data.derives.iter().any(|name| used.calls(name) && (*used == Use::Clone || name != "Clone"));
+        let of_fields: Vec<Use> = match used {
+            Use::Drop | Use::Reach => vec![used],
+            Use::Any if has_foreign_derive(data) => vec![used],
+            Use::Any => [Use::Clone, Use::Format, Use::Operate].into_iter().filter(derives).collect(),
+            Use::Operate => [Use::Clone, Use::Operate].into_iter().filter(derives).collect(),
+            Use::Clone | Use::Format | Use::Run => [used].into_iter().filter(derives).collect(),
+        };
+        let mut scope = TypeScope::of_module(data.module);
+        index.declare_params(data.generics(), &mut scope);
+        for field in data.fields().filter(|_| !of_fields.is_empty()) {
+            let (class, ty) =
+                (LockClass::Field { owner: data.path, field: field.name }, index.lower(&field.ty, &scope));
+            for used in of_fields.iter().copied() {
+                Walk { index, used, origin: Origin::Stored, function: None, class: Some(&class) }
+                    .through(&ty, &mut leads);
+            }
+        }
+        leads
+    }
+
+    /// The functions that a derive of another crate may call, as for `#[serde(with = "module")]`.
+    fn named_in_attributes(&self, data: &TypeData) -> Vec<Lead> {
+        if !has_foreign_derive(data) || self.index.crate_of(data.module).is_model {
+            return Vec::new();
+        }
+        let text =
+            self.workspace.digest_text(Span { file: self.index.module(data.module).file, range: data.range.plain() });
+        let attributes = text.split("# [").skip(1).filter_map(|rest| rest.split(" ]").next());
+        let values = attributes
+            .flat_map(|attribute| attribute.split(['=', ',']).skip(1))
+            .map(|value| value.replace([' ', '"'], ""));
+        let mut leads = Vec::new();
+        for value in values {
+            let path = value.split(['(', ')']).next().unwrap_or_default().rsplit('.').next().unwrap_or_default();
+            let mut segments = path.rsplit("::");
+            let (last, owner) = (segments.next().unwrap_or_default(), segments.next());
+            let owner = owner.filter(|owner| owner.starts_with(char::is_uppercase) && *owner != "Self");
+            let wanted = [(last, owner.unwrap_or_default()), ("serialize", last), ("deserialize", last)];
+            for (name, within) in wanted.into_iter().filter(|_| last.starts_with(char::is_lowercase)) {
+                let named = Name::find(name).into_iter().flat_map(|name| self.named(name));
+                leads.extend(named.filter(|own| self.index.fn_data(*own).path.contains(within)).map(Lead::may_call));
+            }
+        }
+        leads
+    }
+
+    /// The crate without a model that declares the trait of an implementation.
+    fn crate_of_trait(&self, data: &ImplData) -> Option<&'static str> {
+        let found = self.index.resolve_path(data.module, data.def.of_trait.as_ref()?, Namespace::Types)?;
+        let Def::Outside(path) = found.def else { return None };
+        let is_dependency = |krate: &&str| self.index.crate_of(data.module).externs.values().any(|own| own == krate);
+        Some(first_segment(path.as_str()))
+            .filter(is_dependency)
+            .filter(|krate| self.index.crates_named(krate).next().is_none())
+    }
+
+    /// The implementations of a crate's traits, and the closures and locks that its functions are given anywhere.
+    fn kept_by(&self, krate: Name) -> Vec<Lead> {
+        // `serde_json` calls the traits of `serde`.
+        let is_related = |own: &str| own.split('_').next() == krate.split('_').next();
+        let mut leads =
+            self.methods(self.index.impls.iter().filter(|data| self.crate_of_trait(data).is_some_and(is_related)));
+        // A function that makes a value by its derive is given none.
+        let is_made = |data: &&TypeData| is_related("serde") && data.derives.iter().any(|name| name == "Deserialize");
+        leads.extend(self.index.types.iter().filter(is_made).flat_map(|data| self.named_in_attributes(data)));
+        for body in self.workspace.bodies() {
+            let mut calls = body
+                .points
+                .iter()
+                .filter_map(|point| if let PointKind::Call(call) = &point.kind { call.path } else { None });
+            if !calls.any(|path| first_segment(&path) == krate) {
+                continue;
+            }
+            let lowered = self.lowered(FnId(body.id.function));
+            let is_of_crate = |call: Cursor<'_>| {
+                let chain = std::iter::successors(Some(call), |call| call.receiver().filter(|_| call.path().is_none()));
+                chain.filter_map(Cursor::path).any(|path| first_segment(&path) == krate)
+            };
+            for call in self.exprs(&lowered).filter(|call| is_of_crate(*call) && !self.index.runs_at_once(&call.name()))
+            {
+                for given in call.operands().filter(|given| !matches!(given.value.ty, Ty::Ref(_))) {
+                    let lock = self.index.derefs(&given.value.ty).find(|ty| self.index.is_lock(ty));
+                    leads.extend(lock.map(|lock| Lead::Exposes(given.value.place.class.clone(), lock)));
+                    if contains(&given.value.ty, &|ty| matches!(ty, Ty::Callable(_))) {
+                        given.used(Use::Run, &mut leads);
+                    }
+                }
+            }
+        }
+        leads
+    }
+}

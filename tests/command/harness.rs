@@ -1,0 +1,107 @@
+//! Scratch workspaces, and runs of the command in them.
+
+use std::path::{Path, PathBuf};
+use std::process::{Command, Output};
+
+/// A folder of its own that is removed at the end.
+pub(crate) struct Scratch(pub(crate) PathBuf);
+
+impl Scratch {
+    pub(crate) fn new(name: &str) -> Scratch {
+        let folder = std::env::temp_dir().join(format!("interlock-cli-{}-{name}", std::process::id()));
+        let _ = std::fs::remove_dir_all(&folder);
+        std::fs::create_dir_all(&folder).unwrap();
+        Scratch(folder)
+    }
+
+    pub(crate) fn write(&self, path: &str, text: impl AsRef<[u8]>) -> &Scratch {
+        let file = self.0.join(path);
+        std::fs::create_dir_all(file.parent().unwrap()).unwrap();
+        std::fs::write(file, text).unwrap();
+        self
+    }
+
+    /// A package with one source file.
+    pub(crate) fn package(&self, text: &str) -> &Scratch {
+        self.write("Cargo.toml", "[package]\nname = \"sample\"\nedition = \"2021\"\n[workspace]\n");
+        self.write("src/lib.rs", text)
+    }
+}
+
+impl Drop for Scratch {
+    fn drop(&mut self) {
+        let _ = std::fs::remove_dir_all(&self.0);
+    }
+}
+
+pub(crate) struct Run {
+    pub(crate) code: i32,
+    pub(crate) out: String,
+    pub(crate) err: String,
+}
+
+pub(crate) fn interlock_in(folder: &Path, arguments: &[&str]) -> Run {
+    let output: Output = Command::new(env!("CARGO_BIN_EXE_cargo-interlock"))
+        .arg("interlock")
+        .args(arguments)
+        .current_dir(folder)
+        .env("NO_COLOR", "1")
+        .env("CI", "1")
+        .env("COLUMNS", "100")
+        .output()
+        .unwrap();
+    Run {
+        code: output.status.code().unwrap(),
+        out: String::from_utf8(output.stdout).unwrap(),
+        err: String::from_utf8(output.stderr).unwrap(),
+    }
+}
+
+pub(crate) fn root() -> &'static Path {
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+}
+
+pub(crate) fn check_fixture(name: &str, arguments: &[&str]) -> Run {
+    let manifest = format!("fixtures/{name}/Cargo.toml");
+    interlock_in(root(), &[&["check", "--manifest-path", &manifest], arguments].concat())
+}
+
+pub(crate) fn findings(run: &Run) -> Vec<serde_json::Value> {
+    let lines = run.out.lines().map(|line| serde_json::from_str::<serde_json::Value>(line).unwrap());
+    lines.filter(|line| line["reason"] == "finding").collect()
+}
+
+impl Scratch {
+    pub(crate) fn run(&self, arguments: &[&str]) -> Run {
+        interlock_in(&self.0, arguments)
+    }
+
+    pub(crate) fn git(&self, arguments: &[&str]) -> String {
+        let settings = ["-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "commit.gpgsign=false"];
+        let output = Command::new("git").args(settings).args(arguments).current_dir(&self.0).output().unwrap();
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        String::from_utf8(output.stdout).unwrap().trim().to_owned()
+    }
+
+    /// Commits all but the target folder, and returns the commit.
+    pub(crate) fn commit(&self) -> String {
+        self.write(".gitignore", "target\n").git(&["init", "-q", "-b", "main"]);
+        self.git(&["add", "-A"]);
+        self.git(&["commit", "-q", "-m", "change"]);
+        self.git(&["rev-parse", "HEAD"])
+    }
+}
+
+impl Run {
+    /// Asserts the exit code, and a text on stdout or stderr.
+    #[track_caller]
+    pub(crate) fn ends(&self, code: i32, text: &str) -> &Run {
+        let all = format!("{}{}", self.out, self.err);
+        assert!(
+            self.code == code && all.contains(text),
+            "exit code {}, expected {code} and {text:?}:\n{all}",
+            self.code
+        );
+        self
+    }
+}
