@@ -79,7 +79,7 @@ impl Inquiry<'_, '_> {
 fn evidence(workspace: &Workspace, doubt: &Doubt) -> Evidence {
     let (last, way) = doubt.steps.split_last().expect("a doubt has a step");
     let name = |subject: &Subject| Callee::of(subject).map(|callee| callee.short_name()).unwrap_or_default();
-    let advice = match &last.subject {
+    let advice = match &doubt.to_vouch_for {
         Subject::Cfg { predicate, .. } => {
             format!("add a `[[target.build]]` that has it, or assume `{}`", Assumed::Cfg(predicate.to_string()))
         }

@@ -292,3 +292,36 @@ fn a_stored_function_that_locks_twice_by_itself_is_in_the_way() {
         "pub fn install(node: &mut Node) { node.hook = Box::new(|| { let log = NODE.log.lock(); NODE.touch(); }); }";
     check_twins(items, "(node.hook)(); LOCK");
 }
+
+#[test]
+fn a_guard_that_a_closure_returns_is_held() {
+    check_twins("", "{ LOCK } let held = (n > 0).then(|| node.TOUCHED.lock().unwrap()); drop(node.log.lock());");
+}
+
+#[test]
+fn a_variable_goes_under_a_guard_that_outlives_it() {
+    let items = "impl Drop for Handle { fn drop(&mut self) { self.0.touch(); } }";
+    check_twins(items, "{ LOCK } let all = vec![Handle(node.clone())]; node.log.lock().unwrap().push(2)");
+    check_twins(items, "{ LOCK } let held; let all = vec![Handle(node.clone())]; held = node.log.lock();");
+}
+
+#[test]
+fn a_loop_polls_through_its_callees() {
+    let items = "fn is_done() -> bool { *NODE.other.lock().unwrap() > 0 } fn pause() { std::thread::yield_now() }";
+    check_doubt(&program("other", items, "while !is_done() { pause(); }"), NO_REENTRY, "may wait for another task");
+}
+
+#[test]
+fn nobody_can_vouch_for_every_acquisition() {
+    let text = program("log", "static FIRST: LazyLock<u8> = LazyLock::new(|| NODE.touch());", "log.push(*FIRST);");
+    check_doubt(&text, &assuming("call = 'Mutex::lock'"), "assume `call = \"FIRST\"`");
+}
+
+#[test]
+fn a_constant_argument_may_keep_a_call_from_running() {
+    let is_present = |given| {
+        let body = format!("fn go(node: &Node, is_due: bool) {{ if is_due {{ node.touch(); }} }} go(node, {given});");
+        passes("kind = 'call-present'\ncall = 'Node::touch'", &body)
+    };
+    assert!(is_present("is_idle") && !is_present("false"));
+}

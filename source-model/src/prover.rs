@@ -79,6 +79,8 @@ pub enum Goal<'a> {
     Call(&'a dyn Fn(&Subject) -> bool),
     /// The same under a guard of the functions themselves, not one that a callee acquires.
     CallUnderOwnGuard(&'a dyn Fn(&Subject) -> bool),
+    /// The same, also in the tasks that are started on the way.
+    CallInAnyTask(&'a dyn Fn(&Subject) -> bool),
     /// An await point, or a wait for another task.
     Suspension,
     /// A future that the functions make and may never poll.
@@ -107,6 +109,8 @@ pub struct Doubt {
     pub message: String,
     /// From the function asked about to where the way ends or is lost; at least one.
     pub steps: Vec<DoubtStep>,
+    /// The step whose assumption discharges it and little else.
+    pub to_vouch_for: Subject,
 }
 
 /// A call on the way, or code that was not read.

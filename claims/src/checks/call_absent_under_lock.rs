@@ -30,9 +30,15 @@ pub(crate) fn check(inquiry: &Inquiry<'_, '_>, call: &str, lock: &Acquisition, f
         }
         under_lock.extend((held.must || inquiry.is_control()).then_some((body, point)));
     }
+    let is_live = |point: &&Point| {
+        let mut live = functions
+            .iter()
+            .flat_map(|function| inquiry.analysis.prover().live_calls(function, &|word| word == "return"));
+        inquiry.is_control() || live.any(|live| live.point.span == point.span && live.doubt.is_none())
+    };
     for reached in bodies_within(workspace, &under_lock) {
-        let found =
-            reached.body.points.iter().filter_map(|point| within_calls(workspace, call, class, &reached, point));
+        let calls = reached.body.points.iter().filter(|point| fitting(call, point).is_some()).filter(is_live);
+        let found = calls.filter_map(|point| within_calls(workspace, call, class, &reached, point));
         search.counterexamples.extend(found);
     }
     search.doubts = inquiry.doubts(functions, Some(lock), Goal::CallUnderOwnGuard(&|subject| may_be(subject, call)));

@@ -37,7 +37,7 @@ fn of_function(inquiry: &Inquiry<'_, '_>, call: &str, function: &Function) -> Ou
         let unread = inquiry.doubts(&[function], None, Goal::Unread);
         return unresolved(sites.clone(), unread).unwrap_or(Outcome { status: Status::Pass, sites, evidence: present });
     }
-    doubts.extend(inquiry.doubts(&[function], None, Goal::Call(&|subject| may_be(subject, call))));
+    doubts.extend(inquiry.doubts(&[function], None, Goal::CallInAnyTask(&|subject| may_be(subject, call))));
     if let Some(outcome) = unresolved(sites.clone(), doubts).filter(|_| !inquiry.is_control()) {
         return outcome;
     }

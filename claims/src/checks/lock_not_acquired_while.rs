@@ -4,7 +4,9 @@
 //! waits for a guard of its own counts, too. One `try_lock` does not wait; a loop of them and a timeout do.
 
 use interlock_lints::Certainty;
-use interlock_source::{Acquisition, Body, Effect, Function, Goal, Held, LockClass, Point, PointKind, Wait, Workspace};
+use interlock_source::{
+    Acquisition, Body, ChainStep, Effect, Function, Goal, Held, LockClass, Point, PointKind, Wait, Workspace,
+};
 
 use crate::doubts::Inquiry;
 use crate::outcome::{Evidence, Outcome, Search};
@@ -43,6 +45,11 @@ fn yields_guard(point: &Point, class: &LockClass) -> bool {
 fn reentries(inquiry: &Inquiry<'_, '_>, class: &LockClass, body: &Body, point: &Point) -> Vec<Evidence> {
     let (workspace, Some(held)) = (inquiry.analysis.workspace, held_of(point, class)) else { return Vec::new() };
     let effects = workspace.effects(body, point).into_iter();
+    // The cell may be filled by then: that is the prover's doubt, and no counterexample.
+    let runs_once = |step: &ChainStep| {
+        ["get_or_init", "get_or_try_init", "call_once"].iter().any(|name| workspace.text(step.span).starts_with(name))
+    };
+    let effects = effects.filter(|effect| inquiry.is_control() || !effect.chain.iter().any(runs_once));
     let again = effects.filter(|effect| waits_for(effect, class) && effect.is_under(held));
     again.map(|effect| if_held(inquiry, held, reentry(workspace, body, point, held, &effect))).collect()
 }

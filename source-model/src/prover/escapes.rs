@@ -13,6 +13,12 @@ use crate::types::Ty;
 impl Cursor<'_> {
     /// Adds the guards of its operands that may live on unseen.
     pub(super) fn escapes(self, leads: &mut Vec<Lead>) {
+        if self.around().next().is_none_or(|outer| outer.form == Form::Exit) {
+            let owned = self.guards().owned.iter().cloned();
+            leads.extend(owned.map(|guard| {
+                if self.body.part == 0 { Lead::Returns(guard) } else { Lead::Escapes(Escaped::Of(guard)) }
+            }));
+        }
         let is_call = matches!(self.form, Form::Method(_) | Form::Call(_));
         if !is_call && !matches!(self.form, Form::Aggregate | Form::Assign | Form::Let | Form::Exit) {
             return;

@@ -11,6 +11,7 @@ use crate::locks::{BodyId, LockFamily};
 use crate::prover::leads::{Escaped, Event, Lead, Node, Use};
 use crate::prover::lowered::{Cursor, Lowered, first_segment, last_segment};
 use crate::prover::values::{Origin, Walk};
+use crate::prover::waits::is_initialiser;
 use crate::prover::{DoubtStep, Prover, Subject};
 use crate::types::{FnId, Ty};
 
@@ -44,6 +45,7 @@ impl Prover<'_> {
         let Some(points) = lowered.points.get(body.part as usize) else { return Vec::new() };
         let mut events: Vec<Event> = self.exprs(&lowered).filter(|expr| expr.body == body).map(Cursor::event).collect();
         events.extend(self.exprs(&lowered).filter(|expr| expr.body == body).filter_map(Cursor::event_within));
+        events.extend(self.exprs(&lowered).filter(|expr| expr.body == body).flat_map(Cursor::late_drops));
         events.extend(points.iter().filter_map(|point| point_event(&lowered, point)));
         events.retain(|event| !event.leads.is_empty());
         if body.part == 0 {
@@ -137,6 +139,35 @@ impl Cursor<'_> {
         Some(Event { step: Some(self.step()), held: vec![Arc::new(acquisition.clone())], in_loop: None, leads })
     }
 
+    /// The drops of earlier variables under a guard that outlives them: one that is assigned or returned, or a temporary
+    /// of a block's last expression.
+    fn late_drops(self) -> Vec<Event> {
+        let outer = self.around().next().map(|outer| outer.form.clone());
+        let is_last = matches!(outer, None | Some(Form::Block)) && !matches!(self.form, Form::Let | Form::Statement(_));
+        let guards = self.guards();
+        let outliving = if is_last { &guards.after } else { &guards.owned };
+        let held: Vec<_> = outliving
+            .iter()
+            .filter(|guard| !guards.before.contains(guard) || guards.owned.contains(guard))
+            .cloned()
+            .collect();
+        if held.is_empty() || !(is_last || matches!(outer, Some(Form::Assign | Form::Exit))) {
+            return Vec::new();
+        }
+        let goes_first = |other: &Cursor<'_>| {
+            let is_in_scope =
+                other.parent == self.parent || (!is_last && other.around().all(|block| self.is_within(block)));
+            other.form == Form::Let && other.at < self.at && other.body == self.body && is_in_scope
+        };
+        let dropped = |value: Cursor<'_>| {
+            let mut leads = Vec::new();
+            value.used(Use::Drop, &mut leads);
+            Event { step: Some(value.step()), held: held.clone(), in_loop: None, leads }
+        };
+        let values = self.prover.exprs(self.lowered).filter(goes_first).filter_map(|other| other.operands().next());
+        values.filter(|value| value.may_be_dropped()).map(dropped).collect()
+    }
+
     fn leads(self, leads: &mut Vec<Lead>) {
         let on_operands =
             |used: Use, leads: &mut Vec<Lead>| self.operands().for_each(|operand| operand.used(used, leads));
@@ -154,6 +185,9 @@ impl Cursor<'_> {
             Form::Method(name) if name == "join" || name == "block_on" => {
                 self.operands().next_back().into_iter().for_each(|future| future.polled(leads))
             }
+            Form::Method(name) if is_initialiser(&name) => {
+                leads.extend(self.receiver().map(|cell| Lead::May(Node::Initialisers(cell.name()))));
+            }
             Form::For if self.acquires.is_none() => self.operands().take(1).for_each(|head| head.used(Use::Run, leads)),
             Form::Try => {
                 let results = self.operands().filter(|own| own.value.ty.head() != Some(self.index().well_known.option));
@@ -168,6 +202,11 @@ impl Cursor<'_> {
             Form::Shown => on_operands(Use::Format, leads),
             Form::Opaque => leads.push(Lead::Unread("has syntax that was not read".into())),
             _ => {}
+        }
+        if self.is_spawn() {
+            let mut started = Vec::new();
+            self.used(Use::Run, &mut started);
+            leads.extend(started.into_iter().map(|lead| Lead::InTask(lead.into())));
         }
         self.dereferences(leads);
         if self.may_be_dropped() {
@@ -207,6 +246,7 @@ impl Cursor<'_> {
         } else if name.starts_with(char::is_lowercase) {
             leads.extend(self.prover.named(name).map(Lead::may_call));
         }
+        leads.extend(self.prover.is_function_constant(name).then_some(Lead::Stored));
         if name == "to_string" {
             self.implementations(&["Display"], None, None, leads);
         }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use crate::ir::Name;
 use crate::locks::{Acquisition, BodyId, LockClass};
 use crate::prover::DoubtStep;
-use crate::types::{FnId, Ty, TypeId};
+use crate::types::{FnId, TraitId, Ty, TypeId};
 
 /// The things that code outside the workspace, or the compiler's own, does with a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -32,7 +32,13 @@ pub(super) enum Node {
     Static(u32, FnId),
     /// The implementations of a type of the workspace that a use runs, and those of its fields.
     Type(TypeId, Use),
-    /// The same of all types.
+    /// The same of the implementations for `dyn Trait` itself.
+    Object(TraitId, Use),
+    /// An operation of each concurrent map in a field of that name.
+    MapsNamed(Name),
+    /// All code that fills a cell of that name.
+    Initialisers(Name),
+    /// A use of all types.
     AnyType(Use),
     /// A use of any value that went into a variable of the function, and whose type does not say all of it.
     Variables(FnId, Use),
@@ -75,6 +81,10 @@ pub(super) enum Lead {
     Operation(Name),
     /// A guard goes where its end is not followed.
     Escapes(Escaped),
+    /// A guard goes to the caller, which takes it over only if its call is resolved.
+    Returns(Arc<Acquisition>),
+    /// A lead of a task that is started here.
+    InTask(Box<Lead>),
     /// The task may be parked.
     Suspends,
     /// A wait for another task or thread.

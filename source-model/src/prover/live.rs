@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, VecDeque};
 
 use crate::facts::{ChainStep, Dispatch, Point, PointKind};
 use crate::flow::trace::{Form, Traced};
-use crate::ir::Name;
+use crate::ir::{Name, Pat};
 use crate::locks::Root;
 use crate::prover::Prover;
 use crate::prover::identity::may_be_equal;
@@ -36,26 +36,32 @@ impl Prover<'_> {
     pub fn live_calls(&self, function: &Function, is_assumed: &dyn Fn(&str) -> bool) -> Vec<LiveCall> {
         let Some(&root) = function.bodies.first() else { return Vec::new() };
         let returned = self.workspace.summaries.run_by(crate::locks::BodyId::returned_by(root.function));
-        let mut open: VecDeque<_> = [root].into_iter().chain(returned).map(|body| (body, Vec::new(), None)).collect();
-        let (mut seen, mut calls) = (BTreeSet::from([(root, false)]), Vec::new());
-        while let Some((body, chain, outer)) = open.pop_front() {
+        let mut open: VecDeque<_> =
+            [root].into_iter().chain(returned).map(|body| (body, Vec::new(), None, Vec::new())).collect();
+        let (mut seen, mut calls) = (BTreeSet::from([(root, false, Vec::new())]), Vec::new());
+        while let Some((body, chain, outer, fixed)) = open.pop_front() {
             let lowered = self.lowered(FnId(body.function));
             for point in lowered.points.get(body.part as usize).into_iter().flatten() {
                 let exprs =
                     self.exprs(&lowered).filter(|expr| expr.body == body && expr.span.range.contains(point.span.range));
                 let expr = exprs.last();
-                let doubt = outer.or(expr.and_then(|expr| expr.idle_reason(is_assumed)));
+                let doubt = outer.or(expr.and_then(|expr| expr.idle_reason(&fixed, is_assumed)));
                 let (targets, is_one_of_many) = match &point.kind {
                     PointKind::Call(call) => (call.targets.as_slice(), call.dispatch != Dispatch::Direct),
                     PointKind::Spawn(spawn) => (spawn.body.as_slice(), false),
                     _ => (&[][..], false),
                 };
                 let inner = doubt.or(is_one_of_many.then_some("another implementation may run"));
-                for target in targets.iter().filter(|target| seen.insert((**target, inner.is_some()))) {
+                for target in targets {
+                    let given =
+                        expr.map(|call| call.fixed_parameters(FnId(target.function), &fixed)).unwrap_or_default();
+                    if !seen.insert((*target, inner.is_some(), given.clone())) {
+                        continue;
+                    }
                     let callee = self.index.fn_data(FnId(target.function)).path;
                     let step =
                         (callee != lowered.item).then_some(ChainStep { span: point.span, item: lowered.item, callee });
-                    open.push_back((*target, chain.iter().cloned().chain(step).collect(), inner));
+                    open.push_back((*target, chain.iter().cloned().chain(step).collect(), inner, given));
                 }
                 let receiver = expr.and_then(|expr| self.index.derefs(&expr.operands().next()?.value.ty).last());
                 let doubt = doubt.or_else(|| self.other_channel(FnId(root.function), expr?, receiver.as_ref()?));
@@ -127,18 +133,53 @@ impl Prover<'_> {
 }
 
 impl Cursor<'_> {
-    /// True for a branch or loop whose head has no variable in it, or compares with what nothing is beyond, or with itself.
-    fn is_fixed(self) -> bool {
-        let varies = |expr: &Traced| match expr.form {
+    /// True if a part of it may have another value in another run. `fixed` are the parameters that cannot.
+    fn varies(self, fixed: &[Name]) -> bool {
+        let is_constant =
+            |callee: &FnId| matches!(&self.prover.lowered(*callee).trace.exprs[..], [only] if only.constant.is_some());
+        self.parts().any(|part| match part.form {
             Form::Static(id) => !self.index().statics[id as usize].def.is_const,
-            _ => matches!(expr.form, Form::Variable(_) | Form::Field(_)) || (expr.callee.is_some() && !is_empty(expr)),
+            Form::Variable(name) => !fixed.contains(&name) && !part.is_bound_to_variant(name),
+            Form::Field(_) | Form::Closure => true,
+            _ => part.callee.is_some() && !is_empty(&part) && !part.targets().iter().any(is_constant),
+        })
+    }
+
+    /// True if the last `let` of a name before it, without `mut`, has a path such as `None` for its value.
+    fn is_bound_to_variant(self, name: Name) -> bool {
+        let binds = |other: &Cursor<'_>| {
+            other.form == Form::Let
+                && other.at < self.at
+                && self.prover.workspace.digest_text(other.span).starts_with(&format!("let {name} "))
         };
+        let last = self.prover.exprs(self.lowered).filter(binds).last();
+        last.and_then(|own| own.operands().next())
+            .is_some_and(|value| matches!(value.form, Form::Item(_)) && value.value.ty.head().is_some())
+    }
+
+    /// The parameters of a callee that this call gives constants for.
+    fn fixed_parameters(self, callee: FnId, fixed: &[Name]) -> Vec<Name> {
+        let call = if self.form == Form::Await { self.operands().next().unwrap_or(self) } else { self };
+        let given = self.index().fn_data(callee).def.params.iter().rev().zip(call.operands().rev());
+        let constants = given.filter(|(_, given)| call.targets().contains(&callee) && !given.varies(fixed));
+        constants
+            .filter_map(|(param, _)| if let Pat::Bind { name, .. } = &param.pat { Some(*name) } else { None })
+            .collect()
+    }
+
+    /// True for a branch or loop whose head has no variable in it, or compares with what nothing is beyond, or with itself.
+    fn is_fixed(self, fixed: &[Name]) -> bool {
         let is_branch = matches!(self.form, Form::Branch | Form::While { .. } | Form::For | Form::And | Form::Or);
         let Some(head) = self.operands().next().filter(|head| is_branch && head.constant.is_none()) else {
             return false;
         };
         let text = format!("{} ", self.prover.workspace.digest_text(head.span));
         let sides: Vec<String> = head.operands().map(|side| self.prover.workspace.digest_text(side.span)).collect();
+        if let (Form::For, [start, end]) = (&self.form, sides.as_slice())
+            && let (Ok(start), Ok(end)) = (start.parse::<u64>(), end.parse::<u64>())
+        {
+            return start >= end;
+        }
         let is_extreme =
             ["ZERO ", "MIN ", "MAX ", "< 0 ", "> = 0 ", ">= 0 "].iter().any(|end| text.ends_with(&format!(" {end}")));
         let is_plain = head.form == Form::Operator && (is_extreme || sides.first() == sides.last());
@@ -147,11 +188,11 @@ impl Cursor<'_> {
             own.form == Form::Closure
                 && own.children.iter().any(|code| self.lowered.trace.exprs[*code].constant.is_some())
         };
-        is_plain || !all.iter().any(varies) || all.iter().any(has_constant_closure) || text.contains(". take ( 0 )")
+        is_plain || !head.varies(fixed) || all.iter().any(has_constant_closure) || text.contains(". take ( 0 )")
     }
 
     /// The reason why it may never run although the graph has a path to it.
-    fn idle_reason(self, is_assumed: &dyn Fn(&str) -> bool) -> Option<&'static str> {
+    fn idle_reason(self, fixed: &[Name], is_assumed: &dyn Fn(&str) -> bool) -> Option<&'static str> {
         let (trace, workspace) = (&self.lowered.trace, self.prover.workspace);
         let is_around = |other: &Cursor<'_>| self.around().any(|outer| outer.at == other.at);
         let earlier = || {
@@ -162,7 +203,7 @@ impl Cursor<'_> {
         let exits = |branch: &Cursor<'_>| {
             branch.form == Form::Branch && trace.within(branch.at).iter().any(|own| own.form == Form::Exit)
         };
-        if !is_assumed("if") && self.around().chain(earlier().filter(exits)).any(Cursor::is_fixed) {
+        if !is_assumed("if") && self.around().chain(earlier().filter(exits)).any(|branch| branch.is_fixed(fixed)) {
             return Some("a condition on the way may be the same in every run (if it is not, assume `call = \"if\"`)");
         }
         let returns = |own: &Traced| own.form == Form::Exit && workspace.text(own.span).starts_with("return");
@@ -183,6 +224,12 @@ impl Cursor<'_> {
         if earlier().filter(is_on_way).any(never_returns) {
             return Some("a call before it never returns");
         }
+        let is_of_library = self.declaration().is_some_and(|data| data.is_model);
+        let is_variant =
+            |own: Cursor<'_>| own.value.ty.head() == Some(self.index().well_known.option) && !own.varies(fixed);
+        if is_of_library && self.receiver().is_some_and(is_variant) && !is_assumed("if") {
+            return Some("it runs on an option that may be `None` in every run (if it is not, assume `call = \"if\"`)");
+        }
         if self.is_spawn() && self.prover.exprs(self.lowered).any(|other| other.name() == "abort") {
             return Some("its task may be aborted");
         }
@@ -191,6 +238,10 @@ impl Cursor<'_> {
         }
         self.around().find_map(|outer| match &outer.form {
             Form::Statement(Some(_)) => Some("other builds lack it"),
+            Form::Macro { name, .. } if name.starts_with("assert") || name == "ensure" => {
+                let mut message = outer.operands().skip(1 + usize::from(name.contains('_')));
+                message.any(|part| self.is_within(part)).then_some("only a failed assertion evaluates its message")
+            }
             Form::Macro { name, .. } if !EVALUATING.contains(&name.as_str()) => {
                 Some("the macro around it may not evaluate it")
             }
@@ -206,19 +257,5 @@ fn is_empty(call: &Traced) -> bool {
 }
 
 /// Macros that evaluate their arguments in every build and at every level of logging.
-const EVALUATING: [&str; 14] = [
-    "assert",
-    "assert_eq",
-    "assert_ne",
-    "dbg",
-    "ensure",
-    "eprintln",
-    "format",
-    "join",
-    "matches",
-    "pin",
-    "println",
-    "select",
-    "try_join",
-    "vec",
-];
+const EVALUATING: [&str; 10] =
+    ["dbg", "eprintln", "format", "join", "matches", "pin", "println", "select", "try_join", "vec"];

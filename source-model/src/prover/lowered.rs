@@ -129,6 +129,11 @@ impl<'a> Cursor<'a> {
         ancestors.take_while(move |outer| outer.body == self.body)
     }
 
+    /// It and all expressions within it.
+    pub(super) fn parts(self) -> impl Iterator<Item = Cursor<'a>> {
+        (self.at..self.at + self.lowered.trace.within(self.at).len()).map(move |at| Cursor { at, ..self })
+    }
+
     /// True if it is that expression, or a part of it.
     pub(super) fn is_within(self, outer: Cursor<'_>) -> bool {
         (outer.at..outer.at + self.lowered.trace.within(outer.at).len()).contains(&self.at)

@@ -2,15 +2,16 @@
 
 use std::rc::Rc;
 
-use crate::facts::{Body, BodyKind, PointKind};
+use crate::facts::{Body, BodyKind, Point, PointKind};
 use crate::index::{Def, ImplData, TypeData, position};
 use crate::infer::TypeScope;
 use crate::ir::Name;
 use crate::locks::LockClass;
 use crate::prover::Prover;
 use crate::prover::leads::{Event, Lead, Node, Use};
-use crate::prover::lowered::{Cursor, first_segment};
+use crate::prover::lowered::{Cursor, first_segment, last_segment};
 use crate::prover::values::{Origin, Walk, contains};
+use crate::prover::waits::is_initialiser;
 use crate::resolve::Namespace;
 use crate::span::Span;
 use crate::types::{FnId, Ty, TypeId};
@@ -72,6 +73,15 @@ impl Prover<'_> {
                 types.map(|ty| Lead::May(Node::Type(ty, used))).collect()
             }
             Node::Wrapped(function, ty) => self.wrapped_in(function, ty),
+            Node::Object(own, used) => {
+                let is_object =
+                    |ty: &Ty| matches!(ty, Ty::Dyn(bounds) if bounds.iter().any(|bound| bound.of_trait == Some(own)));
+                self.methods(
+                    index.impls.iter().filter(|data| contains(&data.header, &is_object) && self.is_called(data, used)),
+                )
+            }
+            Node::MapsNamed(name) => self.maps_named(name),
+            Node::Initialisers(cell) => self.initialisers(cell),
             Node::AnyStored => self.any_stored(),
             Node::KeptBy(krate) => self.kept_by(krate),
             // These depend on the callers that a search has met.
@@ -88,6 +98,60 @@ impl Prover<'_> {
             Event { step: Some(expr.step()), leads, ..Event::default() }
         };
         self.exprs(&lowered).filter(|expr| expr.is_kept()).map(event).collect()
+    }
+
+    fn initialisers(&self, cell: Name) -> Vec<Lead> {
+        let fills = |point: &Point| matches!(&point.kind, PointKind::Call(call) if is_initialiser(&call.name));
+        let mut leads = Vec::new();
+        for body in self.workspace.bodies().iter().filter(|body| body.points.iter().any(fills)) {
+            let lowered = self.lowered(FnId(body.id.function));
+            let calls = self
+                .exprs(&lowered)
+                .filter(|call| is_initialiser(&call.name()) && call.receiver().is_some_and(|own| own.name() == cell));
+            calls.flat_map(|call| call.operands().skip(1)).for_each(|code| code.used(Use::Run, &mut leads));
+        }
+        leads
+    }
+
+    fn maps_named(&self, name: Name) -> Vec<Lead> {
+        let (index, mut leads) = (&self.index, Vec::new());
+        for data in &index.types {
+            for field in data.fields().filter(|field| field.name == name) {
+                let class = LockClass::Field { owner: data.path, field: name };
+                let walk =
+                    Walk { index, used: Use::Reach, origin: Origin::Stored, function: None, class: Some(&class) };
+                walk.through(&index.lower(&field.ty, &TypeScope::of_module(data.module)), &mut leads);
+            }
+        }
+        leads.retain(|lead| matches!(lead, Lead::Exposes(..)));
+        leads
+    }
+
+    /// True if a use may call the methods of an implementation, under whichever name its trait is imported.
+    fn is_called(&self, data: &ImplData, used: Use) -> bool {
+        let Some((path, written)) = data.def.of_trait.as_ref().zip(data.trait_name()) else { return false };
+        let declared = match self.index.resolve_path(data.module, path, Namespace::Types).map(|found| found.def) {
+            Some(Def::Outside(path)) => path,
+            _ => data.of_trait.map_or(written, |own| self.index.trait_data(own).path),
+        };
+        (used.calls(&written) || used.calls(last_segment(&declared)))
+            && (used != Use::Operate || self.crate_of_trait(data).is_none())
+    }
+
+    /// The implementations for a type of a library that take the type, as `impl Mul<Weight> for u32` does.
+    fn impls_taking(&self, ty: TypeId) -> impl Iterator<Item = &ImplData> {
+        let index = &self.index;
+        let takes = move |function: &FnId| {
+            let data = index.fn_data(*function);
+            data.def
+                .params
+                .iter()
+                .any(|param| index.lower(&param.ty, &index.fn_scope(data, None)).peeled().head() == Some(ty))
+        };
+        let foreign = index.impls.iter().filter(|data| {
+            !index.crate_of(data.module).is_model && data.self_type.is_none_or(|own| index.is_model_type(own))
+        });
+        foreign.filter(move |data| data.fns.values().any(takes))
     }
 
     fn any_stored(&self) -> Vec<Lead> {
@@ -127,11 +191,15 @@ impl Prover<'_> {
 
     fn type_leads(&self, ty: TypeId, used: Use) -> Vec<Lead> {
         let (index, data) = (&self.index, self.index.type_data(ty));
-        let is_called = |own: &&ImplData| {
-            own.trait_name().is_some_and(|name| used.calls(&name))
-                && (used != Use::Operate || self.crate_of_trait(own).is_none())
-        };
-        let mut leads = self.methods(index.impls_of_type(ty).filter(is_called));
+        let taking = (used == Use::Operate).then(|| self.impls_taking(ty)).into_iter().flatten();
+        let impls: Vec<&ImplData> =
+            index.impls_of_type(ty).chain(taking).filter(|own| self.is_called(own, used)).collect();
+        let mut leads = self.methods(impls.iter().copied());
+        for own in impls {
+            let made = ["IntoIter", "IntoFuture"].into_iter().filter_map(|name| own.assoc.get(&Name::new(name)));
+            let made = made.filter_map(|ty| index.lower(ty, &TypeScope::of_module(own.module)).head());
+            leads.extend(made.filter(|ty| !index.is_model_type(*ty)).map(|ty| Lead::May(Node::Type(ty, used))));
+        }
         if matches!(used, Use::Any | Use::Format) {
             leads.extend(self.named_in_attributes(data));
         }

@@ -38,6 +38,13 @@ struct Visit {
     way: Option<usize>,
 }
 
+/// The step of a way that a person is asked to vouch for.
+#[derive(Clone, Copy)]
+enum Vouch {
+    First,
+    Last,
+}
+
 struct Search<'a> {
     prover: &'a Prover<'a>,
     question: Question<'a>,
@@ -97,7 +104,8 @@ impl<'a> Search<'a> {
             answer: Answer::default(),
         };
         // Where all that they run counts, the tasks that they start do not. Elsewhere these may hold the lock, too.
-        let counts_all = question.under.is_none() && matches!(question.goal, Goal::Lock(_) | Goal::Call(_));
+        let counts_all =
+            question.under.is_none() && matches!(question.goal, Goal::Lock(_) | Goal::Call(_) | Goal::CallInAnyTask(_));
         let context = Context { guard: counts_all.then_some(Mode::Exclusive), ..Context::default() };
         for body in bodies().filter(|body| !counts_all || body.part == 0) {
             search.reach(Visit { node: Node::Body(body), context, way: None });
@@ -191,7 +199,9 @@ impl<'a> Search<'a> {
     }
 
     fn event(&mut self, visit: Visit, event: &Event) {
-        if event.step.as_ref().is_some_and(|step| self.is_left_out(step)) {
+        // To vouch for `Mutex::lock` would be to vouch for every way to the goal.
+        let is_goal = !self.is_root(visit) && event.leads.iter().any(|lead| matches!(lead, Lead::Acquires(_)));
+        if !is_goal && event.step.as_ref().is_some_and(|step| self.is_left_out(step)) {
             return;
         }
         let counts = self.is_root(visit) || !matches!(self.question.goal, Goal::CallUnderOwnGuard(_));
@@ -217,6 +227,10 @@ impl<'a> Search<'a> {
             self.guards.extend(event.held.iter().cloned());
         }
         for lead in &event.leads {
+            let lead = match (lead, self.question.goal) {
+                (Lead::InTask(inner), Goal::CallInAnyTask(_)) => inner,
+                _ => lead,
+            };
             match lead {
                 Lead::Calls(body) => self.follow_call(here, *body),
                 Lead::May(node) => self.follow(here, *node),
@@ -231,7 +245,7 @@ impl<'a> Search<'a> {
                 _ => {
                     let guarded = here.context.guard.and_then(|guard| self.under_guard(here, guard, event, lead));
                     if let Some(reason) = guarded.or_else(|| self.anywhere(here, lead)) {
-                        self.doubt(here.way, reason);
+                        self.doubt(here.way, reason, if is_goal { Vouch::First } else { Vouch::Last });
                     }
                 }
             }
@@ -263,7 +277,10 @@ impl<'a> Search<'a> {
         let mut context = from.context;
         if let Node::Body(caller) = from.node {
             self.callers.entry(FnId(body.function)).or_default().insert(FnId(caller.function));
-            context.is_repeated |= context.guard.is_some() && body.part == 0 && caller.function == body.function;
+            let callee = self.prover.index.fn_data(FnId(body.function)).path;
+            let mut way = std::iter::successors(from.way, |at| self.steps[*at].1);
+            context.is_repeated |=
+                context.guard.is_some() && body.part == 0 && way.any(|at| self.steps[at].0.item == callee);
         }
         self.reach(Visit { node: Node::Body(body), context, ..from });
     }
@@ -283,9 +300,10 @@ impl<'a> Search<'a> {
             return;
         }
         let is_closure = matches!(node, Node::Body(body) if body.part > 0);
-        let is_remote = from.context.is_remote || matches!(node, Node::AnyType(_) | Node::AnyStored | Node::KeptBy(_));
+        let is_any = matches!(node, Node::AnyType(_) | Node::AnyStored | Node::KeptBy(_));
+        let is_remote = from.context.is_remote || is_any;
         match from.context.guard {
-            Some(_) if from.context.is_remote && !is_closure => {}
+            Some(_) if from.context.is_remote && is_any => {}
             Some(guard) => {
                 let context = Context { guard: Some(guard), is_repeated: true, is_inferred: true, ..from.context };
                 self.reach(Visit { node, context, ..from });
@@ -323,6 +341,9 @@ impl<'a> Search<'a> {
             (Lead::Escapes(guard), _) if lock?.may_have(guard) => {
                 Some(format!("may keep a guard of `{}` for longer than is followed", lock?.acquisition.lock.class))
             }
+            (Lead::Returns(guard), _) if lock?.may_be(guard) && !self.is_root(here) && !self.is_resolved(here) => {
+                Some(format!("gives a guard of `{}` to a caller that is not known", guard.lock.class))
+            }
             (Lead::Operation(_) | Lead::Exposes(..), _) => may_acquire(lock?, lead),
             _ => None,
         }
@@ -339,7 +360,9 @@ impl<'a> Search<'a> {
             (Lead::Polls(true), _) if self.under.is_none() && self.is_root(here) => return None,
             (Lead::Waits | Lead::Polls(_), _) => "may wait for another task or thread, whose work is not followed",
             (Lead::Suspends, Goal::Suspension) => "may park its task while a blocking guard is held",
-            (Lead::Callee, Goal::Call(fits) | Goal::CallUnderOwnGuard(fits)) if fits(&event.step.as_ref()?.subject) => {
+            (Lead::Callee, Goal::Call(fits) | Goal::CallInAnyTask(fits) | Goal::CallUnderOwnGuard(fits))
+                if fits(&event.step.as_ref()?.subject) =>
+            {
                 "has the name of the check's callee"
             }
             (Lead::Acquires(wanted), Goal::HiddenOrder) if here.context.is_inferred && waits(wanted) => {
@@ -358,7 +381,7 @@ impl<'a> Search<'a> {
         Some(reason.to_owned())
     }
 
-    fn doubt(&mut self, way: Option<usize>, reason: String) {
+    fn doubt(&mut self, way: Option<usize>, reason: String, vouch: Vouch) {
         let back = std::iter::successors(way, |at| self.steps[*at].1);
         let mut steps: Vec<DoubtStep> = back.map(|at| self.steps[at].0.clone()).collect();
         steps.reverse();
@@ -377,7 +400,11 @@ impl<'a> Search<'a> {
         // An expression and its point end at the same place.
         let end = Span { range: crate::span::TextRange { start: last.span.range.end, ..last.span.range }, ..last.span };
         if self.told.insert((end, reason)) {
-            self.answer.doubts.push(Doubt { message, steps });
+            let to_vouch_for = match vouch {
+                Vouch::First => steps[0].subject.clone(),
+                Vouch::Last => last.subject.clone(),
+            };
+            self.answer.doubts.push(Doubt { message, steps, to_vouch_for });
         }
     }
 }

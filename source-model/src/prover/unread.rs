@@ -25,6 +25,8 @@ pub(super) struct Unread {
     declared: Vec<Declared>,
     /// Places at which a crate may have any item, with the reason.
     holes: Vec<(DoubtStep, Name)>,
+    /// Constants whose type is a function: the initialiser of an associated one is not kept.
+    function_constants: BTreeSet<Name>,
 }
 
 /// A name that an item declares whose predicate does not hold.
@@ -139,6 +141,9 @@ impl Unread {
             );
         }
         let text = file.text();
+        let constants = text.split("const ").skip(1).filter_map(|rest| rest.split(['=', ';']).next()?.split_once(':'));
+        let functions = constants.filter(|(_, ty)| ty.contains("fn(") || ty.contains("Fn("));
+        self.function_constants.extend(functions.map(|(name, _)| Name::new(name.trim())));
         let tokens = text.contains("include!").then(|| code_tokens(text)).into_iter().flatten();
         for token in tokens.filter(|token| text[token.start..].starts_with("include!")) {
             let range = TextRange { start: place_of(text, token.start), end: place_of(text, token.end) };
@@ -164,6 +169,10 @@ impl Prover<'_> {
     fn unread(&self) -> &Unread {
         let workspace = self.workspace;
         self.unread.get_or_init(|| in_pool(|| Unread::of(workspace)))
+    }
+
+    pub(super) fn is_function_constant(&self, name: Name) -> bool {
+        self.unread().function_constants.contains(&name)
     }
 
     /// The gaps of a function, its other builds' twins, and the holes of its crate.

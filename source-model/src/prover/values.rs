@@ -38,6 +38,18 @@ impl Walk<'_> {
     pub(super) fn through(self, ty: &Ty, leads: &mut Vec<Lead>) {
         match ty {
             Ty::Ref(_) if self.used == Use::Drop => {}
+            // `format_args!` has forgotten the types of its arguments.
+            Ty::Adt(..) | Ty::Outside(..)
+                if self.used.calls("Display") && self.index.show(ty).ends_with("fmt::Arguments") =>
+            {
+                leads.push(Lead::May(Node::AnyType(Use::Format)));
+            }
+            // A library compares and hashes the keys that a function gives it.
+            Ty::Callable(callable)
+                if self.used == Use::Operate && callable.body.is_some() && !is_opaque(&callable.ret) =>
+            {
+                self.through(&callable.ret, leads)
+            }
             Ty::Ref(inner) | Ty::Slice(inner) => self.through(inner, leads),
             Ty::Adt(id, _) if self.index.is_model_type(*id) => self.through_library(*id, ty, leads),
             Ty::Adt(id, args) => {
@@ -113,10 +125,13 @@ impl Walk<'_> {
         // To drive an iterator is not to run its items.
         named.filter(|_| self.used != Use::Run).for_each(|ty| self.through(ty, leads));
         let own = bounds.iter().filter_map(|bound| bound.of_trait).find(|own| index.is_own_trait(*own));
+        leads.extend(own.map(|own| Lead::May(Node::Object(own, self.used))));
         let is_lazy = |bound: &Bound| bound.path.ends_with("Iterator") || last_segment(&bound.path) == "Stream";
         match own {
             Some(own) => leads.extend(index.impls_of_trait(own).map(|data| match data.self_type {
-                Some(ty) if !index.is_model_type(ty) => Lead::May(Node::Type(ty, self.used)),
+                Some(ty) if !index.is_model_type(ty) && data.header.args().is_empty() => {
+                    Lead::May(Node::Type(ty, self.used))
+                }
                 _ => Lead::May(Node::AnyType(self.used)),
             })),
             None if self.origin == Origin::Stored && !bounds.iter().any(is_lazy) => {
@@ -160,6 +175,9 @@ impl<'a> Cursor<'a> {
     /// Adds a use of all that its value may have been made of.
     fn sources(self, used: Use, leads: &mut Vec<Lead>) {
         let function = self.lowered.function;
+        if let (Form::Field(name), true) = (&self.form, self.value.ty.is_unknown()) {
+            leads.extend((used == Use::Reach).then_some(Lead::May(Node::MapsNamed(*name))));
+        }
         match &self.form {
             _ if self.acquires.is_some() => {}
             Form::Variable(_) => leads.push(Lead::May(Node::Variables(function, used))),

@@ -1,6 +1,6 @@
 //! Waits for another task or thread, which may need a lock before it answers.
 
-use crate::flow::trace::{Form, Traced};
+use crate::flow::trace::Form;
 use crate::index::TypeData;
 use crate::locks::{LockFamily, Wait};
 use crate::prover::leads::Lead;
@@ -31,6 +31,9 @@ const WAITING: [&str; 16] = [
 const POLLING: [&str; 8] =
     ["is_finished", "sleep", "sleep_until", "snooze", "spin_loop", "tick", "try_join_next", "yield_now"];
 
+/// The depth to which the callees of a loop are searched for a pause or a flag.
+const N_CALLS_DEEP: u32 = 2;
+
 /// Senders that never wait for room.
 const UNBOUNDED: [&str; 5] = ["Unbounded", "oneshot", "broadcast", "watch", "std::sync::mpsc::<Sender>"];
 
@@ -38,6 +41,11 @@ const UNBOUNDED: [&str; 5] = ["Unbounded", "oneshot", "broadcast", "watch", "std
 pub(super) fn is_waited_for(data: &TypeData) -> bool {
     let name = last_segment(&data.path);
     data.model.handle || name.ends_with("Receiver") || name.ends_with("JoinHandle") || name == "JoinSet"
+}
+
+/// True for the methods of a cell that wait while another thread fills it.
+pub(super) fn is_initialiser(method: &str) -> bool {
+    ["get_or_init", "get_or_try_init", "call_once"].iter().any(|name| method.ends_with(name))
 }
 
 impl Cursor<'_> {
@@ -75,34 +83,58 @@ impl Cursor<'_> {
 
     /// The wait that a loop is which ends when somebody else has done something.
     pub(super) fn polling(self) -> Option<Lead> {
-        let trace = &self.lowered.trace;
-        let calls = |exprs: &[Traced], names: &[&str]| {
-            exprs.iter().any(
-                |expr| matches!(expr.form, Form::Method(name) | Form::Call(name) if names.contains(&name.as_str())),
-            )
+        let calls = |names: &[&str]| self.calls_within(0, &|call| names.contains(&call.name().as_str()));
+        let pauses = || {
+            self.calls_within(N_CALLS_DEEP, &|call| {
+                call.targets().is_empty() && POLLING.contains(&call.name().as_str())
+            })
         };
-        let all = trace.within(self.at);
-        let is_exchange = calls(all, &["compare_exchange", "compare_exchange_weak"]);
+        let asks = |condition: Cursor<'_>| {
+            condition.calls_within(N_CALLS_DEEP, &|call| call.targets().is_empty() && call.asks_shared_state())
+        };
+        let exits =
+            |branch: &Cursor<'_>| branch.form == Form::Branch && branch.parts().any(|own| own.form == Form::Exit);
+        let ends_by_others = || self.parts().filter(exits).filter_map(|branch| branch.operands().next()).any(asks);
         let polls = match self.form {
             // A loop that drains a queue ends when that is empty.
-            Form::While { is_let: true } | Form::For => {
-                calls(all, &POLLING) && (self.form != Form::For || calls(all, &["load", "try_recv"]))
-            }
+            Form::While { is_let: true } => calls(&POLLING),
+            Form::For => calls(&POLLING) && (calls(&["load", "try_recv"]) || ends_by_others()),
             Form::While { .. } => {
-                self.children.len() == 1
-                    || calls(all, &POLLING)
-                    || calls(
-                        trace.within(self.children[0]),
-                        &["load", "swap", "try_recv", "lock", "read", "borrow", "strong_count"],
-                    )
+                (self.children.len() == 1 && !calls(&["next", "pop", "pop_front"]))
+                    || pauses()
+                    || self.operands().take(1).any(asks)
             }
             Form::Loop => {
-                calls(all, &POLLING) || calls(all, &["try_recv"]) || (calls(all, &["load", "swap"]) && !is_exchange)
+                let is_exchange = calls(&["compare_exchange", "compare_exchange_weak"]);
+                pauses() || ends_by_others() || calls(&["try_recv"]) || (calls(&["load", "swap"]) && !is_exchange)
             }
             _ => false,
         };
-        let has_spawn = || self.prover.exprs(self.lowered).any(|other| other.is_spawn() && other.at < self.at);
+        let has_spawn = || {
+            let mut earlier =
+                self.prover.exprs(self.lowered).filter(|other| other.at < self.at && other.callee.is_some());
+            earlier.any(|other| other.calls_within(N_CALLS_DEEP, &|call| call.is_spawn()))
+        };
         polls.then(|| Lead::Polls(self.innermost_loop().is_none() && !has_spawn()))
+    }
+
+    /// True for a call whose result another thread changes. To exchange what was just loaded waits for nobody.
+    fn asks_shared_state(self) -> bool {
+        let expects_constant =
+            self.operands().nth(1).is_some_and(|old| matches!(old.form, Form::Literal(_) | Form::Static(_)));
+        self.acquires.is_some()
+            || ["borrow", "load", "lock", "strong_count", "swap", "try_recv"].contains(&self.name().as_str())
+            || (self.name().starts_with("compare_exchange") && expects_constant)
+    }
+
+    /// True if a call within it, or within its callees down to a depth, passes a test.
+    fn calls_within(self, depth: u32, is_it: &dyn Fn(Cursor<'_>) -> bool) -> bool {
+        let in_callee = |callee| {
+            let lowered = self.prover.lowered(callee);
+            self.prover.exprs(&lowered).filter(|own| own.parent.is_none()).any(|own| own.calls_within(depth - 1, is_it))
+        };
+        let mut calls = self.parts().filter(|part| matches!(part.form, Form::Method(_) | Form::Call(_)));
+        calls.any(|call| is_it(call) || (depth > 0 && call.targets().into_iter().any(in_callee)))
     }
 
     pub(super) fn innermost_loop(self) -> Option<Self> {
