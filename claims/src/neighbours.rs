@@ -4,11 +4,10 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 
 use interlock_lints::{Certainty, Level};
-use interlock_source::{BodyId, Function, Goal, Point, PointKind, SymbolPattern};
+use interlock_source::{BodyId, Function, Goal, Held, Point, PointKind, Question, SymbolPattern};
 
 use crate::checks::call_absent_under_lock::may_be;
 use crate::checks::lint_absent::{REENTRIES, locks_of, touches};
-use crate::checks::lock_not_acquired_while::waits_for;
 use crate::doubts::Inquiry;
 use crate::nearest::last_two_segments;
 use crate::outcome::{Evidence, Status};
@@ -59,12 +58,15 @@ impl Neighbours {
         for (body, point) in
             workspace.bodies().iter().flat_map(|body| body.points.iter().filter(calls).map(move |point| (body, point)))
         {
-            let effects = workspace.effects(body, point);
-            let mut classes = point.held.iter().map(|held| &held.acquisition.lock.class);
-            let wanted = classes.find(|class| effects.iter().any(|effect| waits_for(effect, class)));
+            let is_wanted = |held: &&Held| {
+                let question =
+                    Question { functions, under: None, goal: Goal::Lock(&held.acquisition), is_assumed: &|_| false };
+                inquiry.analysis.prover().answer(question).reaches_lock
+            };
+            let wanted = point.held.iter().find(is_wanted).map(|held| &held.acquisition.lock.class);
             self.doubts.extend(wanted.filter(|_| !inquiry.vouches_for(&body.item)).map(|class| {
                 format!(
-                    "the function waits for `{class}`, which its caller `{}` holds{}",
+                    "the function may wait for `{class}`, which its caller `{}` holds{}",
                     body.item,
                     advice(&body.item)
                 )

@@ -96,6 +96,8 @@ pub enum Goal<'a> {
 pub struct Answer {
     /// The ways on which the goal may be reached, the shortest first.
     pub doubts: Vec<Doubt>,
+    /// One of them ends at an acquisition of the very lock class of the goal.
+    pub reaches_lock: bool,
     /// Paths of all functions that were looked into.
     pub followed: BTreeSet<Name>,
     /// Code on the way that was not read as its predicate does not hold, vouched for or not.

@@ -14,10 +14,16 @@ impl Cursor<'_> {
     /// Adds the guards of its operands that may live on unseen.
     pub(super) fn escapes(self, leads: &mut Vec<Lead>) {
         if self.around().next().is_none_or(|outer| outer.form == Form::Exit) {
+            // The flow does not take a guard over from a call that the compiler or a library makes.
+            let of_trait = self.index().trait_impl_of(self.lowered.function).map(|data| data.of_trait);
+            let is_implicit =
+                self.body.part > 0 || of_trait.is_some_and(|id| id.is_none_or(|id| !self.index().is_own_trait(id)));
             let owned = self.guards().owned.iter().cloned();
-            leads.extend(owned.map(|guard| {
-                if self.body.part == 0 { Lead::Returns(guard) } else { Lead::Escapes(Escaped::Of(guard)) }
-            }));
+            leads.extend(owned.map(
+                |guard| {
+                    if is_implicit { Lead::Escapes(Escaped::Of(guard)) } else { Lead::Returns(guard) }
+                },
+            ));
         }
         let is_call = matches!(self.form, Form::Method(_) | Form::Call(_));
         if !is_call && !matches!(self.form, Form::Aggregate | Form::Assign | Form::Let | Form::Exit) {
@@ -123,7 +129,11 @@ impl Cursor<'_> {
     fn is_polled(self) -> bool {
         let Some(outer) = self.around().next() else {
             // The value of a function is its caller's, and that of a closure goes where the closure does.
-            return self.parent.is_none_or(|at| Cursor { at, ..self }.is_polled());
+            // To poll an async block is not to poll its value.
+            let closure = self.parent.map(|at| Cursor { at, ..self });
+            return closure.is_none_or(|own| {
+                !matches!(own.value.ty, Ty::Future(_)) && !own.is_async_closure() && own.is_polled()
+            });
         };
         match outer.form {
             Form::Await | Form::Exit => true,

@@ -245,6 +245,7 @@ impl<'a> Search<'a> {
                 _ => {
                     let guarded = here.context.guard.and_then(|guard| self.under_guard(here, guard, event, lead));
                     if let Some(reason) = guarded.or_else(|| self.anywhere(here, lead)) {
+                        self.answer.reaches_lock |= self.is_wanted(lead);
                         self.doubt(here.way, reason, if is_goal { Vouch::First } else { Vouch::Last });
                     }
                 }
