@@ -1,5 +1,6 @@
 //! The command line.
 
+mod levels;
 mod model;
 
 use std::path::PathBuf;
@@ -7,6 +8,7 @@ use std::path::PathBuf;
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use interlock_source::{Condition, LoadOptions};
 
+pub(crate) use self::levels::LevelArgs;
 pub(crate) use self::model::{ModelArgs, ModelBuildArgs, ModelCommand, ModelLimitArgs, ModelListArgs};
 pub(crate) use self::model::{ModelOutputArgs, ModelReplayArgs, ModelRunArgs};
 
@@ -28,7 +30,15 @@ pub(crate) struct Cli {
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// Run the lints over the workspace (the default)
-    Check(CheckArgs),
+    Check {
+        /// Report only findings with a place in these folders or files; a file of no package is read alone
+        #[arg(value_name = "PATH")]
+        paths: Vec<PathBuf>,
+        #[command(flatten)]
+        args: CheckArgs,
+    },
+    /// Accept today's findings, so that `check` reports only new ones; later, remove those that are mended
+    Baseline(BaselineArgs),
     /// Print the lock-order graph
     Graph(GraphArgs),
     /// Decide the claims of an audit manifest, and put each bug back to see the checks fail
@@ -39,6 +49,43 @@ pub(crate) enum Command {
     Explain(ExplainArgs),
     /// List the lints
     Lints,
+    /// Write a first interlock.toml
+    Init(RootArgs),
+    /// Print the configuration, and where each value comes from
+    Config {
+        /// Print it (the default)
+        #[arg(long)]
+        show: bool,
+        #[command(flatten)]
+        root: RootArgs,
+    },
+    /// Print completions of `cargo-interlock` for a shell
+    Completions {
+        /// The shell
+        shell: clap_complete::Shell,
+    },
+    /// Print the man page
+    Man,
+}
+
+/// The choice of a workspace.
+#[derive(Args, Debug)]
+pub(crate) struct RootArgs {
+    /// The workspace's Cargo.toml; by default the nearest above the current directory
+    #[arg(long, value_name = "PATH")]
+    pub(crate) manifest_path: Option<PathBuf>,
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct BaselineArgs {
+    #[command(flatten)]
+    pub(crate) workspace: WorkspaceArgs,
+    /// The file; by default interlock.baseline beside the workspace's Cargo.toml
+    #[arg(long, value_name = "FILE")]
+    pub(crate) baseline: Option<PathBuf>,
+    /// Write it anew, with the findings that it lacks
+    #[arg(long)]
+    pub(crate) accept_new: bool,
 }
 
 /// What is read, and how.
@@ -68,7 +115,7 @@ pub(crate) struct WorkspaceArgs {
     /// As for cargo
     #[arg(long)]
     pub(crate) offline: bool,
-    /// Neither use nor write the facts of earlier runs (`interlock/facts.pack` in the target directory)
+    /// Neither use nor write the facts of earlier runs (`interlock/facts*.pack` in the target directory)
     #[arg(long)]
     pub(crate) no_cache: bool,
     /// Leave out a condition that a deadlock has to meet, to see what it is worth (docs/objects-and-threads.md)
@@ -117,7 +164,28 @@ pub(crate) struct CheckArgs {
     /// Leave findings of this package out of the report
     #[arg(long, value_name = "PACKAGE")]
     pub(crate) exclude: Vec<String>,
-    /// human, steps (short tables), json or markdown; `FORMAT=PATH` writes to a file; may be repeated
+    /// Report on the whole workspace, also in a member's folder
+    #[arg(long = "workspace")]
+    pub(crate) whole_workspace: bool,
+    #[command(flatten)]
+    pub(crate) levels: LevelArgs,
+    /// Report only what has come since this branch left a git revision, uncommitted changes included
+    #[arg(long, value_name = "REV")]
+    pub(crate) since: Option<String>,
+    /// Report only what a unified diff has brought, which the tree already has; `-` is stdin
+    #[arg(long, value_name = "FILE", conflicts_with = "since")]
+    pub(crate) in_diff: Option<PathBuf>,
+    /// Leave out the findings of this baseline; by default interlock.baseline, if the workspace has one
+    #[arg(long, value_name = "FILE")]
+    pub(crate) baseline: Option<PathBuf>,
+    /// Report the findings of the baseline, too
+    #[arg(long, conflicts_with = "baseline")]
+    pub(crate) no_baseline: bool,
+    /// Run `cargo check` first, for editors that run one command: this compiles the workspace
+    #[arg(long)]
+    pub(crate) also_check: bool,
+    /// human, full, short, steps, json, rustc-json, sarif, github, gitlab, junit or markdown;
+    /// `FORMAT=PATH` writes to a file; may be repeated
     #[arg(long, value_name = "FORMAT[=PATH]")]
     pub(crate) message_format: Vec<String>,
     /// The lowest level that makes the command fail: note, warn or deny (the default)

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use interlock_claims::{Activity, Audit, Build, ControlMode, Manifest, NotRunPolicy, Progress, TargetSource, Verdict};
 use interlock_reports::{Provenance, audit_markdown};
 use interlock_source::{LoadOptions, Sources, Workspace};
@@ -10,14 +10,15 @@ use interlock_source::{LoadOptions, Sources, Workspace};
 use crate::args::AuditArgs;
 use crate::config;
 use crate::exit_code::{Outcome, UsageError};
+use crate::input::read_text;
 use crate::output::{complain, print, progress, write_file};
 use crate::provenance::{Checkout, command_line, today};
 
 /// Decides the claims of a manifest and writes the report.
 pub(crate) fn run(args: &AuditArgs) -> anyhow::Result<Outcome> {
     let file = manifest_file(&args.manifest);
-    let text = std::fs::read_to_string(&file)
-        .with_context(|| format!("failed to read the audit manifest {}; name one, or its folder", file.display()))?;
+    ensure!(file.exists(), "there is no audit manifest {}; name one, or its folder", file.display());
+    let text = read_text(&file)?;
     let mut manifest =
         Manifest::parse(&file.display().to_string(), &text).map_err(|error| UsageError(error.to_string()))?;
     let root = target_root(&manifest, &file, args)?;

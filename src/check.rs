@@ -1,85 +1,86 @@
 //! `cargo interlock check`.
 
-use interlock_lints::{Level, Report};
-use interlock_lockgraph::LockGraph;
-use interlock_reports::{Heading, HumanStyle, human, json, markdown, stats, steps_table};
-use interlock_source::Workspace;
+mod cargo_check;
+mod change;
+mod formats;
+mod known;
+mod scope;
+
+use std::path::PathBuf;
+use std::time::Instant;
+
+use interlock_lints::{Level, Report, join_places};
+use interlock_reports::stats;
 
 use crate::args::CheckArgs;
-use crate::config::{parse_level, suggestion};
-use crate::documents::{Target, targets};
-use crate::exit_code::{Outcome, UsageError};
-use crate::output::{complain, wants_color, width};
-
-#[derive(Clone, Copy)]
-enum Format {
-    Human,
-    Json,
-    Markdown,
-    Steps,
-}
-
-const FORMATS: [(&str, Format); 4] =
-    [("human", Format::Human), ("json", Format::Json), ("markdown", Format::Markdown), ("steps", Format::Steps)];
+use crate::config::parse_level;
+use crate::documents::targets;
+use crate::exit_code::Outcome;
+use crate::levels::Levels;
+use crate::output::complain;
+use formats::{Checked, FORMATS, Format};
+use known::Known;
+use scope::Scope;
 
 /// Runs the lints and writes the documents that were asked for.
-pub(crate) fn run(args: &CheckArgs) -> anyhow::Result<Outcome> {
+pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome> {
+    let start = Instant::now();
     let targets = targets(&args.message_format, &FORMATS)?;
     let fail_on = args.fail_on.as_deref().map(parse_level).transpose()?;
-    let (workspace, settings) = crate::run::load(&args.workspace)?;
-    let graph = LockGraph::build(&workspace);
-    let mut report = interlock_lints::run(&workspace, &graph, &settings.lints);
-    narrow(&mut report, &workspace, args)?;
+    let (sources, settings, scope) = Scope::read(args, paths)?;
+    let threshold = if args.levels.denies_warnings { settings.fail_on.min(Level::Warn) } else { settings.fail_on };
+    let fail_on = fail_on.unwrap_or(threshold).max(Level::Note);
+    let levels = Levels::of(&sources, &settings, &args.levels)?;
+    let known = Known::of(&sources, &settings, &levels, args)?;
+    let workspace = crate::run::analyse(sources, &settings, &args.workspace, start);
+
+    let mut by_place = levels.run_by_place(&workspace);
+    let mut remarks = known.remove_from(&mut by_place.findings, &workspace, &levels);
+    let mut report = join_places(&workspace, by_place);
+    remarks.extend(scope.narrow(&mut report, &workspace));
+
+    let is_for_editor = targets.iter().any(|target| target.format == Format::RustcJson);
+    let format = if is_for_editor { "json" } else { "human" };
+    let compiled = args.also_check.then(|| cargo_check::run(args, workspace.root(), format)).transpose()?;
+    let outcome = match &compiled {
+        Some(compiled) if !compiled.is_success => Outcome::Incomplete,
+        _ => outcome(&report, fail_on),
+    };
+    let advice = advice(&report, fail_on, &known);
+    let cargo_lines = compiled.map(|compiled| compiled.lines).unwrap_or_default();
+    let checked = Checked { workspace: &workspace, report: &report, fail_on, outcome, remarks, advice, cargo_lines };
     for target in &targets {
-        write(target, &report, &workspace, args)?;
+        target.write(&checked.render(target, args.color))?;
     }
     if args.stats {
         complain(stats(&report.coverage, &workspace).trim_end());
     }
-    Ok(outcome(&report, fail_on.unwrap_or(settings.fail_on)))
-}
-
-fn write(target: &Target<Format>, report: &Report, workspace: &Workspace, args: &CheckArgs) -> anyhow::Result<()> {
-    let heading = Heading { workspace: workspace.name(), version: env!("CARGO_PKG_VERSION") };
-    let color = target.path.is_none() && wants_color(args.color);
-    let text = match target.format {
-        Format::Human => human(report, workspace, HumanStyle { color, width: width() }),
-        Format::Json => json(report, heading, workspace),
-        Format::Markdown => markdown(report, heading, workspace),
-        Format::Steps => steps_table(report, workspace, HumanStyle { color, width: width() }),
-    };
-    target.write(&text)
-}
-
-/// `-p` and `--exclude` narrow what is reported, never what is read.
-fn narrow(report: &mut Report, workspace: &Workspace, args: &CheckArgs) -> Result<(), UsageError> {
-    if args.packages.is_empty() && args.exclude.is_empty() {
-        return Ok(());
-    }
-    let packages = workspace.packages();
-    let names: Vec<&str> = packages.iter().map(|(name, _)| name.as_str()).collect();
-    for name in args.packages.iter().chain(&args.exclude) {
-        if !names.contains(&name.as_str()) {
-            return Err(UsageError(format!("no package is called `{name}`{}", suggestion(name, &names))));
-        }
-    }
-    report.findings.retain(|finding| {
-        let path = &workspace.file(finding.primary.span.file).path;
-        // The innermost package whose folder holds the file.
-        let holding =
-            packages.iter().filter(|(_, folder)| folder.is_empty() || path.starts_with(&format!("{folder}/")));
-        let owner = holding.max_by_key(|(_, folder)| folder.len()).map(|(name, _)| name);
-        owner.is_none_or(|owner| {
-            (args.packages.is_empty() || args.packages.contains(owner)) && !args.exclude.contains(owner)
-        })
-    });
-    Ok(())
+    Ok(outcome)
 }
 
 fn outcome(report: &Report, fail_on: Level) -> Outcome {
     if report.coverage.n_bodies == 0 {
         return Outcome::NothingAnalysed;
     }
-    let fails = report.findings.iter().any(|finding| finding.level >= fail_on && finding.level > Level::Allow);
-    if fails { Outcome::Findings } else { Outcome::Clean }
+    if report.findings.iter().any(|finding| finding.level >= fail_on) { Outcome::Findings } else { Outcome::Clean }
+}
+
+/// The commands that a reader is likely to need next.
+fn advice(report: &Report, fail_on: Level, known: &Known) -> Vec<String> {
+    let mut advice = Vec::new();
+    if report.findings.iter().any(|finding| finding.level < fail_on) {
+        advice.push("see every finding in full: --message-format full".to_owned());
+    }
+    let loudest = report.findings.iter().max_by_key(|finding| finding.level);
+    if let Some(lint) = loudest.filter(|finding| finding.level >= fail_on).map(|finding| finding.lint.id) {
+        advice.push(format!("understand a lint: cargo interlock explain {lint}"));
+        advice.extend(
+            (!lint.contains("suppression"))
+                .then(|| format!("accept one finding: // interlock: allow({lint}): your reason")),
+        );
+        advice.extend(
+            known.is_empty().then(|| "accept all, and fail only on new ones: cargo interlock baseline".to_owned()),
+        );
+    }
+    advice
 }

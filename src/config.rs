@@ -2,22 +2,30 @@
 //! which tests `cargo interlock model` runs.
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use anyhow::Context;
 use interlock_claims::models::{ModelKind, Suite};
-use interlock_lints::{Config, Level, find};
+use interlock_lints::{Config, Level, find, lints_after, normalised_id};
 use interlock_source::UserModel;
 use serde::Deserialize;
 use toml::Spanned;
 
 use crate::exit_code::UsageError;
+use crate::input::{read_optional, read_text};
 
 /// What the user configured.
 #[derive(Debug)]
 pub(crate) struct Settings {
     pub(crate) lints: Config,
     pub(crate) fail_on: Level,
+    /// The file that holds the configuration, if one does.
+    pub(crate) file: Option<PathBuf>,
+    /// The threshold is written there.
+    pub(crate) has_fail_on: bool,
+    /// `lints-as-of`, with the lints that it lowers to notes.
+    pub(crate) as_of: Option<(String, Vec<&'static str>)>,
+    /// The levels of single packages, by their names.
+    pub(crate) packages: BTreeMap<String, BTreeMap<String, Level>>,
     pub(crate) models: Vec<UserModel>,
     pub(crate) suites: Vec<Suite>,
 }
@@ -32,6 +40,18 @@ struct Written {
     model: Vec<WrittenModel>,
     #[serde(default, rename = "model-suite")]
     suites: Vec<WrittenSuite>,
+    #[serde(rename = "lints-as-of")]
+    as_of: Option<String>,
+    #[serde(default)]
+    package: BTreeMap<String, WrittenPackage>,
+}
+
+/// `[package.NAME]`.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct WrittenPackage {
+    #[serde(default)]
+    lints: BTreeMap<String, String>,
 }
 
 /// `[[model-suite]]`: test targets that `cargo interlock model` builds and runs, and how.
@@ -80,15 +100,14 @@ struct Metadata {
     interlock: Option<Written>,
 }
 
-const KEYS: [&str; 4] = ["lints", "fail-on", "model", "model-suite"];
+const KEYS: [&str; 6] = ["lints", "fail-on", "lints-as-of", "model", "model-suite", "package"];
 const SUITE_KEYS: [&str; 7] = ["package", "cfg", "features", "no-default-features", "test", "lib", "own-tests"];
 const MODEL_KEYS: [&str; 3] = ["crate", "source", "files"];
 
 /// Reads the configuration of a workspace. An unknown key, lint or attribute is an error with a suggestion.
 pub(crate) fn load(root: &Path) -> anyhow::Result<Settings> {
     let own = root.join("interlock.toml");
-    if own.is_file() {
-        let text = std::fs::read_to_string(&own).with_context(|| format!("failed to read {}", own.display()))?;
+    if let Some(text) = read_optional(&own)? {
         return settings(&text, &own);
     }
     let manifest = root.join("Cargo.toml");
@@ -96,7 +115,7 @@ pub(crate) fn load(root: &Path) -> anyhow::Result<Settings> {
     let table: toml::Table = text.parse().unwrap_or_default();
     let section = |name: &str| table.get(name)?.get("metadata")?.get("interlock")?.as_table();
     let Some(written) = section("workspace").or_else(|| section("package")) else {
-        return of_written(Written::default(), "", &manifest);
+        return Ok(Settings { file: None, ..of_written(Written::default(), "", &manifest)? });
     };
     check_keys(written, &manifest)?;
     let parsed: Manifest = toml::from_str(&text).map_err(|error| bad(&manifest, &error.to_string()))?;
@@ -129,11 +148,10 @@ fn check_keys(table: &toml::Table, file: &Path) -> Result<(), UsageError> {
 }
 
 fn of_written(written: Written, text: &str, file: &Path) -> anyhow::Result<Settings> {
-    let mut levels = BTreeMap::new();
-    for (id, level) in written.lints {
-        let lint = find(&id).map_err(|unknown| bad(file, &unknown.to_string()))?;
-        levels.insert(lint.id.to_owned(), parse_level(&level).map_err(|error| bad(file, &error.0))?);
-    }
+    let mut levels = levels_of(&written.lints, file)?;
+    let as_of = written.as_of.map(|release| lower_newer_lints(release, &mut levels, file)).transpose()?;
+    let packages = written.package.iter().map(|(name, package)| Ok((name.clone(), levels_of(&package.lints, file)?)));
+    let (packages, has_fail_on) = (packages.collect::<Result<_, UsageError>>()?, written.fail_on.is_some());
     let fail_on = match written.fail_on {
         Some(level) => parse_level(&level).map_err(|error| bad(file, &error.0))?,
         None => Level::Deny,
@@ -146,7 +164,53 @@ fn of_written(written: Written, text: &str, file: &Path) -> anyhow::Result<Setti
         check_model(model)?;
     }
     let suites = written.suites.into_iter().map(suite).collect();
-    Ok(Settings { lints: Config { levels }, fail_on, models, suites })
+    Ok(Settings {
+        lints: Config { levels },
+        fail_on,
+        file: Some(file.to_owned()),
+        has_fail_on,
+        as_of,
+        packages,
+        models,
+        suites,
+    })
+}
+
+/// The levels of `[package.metadata.interlock.lints]` in the manifest of a member.
+pub(crate) fn levels_of_member(manifest: &Path) -> Result<BTreeMap<String, Level>, UsageError> {
+    let text = std::fs::read_to_string(manifest).ok().filter(|text| text.contains("interlock"));
+    let table: toml::Table = text.and_then(|text| text.parse().ok()).unwrap_or_default();
+    let lints = || table.get("package")?.get("metadata")?.get("interlock")?.get("lints").cloned();
+    let written = lints().map(toml::Value::try_into).transpose().map_err(|error| bad(manifest, &error.to_string()))?;
+    levels_of(&written.unwrap_or_default(), manifest)
+}
+
+fn levels_of(written: &BTreeMap<String, String>, file: &Path) -> Result<BTreeMap<String, Level>, UsageError> {
+    let mut levels = BTreeMap::new();
+    for (id, level) in written {
+        let lint = find(&normalised_id(id)).map_err(|unknown| bad(file, &unknown.to_string()))?;
+        let level = parse_level(level).map_err(|error| bad(file, &format!("`{id}`: {error}")))?;
+        if levels.insert(lint.id.to_owned(), level).is_some() {
+            return Err(bad(file, &format!("`{}` is set twice, in two spellings", lint.id)));
+        }
+    }
+    Ok(levels)
+}
+
+/// Makes notes of the lints that came after a release, unless they have a level.
+fn lower_newer_lints(
+    release: String,
+    levels: &mut BTreeMap<String, Level>,
+    file: &Path,
+) -> Result<(String, Vec<&'static str>), UsageError> {
+    let numbers: Option<Vec<u32>> =
+        release.trim().trim_start_matches('v').split('.').map(|part| part.parse().ok()).collect();
+    let Some(&([major, minor] | [major, minor, _])) = numbers.as_deref() else {
+        return Err(bad(file, &format!("`lints-as-of = \"{release}\"` names no release: write it as \"0.1\"")));
+    };
+    let newer: Vec<_> = lints_after((major, minor)).filter(|lint| !levels.contains_key(lint.id)).collect();
+    levels.extend(newer.iter().map(|lint| (lint.id.to_owned(), lint.level.min(Level::Note))));
+    Ok((release, newer.iter().map(|lint| lint.id).collect()))
 }
 
 fn suite(written: WrittenSuite) -> Suite {
@@ -170,8 +234,8 @@ fn read_model(model: &WrittenModel, text: &str, file: &Path) -> anyhow::Result<V
     }
     for name in &model.files {
         let path = file.parent().unwrap_or(Path::new("")).join(name);
-        let text = std::fs::read_to_string(&path).map_err(|error| {
-            bad(file, &format!("the model of `{krate}` names `{name}`, which cannot be read: {error}"))
+        let text = read_text(&path).map_err(|error| {
+            bad(file, &format!("the model of `{krate}` names `{name}`, which cannot be read: {}", error.root_cause()))
         })?;
         models.push(UserModel { krate: krate.as_str().into(), file: path.display().to_string(), line: 1, text });
     }
@@ -195,13 +259,7 @@ fn bad(file: &Path, what: &str) -> UsageError {
 
 /// A level by its name.
 pub(crate) fn parse_level(text: &str) -> Result<Level, UsageError> {
-    match text {
-        "allow" => Ok(Level::Allow),
-        "note" => Ok(Level::Note),
-        "warn" => Ok(Level::Warn),
-        "deny" => Ok(Level::Deny),
-        _ => Err(UsageError(format!("`{text}` is no level: write allow, note, warn or deny"))),
-    }
+    Level::of_name(text).ok_or_else(|| UsageError(format!("`{text}` is no level: write allow, note, warn or deny")))
 }
 
 /// "; did you mean ..", when something known is near.
@@ -211,7 +269,7 @@ pub(crate) fn suggestion(word: &str, known: &[&str]) -> String {
         let n_segments = word.split("::").count();
         let tail: Vec<&str> = candidate.rsplit("::").take(n_segments).collect();
         let tail = tail.into_iter().rev().collect::<Vec<_>>().join("::");
-        strsim::jaro_winkler(word, candidate).max(strsim::jaro_winkler(word, &tail))
+        strsim::jaro_winkler(&word.to_lowercase(), &candidate.to_lowercase()).max(strsim::jaro_winkler(word, &tail))
     };
     let scored = known.iter().map(|candidate| (score(candidate), candidate));
     let best = scored.max_by(|a, b| a.0.total_cmp(&b.0)).filter(|(score, _)| *score > 0.75);

@@ -32,11 +32,18 @@ pub(crate) fn targets<F: Copy>(asked: &[String], known: &[(&str, F)]) -> Result<
 
 fn target<F: Copy>(text: &str, known: &[(&str, F)]) -> Result<Target<F>, UsageError> {
     let (name, path) = match text.split_once('=') {
+        Some((_, "")) => return Err(UsageError(format!("`--message-format {text}` names no file"))),
         Some((name, path)) => (name, Some(PathBuf::from(path))),
         None => (text, None),
     };
-    let found = known.iter().find(|(known, _)| *known == name);
+    let found = known.iter().find(|(known, _)| known.eq_ignore_ascii_case(name));
     let names: Vec<&str> = known.iter().map(|(known, _)| *known).collect();
-    let unknown = || UsageError(format!("unknown message format `{name}`{}", suggestion(name, &names)));
+    let unknown = || {
+        UsageError(format!(
+            "unknown message format `{name}` (the formats: {}){}",
+            names.join(", "),
+            suggestion(name, &names)
+        ))
+    };
     found.map(|(_, format)| Target { format: *format, path }).ok_or_else(unknown)
 }

@@ -1,13 +1,13 @@
 //! `cargo interlock explain` and `lints`.
 
-use interlock_lints::{find, lints};
+use interlock_lints::{find, lints, normalised_id};
 
 use crate::exit_code::{Outcome, UsageError};
 use crate::output::print;
 
 /// Prints a lint's documentation.
 pub(crate) fn explain(id: &str) -> anyhow::Result<Outcome> {
-    let lint = find(id).map_err(|unknown| UsageError(unknown.to_string()))?;
+    let lint = find(&normalised_id(id)).map_err(|unknown| UsageError(unknown.to_string()))?;
     let mut text = format!("# {}\n\n{} (default level: {})\n\n", lint.id, lint.summary, lint.level);
     for line in lint.docs {
         text.push_str(line.strip_prefix(' ').unwrap_or(line));

@@ -11,7 +11,9 @@ use crate::output::print;
 
 /// Prints the lock-order graph, or the part of it that was asked for.
 pub(crate) fn run(args: &GraphArgs) -> anyhow::Result<Outcome> {
-    let (workspace, _) = crate::run::load(&args.workspace)?;
+    let start = std::time::Instant::now();
+    let (sources, settings) = crate::run::read(&args.workspace.options())?;
+    let workspace = crate::run::analyse(sources, &settings, &args.workspace, start);
     if workspace.coverage().n_bodies == 0 {
         return Ok(Outcome::NothingAnalysed);
     }

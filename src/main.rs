@@ -2,12 +2,16 @@
 
 mod args;
 mod audit;
+mod baseline;
 mod check;
 mod config;
 mod documents;
 mod exit_code;
 mod explain;
+mod git;
 mod graph;
+mod input;
+mod levels;
 mod model;
 mod model_failures;
 mod model_overlay;
@@ -15,6 +19,7 @@ mod model_progress;
 mod output;
 mod provenance;
 mod run;
+mod setup;
 
 use std::process::ExitCode;
 
@@ -51,13 +56,18 @@ fn run(arguments: &[std::ffi::OsString]) -> Outcome {
         }
     };
     let result = match cli.command {
-        None => check::run(&cli.check),
-        Some(Command::Check(args)) => check::run(&args),
+        None => check::run(&cli.check, &[]),
+        Some(Command::Check { paths, args }) => check::run(&args, &paths),
+        Some(Command::Baseline(args)) => baseline::run(&args),
         Some(Command::Graph(args)) => graph::run(&args),
         Some(Command::Audit(args)) => audit::run(&args),
         Some(Command::Model(args)) => model::run(&args),
         Some(Command::Explain(args)) => explain::explain(&args.lint),
         Some(Command::Lints) => explain::list(),
+        Some(Command::Init(root)) => setup::init(&root),
+        Some(Command::Config { root, .. }) => setup::show_config(&root),
+        Some(Command::Completions { shell }) => setup::completions(shell),
+        Some(Command::Man) => setup::man(),
     };
     result.unwrap_or_else(|error| {
         output::complain(&format!("error: {error:#}"));

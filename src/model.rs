@@ -9,7 +9,7 @@ use interlock_claims::models::{
     ReplayToken, RunEvent, RunOptions, Shard, Suite, SuiteError, SuiteRequest, Verdict, describe_all, discover,
     matching, merge, replay, run_all, suites, watches_memory,
 };
-use interlock_reports::{Heading, ModelTextStyle, model_json, model_junit, model_markdown, model_text};
+use interlock_reports::{Heading, ModelTextStyle, model_github, model_json, model_junit, model_markdown, model_text};
 
 use crate::args::{
     Color, ModelArgs, ModelBuildArgs, ModelCommand, ModelLimitArgs, ModelListArgs, ModelOutputArgs, ModelReplayArgs,
@@ -29,13 +29,19 @@ const LINES_FOLDER: &str = "lines";
 #[derive(Clone, Copy)]
 enum Format {
     Human,
+    Github,
     Json,
     Junit,
     Markdown,
 }
 
-const FORMATS: [(&str, Format); 4] =
-    [("human", Format::Human), ("json", Format::Json), ("junit", Format::Junit), ("markdown", Format::Markdown)];
+const FORMATS: [(&str, Format); 5] = [
+    ("human", Format::Human),
+    ("github", Format::Github),
+    ("json", Format::Json),
+    ("junit", Format::Junit),
+    ("markdown", Format::Markdown),
+];
 
 /// Lists, runs, joins or replays models.
 pub(crate) fn run(args: &ModelArgs) -> anyhow::Result<Outcome> {
@@ -282,6 +288,7 @@ fn write(report: &ModelReport, documents: &Documents) -> anyhow::Result<()> {
         let text = match target.format {
             Format::Human => model_text(report, ModelTextStyle { color, with_twins: documents.with_twins }),
             Format::Json => model_json(report, heading.version),
+            Format::Github => model_github(report),
             Format::Junit => model_junit(report),
             Format::Markdown => model_markdown(report, heading),
         };

@@ -1,6 +1,5 @@
 //! `model --overlay`: the tests of a crate that knows nothing of models.
 
-use include_dir::{Dir, DirEntry, include_dir};
 use interlock_claims::models::{
     BuildOptions, ModelKind, OverlayError, OverlayLibrary, OverlayRequest, Suite, discover, overlay,
 };
@@ -10,9 +9,8 @@ use crate::exit_code::UsageError;
 use crate::model::{Built, usage};
 use crate::output::complain;
 
-static SYNC: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/sync");
-static MODELS: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/loom-models");
-const MANIFEST: &str = include_str!("../Cargo.toml");
+// `MANIFEST` and `FILES`.
+include!(concat!(env!("OUT_DIR"), "/overlay_library.rs"));
 
 /// Lays the overlay, builds it, and looks for the tests in it.
 pub(crate) fn build(args: &ModelBuildArgs, suite: &Suite, options: BuildOptions) -> anyhow::Result<Built> {
@@ -45,23 +43,6 @@ pub(crate) fn build(args: &ModelBuildArgs, suite: &Suite, options: BuildOptions)
 
 /// The packages that overlaid crates are built with, as this command carries them.
 fn library() -> OverlayLibrary {
-    let mut files = Vec::new();
-    for (name, folder) in [("sync", &SYNC), ("loom-models", &MODELS)] {
-        add(name, folder, &mut files);
-    }
+    let files = FILES.iter().map(|(path, bytes)| ((*path).to_owned(), bytes.to_vec())).collect();
     OverlayLibrary { files, manifest: MANIFEST.to_owned() }
-}
-
-/// Adds the manifests and the sources of a folder, not its tests.
-fn add(name: &str, folder: &Dir<'_>, files: &mut Vec<(String, Vec<u8>)>) {
-    for entry in folder.entries() {
-        match entry {
-            DirEntry::Dir(below) if below.path().ends_with("tests") => {}
-            DirEntry::Dir(below) => add(name, below, files),
-            DirEntry::File(file) => {
-                let path = file.path().display().to_string().replace('\\', "/");
-                files.push((format!("{name}/{path}"), file.contents().to_vec()));
-            }
-        }
-    }
 }

@@ -1,5 +1,6 @@
 //! Where text goes: results to stdout or files, everything else to stderr.
 
+use std::fs::{File, Permissions};
 use std::io::{IsTerminal, Write};
 use std::path::Path;
 
@@ -18,7 +19,7 @@ pub(crate) fn print(text: &str) -> anyhow::Result<()> {
 /// Says something on stderr.
 pub(crate) fn complain(text: &str) {
     // There is nowhere left to report a failure of stderr.
-    let _ = writeln!(std::io::stderr().lock(), "{text}");
+    let _ = writeln!(std::io::stderr().lock(), "{}", interlock_reports::visible(text));
 }
 
 /// Says how far a long run is, unless the user wants quiet.
@@ -28,14 +29,27 @@ pub(crate) fn progress(quiet: bool, text: &str) {
     }
 }
 
-/// Writes a file as a whole: beside first, then renamed, so that no reader meets half of it.
+/// Writes a file as a whole: beside first, then renamed, so that no reader meets half of it. A link, pipe or device stays
+/// what it is, and is written into.
 pub(crate) fn write_file(path: &Path, text: &str) -> anyhow::Result<()> {
+    let written = match path.symlink_metadata() {
+        Ok(old) if !old.is_file() => std::fs::write(path, text),
+        old => replace(path, text, old.ok().map(|old| old.permissions())),
+    };
+    match written {
+        Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe => Ok(()),
+        written => written.with_context(|| format!("failed to write {}", path.display())),
+    }
+}
+
+fn replace(path: &Path, text: &str, permissions: Option<Permissions>) -> std::io::Result<()> {
     let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    std::fs::create_dir_all(folder).with_context(|| format!("failed to make the folder {}", folder.display()))?;
-    let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
-    let beside = folder.join(format!(".{name}.{}.part", std::process::id()));
-    std::fs::write(&beside, text).with_context(|| format!("failed to write {}", beside.display()))?;
-    std::fs::rename(&beside, path).with_context(|| format!("failed to move the result to {}", path.display()))
+    std::fs::create_dir_all(folder)?;
+    let mut beside = tempfile::Builder::new().prefix(".interlock").make_in(folder, |path| File::create_new(path))?;
+    beside.write_all(text.as_bytes())?;
+    permissions.map_or(Ok(()), |permissions| beside.as_file().set_permissions(permissions))?;
+    beside.persist(path)?;
+    Ok(())
 }
 
 /// Whether stdout gets colour.
@@ -53,7 +67,8 @@ pub(crate) fn wants_color(color: Color) -> bool {
     }
 }
 
-/// Columns of the terminal, as the shell tells them.
+/// The columns that `COLUMNS` names, or that the terminal of stdout has; else 100.
 pub(crate) fn width() -> usize {
-    std::env::var("COLUMNS").ok().and_then(|columns| columns.parse().ok()).unwrap_or(100)
+    let given = std::env::var("COLUMNS").ok().and_then(|columns| columns.parse().ok());
+    given.or_else(|| Some(terminal_size::terminal_size_of(std::io::stdout())?.0.0.into())).unwrap_or(100)
 }

@@ -1,13 +1,12 @@
 //! The circumstances of an audit: the commit that the target is at, the day, the command.
 
 use std::collections::BTreeSet;
-use std::path::Path;
-use std::process::Command;
 use std::time::{Duration, SystemTime};
 
 use interlock_source::Workspace;
 
 use crate::args::AuditArgs;
+use crate::git::{commit_of, git};
 
 /// The first second of the year 10000, which has no date of four digits.
 const SECONDS_MAX: u64 = 253_402_300_800;
@@ -23,11 +22,7 @@ pub(crate) struct Checkout {
 impl Checkout {
     pub(crate) fn of(builds: &[Workspace], wanted: Option<&str>) -> Checkout {
         let root = builds[0].root();
-        let resolved = |name: &str| {
-            let found =
-                git(root, &["rev-parse", "--verify", "--quiet", "--end-of-options", &format!("{name}^{{commit}}")]);
-            found.map(|commit| commit.trim().to_owned())
-        };
+        let resolved = |name: &str| commit_of(root, name);
         let tracked = git(root, &["ls-tree", "-r", "-z", "--name-only", "HEAD"]).unwrap_or_default();
         let commit = resolved("HEAD").filter(|_| !tracked.is_empty());
         let mut differences = Vec::new();
@@ -57,16 +52,6 @@ fn uncommitted(builds: &[Workspace], tracked: &BTreeSet<&str>) -> Option<String>
     let dirty: BTreeSet<&str> = changed.split('\0').filter(is_input).chain(read.difference(tracked).copied()).collect();
     let more = if dirty.len() > 1 { format!(" and {} more", dirty.len() - 1) } else { String::new() };
     Some(format!("the tree is dirty: uncommitted changes in `{}`{more}", dirty.first()?))
-}
-
-/// The output of a git command that writes nothing, if it succeeds.
-fn git(root: &Path, args: &[&str]) -> Option<String> {
-    let mut command = Command::new("git");
-    command.args(["--no-optional-locks", "-c", "core.fsmonitor=false", "-C"]).arg(root).args(args);
-    // Within a hook these name the repository of the hook.
-    command.env_remove("GIT_DIR").env_remove("GIT_WORK_TREE").env_remove("GIT_INDEX_FILE");
-    let output = command.output().ok().filter(|output| output.status.success())?;
-    Some(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
 /// The day in UTC: that of `SOURCE_DATE_EPOCH`, or today.

@@ -1,19 +1,23 @@
-//! What `check` and `graph` begin with: the workspace, read and analysed.
+//! The first step of most commands: the workspace, read and analysed.
 
 use std::time::Instant;
 
 use anyhow::Context;
-use interlock_source::{Sources, Workspace};
+use interlock_source::{LoadOptions, Sources, Workspace};
 
 use crate::args::WorkspaceArgs;
 use crate::config::{self, Settings};
 use crate::output::{complain, progress};
 
-/// Reads and analyses the workspace that the arguments name, with its configuration.
-pub(crate) fn load(args: &WorkspaceArgs) -> anyhow::Result<(Workspace, Settings)> {
-    let start = Instant::now();
-    let sources = Sources::load(&args.options()).context("failed to load the workspace")?;
+/// The files of the workspace that the options name, and its configuration.
+pub(crate) fn read(options: &LoadOptions) -> anyhow::Result<(Sources, Settings)> {
+    let sources = Sources::load(options).context("failed to load the workspace")?;
     let settings = config::load(&sources.project.root)?;
+    Ok((sources, settings))
+}
+
+/// Analyses files, and says how long the run has taken since `start`.
+pub(crate) fn analyse(sources: Sources, settings: &Settings, args: &WorkspaceArgs, start: Instant) -> Workspace {
     let workspace = Workspace::analyse(sources.with_models(settings.models.clone()).ignoring(&args.without));
     for note in workspace.cache_notes() {
         complain(&format!("note: {note}"));
@@ -24,5 +28,5 @@ pub(crate) fn load(args: &WorkspaceArgs) -> anyhow::Result<(Workspace, Settings)
         args.quiet,
         &format!("analysed {name}: {} files, {} lines in {ms} ms", coverage.n_files, coverage.n_lines),
     );
-    Ok((workspace, settings))
+    workspace
 }

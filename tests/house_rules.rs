@@ -11,8 +11,8 @@ const MAX_FILE_LINES: usize = 500;
 /// How a header begins the sentence that excuses a longer file.
 const EXCUSE: &str = "Long because ";
 const BANNED_STEMS: [&str; 6] = ["util", "utils", "common", "misc", "helper", "helpers"];
-/// Folders without code of ours: built things, crates that exist to be analysed, declarations of other libraries.
-const FOREIGN_FOLDERS: [&str; 4] = ["target", ".git", "fixtures", "source-model/models"];
+/// Folders without code of ours: built things, links, crates that exist to be analysed, declarations of other libraries.
+const FOREIGN_FOLDERS: [&str; 5] = ["target", ".git", "dist", "fixtures", "source-model/models"];
 /// Spelt in two parts, so that this file does not break its own rule.
 const LEFTOVERS: [&str; 2] = [concat!("TO", "DO"), concat!("FIX", "ME")];
 

@@ -31,6 +31,13 @@ impl fmt::Display for Level {
 }
 
 impl Level {
+    /// The level of a name, in any letter case.
+    #[must_use]
+    pub fn of_name(name: &str) -> Option<Level> {
+        let all = [Level::Allow, Level::Note, Level::Warn, Level::Deny];
+        all.into_iter().find(|level| level.to_string().eq_ignore_ascii_case(name.trim()))
+    }
+
     /// The next louder level of what is not off.
     pub(crate) fn raised(self) -> Level {
         match self {
@@ -108,6 +115,11 @@ impl Step {
     /// Whether it names a function that holds one lock of several.
     pub(crate) fn holds(&self) -> bool {
         self.message.starts_with(HOLDS)
+    }
+
+    /// True for a further place of a ring that holds some lock.
+    pub(crate) fn is_further_holder(&self) -> bool {
+        self.message.starts_with(&format!("{FURTHER} {HOLDS}"))
     }
 
     /// True for a further place of a ring that holds this lock.
@@ -225,6 +237,16 @@ impl Finding {
     #[must_use]
     pub fn story(&self) -> (Vec<&Step>, Vec<&Step>) {
         self.steps.iter().partition(|step| !step.is_further())
+    }
+
+    /// The argument, split by who runs it: each party of a ring, and the opponent.
+    #[must_use]
+    pub fn threads(&self) -> Vec<Vec<&Step>> {
+        let ends_party = |step: &Step| step.message.starts_with(".. and waits");
+        let is_opponent =
+            |step: &&Step| self.raised_by.as_ref() == Some(*step) || step.message.ends_with("queue behind it");
+        let (opponents, steps): (Vec<&Step>, Vec<&Step>) = self.story().0.into_iter().partition(is_opponent);
+        steps.split_inclusive(|step| ends_party(step)).chain(opponents.chunks(1)).map(<[_]>::to_vec).collect()
     }
 
     /// Makes the primary place a step where the argument has others and does not name it.

@@ -1,5 +1,6 @@
 //! Lints: one file each under `rules/`. They ask the facts, push findings, and never print.
 
+mod baseline;
 mod bounds;
 mod callers_order;
 mod causes;
@@ -18,10 +19,11 @@ mod rules;
 mod run;
 mod suppressions;
 
+pub use baseline::{Baseline, BaselineEntry, BaselineError};
 pub use config::Config;
 pub use context::LintContext;
 pub use finding::{Certainty, Finding, Level, Place, Step};
 pub use lint::Lint;
-pub use registry::{UnknownLint, find, lints};
+pub use registry::{UnknownLint, find, lints, lints_after, normalised_id};
 pub use report::Report;
-pub use run::{run, run_by_place};
+pub use run::{join_places, run, run_by_place};

@@ -8,6 +8,36 @@ pub fn lints() -> impl Iterator<Item = &'static Lint> {
     RULES.iter().map(|(lint, _)| *lint)
 }
 
+/// The lints that each release added, by its major and minor number. A released row never changes.
+const RELEASES: [((u32, u32), &[&str]); 1] = [(
+    (0, 1),
+    &[
+        "dashmap-guard-reentry",
+        "dashmap-mutation-in-iteration",
+        "dropped-task-handle",
+        "guard-across-await",
+        "let-underscore-guard",
+        "lock-order-inversion",
+        "recursive-read",
+        "reentrant-lock",
+        "suppression-without-reason",
+        "temporary-guard-extended",
+        "unawaited-future",
+        "unused-suppression",
+    ],
+)];
+
+/// The lints that a release, by its major and minor number, did not have yet.
+pub fn lints_after(release: (u32, u32)) -> impl Iterator<Item = &'static Lint> {
+    lints().filter(move |lint| !RELEASES.iter().any(|(added, ids)| *added <= release && ids.contains(&lint.id)))
+}
+
+/// An id as the lints spell it: people also write capitals, and underscores as for clippy.
+#[must_use]
+pub fn normalised_id(id: &str) -> String {
+    id.trim().to_lowercase().replace('_', "-")
+}
+
 /// An id that names no lint.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnknownLint {

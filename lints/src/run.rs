@@ -14,7 +14,12 @@ use crate::{Certainty, Config, Finding, Level, LintContext, Report, bounds, caus
 #[must_use]
 pub fn run(workspace: &Workspace, graph: &LockGraph, config: &Config) -> Report {
     // A suppression is of one place: what it covers goes before the places of a cause are joined.
-    let mut report = run_by_place(workspace, graph, config);
+    join_places(workspace, run_by_place(workspace, graph, config))
+}
+
+/// Makes the report of [`run`] of one of [`run_by_place`], from which the caller may have removed places.
+#[must_use]
+pub fn join_places(workspace: &Workspace, mut report: Report) -> Report {
     let (told, notes) = bounds::cut(report.findings);
     report.findings = told;
     let all = report.findings.iter_mut().chain(report.suppressed.iter_mut().map(|(finding, _)| finding));
@@ -113,18 +118,20 @@ fn same_places(a: &Finding, b: &Finding) -> bool {
 
 /// Turns identities into fingerprints; equal ones are told apart by their order.
 fn set_fingerprints<'a>(findings: impl Iterator<Item = &'a mut Finding>) {
-    let mut seen: BTreeMap<String, usize> = BTreeMap::new();
-    for finding in findings {
-        let identity = std::mem::take(&mut finding.fingerprint);
-        let ordinal = seen.entry(identity.clone()).or_default();
-        *ordinal += 1;
-        let digest = Sha256::digest(format!("{identity}\n{ordinal}").as_bytes());
-        finding.fingerprint = digest.iter().take(16).map(|byte| format!("{byte:02x}")).collect();
-    }
+    let mut seen = BTreeMap::new();
+    findings.for_each(|finding| finding.fingerprint = fingerprint(&mut seen, &finding.fingerprint));
+}
+
+/// The digest of an identity, and of how often it was seen.
+pub(crate) fn fingerprint(seen: &mut BTreeMap<String, usize>, identity: &str) -> String {
+    let ordinal = seen.entry(identity.to_owned()).or_default();
+    *ordinal += 1;
+    let digest = Sha256::digest(format!("{identity}\n{ordinal}").as_bytes());
+    digest.iter().take(16).map(|byte| format!("{byte:02x}")).collect()
 }
 
 /// What stays the same when code around the finding changes: no line, no column, not what raised its level.
-fn identity(workspace: &Workspace, finding: &Finding) -> String {
+pub(crate) fn identity(workspace: &Workspace, finding: &Finding) -> String {
     let own = finding.steps.iter().filter(|step| finding.raised_by.as_ref() != Some(*step));
     let mut items: Vec<&str> = own.map(|step| step.place.item.as_str()).collect();
     items.push(&finding.primary.item);

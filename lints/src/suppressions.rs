@@ -54,10 +54,11 @@ fn in_file(workspace: &Workspace, file: FileId) -> impl Iterator<Item = Suppress
 
 /// `allow(a, b): reason`; no ids when the text has another form.
 fn read(text: &str) -> (Vec<String>, String) {
-    let Some((ids, rest)) = text.strip_prefix("allow(").and_then(|rest| rest.split_once(')')) else {
+    let allowed = text.split_once('(').filter(|(word, _)| word.trim().eq_ignore_ascii_case("allow"));
+    let Some((ids, rest)) = allowed.and_then(|(_, rest)| rest.split_once(')')) else {
         return (Vec::new(), String::new());
     };
-    let ids = ids.split(',').map(|id| id.trim().to_owned()).filter(|id| !id.is_empty()).collect();
+    let ids = ids.split(',').map(crate::normalised_id).filter(|id| !id.is_empty()).collect();
     let reason = rest.trim_start().strip_prefix(':').map(str::trim).unwrap_or_default();
     (ids, reason.to_owned())
 }
@@ -94,7 +95,9 @@ fn judge(suppression: &Suppression<'_>, config: &Config, findings: &mut Vec<Find
     }
     if suppression.reason.is_empty() {
         push(&suppression_without_reason::LINT, "this suppression gives no reason".to_owned());
-    } else if !suppression.used && suppression.ids.iter().all(|id| crate::find(id).is_ok()) {
+    } else if !suppression.used
+        && suppression.ids.iter().all(|id| crate::find(id).is_ok_and(|lint| config.level(lint) > Level::Allow))
+    {
         push(&unused_suppression::LINT, "this suppression suppresses nothing".to_owned());
     }
 }

@@ -6,6 +6,7 @@ use interlock_source::{LockFamily, Mode, Wait};
 use crate::class_name::node_names;
 use crate::coverage_text::counted;
 use crate::place::{Files, located};
+use crate::visible::visible_line;
 
 /// The graph as DOT. `cycles` are those of this graph; what they contain is red.
 #[must_use]
@@ -95,7 +96,7 @@ fn mode(mode: Mode) -> &'static str {
 }
 
 fn quoted(text: &str) -> String {
-    format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""))
+    format!("\"{}\"", visible_line(text).replace('\\', "\\\\").replace('"', "\\\""))
 }
 
 #[cfg(test)]

@@ -20,6 +20,7 @@ use crate::Heading;
 use crate::class_name::node_names;
 use crate::json::{SpanObject, span_object};
 use crate::place::Files;
+use crate::visible::json_text;
 
 const SCHEMA: u32 = 1;
 
@@ -108,7 +109,7 @@ pub fn graph_json(graph: &LockGraph, cycles: &[Cycle], heading: Heading<'_>, fil
         cycles: cycles.iter().map(|cycle| cycle_object(graph, cycle)).collect(),
     };
     let text = serde_json::to_string_pretty(&document).expect("the schema has string keys only");
-    text + "\n"
+    json_text(&text)
 }
 
 fn node_objects(graph: &LockGraph) -> Vec<NodeObject<'_>> {

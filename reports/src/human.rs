@@ -2,6 +2,7 @@
 //!
 //! Excerpts follow the steps of the argument, those of one function together.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 use interlock_lints::{Certainty, Finding, Level, Report};
@@ -12,6 +13,7 @@ use crate::coverage_text::{coverage_lines, verdict};
 use crate::excerpt::{Excerpt, Listing};
 use crate::place::{Files, located};
 use crate::story::{Numbered, Part, further, parts, short, short_path};
+use crate::visible::{visible, visible_line};
 
 /// Narrowest output that is still readable.
 const WIDTH_MIN: usize = 40;
@@ -25,7 +27,7 @@ pub struct HumanStyle {
     pub width: usize,
 }
 
-/// The report as text for a terminal.
+/// The report as text for a terminal, every finding in full.
 #[must_use]
 pub fn human(report: &Report, files: &dyn Files, style: HumanStyle) -> String {
     let mut text = String::new();
@@ -40,7 +42,30 @@ pub fn human(report: &Report, files: &dyn Files, style: HumanStyle) -> String {
     text
 }
 
-fn push_finding(text: &mut String, finding: &Finding, files: &dyn Files, style: HumanStyle) {
+/// The files of one finding, with signs for their control characters.
+struct VisibleFiles(BTreeMap<FileId, (String, String)>);
+
+impl VisibleFiles {
+    fn of(finding: &Finding, files: &dyn Files) -> VisibleFiles {
+        let ids: BTreeSet<FileId> =
+            finding.steps.iter().map(|step| step.place.span.file).chain([finding.primary.span.file]).collect();
+        VisibleFiles(ids.into_iter().map(|id| (id, (visible_line(files.path(id)), visible(files.text(id))))).collect())
+    }
+}
+
+impl Files for VisibleFiles {
+    fn path(&self, file: FileId) -> &str {
+        &self.0[&file].0
+    }
+
+    fn text(&self, file: FileId) -> &str {
+        &self.0[&file].1
+    }
+}
+
+/// One finding with its source.
+pub(crate) fn push_finding(text: &mut String, finding: &Finding, files: &dyn Files, style: HumanStyle) {
+    let files = &VisibleFiles::of(finding, files);
     let parts = parts(finding);
     let first = match parts.first() {
         Some(Part::Steps(steps)) => steps.as_slice(),
@@ -134,7 +159,7 @@ pub(crate) fn push_wrapped(text: &mut String, label: &str, words: &str, style: H
     let indent = label.chars().count();
     let mut column = indent;
     text.push_str(&painted(label, style));
-    for (word_idx, word) in words.split_whitespace().enumerate() {
+    for (word_idx, word) in visible(words).split_whitespace().enumerate() {
         let n_chars = word.chars().count();
         if word_idx > 0 && column + 1 + n_chars > width {
             write!(text, "\n{:indent$}", "").expect("writing to a string succeeds");

@@ -23,6 +23,7 @@ use serde::Serialize;
 
 use crate::Heading;
 use crate::place::Files;
+use crate::visible::json_text;
 
 const SCHEMA: u32 = 1;
 
@@ -144,8 +145,7 @@ pub fn json(report: &Report, heading: Heading<'_>, files: &dyn Files) -> String 
 }
 
 fn push_line(text: &mut String, line: &Line<'_>) {
-    text.push_str(&serde_json::to_string(line).expect("the schema has string keys only"));
-    text.push('\n');
+    text.push_str(&json_text(&serde_json::to_string(line).expect("the schema has string keys only")));
 }
 
 fn finding_line<'a>(finding: &'a Finding, files: &'a dyn Files) -> FindingLine<'a> {

@@ -7,10 +7,13 @@ mod audit_markdown;
 mod class_name;
 mod coverage_text;
 mod excerpt;
+mod github;
+mod gitlab;
 mod graph_dot;
 mod graph_json;
 mod human;
 mod json;
+mod junit;
 mod markdown;
 mod markdown_text;
 mod model_json;
@@ -18,7 +21,9 @@ mod model_junit;
 mod model_markdown;
 mod model_text;
 mod model_words;
+mod overview;
 mod place;
+mod rustc_json;
 #[cfg(test)]
 mod sample;
 #[cfg(test)]
@@ -27,23 +32,32 @@ mod sample_audit;
 mod sample_graph;
 #[cfg(test)]
 mod sample_model;
+mod sarif;
 mod stats_text;
 mod steps_table;
 mod story;
+mod visible;
 
 pub use audit_markdown::{Provenance, audit_markdown};
+pub use github::{github, model_github};
+pub use gitlab::gitlab;
 pub use graph_dot::graph_dot;
 pub use graph_json::graph_json;
 pub use human::{HumanStyle, human};
 pub use json::json;
+pub use junit::junit;
 pub use markdown::markdown;
 pub use model_json::model_json;
 pub use model_junit::model_junit;
 pub use model_markdown::model_markdown;
 pub use model_text::{ModelTextStyle, model_steps_text, model_text};
-pub use place::Files;
+pub use overview::{overview, short};
+pub use place::{Files, RepositoryFiles};
+pub use rustc_json::rustc_json;
+pub use sarif::sarif;
 pub use stats_text::stats;
 pub use steps_table::steps_table;
+pub use visible::visible;
 
 /// What a document says about the run that it came from.
 #[derive(Clone, Copy, Debug)]

@@ -146,7 +146,7 @@ fn push_suppressed(text: &mut String, suppressed: &[(Finding, String)], files: &
     text.push_str("\n## Suppressed\n\n| lint | place | message | reason |\n");
     text.push_str("| --- | --- | --- | --- |\n");
     for (finding, reason) in suppressed {
-        let (lint, place) = (code(finding.lint.id), code(&located(finding.primary.span, files)));
+        let (lint, place) = (code(finding.lint.id), code(&located(finding.primary.span, files)).replace('|', "\\|"));
         let (message, reason) = (cell(&finding.message), cell(reason));
         text.push_str(&format!("| {lint} | {place} | {message} | {reason} |\n"));
     }

@@ -1,10 +1,13 @@
 //! Text made safe for Markdown: prose, code spans, table cells and fenced source.
 
+use crate::visible::{visible, visible_line};
+
 /// Prose with code spans: outside of them nothing is read as HTML or emphasis.
 pub(crate) fn prose(text: &str) -> String {
+    let text = &visible_line(&text.replace(['\r', '\n'], " "));
     let pieces: Vec<_> = text.split('`').collect();
-    // An odd number of backticks opens a span that nothing closes: then none of them is one.
-    if pieces.len() % 2 == 0 {
+    // An odd number of backticks, or a run of them, may open a span that nothing closes: then none of them is one.
+    if pieces.len() % 2 == 0 || text.contains("``") {
         return escaped(text);
     }
     pieces
@@ -29,11 +32,12 @@ fn escaped(text: &str) -> String {
 
 /// Prose as one cell of a table.
 pub(crate) fn cell(text: &str) -> String {
-    prose(text).replace('|', "\\|").replace(['\r', '\n'], " ")
+    prose(text).replace('|', "\\|")
 }
 
 /// A code span, whatever it contains.
 pub(crate) fn code(text: &str) -> String {
+    let text = &visible_line(text);
     let fence = "`".repeat(longest_backticks(text) + 1);
     match fence.len() {
         1 => format!("`{text}`"),
@@ -48,7 +52,7 @@ pub(crate) fn listing(lines: &[(u32, &str)], indent: usize) -> String {
     let width = lines.last().map_or(1, |(number, _)| number.to_string().len());
     let mut text = format!("{:indent$}{fence}rust\n", "");
     for (number, line) in lines {
-        text.push_str(format!("{:indent$}{number:width$} | {line}", "").trim_end());
+        text.push_str(format!("{:indent$}{number:width$} | {}", "", visible(line)).trim_end());
         text.push('\n');
     }
     text + &format!("{:indent$}{fence}\n", "")
@@ -57,7 +61,7 @@ pub(crate) fn listing(lines: &[(u32, &str)], indent: usize) -> String {
 /// Text as a fenced block of a language.
 pub(crate) fn fenced(language: &str, text: &str) -> String {
     let fence = "`".repeat((longest_backticks(text) + 1).max(3));
-    format!("{fence}{language}\n{}\n{fence}\n", text.trim_end_matches(['\r', '\n']))
+    format!("{fence}{language}\n{}\n{fence}\n", visible(text.trim_end_matches(['\r', '\n'])))
 }
 
 fn longest_backticks(text: &str) -> usize {

@@ -21,6 +21,8 @@
 //!
 //! Within a schema number fields and reasons are only added: a reader ignores those it does not know.
 
+use crate::visible::json_text;
+
 use interlock_claims::models::{
     Bound, BoundDone, Description, Failure, FailureStep, HolderAt, LintConcerned, ModelId, ModelKind, ModelReport,
     ModelRun, SearchPlan, Twin, Verdict,
@@ -248,8 +250,7 @@ pub fn model_json(report: &ModelReport, version: &str) -> String {
 }
 
 fn push_line(text: &mut String, line: &Line<'_>) {
-    text.push_str(&serde_json::to_string(line).expect("the schema has string keys only"));
-    text.push('\n');
+    text.push_str(&json_text(&serde_json::to_string(line).expect("the schema has string keys only")));
 }
 
 fn start_line<'a>(report: &'a ModelReport, version: &'a str) -> StartLine<'a> {

@@ -3,6 +3,7 @@
 use interlock_claims::models::{ModelReport, ModelRun};
 
 use crate::model_words::{full_name, left_out, lint_lines, message, remarks, shown, step_rows};
+use crate::visible::visible;
 
 /// What became of the models as JUnit XML.
 #[must_use]
@@ -92,7 +93,7 @@ fn push_case(text: &mut String, run: &ModelRun) {
 }
 
 /// Why, the steps, and how to see them again.
-fn details(run: &ModelRun) -> String {
+pub(crate) fn details(run: &ModelRun) -> String {
     let mut lines = remarks(run);
     if let Some(failure) = &run.failure {
         lines.push(message(failure));
@@ -131,7 +132,7 @@ fn push_broken(text: &mut String, report: &ModelReport) {
 }
 
 /// Text of an attribute or element; characters that XML does not allow are left out.
-fn escaped(text: &str) -> String {
+pub(crate) fn escaped(text: &str) -> String {
     let mut safe = String::with_capacity(text.len());
     for char in text.chars() {
         match char {
@@ -146,7 +147,7 @@ fn escaped(text: &str) -> String {
             char => safe.push(char),
         }
     }
-    safe
+    visible(&safe)
 }
 
 #[cfg(test)]

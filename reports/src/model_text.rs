@@ -6,6 +6,7 @@ use crate::model_words::{
     STEP_HEADER, all_step_rows, asked, asked_of_twin, found, full_name, left_out, lint_lines, message, remarks,
     row_name, seconds, shown, step_rows, summary,
 };
+use crate::visible::{visible, visible_line};
 
 /// How the text looks.
 #[derive(Clone, Copy, Debug, Default)]
@@ -35,7 +36,7 @@ pub fn model_text(report: &ModelReport, style: ModelTextStyle) -> String {
         text.push_str(&format!("\n{}\n", painted(&format!("not the whole: {problem}"), Paint::Bad, style)));
     }
     for note in &report.notes {
-        text.push_str(&format!("\nnote: {note}\n"));
+        text.push_str(&format!("\nnote: {}\n", visible(note)));
     }
     text.push_str(&format!("\n{}\n", summary(report)));
     text
@@ -59,7 +60,8 @@ fn painted(text: &str, paint: Paint, style: ModelTextStyle) -> String {
         Paint::Bad => 31,
         Paint::Open => 33,
     };
-    if style.color { format!("\x1b[{code}m{text}\x1b[0m") } else { text.to_owned() }
+    let text = visible(text);
+    if style.color { format!("\x1b[{code}m{text}\x1b[0m") } else { text }
 }
 
 fn paint(run: &ModelRun) -> Paint {
@@ -91,7 +93,7 @@ fn results(report: &ModelReport, style: ModelTextStyle) -> String {
         text.push_str(&line.replacen(&verdict, &painted(&verdict, paint(run), style), 1));
         text.push('\n');
         for remark in remarks(run) {
-            text.push_str(&format!("      {remark}\n"));
+            text.push_str(&format!("      {}\n", visible(&remark)));
         }
     }
     text
@@ -135,7 +137,7 @@ fn push_failure(text: &mut String, run: &ModelRun, style: ModelTextStyle) {
             one_line(&description.property)
         ));
     }
-    text.push_str(&format!("  failure:  {}\n", message(failure).replace('\n', "\n            ")));
+    text.push_str(&format!("  failure:  {}\n", visible(&message(failure)).replace('\n', "\n            ")));
     if let Some(found) = found(failure) {
         text.push_str(&format!("  found at: {found}\n"));
     }
@@ -176,7 +178,7 @@ pub fn model_steps_text(run: &ModelRun) -> Option<String> {
 }
 
 fn one_line(text: &str) -> String {
-    text.split_whitespace().collect::<Vec<_>>().join(" ")
+    visible(&text.split_whitespace().collect::<Vec<_>>().join(" "))
 }
 
 /// Lines of a table: columns as wide as their widest cell, those of numbers to the right.
@@ -189,7 +191,7 @@ pub(crate) fn table<const N: usize>(rows: &[[String; N]], to_the_right: &[usize]
     };
     let line = |row: &[String; N]| {
         let cells: Vec<String> = row.iter().enumerate().map(|(column, text)| cell(column, text)).collect();
-        cells.join("  ").trim_end().to_owned()
+        visible_line(cells.join("  ").trim_end())
     };
     rows.iter().map(line).collect()
 }

@@ -1,8 +1,11 @@
 //! How a span becomes `file:line:column`, a byte range and lines of source.
 
 use std::ops::Range;
+use std::path::Path;
 
 use interlock_source::{FileId, LineCol, Span, TextRange, Workspace};
+
+use crate::visible::visible_line;
 
 /// Where the renderers look up paths and texts.
 pub trait Files {
@@ -22,10 +25,38 @@ impl Files for Workspace {
     }
 }
 
+/// The files of a workspace that is a folder of its repository: code hosts name files from the repository's root.
+pub struct RepositoryFiles<'a> {
+    workspace: &'a Workspace,
+    paths: Vec<String>,
+}
+
+impl<'a> RepositoryFiles<'a> {
+    /// The files by their paths below `root`.
+    #[must_use]
+    pub fn of(workspace: &'a Workspace, root: &Path) -> RepositoryFiles<'a> {
+        let paths = workspace.files().iter().map(|file| match file.absolute.strip_prefix(root) {
+            Ok(path) => path.to_string_lossy().replace(std::path::MAIN_SEPARATOR, "/"),
+            Err(_) => file.path.clone(),
+        });
+        RepositoryFiles { workspace, paths: paths.collect() }
+    }
+}
+
+impl Files for RepositoryFiles<'_> {
+    fn path(&self, file: FileId) -> &str {
+        &self.paths[file.0 as usize]
+    }
+
+    fn text(&self, file: FileId) -> &str {
+        self.workspace.file(file).text()
+    }
+}
+
 /// The start of a span as `file:line:column`.
 pub(crate) fn located(span: Span, files: &dyn Files) -> String {
     let LineCol { line, column } = span.range.start;
-    format!("{}:{line}:{column}", files.path(span.file))
+    format!("{}:{line}:{column}", visible_line(files.path(span.file)))
 }
 
 /// The bytes of a range, clamped to the text.

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use interlock_lints::{Finding, Step};
+use interlock_lints::{Certainty, Finding, Step};
 
-use crate::place::Files;
+use crate::place::{Files, located};
+use crate::visible::visible_line;
 
 /// Calls in a row that are shown; of more, the first and the last few.
 const N_CALLS_MAX: usize = 6;
@@ -68,7 +69,7 @@ fn is_neighbour(left: &Step, right: &Step) -> bool {
 pub(crate) fn short(text: &str) -> String {
     let pieces = text.split('`').enumerate();
     let short = pieces.map(|(at, piece)| if at % 2 == 1 { short_path(piece) } else { piece });
-    short.collect::<Vec<_>>().join("`")
+    visible_line(&short.collect::<Vec<_>>().join("`"))
 }
 
 /// The last two names of a path; anything else as it is.
@@ -92,7 +93,28 @@ pub(crate) fn further(finding: &Finding, files: &dyn Files) -> Option<String> {
         1 => " and one more place".to_owned(),
         n_more => format!(" and {n_more} more places"),
     };
-    (!further.is_empty()).then(|| named.join(", ") + &more)
+    (!further.is_empty()).then(|| visible_line(&named.join(", ")) + &more)
+}
+
+/// The message, the steps and the help as plain lines, for formats that have one text for a finding.
+pub(crate) fn plain_story(finding: &Finding, files: &dyn Files) -> String {
+    let mut lines = vec![short(&finding.message)];
+    let steps: Vec<Numbered<'_>> = (1..).zip(finding.story().0).collect();
+    lines.extend(
+        shown(&steps)
+            .iter()
+            .map(|(number, step)| format!("{number}. {}: {}", located(step.place.span, files), short(&step.message))),
+    );
+    lines.extend(further(finding, files).map(|further| format!("also: {further}")));
+    lines.extend(assumption(finding));
+    lines.extend(finding.help.iter().map(|help| format!("help: {}", short(help))));
+    lines.join("\n")
+}
+
+/// The sentence on what an assumed finding rests on.
+pub(crate) fn assumption(finding: &Finding) -> Option<String> {
+    let Certainty::Assumed(what) = &finding.certainty else { return None };
+    Some(format!("assumed: {}", short(what)))
 }
 
 #[cfg(test)]

@@ -78,9 +78,13 @@ impl Cache {
         Cache::default()
     }
 
-    /// The cache of the workspace with this target directory.
-    pub(crate) fn open(target_directory: &Path) -> Cache {
-        let path = target_directory.join("interlock").join("facts.pack");
+    /// The cache of the workspace at `root`. Any target directory but its own may be shared with other workspaces.
+    pub(crate) fn open(target_directory: &Path, root: &Path) -> Cache {
+        let name = match target_directory == root.join("target") {
+            true => "facts.pack".to_owned(),
+            false => format!("facts-{}.pack", &blake3::hash(root.as_os_str().as_encoded_bytes()).to_hex()[..16]),
+        };
+        let path = target_directory.join("interlock").join(name);
         let (pack, note) = match Pack::open(&path) {
             Ok(pack) => (pack, None),
             Err(reason) => (None, Some(format!("the cache `{}` is not used: {reason}", path.display()))),

@@ -140,6 +140,18 @@ pub struct Item {
     pub kind: ItemKind,
 }
 
+impl Item {
+    /// The items directly within it.
+    pub(crate) fn members(&self) -> &[Item] {
+        match &self.kind {
+            ItemKind::Module { items: Some(items), .. } | ItemKind::BlockScope { items, .. } => items,
+            ItemKind::Impl(def) => &def.items,
+            ItemKind::Trait(def) => &def.items,
+            _ => &[],
+        }
+    }
+}
+
 /// An attribute `#[name(arg, arg = "x")]`: its last path segment and its comma-separated arguments as text.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Attr {

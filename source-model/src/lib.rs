@@ -25,6 +25,7 @@ mod effects;
 mod elements;
 mod encoding;
 mod facts;
+mod file_owner;
 mod flow;
 mod gates;
 mod getters;
@@ -68,6 +69,7 @@ pub use facts::{
     Assumption, Body, BodyKind, Branch, Call, ChainStep, Construct, Dispatch, Effect, Held, Kept, Point, PointKind,
     Spawn, TaskOutput,
 };
+pub use file_owner::FileOwner;
 pub use gates::Gate;
 pub use ir::{Directive, FileIr, Gap, Name, Outline};
 pub use locks::{

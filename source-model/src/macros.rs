@@ -212,10 +212,13 @@ fn member(project: &Project, package: &Package) -> Member {
 
 /// The `.rs` files beside and below the roots of targets, without what is below another of those folders twice.
 fn files_of(project: &Project) -> BTreeSet<PathBuf> {
-    let roots = project.packages.iter().flat_map(|package| &package.targets);
+    // The folder of a file that has no package may be anybody's.
+    let (packages, single): (Vec<_>, Vec<_>) =
+        project.packages.iter().partition(|package| !package.manifest.parent().is_some_and(Path::is_file));
+    let roots = packages.iter().flat_map(|package| &package.targets);
     let folders: BTreeSet<PathBuf> =
         roots.filter_map(|target| std::fs::canonicalize(target.root.parent()?).ok()).collect();
-    let mut files = BTreeSet::new();
+    let mut files = single.iter().flat_map(|package| &package.targets).map(|target| target.root.clone()).collect();
     for folder in &folders {
         let is_below_another = folder.ancestors().skip(1).any(|above| folders.contains(above));
         if !is_below_another {

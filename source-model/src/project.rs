@@ -59,11 +59,48 @@ pub struct Project {
     pub locked: BTreeMap<String, Version>,
 }
 
+impl Project {
+    /// A package for each file, without a manifest.
+    pub(crate) fn of_files(root: &Path, files: &[PathBuf], options: &LoadOptions) -> Project {
+        let package = |file: &PathBuf| {
+            let name =
+                file.file_stem().unwrap_or_default().to_string_lossy().replace(|c: char| !c.is_alphanumeric(), "_");
+            let target = Target {
+                crate_name: crate_name(&name),
+                kind: TargetKind::Lib,
+                root: file.clone(),
+                edition: Edition::E2021,
+            };
+            let features_on = options.features.iter().cloned().collect();
+            // No folder stands below the file, so no other file counts as unreached.
+            PackageDraft {
+                name,
+                manifest: file.join("Cargo.toml"),
+                features_on,
+                targets: vec![(target, Vec::new())],
+                ..PackageDraft::default()
+            }
+        };
+        let notes = vec!["no target of a package has these files: each is read as a crate of edition 2021".to_owned()];
+        finish(
+            Draft {
+                root: root.to_owned(),
+                target_directory: None,
+                packages: files.iter().map(package).collect(),
+                notes,
+            },
+            options,
+        )
+    }
+}
+
 /// A member of the workspace.
 #[derive(Clone, Debug)]
 pub struct Package {
     /// Its name as in the manifest.
     pub name: String,
+    /// Cargo's id of it, where cargo has answered.
+    pub id: Option<String>,
     /// Its manifest.
     pub manifest: PathBuf,
     /// Its dependencies, without those of its build script.
@@ -258,6 +295,7 @@ struct Draft {
 #[derive(Default)]
 struct PackageDraft {
     name: String,
+    id: Option<String>,
     manifest: PathBuf,
     dependencies: Vec<DependencyDraft>,
     /// Every feature and what it turns on, implicit ones of optional dependencies included.
@@ -300,8 +338,8 @@ fn finish(draft: Draft, options: &LoadOptions) -> Project {
     let mut packages = Vec::new();
     for (package, dependencies) in draft.packages.into_iter().zip(dependencies) {
         let targets = targets(&package, options, &mut notes);
-        let PackageDraft { name, manifest, features_on: features, is_internal, .. } = package;
-        packages.push(Package { name, manifest, dependencies, features, targets, is_internal });
+        let PackageDraft { name, id, manifest, features_on: features, is_internal, .. } = package;
+        packages.push(Package { name, id, manifest, dependencies, features, targets, is_internal });
     }
     let given = options.target_directory.clone().or(draft.target_directory);
     let target_directory = given.unwrap_or_else(|| draft.root.join("target"));

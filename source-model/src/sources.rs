@@ -95,8 +95,16 @@ pub struct CrateSource {
 pub struct Unread {
     /// Relative to the workspace root, as in [`SourceFile::path`].
     pub path: String,
+    /// The line at which reading failed.
+    pub line: u32,
     /// Why, as a lower-case fragment.
     pub reason: String,
+}
+
+impl CrateSource {
+    pub(crate) fn has_file(&self, file: FileId) -> bool {
+        self.places.contains_key(&file)
+    }
 }
 
 impl SourceFile {
@@ -126,6 +134,15 @@ impl Sources {
         Ok(Sources::of_project(project?, options))
     }
 
+    /// Loads files that belong to no package, each as the root of a crate of edition 2021. Paths have no symbolic links.
+    #[must_use]
+    pub fn of_files(root: &Path, files: &[PathBuf], options: &LoadOptions) -> Sources {
+        Sources::of_project(
+            Project::of_files(root, files, options),
+            &LoadOptions { use_cache: false, ..options.clone() },
+        )
+    }
+
     /// Loads every file of a known workspace's crates.
     #[must_use]
     pub fn of_project(project: Project, options: &LoadOptions) -> Sources {
@@ -137,7 +154,8 @@ impl Sources {
             .flat_map(|(position, package)| package.targets.iter().map(move |target| (position, target)))
             .collect();
         let roots = targets.iter().map(|(package, target)| (target.root.clone(), &cfgs[*package])).collect();
-        let cache = if options.use_cache { Cache::open(&project.target_directory) } else { Cache::none() };
+        let cache =
+            if options.use_cache { Cache::open(&project.target_directory, &project.root) } else { Cache::none() };
         let (macros, loaded) = in_pool(|| {
             let macros = Macros::of(&project);
             let loaded = mount::load(roots, &cache, &macros);
@@ -291,12 +309,12 @@ fn assemble(project: &Project, targets: &Targets<'_>, cfgs: &[CfgSet], loaded: L
     let unread: BTreeSet<Unread> = loaded
         .unread
         .into_iter()
-        .map(|(path, reason)| Unread { path: relative(&project.root, &path), reason })
+        .map(|(path, line, reason)| Unread { path: relative(&project.root, &path), line, reason })
         .collect();
     Sources {
         models: Arc::default(),
         ignored: Ignored::default(),
-        n_unreached_files: n_unreached(project, &ids),
+        n_unreached_files: n_unreached(project, &ids, &unread),
         project: Arc::new(project.clone()),
         files,
         crates,
@@ -315,7 +333,7 @@ fn relative(root: &Path, path: &Path) -> String {
     up.chain(down).collect::<Vec<_>>().join("/")
 }
 
-fn n_unreached(project: &Project, ids: &HashMap<PathBuf, FileId>) -> usize {
+fn n_unreached(project: &Project, ids: &HashMap<PathBuf, FileId>, unread: &BTreeSet<Unread>) -> usize {
     let folders: BTreeSet<PathBuf> = project
         .packages
         .iter()
@@ -325,7 +343,8 @@ fn n_unreached(project: &Project, ids: &HashMap<PathBuf, FileId>) -> usize {
     for folder in folders {
         collect_rust_files(folder, &mut found);
     }
-    found.iter().filter(|path| !ids.contains_key(*path)).count()
+    let is_unread = |path: &Path| unread.iter().any(|file| project.root.join(&file.path) == path);
+    found.iter().filter(|path| !ids.contains_key(*path) && !is_unread(path)).count()
 }
 
 /// Symbolic links are not followed, so the walk ends.
@@ -432,7 +451,7 @@ mod tests {
         #[cfg(unix)]
         std::os::unix::fs::symlink("looped.rs", tree.0.join("src/looped.rs")).unwrap();
         let unread = summary(&load(&tree));
-        assert!(unread.contains("? src/bytes.rs: not valid UTF-8\n"), "{unread}");
+        assert!(unread.contains("? src/bytes.rs: not valid UTF-8: save it as UTF-8\n"), "{unread}");
         assert!(unread.contains("? src/folder.rs: not a regular file\n"), "{unread}");
         assert!(unread.contains("? src/gone.rs: no such file\n"), "{unread}");
         assert!(unread.contains("? src/looped.rs: "), "{unread}");

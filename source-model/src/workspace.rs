@@ -399,7 +399,11 @@ fn coverage(sources: &Sources, index: &Index, built: &mut Built) -> Coverage {
         ..Coverage::default()
     };
     for unread in &sources.unread {
-        coverage.unparsed.push(Unparsed { file: unread.path.clone(), line: 1, reason: unread.reason.clone() });
+        coverage.unparsed.push(Unparsed {
+            file: unread.path.clone(),
+            line: unread.line,
+            reason: unread.reason.clone(),
+        });
     }
     for (at, file) in sources.files.iter().enumerate() {
         for gap in &file.outline.gaps {

@@ -107,7 +107,7 @@ fn quoted(word: &str) -> String {
 
 #[derive(Args, Clone, Debug, Default)]
 pub(crate) struct ModelOutputArgs {
-    /// human, json, junit or markdown; `FORMAT=PATH` writes to a file; may be repeated
+    /// human, github, json, junit or markdown; `FORMAT=PATH` writes to a file; may be repeated
     #[arg(long, value_name = "FORMAT[=PATH]")]
     pub(crate) message_format: Vec<String>,
     /// Colour in human output

@@ -2,8 +2,13 @@
 
 use interlock_claims::{Place, Target, TargetSource};
 use interlock_source::TextRange;
+use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 
 use crate::markdown_text::code;
+use crate::visible::visible_line;
+
+/// Characters of a file's name that would end a link, or change what it names.
+const NOT_IN_LINKS: &AsciiSet = &CONTROLS.add(b'%').add(b'#').add(b'?').add(b'|').add(b'`').add(b'\\');
 
 /// How places are linked.
 pub(crate) struct Links {
@@ -38,7 +43,7 @@ impl Links {
 fn address(base: &str, place: &Place) -> String {
     let (first, last) = first_and_last(place.range);
     let lines = if first == last { format!("#L{first}") } else { format!("#L{first}-L{last}") };
-    let address = format!("{base}{}{lines}", place.file);
+    let address = format!("{}{}{lines}", visible_line(base), utf8_percent_encode(&place.file, NOT_IN_LINKS));
     let is_plain = !address.contains([' ', '(', ')', '<', '>']);
     if is_plain { address } else { format!("<{}>", address.replace('<', "%3C").replace('>', "%3E")) }
 }

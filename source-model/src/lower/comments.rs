@@ -5,11 +5,12 @@ use crate::span::{LineCol, TextRange};
 use crate::tokens::{Token, TokenKind, place_of, tokens};
 
 /// Marks a comment that speaks to this tool.
-const MARK: &str = "interlock:";
+const NAME: &str = "interlock";
 
 /// The directives of a file.
 pub(crate) fn directives(text: &str, items: &[Item]) -> Vec<Directive> {
-    if !text.contains(MARK) {
+    let is_marked = |(colon, _): (usize, &str)| ends_with_name(text[..colon].trim_end_matches(' '));
+    if !text.match_indices(':').any(is_marked) {
         return Vec::new();
     }
     let all: Vec<Token> = tokens(text).collect();
@@ -18,13 +19,27 @@ pub(crate) fn directives(text: &str, items: &[Item]) -> Vec<Directive> {
     said.map(|(at, said)| directive(text, &all, at, said, items)).collect()
 }
 
-/// What a comment says to this tool. Doc comments speak to readers.
+fn ends_with_name(text: &str) -> bool {
+    text.len()
+        .checked_sub(NAME.len())
+        .is_some_and(|start| text.as_bytes()[start..].eq_ignore_ascii_case(NAME.as_bytes()))
+}
+
+/// The words of a comment to this tool. Any comment but `// interlock:` may be prose, and counts only with `allow(`.
 fn said(comment: &str) -> Option<&str> {
-    let inner = comment.strip_prefix("//")?;
-    if inner.starts_with(['/', '!']) {
-        return None;
-    }
-    Some(inner.trim_start().strip_prefix(MARK)?.trim())
+    let inner = comment.get(2..)?;
+    let inner = if comment.starts_with("/*") { inner.trim_end_matches("*/") } else { inner };
+    let (name, said) = inner.split_once(':')?;
+    let is_plain = comment.starts_with("//") && name.trim_start() == NAME;
+    let name = name.trim_start_matches(['/', '!']).trim_matches(|c: char| c == '*' || c.is_whitespace());
+    let allows = said.split_once('(').is_some_and(|(word, _)| word.trim().eq_ignore_ascii_case("allow"));
+    (is_plain || (allows && name.eq_ignore_ascii_case(NAME))).then(|| said.trim())
+}
+
+/// The innermost item around a place.
+fn item_around(items: &[Item], place: TextRange) -> Option<TextRange> {
+    let item = items.iter().find(|item| item.range.is_of_one_text() && item.range.contains(place))?;
+    item_around(item.members(), place).or(Some(item.range))
 }
 
 fn directive(text: &str, all: &[Token], at: usize, said: &str, items: &[Item]) -> Directive {
@@ -36,6 +51,11 @@ fn directive(text: &str, all: &[Token], at: usize, said: &str, items: &[Item]) -
     let is_trailing = before.is_some_and(|before| !text[before.end..comment.start].contains('\n'));
     let next = all[at..].iter().find(is_code).map(|next| place_of(text, next.start));
     let (line, item) = match next {
+        // An inner doc comment is about all that it stands in.
+        _ if text[comment.start + 2..].starts_with('!') => {
+            let file = TextRange { start: LineCol { line: 1, column: 1 }, end: place_of(text, text.len()) };
+            (range.start.line, item_around(items, range).or(Some(file)))
+        }
         Some(next) if !is_trailing => (next.line, item_at(text, items, next)),
         _ => (range.start.line, None),
     };
@@ -46,18 +66,9 @@ fn directive(text: &str, all: &[Token], at: usize, said: &str, items: &[Item]) -
 fn item_at(text: &str, items: &[Item], place: LineCol) -> Option<TextRange> {
     let around = items.iter().filter(|item| item.range.is_of_one_text());
     let around = around.filter(|item| item.range.start <= place && place < item.range.end);
-    around
-        .into_iter()
-        .find_map(|item| if begins(text, item, place) { Some(item.range) } else { within(text, item, place) })
-}
-
-fn within(text: &str, item: &Item, place: LineCol) -> Option<TextRange> {
-    match &item.kind {
-        ItemKind::Module { items: Some(items), .. } | ItemKind::BlockScope { items, .. } => item_at(text, items, place),
-        ItemKind::Impl(def) => item_at(text, &def.items, place),
-        ItemKind::Trait(def) => item_at(text, &def.items, place),
-        _ => None,
-    }
+    around.into_iter().find_map(|item| {
+        if begins(text, item, place) { Some(item.range) } else { item_at(text, item.members(), place) }
+    })
 }
 
 /// Whether nothing but doc comments and attributes of the item stands before the place.

@@ -58,7 +58,7 @@ pub(crate) fn encode_file(text: &str, macros: FileMacros) -> EncodedFile {
 fn parse(text: &str, macros: FileMacros) -> FileIr {
     ranges::forget_origins();
     let lowered = catch_unwind(AssertUnwindSafe(|| lower_text(text, macros)));
-    let mut ir = lowered.unwrap_or_else(|_| whole_gap(text, "the parser panicked".to_owned()));
+    let mut ir = lowered.unwrap_or_else(|_| whole_gap(text, 1, "the parser panicked".to_owned()));
     ir.n_lines = n_lines(text);
     ir.directives = comments::directives(text, &ir.items);
     // Spans are places in a thread-wide source map that would otherwise grow with every file.
@@ -80,7 +80,7 @@ pub(crate) fn syntax_error(text: &str) -> Option<(usize, String)> {
 fn lower_text(text: &str, macros: FileMacros) -> FileIr {
     let text = &*without_preamble(text);
     if let Some(reason) = nesting::too_deep(text) {
-        return whole_gap(text, reason);
+        return whole_gap(text, 1, reason);
     }
     if macros.is_empty()
         && let Ok(ir) = syn::parse::Parser::parse_str(item_by_item, text)
@@ -92,7 +92,10 @@ fn lower_text(text: &str, macros: FileMacros) -> FileIr {
         Ok(file) => (lowerer.items_of_file(&file.items), attrs::predicate(&file.attrs)),
         Err(error) => match retry::items(text, &mut lowerer) {
             Some(retried) => (retried.items, retried.cfg),
-            None => return whole_gap(text, error.to_string()),
+            None => {
+                let line = u32::try_from(error.span().start().line).unwrap_or(1).max(1);
+                return whole_gap(text, line, "a bracket, string or comment does not match here, or a character is no token; the whole file is left out".to_owned());
+            }
         },
     };
     lowerer.finish(items, cfg)
@@ -125,9 +128,10 @@ fn n_lines(text: &str) -> u32 {
     u32::try_from(text.lines().count()).unwrap_or(u32::MAX)
 }
 
-fn whole_gap(text: &str, reason: String) -> FileIr {
+/// A file of which nothing is read, for a reason at a line.
+fn whole_gap(text: &str, line: u32, reason: String) -> FileIr {
     let end = LineCol { line: n_lines(text).saturating_add(1), column: 1 };
-    let range = TextRange { start: LineCol { line: 1, column: 1 }, end };
+    let range = TextRange { start: LineCol { line, column: 1 }, end };
     FileIr { gaps: vec![Gap { range, reason }], ..FileIr::default() }
 }
 

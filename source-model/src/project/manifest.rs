@@ -101,6 +101,7 @@ fn package(path: &Path, table: &Table, workspace: &Table) -> Option<PackageDraft
     let dependencies = dependencies(table, workspace);
     let found = Targets { folder, table, package: &name, edition: edition(header, workspace) };
     Some(PackageDraft {
+        id: None,
         features: features(table, &dependencies),
         targets: found.all(header),
         n_build_scripts: usize::from(

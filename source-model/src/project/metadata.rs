@@ -43,6 +43,7 @@ fn package(package: &cargo_metadata::Package) -> PackageDraft {
     let is_build = |target: &cargo_metadata::Target| target.kind.contains(&MetadataKind::CustomBuild);
     PackageDraft {
         name: package.name.to_string(),
+        id: Some(package.id.repr.clone()),
         manifest: package.manifest_path.clone().into_std_path_buf(),
         dependencies: package.dependencies.iter().filter_map(dependency).collect(),
         features: package.features.iter().map(|(name, parts)| (name.clone(), parts.clone())).collect(),

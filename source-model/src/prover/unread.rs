@@ -87,7 +87,7 @@ impl Unread {
                 {
                     self.add_hole(krate, span, &item.name, "is a module whose file could not be read");
                 }
-                (None, _) => self.add_items((source, file, path), members(item), owners(item)),
+                (None, _) => self.add_items((source, file, path), item.members(), owners(item)),
             }
         }
     }
@@ -121,7 +121,7 @@ impl Unread {
                     None => self.holes.push((outer.step.clone(), "has a module whose file could not be read".into())),
                 }
             }
-            _ => members(item).iter().for_each(|member| self.declare(file, member, &inner, depth)),
+            _ => item.members().iter().for_each(|member| self.declare(file, member, &inner, depth)),
         }
         self.declared.push(Declared { name: item.name, ..outer.clone() });
     }
@@ -239,15 +239,6 @@ pub(super) fn is_for_tests(predicate: &CfgExpr) -> bool {
 
 fn unread(step: DoubtStep, reason: &str) -> Event {
     Event { step: Some(step), leads: vec![Lead::Unread(reason.into())], ..Event::default() }
-}
-
-fn members(item: &Item) -> &[Item] {
-    match &item.kind {
-        ItemKind::Module { items: Some(items), .. } | ItemKind::BlockScope { items, .. } => items,
-        ItemKind::Impl(def) => &def.items,
-        ItemKind::Trait(def) => &def.items,
-        _ => &[],
-    }
 }
 
 fn owners(item: &Item) -> Owners {

@@ -57,6 +57,7 @@ fn project(name: &str, root: PathBuf) -> Project {
     let modelled = crate::models::MODELS.iter().map(|(krate, _)| *krate);
     let package = Package {
         name: name.to_owned(),
+        id: None,
         manifest: root.join("Cargo.toml"),
         dependencies: modelled
             .map(|krate| Dependency { extern_name: krate.into(), crate_name: krate.into() })

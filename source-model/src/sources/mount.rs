@@ -76,8 +76,8 @@ pub(super) struct Loaded {
     pub(super) files: BTreeMap<PathBuf, Parsed>,
     /// What each root mounts, in the order of the roots.
     pub(super) crates: Vec<Mounted>,
-    /// Files that could not be read, and why.
-    pub(super) unread: Vec<(PathBuf, String)>,
+    /// Files that could not be read, with the line and the reason.
+    pub(super) unread: Vec<(PathBuf, u32, String)>,
 }
 
 /// A file to mount: by which crate, and what names it.
@@ -140,7 +140,7 @@ fn mount(
         && mounted.places.contains_key(&real)
         && mounted.reaches(&real, declared_in)
     {
-        files.unread.push((visit.place.path, "a module cannot be part of itself".to_owned()));
+        files.unread.push((visit.place.path, 1, "a module cannot be part of itself".to_owned()));
         return Vec::new();
     }
     match visit.declared {
@@ -162,7 +162,7 @@ fn mount(
 struct Files {
     /// By path with symbolic links resolved; `None` for a file that could not be read.
     parsed: BTreeMap<PathBuf, Option<Parsed>>,
-    unread: Vec<(PathBuf, String)>,
+    unread: Vec<(PathBuf, u32, String)>,
 }
 
 impl Files {
@@ -179,7 +179,7 @@ impl Files {
 
     /// Keeps an error as a fact about the path.
     fn note<T>(&mut self, path: &Path, result: std::io::Result<T>) -> Option<T> {
-        result.map_err(|error| self.unread.push((path.to_owned(), reason(&error)))).ok()
+        result.map_err(|error| self.unread.push((path.to_owned(), line(&error), reason(&error)))).ok()
     }
 }
 
@@ -202,6 +202,10 @@ pub(super) fn read_text(path: &Path) -> std::io::Result<String> {
 }
 
 fn text_of(bytes: Vec<u8>) -> std::io::Result<String> {
+    // UTF-16 without a byte order mark is valid UTF-8 where its text is ASCII.
+    if bytes.iter().take(2).any(|byte| *byte == 0) {
+        return Err(std::io::ErrorKind::InvalidData.into());
+    }
     String::from_utf8(bytes).map_err(|error| std::io::Error::new(std::io::ErrorKind::InvalidData, error))
 }
 
@@ -213,10 +217,18 @@ fn read(path: &Path) -> std::io::Result<Vec<u8>> {
     std::fs::read(path)
 }
 
+/// The line of the first byte that is not UTF-8; 1 for any other error.
+fn line(error: &std::io::Error) -> u32 {
+    let Some(error) = error.get_ref().and_then(|inner| inner.downcast_ref::<std::string::FromUtf8Error>()) else {
+        return 1;
+    };
+    crate::index::position(error.as_bytes()[..error.utf8_error().valid_up_to()].split(|byte| *byte == b'\n').count())
+}
+
 fn reason(error: &std::io::Error) -> String {
     match error.kind() {
         std::io::ErrorKind::NotFound => "no such file".to_owned(),
-        std::io::ErrorKind::InvalidData => "not valid UTF-8".to_owned(),
+        std::io::ErrorKind::InvalidData => "not valid UTF-8: save it as UTF-8".to_owned(),
         _ => error.to_string().to_lowercase(),
     }
 }

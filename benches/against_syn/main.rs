@@ -1,6 +1,6 @@
 //! `check` against a pure `syn` parse of the same files: time and peak memory, cold, warm, and of three times the code.
 //!
-//! `cargo bench -p interlock-source --bench against_syn -- [MANIFEST ..]`; without arguments the fixtures are measured.
+//! `cargo bench -p cargo-interlock --bench against_syn -- [MANIFEST ..]`; without arguments the fixtures are measured.
 //! The workspace is copied first, so that nothing in it is touched. Each figure is the median of interleaved rounds, each
 //! in a process of its own, on two threads. `docs/cache.md` has the budgets.
 
@@ -26,7 +26,7 @@ fn main() {
     let arguments: Vec<String> = std::env::args().skip(1).filter(|argument| argument != "--bench").collect();
     match arguments.as_slice() {
         [mode, folder] if mode == "parse" || mode == "check" || mode == "plain" => measure(mode, Path::new(folder)),
-        [] => compare(&[concat!(env!("CARGO_MANIFEST_DIR"), "/../fixtures/p0-3-buggy/Cargo.toml").to_owned()]),
+        [] => compare(&[concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/p0-3-buggy/Cargo.toml").to_owned()]),
         manifests => compare(manifests),
     }
 }

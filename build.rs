@@ -1,0 +1,37 @@
+//! Lists the sources that the command carries for overlays: those of the checkout, or their copies in a package.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+fn main() -> io::Result<()> {
+    let root = std::env::current_dir()?;
+    // `dist/README.md` says why a package has them elsewhere.
+    let (library, manifest) = match root.join("sync/Cargo.toml").exists() {
+        true => (root.clone(), root.join("Cargo.toml")),
+        false => (root.join("dist/library"), root.join("Cargo.toml.orig")),
+    };
+    let mut code = format!("const MANIFEST: &str = include_str!({manifest:?});\nconst FILES: &[(&str, &[u8])] = &[\n");
+    for part in ["sync", "loom-models"] {
+        println!("cargo::rerun-if-changed={}", library.join(part).display());
+        for file in files_below(&library.join(part))? {
+            let name = file.strip_prefix(&library).unwrap_or(&file).to_string_lossy().replace('\\', "/");
+            code += &format!("({:?}, include_bytes!({file:?})),\n", name.replace("manifest.toml", "Cargo.toml"));
+        }
+    }
+    let out = std::env::var_os("OUT_DIR").expect("cargo runs this script");
+    std::fs::write(Path::new(&out).join("overlay_library.rs"), code + "];\n")
+}
+
+/// The manifests and sources of a folder, without its tests.
+fn files_below(folder: &Path) -> io::Result<Vec<PathBuf>> {
+    let mut files = Vec::new();
+    for entry in std::fs::read_dir(folder)? {
+        match entry?.path() {
+            path if path.ends_with("tests") || path.ends_with("target") => {}
+            path if path.is_dir() => files.extend(files_below(&path)?),
+            path => files.push(path),
+        }
+    }
+    files.sort();
+    Ok(files)
+}

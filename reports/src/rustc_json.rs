@@ -1,0 +1,88 @@
+//! Findings as the lines of `cargo check --message-format json`, for editors.
+
+use interlock_lints::{Finding, Report};
+use interlock_source::{FileId, Span, Workspace};
+use serde_json::{Value, json};
+
+use crate::human::{HumanStyle, push_finding};
+use crate::place::{Files, excerpt_lines};
+use crate::sarif::severity;
+use crate::story::{assumption, short};
+use crate::visible::json_text;
+
+/// Steps of one finding that an editor is given.
+const N_STEPS_MAX: usize = 100;
+
+/// A `compiler-message` for each finding. `build-finished` is the caller's, who may add cargo's own messages.
+#[must_use]
+pub fn rustc_json(report: &Report, workspace: &Workspace, style: HumanStyle) -> String {
+    let line = |finding: &Finding| {
+        let mut line = envelope(finding.primary.span.file, workspace);
+        line["message"] = diagnostic(finding, workspace, style);
+        json_text(&line.to_string())
+    };
+    report.findings.iter().map(line).collect()
+}
+
+fn envelope(file: FileId, workspace: &Workspace) -> Value {
+    let owner = workspace.owner_of(file);
+    json!({
+        "reason": "compiler-message",
+        "package_id": owner.package_id,
+        "manifest_path": owner.manifest.to_string_lossy(),
+        "target": {
+            "name": owner.crate_name.as_str(),
+            "kind": [owner.kind],
+            "crate_types": [if matches!(owner.kind, "lib" | "proc-macro") { owner.kind } else { "bin" }],
+            "src_path": owner.root.to_string_lossy(),
+            "edition": owner.edition,
+        },
+    })
+}
+
+fn diagnostic(finding: &Finding, workspace: &Workspace, style: HumanStyle) -> Value {
+    let child = |level: &str, message: String, spans: Vec<Value>| json!({ "message": message, "code": null, "level": level, "spans": spans, "children": [], "rendered": null });
+    let steps = (1..=N_STEPS_MAX).zip(&finding.steps).map(|(number, step)| {
+        child("note", format!("{number}. {}", short(&step.message)), vec![span(step.place.span, workspace)])
+    });
+    let assumed = assumption(finding).map(|text| child("note", text, Vec::new()));
+    let help = finding.help.iter().map(|help| child("help", short(help), Vec::new()));
+    let mut rendered = String::new();
+    push_finding(&mut rendered, finding, workspace, style);
+    json!({
+        "$message_type": "diagnostic",
+        "message": short(&finding.message),
+        "code": { "code": format!("interlock::{}", finding.lint.id), "explanation": null },
+        "level": severity(finding.level),
+        "spans": [span(finding.primary.span, workspace)],
+        "children": steps.chain(assumed).chain(help).collect::<Value>(),
+        "rendered": rendered,
+    })
+}
+
+fn span(span: Span, workspace: &Workspace) -> Value {
+    let (file, start, end) = (workspace.file(span.file), span.range.start, span.range.end);
+    let lines = excerpt_lines(file.text().trim_start_matches('\u{feff}'), span.range, usize::MAX).into_iter().map(
+        |(number, text)| {
+            let from = if number == start.line { start.column } else { 1 };
+            let to = if number == end.line { end.column as usize } else { text.chars().count() + 1 };
+            json!({ "text": text, "highlight_start": from, "highlight_end": to })
+        },
+    );
+    let bytes = file.bytes(span.range);
+    json!({
+        "file_name": workspace.path(span.file),
+        "byte_start": bytes.start,
+        "byte_end": bytes.end,
+        "line_start": start.line,
+        "line_end": end.line,
+        "column_start": start.column,
+        "column_end": end.column,
+        "is_primary": true,
+        "text": lines.collect::<Value>(),
+        "label": null,
+        "suggested_replacement": null,
+        "suggestion_applicability": null,
+        "expansion": null,
+    })
+}

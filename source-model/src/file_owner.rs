@@ -1,0 +1,58 @@
+//! The package and target that a file belongs to, in cargo's words.
+
+use std::path::Path;
+
+use crate::ir::Name;
+use crate::project::{Edition, TargetKind};
+use crate::span::FileId;
+use crate::workspace::Workspace;
+
+/// The first target that has a file as a module.
+#[derive(Clone, Copy, Debug)]
+pub struct FileOwner<'a> {
+    /// The name of its package.
+    pub package: &'a str,
+    /// Cargo's id of the package; its name where cargo has not answered.
+    pub package_id: &'a str,
+    /// The package's manifest.
+    pub manifest: &'a Path,
+    /// The name of the crate.
+    pub crate_name: Name,
+    /// `lib`, `proc-macro`, `bin`, `test`, `bench` or `example`.
+    pub kind: &'static str,
+    /// The crate's root file.
+    pub root: &'a Path,
+    /// The year of its edition.
+    pub edition: &'static str,
+}
+
+impl Workspace {
+    /// The owner of a file of this workspace.
+    #[must_use]
+    pub fn owner_of(&self, file: FileId) -> FileOwner<'_> {
+        let crates = &self.sources.crates;
+        let source = crates.iter().find(|source| source.has_file(file)).unwrap_or(&crates[0]);
+        let package = &self.sources.project.packages[source.package];
+        FileOwner {
+            package: &package.name,
+            package_id: package.id.as_ref().unwrap_or(&package.name),
+            manifest: &package.manifest,
+            crate_name: source.name,
+            kind: match source.kind {
+                TargetKind::Lib => "lib",
+                TargetKind::ProcMacro => "proc-macro",
+                TargetKind::Bin => "bin",
+                TargetKind::Test => "test",
+                TargetKind::Bench => "bench",
+                TargetKind::Example => "example",
+            },
+            root: &self.file(source.root).absolute,
+            edition: match source.edition {
+                Edition::E2015 => "2015",
+                Edition::E2018 => "2018",
+                Edition::E2021 => "2021",
+                Edition::E2024 => "2024",
+            },
+        }
+    }
+}

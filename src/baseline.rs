@@ -1,0 +1,71 @@
+//! `cargo interlock baseline`, and the file that it writes.
+
+use std::path::Path;
+use std::time::Instant;
+
+use interlock_lints::Baseline;
+
+use crate::args::{BaselineArgs, LevelArgs};
+use crate::exit_code::{Outcome, UsageError};
+use crate::input::read_optional;
+use crate::levels::Levels;
+use crate::output::{complain, write_file};
+
+/// The name of the baseline in a workspace's root.
+pub(crate) const FILE: &str = "interlock.baseline";
+
+/// Writes a first baseline, or removes what is mended from the one that is there.
+pub(crate) fn run(args: &BaselineArgs) -> anyhow::Result<Outcome> {
+    let start = Instant::now();
+    let (sources, settings) = crate::run::read(&args.workspace.options())?;
+    let file = args.baseline.clone().unwrap_or_else(|| sources.project.root.join(FILE));
+    let old = if args.accept_new { None } else { read(&file)? };
+    let levels = Levels::of(&sources, &settings, &LevelArgs::default())?;
+    let workspace = crate::run::analyse(sources, &settings, &args.workspace, start);
+    if workspace.coverage().n_bodies == 0 {
+        complain("nothing was analysed, so no baseline is written");
+        return Ok(Outcome::NothingAnalysed);
+    }
+    let mut baseline = Baseline::of(&workspace, &levels.run_by_place(&workspace).findings);
+    let n_found = baseline.entries.len();
+    if let Some(old) = &old {
+        let mut positions = old.positions_of(&baseline).into_iter();
+        baseline.entries.retain_mut(|entry| {
+            // A finding that has become louder stays new.
+            let known = positions.next().flatten().inspect(|at| entry.level = old.entries[*at].level);
+            known.is_some()
+        });
+    }
+    write_file(&file, &baseline.to_string())?;
+    let n_kept = baseline.entries.len();
+    let before = old.map(|old| format!(" ({} before)", old.entries.len())).unwrap_or_default();
+    complain(&format!("wrote {} with {}{before}; commit it", file.display(), places(n_kept)));
+    if n_found > n_kept {
+        complain(&format!(
+            "note: new findings at {} are not added; `--accept-new` adds them",
+            places(n_found - n_kept)
+        ));
+    }
+    Ok(Outcome::Clean)
+}
+
+/// The baseline of a file, if that exists.
+pub(crate) fn read(file: &Path) -> anyhow::Result<Option<Baseline>> {
+    let Some(text) = read_optional(file)? else { return Ok(None) };
+    let baseline = Baseline::parse(&text).map_err(|error| {
+        UsageError(format!("{}: {error} (`cargo interlock baseline --accept-new` writes it anew)", file.display()))
+    })?;
+    let (theirs, ours) = (&baseline.version, env!("CARGO_PKG_VERSION"));
+    if theirs != ours {
+        complain(&format!(
+            "note: {} was written by {theirs}, and version {ours} may find more in the same code",
+            file.display()
+        ));
+    }
+    Ok(Some(baseline))
+}
+
+/// `1 place`, `2 places`.
+pub(crate) fn places(n_places: usize) -> String {
+    format!("{n_places} place{}", if n_places == 1 { "" } else { "s" })
+}

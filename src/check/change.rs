@@ -1,0 +1,231 @@
+//! A change to a workspace, and the workspace as it was before: a temporary copy in which git has undone the change.
+//!
+//! The lines of a diff would not do: a new lock in one file makes a deadlock of an old call in another.
+
+use std::collections::BTreeSet;
+use std::io::Read;
+use std::path::{Path, PathBuf};
+
+use anyhow::Context;
+use interlock_source::{LoadError, LoadOptions, Sources};
+
+use crate::exit_code::UsageError;
+use crate::git::{command, commit_of, git, output, repository_root};
+use crate::input::as_utf8;
+
+/// The ends of the names of files that decide what is found.
+const INPUTS: [&str; 3] = [".rs", "Cargo.toml", "Cargo.lock"];
+
+/// The difference between the tree and an earlier state.
+pub(super) struct Change {
+    /// The name of that state.
+    pub(super) before: String,
+    undo: Undo,
+}
+
+enum Undo {
+    /// Files by their paths, each with what it held; `None` for a new one.
+    Files(Vec<(PathBuf, Option<Vec<u8>>)>),
+    Diff(Vec<u8>),
+}
+
+impl Change {
+    /// All that the tree has gained since its branch left a revision.
+    pub(super) fn since(root: &Path, revision: &str) -> anyhow::Result<Change> {
+        let outside = || UsageError(format!("--since needs a git repository, and {} is in none", root.display()));
+        let top = repository_root(root).ok_or_else(outside)?;
+        let base = base_of(top, revision)?;
+        let names = |args: &[&str]| -> anyhow::Result<BTreeSet<String>> {
+            let listed = output(command(top).args(args))?;
+            Ok(String::from_utf8_lossy(&listed).split('\0').filter(|name| is_input(name)).map(str::to_owned).collect())
+        };
+        let old = names(&["ls-tree", "-r", "-z", "--name-only", &base])?;
+        let mut changed = names(&["diff", "--no-ext-diff", "--no-renames", "--name-only", "-z", &base, "--"])?;
+        changed.extend(names(&["ls-files", "-z", "--others", "--exclude-standard"])?);
+        let file = |name: &String| {
+            let content =
+                old.contains(name).then(|| output(command(top).args(["cat-file", "blob", &format!("{base}:{name}")])));
+            Ok((top.join(name), content.transpose()?))
+        };
+        let undo = Undo::Files(changed.iter().map(file).collect::<anyhow::Result<_>>()?);
+        Ok(Change { before: format!("commit {base:.10}"), undo })
+    }
+
+    /// The unified diff of a file, or of stdin.
+    pub(super) fn of_diff(file: &Path) -> anyhow::Result<Change> {
+        let mut bytes = Vec::new();
+        let read = match file.as_os_str() == "-" {
+            true => std::io::stdin().read_to_end(&mut bytes),
+            false => std::fs::File::open(file).and_then(|mut file| file.read_to_end(&mut bytes)),
+        };
+        read.with_context(|| format!("failed to read the diff {}", file.display()))?;
+        let mut diff = with_line_feeds(&as_utf8(bytes));
+        diff.extend((!diff.ends_with(b"\n")).then_some(b'\n'));
+        let undo = if diff.trim_ascii().is_empty() { Undo::Files(Vec::new()) } else { Undo::Diff(diff) };
+        Ok(Change { before: "the tree before the diff".to_owned(), undo })
+    }
+
+    /// Runs `work` on the files of the workspace as they were before.
+    pub(super) fn with_undone<T>(
+        &self,
+        sources: &Sources,
+        options: &LoadOptions,
+        work: impl FnOnce(Sources) -> T,
+    ) -> anyhow::Result<T> {
+        let folder = tempfile::Builder::new()
+            .prefix("interlock-before")
+            .tempdir()
+            .context("failed to make a temporary folder")?;
+        let (root, copy) = (&sources.project.root, TreeCopy::of(sources, folder.path().canonicalize()?)?);
+        match &self.undo {
+            Undo::Files(files) => files.iter().try_for_each(|(path, content)| copy.put(path, content.as_deref()))?,
+            Undo::Diff(diff) => copy.revert(root, diff)?,
+        }
+        let packages = &sources.project.packages;
+        if !packages.iter().any(|package| package.manifest.is_file()) {
+            let files: Vec<PathBuf> =
+                packages.iter().flat_map(|package| &package.targets).map(|own| copy.path(&own.root)).collect();
+            return Ok(work(Sources::of_files(&copy.path(root), &files, options)));
+        }
+        let mut options = LoadOptions {
+            manifest_path: Some(copy.path(root).join("Cargo.toml")),
+            use_cache: false,
+            ..options.clone()
+        };
+        loop {
+            match Sources::load(&options) {
+                // The change has brought the feature, or the whole workspace.
+                Err(LoadError::UnknownFeature(new)) if options.features.contains(&new) => {
+                    options.features.retain(|own| *own != new)
+                }
+                Err(LoadError::ManifestMissing(_) | LoadError::NoPackages { .. }) => {
+                    return Ok(work(Sources::of_files(root, &[], &options)));
+                }
+                loaded => return loaded.map(work).with_context(|| format!("failed to load {}", self.before)),
+            }
+        }
+    }
+}
+
+/// The commit at which `HEAD` left a revision. A clean tree that is only behind it is compared with the revision itself.
+fn base_of(top: &Path, revision: &str) -> anyhow::Result<String> {
+    let is_shallow = output(command(top).args(["rev-parse", "--is-shallow-repository"]))?.starts_with(b"true");
+    let hint = "; this clone is shallow: fetch its history (`git fetch --unshallow`, `fetch-depth: 0`, `GIT_DEPTH: 0`)";
+    let wrong = |what: &str| UsageError(format!("--since: `{revision}` {what}{}", if is_shallow { hint } else { "" }));
+    let commit = commit_of(top, revision).ok_or_else(|| wrong("is no revision of this repository"))?;
+    let base = git(top, &["merge-base", &commit, "HEAD"]).ok_or_else(|| wrong("has no commit in common with HEAD"))?;
+    let is_behind = Some(&base) == commit_of(top, "HEAD").as_ref()
+        && git(top, &["diff", "--no-ext-diff", "--quiet", "HEAD", "--"]).is_some();
+    Ok(if is_behind { commit } else { base })
+}
+
+/// The sources and manifests of a workspace, in a temporary folder.
+struct TreeCopy {
+    /// The folder above the repository and all files of the workspace.
+    from: PathBuf,
+    folder: PathBuf,
+}
+
+impl TreeCopy {
+    fn of(sources: &Sources, folder: PathBuf) -> anyhow::Result<TreeCopy> {
+        let root = &sources.project.root;
+        let mut files: BTreeSet<PathBuf> = sources.files.iter().map(|file| file.absolute.clone()).collect();
+        let members =
+            sources.project.packages.iter().filter_map(|package| package.manifest.parent()?.canonicalize().ok());
+        for member in members.filter(|member| !member.starts_with(root)).chain([root.clone()]) {
+            add_inputs(&member, &mut Vec::new(), &mut files);
+        }
+        let top = repository_root(root).unwrap_or(root);
+        let from = top
+            .ancestors()
+            .find(|above| files.iter().all(|file| file.starts_with(above)))
+            .context("the workspace is on several drives")?;
+        let copy = TreeCopy { from: from.to_owned(), folder };
+        files.iter().try_for_each(|file| copy.add(file))?;
+        Ok(copy)
+    }
+
+    fn path(&self, original: &Path) -> PathBuf {
+        self.folder
+            .join("tree")
+            .join(original.strip_prefix(&self.from).expect("`from` is above the repository and the files"))
+    }
+
+    /// A file that cannot be read is missing in both states.
+    fn add(&self, file: &Path) -> anyhow::Result<()> {
+        self.put(file, file.is_file().then(|| std::fs::read(file).ok()).flatten().as_deref())
+    }
+
+    fn put(&self, original: &Path, content: Option<&[u8]>) -> anyhow::Result<()> {
+        let path = self.path(original);
+        let done = match content {
+            Some(content) => std::fs::create_dir_all(path.with_file_name(""))
+                .and_then(|()| std::fs::write(&path, with_line_feeds(content))),
+            // An empty folder that a pattern of `members` matches is an error to cargo.
+            None if path.is_file() => std::fs::remove_file(&path).map(|()| {
+                let mut folders = path.ancestors().skip(1).take_while(|above| *above != self.folder);
+                folders.find(|above| std::fs::remove_dir(above).is_err());
+            }),
+            None => Ok(()),
+        };
+        done.with_context(|| format!("failed to write {}", path.display()))
+    }
+
+    /// Applies a diff backwards. Its paths start at the repository or at the workspace, with `a/` and `b/` or without.
+    fn revert(&self, root: &Path, diff: &[u8]) -> anyhow::Result<()> {
+        let file = self.folder.join("change.diff");
+        std::fs::write(&file, diff).context("failed to write a temporary file")?;
+        let top = repository_root(root).unwrap_or(root);
+        let attempt = |(base, strip): (&Path, &str)| {
+            let apply = |options: &[&str]| {
+                let mut git = command(&self.path(base));
+                git.env("GIT_CEILING_DIRECTORIES", &self.folder).args(["-c", "core.autocrlf=false", "apply", strip]);
+                git.args(["--unidiff-zero", "--whitespace=nowarn"]).args(INPUTS.map(|end| format!("--include=*{end}")));
+                output(git.args(options).arg(&file))
+            };
+            let listed = String::from_utf8_lossy(&apply(&["--numstat", "-z"])?).into_owned();
+            let names = listed.split('\0').filter_map(|line| line.splitn(3, '\t').nth(2)).map(Path::new);
+            let below = |name: &&Path| name.components().all(|part| matches!(part, std::path::Component::Normal(_)));
+            names.filter(below).try_for_each(|name| self.add(&base.join(name)))?;
+            apply(&["--reverse"])
+        };
+        match attempt((top, "-p1")) {
+            Err(error)
+                if [(root, "-p1"), (top, "-p0"), (root, "-p0")].into_iter().all(|other| attempt(other).is_err()) =>
+            {
+                Err(UsageError(format!("--in-diff needs a unified diff that the tree already has: {error:#}")).into())
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
+/// Adds the sources and manifests below a folder. `above` are the folders on the way there, to which a link may lead back.
+fn add_inputs(folder: &Path, above: &mut Vec<PathBuf>, files: &mut BTreeSet<PathBuf>) {
+    let is_built =
+        folder.join("CACHEDIR.TAG").exists() || [".git", "node_modules"].iter().any(|name| folder.ends_with(name));
+    let Some(real) =
+        folder.canonicalize().ok().filter(|real| !is_built && !above.iter().any(|own| own.starts_with(real)))
+    else {
+        return;
+    };
+    above.push(real);
+    for path in std::fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path()) {
+        if path.is_dir() {
+            add_inputs(&path, above, files);
+        } else if is_input(&path.to_string_lossy()) {
+            files.insert(path);
+        }
+    }
+    above.pop();
+}
+
+fn is_input(name: &str) -> bool {
+    INPUTS.iter().any(|end| name.ends_with(end))
+}
+
+/// A diff and a checkout may differ in their line ends.
+fn with_line_feeds(bytes: &[u8]) -> Vec<u8> {
+    let kept = bytes.iter().enumerate().filter(|(at, _)| !bytes[*at..].starts_with(b"\r\n"));
+    kept.map(|(_, byte)| *byte).collect()
+}

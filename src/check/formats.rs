@@ -1,0 +1,90 @@
+//! The documents of `check`.
+
+use interlock_lints::{Level, Report};
+use interlock_reports::{self as reports, Heading, HumanStyle, RepositoryFiles};
+use interlock_source::Workspace;
+
+use crate::args::Color;
+use crate::documents::Target;
+use crate::exit_code::Outcome;
+use crate::git::repository_root;
+use crate::output::{wants_color, width};
+
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Format {
+    Human,
+    Full,
+    Short,
+    Steps,
+    Json,
+    RustcJson,
+    Sarif,
+    Github,
+    Gitlab,
+    Junit,
+    Markdown,
+}
+
+pub(super) const FORMATS: [(&str, Format); 11] = [
+    ("human", Format::Human),
+    ("full", Format::Full),
+    ("short", Format::Short),
+    ("steps", Format::Steps),
+    ("json", Format::Json),
+    ("rustc-json", Format::RustcJson),
+    ("sarif", Format::Sarif),
+    ("github", Format::Github),
+    ("gitlab", Format::Gitlab),
+    ("junit", Format::Junit),
+    ("markdown", Format::Markdown),
+];
+
+/// The result of a run.
+pub(super) struct Checked<'a> {
+    pub(super) workspace: &'a Workspace,
+    pub(super) report: &'a Report,
+    pub(super) fail_on: Level,
+    pub(super) outcome: Outcome,
+    /// Sentences on the findings that were left out.
+    pub(super) remarks: Vec<String>,
+    pub(super) advice: Vec<String>,
+    /// The JSON lines of `--also-check`.
+    pub(super) cargo_lines: String,
+}
+
+impl Checked<'_> {
+    pub(super) fn render(&self, target: &Target<Format>, color: Color) -> String {
+        let Checked { workspace, report, fail_on, .. } = *self;
+        let heading = Heading { workspace: workspace.name(), version: env!("CARGO_PKG_VERSION") };
+        let style = HumanStyle { color: target.path.is_none() && wants_color(color), width: width() };
+        let hosted = || RepositoryFiles::of(workspace, repository_root(workspace.root()).unwrap_or(workspace.root()));
+        let remarks: String = self.remarks.iter().map(|remark| reports::visible(remark) + "\n").collect();
+        match target.format {
+            Format::Human => {
+                reports::overview(report, workspace, style, fail_on, &[&self.remarks[..], &self.advice].concat())
+            }
+            Format::Full => reports::overview(report, workspace, style, Level::Note, &self.remarks),
+            Format::Short => reports::short(report, workspace) + &remarks,
+            Format::Steps => reports::steps_table(report, workspace, style) + &remarks,
+            Format::Github => reports::github(report, &hosted()) + &remarks,
+            Format::Gitlab => reports::gitlab(report, &hosted()),
+            Format::Json => reports::json(&self.with_remarks(), heading, workspace),
+            Format::Sarif => reports::sarif(&self.with_remarks(), heading, &hosted()),
+            Format::Junit => reports::junit(&self.with_remarks(), heading, workspace, fail_on),
+            Format::Markdown => reports::markdown(&self.with_remarks(), heading, workspace),
+            Format::RustcJson => {
+                let findings =
+                    reports::rustc_json(report, workspace, HumanStyle { color: color == Color::Always, ..style });
+                let is_success = self.outcome == Outcome::Clean;
+                format!("{}{findings}{{\"reason\":\"build-finished\",\"success\":{is_success}}}\n", self.cargo_lines)
+            }
+        }
+    }
+
+    /// The report with the remarks as notes of its coverage.
+    fn with_remarks(&self) -> Report {
+        let mut report = self.report.clone();
+        report.coverage.notes.extend(self.remarks.iter().cloned());
+        report
+    }
+}

@@ -1,0 +1,111 @@
+//! The findings that a run leaves out as old: those of the baseline, and those from before a change.
+
+use std::collections::BTreeSet;
+
+use interlock_lints::{Baseline, BaselineEntry, Finding};
+use interlock_source::{Sources, Workspace};
+
+use super::change::Change;
+use crate::args::CheckArgs;
+use crate::baseline::{self, places};
+use crate::config::Settings;
+use crate::exit_code::UsageError;
+use crate::levels::Levels;
+
+/// Mended findings that are named; more are counted.
+const N_GONE_MAX: usize = 10;
+
+/// The old findings.
+pub(super) struct Known {
+    accepted: Option<Baseline>,
+    /// Those from before a change, with the name of that state.
+    earlier: Option<(Baseline, String)>,
+}
+
+impl Known {
+    /// Reads the baseline, and analyses the workspace as it was before the change, with today's configuration.
+    pub(super) fn of(
+        sources: &Sources,
+        settings: &Settings,
+        levels: &Levels,
+        args: &CheckArgs,
+    ) -> anyhow::Result<Known> {
+        let root = &sources.project.root;
+        let accepted = match &args.baseline {
+            Some(file) => Some(
+                baseline::read(file)?.ok_or_else(|| UsageError(format!("there is no baseline {}", file.display())))?,
+            ),
+            None if args.no_baseline => None,
+            None => baseline::read(&root.join(baseline::FILE))?,
+        };
+        let change = match (&args.since, &args.in_diff) {
+            (Some(revision), _) => Change::since(root, revision)?,
+            (None, Some(file)) => Change::of_diff(file)?,
+            (None, None) => return Ok(Known { accepted, earlier: None }),
+        };
+        let earlier = change.with_undone(sources, &args.workspace.options(), |before| {
+            let before =
+                Workspace::analyse(before.with_models(settings.models.clone()).ignoring(&args.workspace.without));
+            Baseline::of(&before, &levels.run_by_place(&before).findings)
+        })?;
+        Ok(Known { accepted, earlier: Some((earlier, change.before)) })
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.accepted.is_none() && self.earlier.is_none()
+    }
+
+    /// Removes the places that are known and no louder than they were. Returns sentences on what that leaves out.
+    pub(super) fn remove_from(
+        &self,
+        findings: &mut Vec<Finding>,
+        workspace: &Workspace,
+        levels: &Levels,
+    ) -> Vec<String> {
+        if self.is_empty() {
+            return Vec::new();
+        }
+        let today = Baseline::of(workspace, findings);
+        let (mut old, mut remarks) = (BTreeSet::new(), Vec::new());
+        if let Some((earlier, before)) = &self.earlier {
+            let positions = earlier.positions_of(&today);
+            let is_old =
+                |at: &usize| positions[*at].is_some_and(|known| findings[*at].level <= earlier.entries[known].level);
+            old.extend((0..findings.len()).filter(is_old));
+            remarks.push(format!("compared with {before}: old findings at {} are left out", places(old.len())));
+            remarks.extend(gone(earlier, &positions.into_iter().flatten().collect()));
+        }
+        if let Some(accepted) = &self.accepted {
+            let (positions, n_before) = (accepted.positions_of(&today), old.len());
+            // To raise a lint's level does not take back what was accepted.
+            let is_set = |finding: &Finding| levels.config_of(workspace, finding).levels.contains_key(finding.lint.id);
+            let is_covered = |entry: &BaselineEntry, finding: &Finding| finding.level <= entry.level || is_set(finding);
+            old.extend(
+                (0..findings.len()).filter(|at| {
+                    positions[*at].is_some_and(|known| is_covered(&accepted.entries[known], &findings[*at]))
+                }),
+            );
+            let n_hidden = old.len() - n_before;
+            remarks.extend(
+                (n_hidden > 0).then(|| {
+                    format!("the baseline hides findings at {}; `--no-baseline` shows them", places(n_hidden))
+                }),
+            );
+        }
+        *findings =
+            (0..).zip(findings.drain(..)).filter(|(at, _)| !old.contains(at)).map(|(_, finding)| finding).collect();
+        remarks
+    }
+}
+
+/// Sentences on the findings that the change has removed, the loudest first.
+fn gone(earlier: &Baseline, left: &BTreeSet<usize>) -> Vec<String> {
+    let sentence = |(_, entry): (usize, &BaselineEntry)| {
+        let functions: String = entry.functions.iter().map(|function| format!(" `{function}`")).collect();
+        (entry.level, format!("gone with this change: {}[{}]{functions}", entry.level, entry.lint))
+    };
+    let all: BTreeSet<_> =
+        earlier.entries.iter().enumerate().filter(|(at, _)| !left.contains(at)).map(sentence).collect();
+    let more = (all.len() > N_GONE_MAX).then(|| format!("{} more are gone", all.len() - N_GONE_MAX));
+    all.into_iter().rev().take(N_GONE_MAX).map(|(_, sentence)| sentence).chain(more).collect()
+}
