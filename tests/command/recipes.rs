@@ -1,0 +1,152 @@
+//! The commands of the CI recipes, taken from their files and run by bash. The hosts' own steps are not run.
+
+use std::path::Path;
+use std::process::Command;
+
+use super::harness::{Run, Scratch, root};
+
+const CLEAN: &str = "
+pub struct Node { log: std::sync::Mutex<Vec<u8>> }
+pub fn append(node: &Node) {
+    let mut log = node.log.lock().unwrap();
+    log.push(1);
+}
+";
+
+const AUDIT: &str = "
+[target]
+path = '.'
+[[claim]]
+id = 'once'
+title = 'The log is locked once'
+check = [{ kind = 'lock-not-acquired-while', lock = 'Node::log', within = 'append' }]
+control = [{ edit = 'append', insert_before = 'log.push(1)', with = 'let again = node.log.lock();' }]
+";
+
+fn double_lock() -> String {
+    CLEAN.replace("log.push", "let twice = node.log.lock();\n    log.push")
+}
+
+fn read(file: &str) -> String {
+    std::fs::read_to_string(root().join(file)).unwrap()
+}
+
+fn recipe(heading: &str) -> String {
+    read("docs/ci.md").split("\n## ").find(|section| section.starts_with(heading)).unwrap().to_owned()
+}
+
+/// The rest of the line after the first `key`, without quotes.
+fn value<'a>(text: &'a str, key: &str) -> &'a str {
+    let (_, rest) = text.split_once(key).unwrap_or_else(|| panic!("no {key:?} in:\n{text}"));
+    rest.lines().next().unwrap().trim_matches([' ', '\'', '"'])
+}
+
+fn command(recipe: &str) -> String {
+    format!("cargo-interlock {}", value(recipe, "cargo-interlock "))
+}
+
+/// The script of the action's last step, with each input in the variable that the step binds it to.
+fn action(inputs: &[(&str, &str)]) -> String {
+    let text = read("action.yml");
+    let (head, script) = text.rsplit_once("run: |\n").unwrap();
+    let bindings = inputs.iter().map(|(name, input)| {
+        let binding = format!(": ${{{{ inputs.{name} }}}}");
+        let variable = head.lines().find_map(|line| line.strip_suffix(&binding)).unwrap();
+        format!("{variable}='{input}'\n")
+    });
+    bindings.collect::<String>() + script
+}
+
+fn bash(scratch: &Scratch, script: &str) -> Run {
+    let tool = Path::new(env!("CARGO_BIN_EXE_cargo-interlock"));
+    let output = Command::new("bash")
+        .args(["-eo", "pipefail", "-c", &format!("cargo-interlock() {{ \"$TOOL\" \"$@\"; }}\n{script}")])
+        .env("TOOL", tool)
+        .env("NO_COLOR", "1")
+        .current_dir(&scratch.0)
+        .output()
+        .unwrap();
+    Run {
+        code: output.status.code().unwrap(),
+        out: String::from_utf8(output.stdout).unwrap(),
+        err: String::from_utf8(output.stderr).unwrap(),
+    }
+}
+
+/// Clean code passes and a double lock ends with `code`. Both write the artifacts; only the second has their text.
+#[track_caller]
+fn check(name: &str, script: &str, code: i32, artifacts: &[(&str, &str)]) -> Run {
+    let scratch = Scratch::new(&format!("recipe-{name}"));
+    let run_on = |source: &str, code: i32| {
+        scratch.package(source).write("audit.toml", AUDIT).commit();
+        let run = bash(&scratch, script);
+        run.ends(code, "");
+        for (file, text) in artifacts {
+            let report = std::fs::read_to_string(scratch.0.join(file)).expect("the recipe names what it writes");
+            assert_eq!(report.contains(text), code != 0, "{text:?} in {file}:\n{report}");
+        }
+        run
+    };
+    run_on(CLEAN, 0);
+    run_on(&double_lock(), code)
+}
+
+#[test]
+fn the_action_annotates() {
+    check("action", &action(&[]), 1, &[]).ends(1, "::error file=src/lib.rs");
+}
+
+#[test]
+fn the_action_passes_its_inputs_on_as_text() {
+    let scratch = Scratch::new("recipe-inputs");
+    let clean = scratch.package(CLEAN).commit();
+    scratch.package(&double_lock()).commit();
+    bash(&scratch, &action(&[("since", &clean)])).ends(1, "::error");
+    bash(&scratch, &action(&[("since", "HEAD")])).ends(0, "");
+    bash(&scratch, &action(&[("args", "--all-features\n-W all"), ("sarif", "a $b.sarif")])).ends(0, "::warning");
+    assert!(scratch.0.join("a $b.sarif").exists());
+}
+
+#[test]
+fn code_scanning_gets_its_sarif() {
+    let recipe = recipe("SARIF upload");
+    let script = action(&[("sarif", value(&recipe, "sarif:"))]);
+    check("sarif", &script, 1, &[(value(&recipe, "sarif_file:"), "ruleId")]);
+}
+
+#[test]
+fn an_audit_leaves_its_report() {
+    let recipe = recipe("Audit report");
+    check("audit", &command(&recipe), 3, &[(value(&recipe, "path:"), "**REFUTED**")]);
+}
+
+#[test]
+fn gitlab_gets_its_code_quality_report() {
+    let recipe = recipe("GitLab");
+    check("gitlab", &command(&recipe), 1, &[(value(&recipe, "codequality:"), "check_name")]).ends(1, "reentrant-lock");
+}
+
+#[test]
+fn jenkins_gets_its_junit_report() {
+    let recipe = recipe("Jenkins");
+    check("jenkins", &command(&recipe), 1, &[(value(&recipe, "testResults:"), "<failure")]).ends(1, "reentrant-lock");
+}
+
+#[test]
+fn the_hook_refuses_a_double_lock() {
+    let hooks = read(".pre-commit-hooks.yaml");
+    assert_eq!(value(&hooks, "id:"), value(&recipe("pre-commit"), "id:"));
+    check("hook", value(&hooks, "entry:"), 1, &[]).ends(1, "reentrant-lock");
+}
+
+#[test]
+fn every_toolchain_is_the_stated_rust_version() {
+    let manifest = read("Cargo.toml");
+    for file in ["action.yml", ".github/workflows/release.yml", "docs/ci.md"] {
+        let text = read(file);
+        let numbers = text.split(|sign: char| !sign.is_ascii_digit() && sign != '.');
+        let mut versions: Vec<&str> = numbers.filter(|number| number.starts_with("1.")).collect();
+        versions.dedup();
+        assert_eq!(versions, [value(&manifest, "rust-version =")], "{file}");
+    }
+}
