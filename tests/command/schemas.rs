@@ -1,0 +1,151 @@
+//! The JSON documents agree with the schemas of `docs/schema`, and a schema changes only with its number.
+
+use serde_json::{Value, json};
+use sha2::{Digest, Sha256};
+
+use super::harness::{Scratch, check_fixture, interlock_in, root};
+
+/// File, revision and digest. Rows are only added.
+const PUBLISHED: &[(&str, u64, &str)] = &[
+    ("check-1.json", 1, "ba24cf799717d2854b07e906e890b24c"),
+    ("graph-1.json", 1, "b69e9eae6852df8132b2e6846e6a06ed"),
+    ("model-1.json", 1, "8a764f19d5416a636f498605584ec599"),
+];
+
+pub(super) const SOURCE: &str = "
+mod absent;
+pub struct Bank { a: std::sync::Mutex<u8>, b: std::sync::Mutex<u8> }
+fn take_b(bank: &Bank) { let _b = bank.b.lock(); }
+pub fn forth(bank: &Bank) { let _a = bank.a.lock(); take_b(bank); }
+pub fn back(bank: &Bank) { let _b = bank.b.lock(); let _a = bank.a.lock(); }
+pub fn unknown() { other::make().lock(); }
+async fn step() {}
+pub fn start() { step(); } // interlock: allow(unawaited-future): it does nothing
+";
+
+pub(super) fn documents(text: &str) -> Vec<Value> {
+    serde_json::Deserializer::from_str(text).into_iter().map(Result::unwrap).collect()
+}
+
+fn schema(file: &str) -> Value {
+    serde_json::from_slice(&std::fs::read(root().join("docs/schema").join(file)).unwrap()).unwrap()
+}
+
+fn expected(file: &str) -> String {
+    std::fs::read_to_string(root().join("reports/src/expected").join(file)).unwrap()
+}
+
+/// The schema that allows no field and no word but those it names.
+fn closed(file: &str) -> Value {
+    let mut schema = schema(file);
+    close(&mut schema);
+    // A definition may extend another, so it is closed where it is used.
+    schema["$defs"].as_object_mut().unwrap().values_mut().for_each(close_fields);
+    schema
+}
+
+fn close(schema: &mut Value) {
+    schema["unevaluatedProperties"] = json!(false);
+    if let Some(words) = schema.get("examples").cloned() {
+        schema["enum"] = words;
+    }
+    schema.get_mut("items").into_iter().for_each(close);
+    close_fields(schema);
+}
+
+fn close_fields(schema: &mut Value) {
+    if let Some(Value::Object(fields)) = schema.get_mut("properties") {
+        fields.values_mut().for_each(close);
+    }
+}
+
+fn validate(schema: Value, text: &str) -> Result<(), String> {
+    let (mut compiler, mut schemas) = (boon::Compiler::new(), boon::Schemas::new());
+    compiler.add_resource("file:///schema.json", schema).unwrap();
+    let schema_idx = compiler.compile("file:///schema.json", &mut schemas).unwrap();
+    assert!(!text.trim().is_empty(), "no document");
+    documents(text)
+        .iter()
+        .try_for_each(|value| schemas.validate(value, schema_idx).map_err(|error| format!("{error:#}")))
+}
+
+/// Layout and line ends do not count.
+fn digest(schema: &Value) -> String {
+    let mut sorted = schema.clone();
+    sorted.sort_all_objects();
+    Sha256::digest(sorted.to_string()).iter().take(16).map(|byte| format!("{byte:02x}")).collect()
+}
+
+fn is_published(file: &str, schema: &Value) -> bool {
+    let row = PUBLISHED.iter().find(|(name, revision, _)| *name == file && schema["x-revision"] == *revision);
+    row.is_some_and(|(_, _, pinned)| *pinned == digest(schema))
+}
+
+#[test]
+fn the_command_prints_only_what_the_schemas_declare() {
+    let scratch = Scratch::new("schemas");
+    let check = scratch.package(SOURCE).run(&["check", "--message-format", "json"]);
+    validate(closed("check-1.json"), &check.out).unwrap();
+    validate(closed("check-1.json"), &check_fixture("p0-3-buggy", &["--message-format", "json"]).out).unwrap();
+    validate(closed("graph-1.json"), &scratch.run(&["graph", "--format", "json"]).ends(0, "callee").out).unwrap();
+    let shard = "reports/src/expected/models.jsonl";
+    for shards in [&[shard][..], &[shard, shard]] {
+        let merge = interlock_in(root(), &[&["model", "run", "--message-format", "json", "--merge"], shards].concat());
+        validate(closed("model-1.json"), &merge.out).unwrap();
+    }
+}
+
+/// Schema, expected document, and a required field of a nested object.
+const EXPECTED: [(&str, &str, &str); 3] = [
+    ("check-1.json", "report.jsonl", "\"column\":"),
+    ("graph-1.json", "graph.json", "\"column\":"),
+    ("model-1.json", "models.jsonl", "\"bug\":"),
+];
+
+#[test]
+fn the_expected_documents_hold_only_what_the_schemas_declare() {
+    for (file, document, _) in EXPECTED {
+        validate(closed(file), &expected(document)).unwrap();
+    }
+}
+
+#[test]
+fn a_missing_field_or_a_wrong_type_is_refused() {
+    for (file, document, field) in EXPECTED {
+        for wrong in ["\"other\":".to_owned(), format!("{field}[],\"other\":")] {
+            assert!(validate(schema(file), &expected(document).replace(field, &wrong)).is_err(), "{file}: {wrong}");
+        }
+    }
+}
+
+#[test]
+fn an_added_field_or_reason_is_refused_by_the_closed_form_alone() {
+    let added = |file: &str, text: &str| {
+        validate(schema(file), text).unwrap();
+        assert!(validate(closed(file), text).is_err(), "{file}: {text}");
+    };
+    for (file, document, nested) in EXPECTED {
+        for field in [nested, "\"workspace\":"] {
+            added(file, &expected(document).replace(field, &format!("\"added\":1,{field}")));
+        }
+    }
+    added("check-1.json", r#"{"reason":"added"}"#);
+    added("model-1.json", r#"{"reason":"added"}"#);
+}
+
+#[test]
+fn a_change_of_a_schema_needs_a_new_number() {
+    let entries = std::fs::read_dir(root().join("docs/schema")).unwrap();
+    let files = entries.map(|entry| entry.unwrap().file_name().into_string().unwrap());
+    for file in files.filter(|file| file.ends_with(".json")) {
+        let mut schema = schema(&file);
+        assert!(
+            is_published(&file, &schema),
+            "{file} has changed: raise `x-revision` for additions, else the `schema` number in a new file; \
+             then add a row to PUBLISHED (the digest is now {})",
+            digest(&schema)
+        );
+        schema["properties"]["added"] = json!({});
+        assert!(!is_published(&file, &schema));
+    }
+}
