@@ -27,24 +27,30 @@ pub(crate) fn run(args: &BaselineArgs) -> anyhow::Result<Outcome> {
         return Ok(Outcome::NothingAnalysed);
     }
     let mut baseline = Baseline::of(&workspace, &levels.run_by_place(&workspace).findings);
-    let n_found = baseline.entries.len();
+    let (gaps, mut n_new) = (&workspace.coverage().unparsed, 0);
+    gaps.iter().for_each(|gap| complain(&format!("note: not read: {}:{}: {}", gap.file, gap.line, gap.reason)));
     if let Some(old) = &old {
-        let mut positions = old.positions_of(&baseline).into_iter();
+        let positions = old.positions_of(&baseline);
+        n_new = positions.iter().filter(|position| position.is_none()).count();
+        // A function that is missing may be in what was not read.
+        let is_unread = |at: &usize| !gaps.is_empty() && !baseline.has_functions_of(&old.entries[*at]);
+        let stays =
+            |at: &usize| !positions.contains(&Some(*at)) && (is_unread(at) || baseline.has_ring(&old.entries[*at]));
+        let kept: Vec<_> = (0..old.entries.len()).filter(stays).map(|at| old.entries[at].clone()).collect();
+        let mut positions = positions.into_iter();
         baseline.entries.retain_mut(|entry| {
             // A finding that has become louder stays new.
             let known = positions.next().flatten().inspect(|at| entry.level = old.entries[*at].level);
             known.is_some()
         });
+        baseline.entries.extend(kept);
     }
     write_file(&file, &baseline.to_string())?;
     let n_kept = baseline.entries.len();
     let before = old.map(|old| format!(" ({} before)", old.entries.len())).unwrap_or_default();
     complain(&format!("wrote {} with {}{before}; commit it", file.display(), places(n_kept)));
-    if n_found > n_kept {
-        complain(&format!(
-            "note: new findings at {} are not added; `--accept-new` adds them",
-            places(n_found - n_kept)
-        ));
+    if n_new > 0 {
+        complain(&format!("note: new findings at {} are not added; `--accept-new` adds them", places(n_new)));
     }
     Ok(Outcome::Clean)
 }

@@ -4,7 +4,15 @@
 
 mod command {
     mod audits;
+    mod compatibility;
+    mod formats;
     pub(crate) mod harness;
+    mod install;
+    mod old_code;
+    #[cfg(unix)]
+    mod recipes;
+    mod schemas;
+    mod settings;
 }
 
 use command::harness::{Run, Scratch, check_fixture, findings, interlock_in, root};
@@ -76,7 +84,7 @@ fn every_claim_about_the_fixture_is_verified_and_every_control_bites() {
 fn the_committed_report_is_what_the_audit_prints() {
     let run = interlock_in(root(), &["audit", "audits/p0-3-fixture"]);
     // A file cannot name the commit that it is part of.
-    let varies = |line: &&str| ["**Date", "**Commit"].iter().any(|start| line.contains(start));
+    let varies = |line: &&str| ["**Date", "**Commit", "With cargo-interlock"].iter().any(|start| line.contains(start));
     let run = Run { out: run.out.split_inclusive('\n').filter(|line| !varies(line)).collect(), ..run };
     let file = root().join("audits/p0-3-fixture/report.md");
     if std::env::var_os("INTERLOCK_BLESS").is_some() {

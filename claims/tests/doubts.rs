@@ -197,6 +197,7 @@ fn a_future_is_polled_only_if_nothing_can_come_between() {
     assert!(!is_polled("let stop = node.stop(); if is_idle { return; } stop.await;"));
     assert!(!is_polled("let stop = node.stop(); if is_idle { stop.await; }"));
     assert!(!is_polled("tokio::time::timeout(limit, async { node.stop() }).await;"));
+    assert!(!is_polled("if matches!(n, 0).then(|| node.stop()).is_some() { return; } node.touch();"));
     assert!(!is_polled("tokio::select! { biased; _ = async {} => {} _ = node.stop() => {} }"));
 }
 

@@ -20,6 +20,8 @@ pub struct Baseline {
     pub version: String,
     /// One for each place.
     pub entries: Vec<BaselineEntry>,
+    /// The paths of all functions and locks of the workspace; a file has none.
+    declared: BTreeSet<String>,
 }
 
 /// One place of a finding, without a line number.
@@ -31,12 +33,14 @@ pub struct BaselineEntry {
     pub lint: String,
     /// Its level.
     pub level: Level,
-    /// The functions that hold and acquire, without their modules.
-    pub functions: BTreeSet<String>,
-    /// The locks, without their modules.
-    pub locks: BTreeSet<String>,
+    /// The functions that hold and acquire; in a ring, each as often as it has a place there.
+    pub functions: Vec<String>,
+    /// The locks; for a lint without any, the first name in the message.
+    pub subjects: Vec<String>,
     /// The digests of the bodies of those functions; a file has none.
-    bodies: BTreeSet<String>,
+    bodies: Vec<String>,
+    /// The text of the line with the primary place; a file has none.
+    line: String,
 }
 
 /// The reason why a text is no baseline.
@@ -52,9 +56,12 @@ pub enum BaselineError {
     #[error("it has format {0}, and this version reads format {FORMAT}: install the version that wrote it")]
     Format(String),
     /// This line is no entry.
-    #[error("line {0} is not `FINGERPRINT LINT LEVEL FUNCTIONS LOCKS`")]
+    #[error("line {0} is not `FINGERPRINT LINT LEVEL FUNCTIONS SUBJECTS`")]
     Entry(usize),
 }
+
+/// A test of an earlier entry and a later one.
+type Likeness<'a> = dyn Fn(&BaselineEntry, &BaselineEntry) -> bool + 'a;
 
 impl Baseline {
     /// An entry for each finding of [`crate::run_by_place`], in their order.
@@ -74,11 +81,23 @@ impl Baseline {
             fingerprint: fingerprint(&mut seen, &identity(workspace, finding)),
             lint: finding.lint.id.to_owned(),
             level: finding.level,
-            functions: functions(finding).into_iter().map(without_modules).collect(),
-            locks: finding.locks.iter().map(|lock| without_modules(lock)).collect(),
+            functions: functions(finding).into_iter().map(as_word).collect(),
+            subjects: match finding.locks.as_slice() {
+                [] => {
+                    finding.message.split('`').nth(1).map(as_word).into_iter().filter(|name| !name.is_empty()).collect()
+                }
+                locks => locks.iter().map(|lock| as_word(lock)).collect(),
+            },
+            line: line_of(workspace, finding.primary.span).trim().to_owned(),
             bodies: functions(finding).into_iter().filter_map(|item| bodies.get(item).cloned()).collect(),
         };
-        Baseline { version: env!("CARGO_PKG_VERSION").to_owned(), entries: findings.iter().map(entry).collect() }
+        let locks = workspace.lock_classes().into_iter().map(|class| as_word(&class.to_string()));
+        let declared = by_path.keys().copied().map(as_word).chain(locks).collect();
+        Baseline {
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            entries: findings.iter().map(entry).collect(),
+            declared,
+        }
     }
 
     /// Reads the form that `Display` writes. Order, blanks and lines that stand twice do not matter.
@@ -101,26 +120,42 @@ impl Baseline {
         let entries = lines().filter(|(_, line)| !line.starts_with('#'));
         let entries = entries.map(|(number, line)| BaselineEntry::parse(line).ok_or(BaselineError::Entry(number)));
         let entries: BTreeSet<BaselineEntry> = entries.collect::<Result<_, _>>()?;
-        Ok(Baseline { version: version.to_owned(), entries: entries.into_iter().collect() })
+        Ok(Baseline { version: version.to_owned(), entries: entries.into_iter().collect(), declared: BTreeSet::new() })
     }
 
     /// For each entry of a later run, the position of the entry that it was here.
     ///
-    /// An entry is known by its fingerprint; else by its functions and locks, where a statement was edited or a file
-    /// moved; else by the code of its functions, where these were renamed. It stands for one place only, but for a ring,
-    /// which falls into several when a part of it is mended.
+    /// An entry is known by its functions and subjects, also where a file has moved or a lock has another name; among
+    /// several such, by its line's text or its fingerprint. Else by the code of its functions, where these were renamed. It
+    /// stands for one place only, but for a ring, which falls into several when a part of it is mended.
     #[must_use]
     pub fn positions_of(&self, later: &Baseline) -> Vec<Option<usize>> {
-        let mut exact: BTreeMap<&str, usize> =
-            self.entries.iter().map(|own| own.fingerprint.as_str()).zip(0..).collect();
-        let mut found: Vec<_> = later.entries.iter().map(|entry| exact.remove(entry.fingerprint.as_str())).collect();
-        let mut free: BTreeSet<usize> = exact.into_values().collect();
-        for is_same in [BaselineEntry::has_names_of, BaselineEntry::has_code_of] {
+        let is_gone = |old: &str| !later.declared.contains(old);
+        let is_same =
+            |old: &str, new: &str| old == new || (without_modules(old) == without_modules(new) && is_gone(old));
+        let has_names = |old: &BaselineEntry, new: &BaselineEntry| {
+            old.covers(&old.functions, &new.functions, &is_same)
+                && old.covers(&old.subjects, &new.subjects, &|old, new| {
+                    old == new || (is_gone(old) && !is_gone(new)) || is_same(old, new)
+                })
+        };
+        let tests: [&Likeness<'_>; 4] = [
+            &|old, new| old.line == new.line && has_names(old, new),
+            &|old, new| old.fingerprint == new.fingerprint && old.functions.len() >= new.functions.len(),
+            &|old, new| !old.functions.is_empty() && has_names(old, new),
+            &|old, new| {
+                old.functions.iter().any(|own| is_gone(own))
+                    && !old.bodies.is_empty()
+                    && old.covers(&old.bodies, &new.bodies, &str::eq)
+            },
+        ];
+        let (mut free, mut found) = (BTreeSet::from_iter(0..self.entries.len()), vec![None; later.entries.len()]);
+        for is_like in tests {
             for (entry, position) in later.entries.iter().zip(&mut found).filter(|(_, position)| position.is_none()) {
                 *position = free
                     .iter()
                     .copied()
-                    .find(|at| self.entries[*at].lint == entry.lint && is_same(&self.entries[*at], entry));
+                    .find(|at| is_like(&self.entries[*at], entry) && self.entries[*at].lint == entry.lint);
                 if let Some(at) = position.filter(|_| !entry.is_ring()) {
                     free.remove(&at);
                 }
@@ -128,11 +163,38 @@ impl Baseline {
         }
         found
     }
+
+    /// True if the workspace that it was made of has all functions of an entry.
+    #[must_use]
+    pub fn has_functions_of(&self, entry: &BaselineEntry) -> bool {
+        entry.functions.iter().all(|function| self.declared.contains(function))
+    }
+
+    /// True if an earlier ring is part of one here.
+    #[must_use]
+    pub fn has_ring(&self, ring: &BaselineEntry) -> bool {
+        ring.is_ring()
+            && self.entries.iter().any(|own| own.is_ring() && own.covers(&own.subjects, &ring.subjects, &str::eq))
+    }
+
+    /// Moves a finding about a ring that has grown to the first function that is new in it, and names these.
+    pub fn point_to_new_places(&self, finding: &mut Finding) {
+        let is_part = |own: &&BaselineEntry| {
+            own.is_ring() && finding.locks.iter().any(|lock| own.subjects.contains(&as_word(lock)))
+        };
+        let known: Vec<&String> = self.entries.iter().filter(is_part).flat_map(|own| &own.functions).collect();
+        let new: Vec<&Step> = holders(finding).filter(|step| !known.contains(&&as_word(step.item()))).collect();
+        let Some(first) = new.first().filter(|_| !known.is_empty()) else { return };
+        let names: BTreeSet<&str> = new.iter().map(|step| step.item()).collect();
+        let message =
+            format!("{}; new in this ring or one beside it: `{}`", finding.message, Vec::from_iter(names).join("`, `"));
+        (finding.primary, finding.message) = (first.place.clone(), message);
+    }
 }
 
 impl BaselineEntry {
     fn parse(line: &str) -> Option<BaselineEntry> {
-        let [fingerprint, lint, level, functions, locks] = line.split_whitespace().collect::<Vec<_>>()[..] else {
+        let [fingerprint, lint, level, functions, subjects] = line.split_whitespace().collect::<Vec<_>>()[..] else {
             return None;
         };
         let names = |list: &str| list.split(',').filter(|name| !matches!(*name, "" | "-")).map(str::to_owned).collect();
@@ -141,8 +203,9 @@ impl BaselineEntry {
             lint: normalised_id(lint),
             level: Level::of_name(level)?,
             functions: names(functions),
-            locks: names(locks),
-            bodies: BTreeSet::new(),
+            subjects: names(subjects),
+            bodies: Vec::new(),
+            line: String::new(),
         })
     }
 
@@ -150,28 +213,26 @@ impl BaselineEntry {
         self.lint == crate::rules::lock_order_inversion::LINT.id
     }
 
-    fn has_names_of(&self, later: &BaselineEntry) -> bool {
-        match self.is_ring() {
-            true => later.locks.is_subset(&self.locks) && later.functions.is_subset(&self.functions),
-            false => !self.functions.is_empty() && later.locks == self.locks && later.functions == self.functions,
-        }
-    }
-
-    fn has_code_of(&self, later: &BaselineEntry) -> bool {
-        !self.bodies.is_empty() && later.bodies == self.bodies
+    /// True if each new name has an old one of its own. Only a ring may have lost some.
+    fn covers(&self, old: &[String], new: &[String], is_same: &dyn Fn(&str, &str) -> bool) -> bool {
+        let mut left: Vec<&String> = old.iter().collect();
+        let take = |name: &String| {
+            let at =
+                left.iter().position(|own| *own == name).or_else(|| left.iter().position(|own| is_same(own, name)));
+            at.map(|at| left.swap_remove(at)).is_some()
+        };
+        (self.is_ring() || old.len() == new.len()) && new.iter().all(take)
     }
 }
 
 impl fmt::Display for Baseline {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{HEADER}{FORMAT}, written by {}", self.version)?;
-        let list = |names: &BTreeSet<String>| {
-            names.iter().cloned().reduce(|all, name| all + "," + &name).unwrap_or("-".to_owned())
-        };
-        for BaselineEntry { fingerprint, lint, level, functions, locks, .. } in
+        let list = |names: &[String]| if names.is_empty() { "-".to_owned() } else { names.join(",") };
+        for BaselineEntry { fingerprint, lint, level, functions, subjects, .. } in
             self.entries.iter().collect::<BTreeSet<_>>()
         {
-            writeln!(f, "{fingerprint} {lint} {level} {} {}", list(functions), list(locks))?;
+            writeln!(f, "{fingerprint} {lint} {level} {} {}", list(functions), list(subjects))?;
         }
         Ok(())
     }
@@ -179,21 +240,34 @@ impl fmt::Display for Baseline {
 
 /// The functions that a finding is about: not those on the way, nor the opponent, which other changes replace.
 fn functions(finding: &Finding) -> Vec<&str> {
-    let holders = finding.steps.iter().filter(|step| step.holds() || step.is_further_holder());
-    let mut items: Vec<&str> = holders.map(Step::item).collect();
+    let mut items: Vec<&str> = holders(finding).map(Step::item).collect();
     if items.is_empty() {
         items.extend(finding.steps.first().map(Step::item).into_iter().chain([finding.primary.item.as_str()]));
+        items.dedup();
     }
     items.retain(|item| !item.is_empty());
     items
 }
 
-/// A path from its first type on, or its last segment, as one word.
-fn without_modules(path: &str) -> String {
-    let segments: Vec<&str> = path.split("::").collect();
-    let first =
-        segments.iter().position(|segment| segment.starts_with(char::is_uppercase)).unwrap_or(segments.len() - 1);
-    segments[first..].join("::").replace(|c: char| !c.is_alphanumeric() && !"_:[]()<>#".contains(c), "_")
+fn holders(finding: &Finding) -> impl Iterator<Item = &Step> {
+    finding.steps.iter().filter(|step| step.holds() || step.is_further_holder())
+}
+
+fn line_of(workspace: &Workspace, span: Span) -> &str {
+    workspace.file(span.file).text().lines().nth(span.range.start.line.saturating_sub(1) as usize).unwrap_or_default()
+}
+
+/// A path from its first type on, or its last segment.
+fn without_modules(path: &str) -> &str {
+    match path.split_once("::") {
+        Some((_, rest)) if !path.starts_with(char::is_uppercase) => without_modules(rest),
+        _ => path,
+    }
+}
+
+/// A name without the blanks and commas that separate the parts of a line.
+fn as_word(name: &str) -> String {
+    name.replace(|c: char| !c.is_alphanumeric() && !"_:[]()<>#".contains(c), "_")
 }
 
 #[cfg(test)]

@@ -10,7 +10,7 @@
 //! | `problem` | reason why joined shards are not the whole | `message` |
 //! | `end` | run, last | `models`, `models_fine`, `twins`, `twins_caught`, `executions`, `exit_code`, `notes` |
 //!
-//! A run has `package`, `suite` (features and cfgs), `binary`, `path`, `name`, `kind` (`interlock`, `own-test`), `shard`
+//! A run has `package`, `suite` (features and cfgs), `binary`, `path`, `name`, `kind` (`interlock`, `own-test`, `overlaid`), `shard`
 //! (that of the model: `[0,1]` where it is not split), `twin` (`bug`, `symptom`, `found_within`; or null), `description`
 //! (what the model says of itself, or null), `verdict` (`kind`, with `preemptions` or `delays`, `passed_over`, `schedules`,
 //! `reason`, `preemptions_done` or `delays_done`, or `cause`), `words` (the verdict for people), `fine`, `executions`, `prefixes`, `checked`,

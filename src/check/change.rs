@@ -31,13 +31,18 @@ enum Undo {
 
 impl Change {
     /// All that the tree has gained since its branch left a revision.
-    pub(super) fn since(root: &Path, revision: &str) -> anyhow::Result<Change> {
+    pub(super) fn since(sources: &Sources, revision: &str) -> anyhow::Result<Change> {
+        let (root, ends) = (&sources.project.root, input_ends(sources));
         let outside = || UsageError(format!("--since needs a git repository, and {} is in none", root.display()));
         let top = repository_root(root).ok_or_else(outside)?;
         let base = base_of(top, revision)?;
         let names = |args: &[&str]| -> anyhow::Result<BTreeSet<String>> {
             let listed = output(command(top).args(args))?;
-            Ok(String::from_utf8_lossy(&listed).split('\0').filter(|name| is_input(name)).map(str::to_owned).collect())
+            Ok(String::from_utf8_lossy(&listed)
+                .split('\0')
+                .filter(|name| ends.iter().any(|end| name.ends_with(end)))
+                .map(str::to_owned)
+                .collect())
         };
         let old = names(&["ls-tree", "-r", "-z", "--name-only", &base])?;
         let mut changed = names(&["diff", "--no-ext-diff", "--no-renames", "--name-only", "-z", &base, "--"])?;
@@ -79,8 +84,9 @@ impl Change {
         let (root, copy) = (&sources.project.root, TreeCopy::of(sources, folder.path().canonicalize()?)?);
         match &self.undo {
             Undo::Files(files) => files.iter().try_for_each(|(path, content)| copy.put(path, content.as_deref()))?,
-            Undo::Diff(diff) => copy.revert(root, diff)?,
+            Undo::Diff(diff) => copy.revert(sources, diff)?,
         }
+        copy.follow_links()?;
         let packages = &sources.project.packages;
         if !packages.iter().any(|package| package.manifest.is_file()) {
             let files: Vec<PathBuf> =
@@ -124,6 +130,7 @@ struct TreeCopy {
     /// The folder above the repository and all files of the workspace.
     from: PathBuf,
     folder: PathBuf,
+    files: BTreeSet<PathBuf>,
 }
 
 impl TreeCopy {
@@ -140,8 +147,8 @@ impl TreeCopy {
             .ancestors()
             .find(|above| files.iter().all(|file| file.starts_with(above)))
             .context("the workspace is on several drives")?;
-        let copy = TreeCopy { from: from.to_owned(), folder };
-        files.iter().try_for_each(|file| copy.add(file))?;
+        let copy = TreeCopy { from: from.to_owned(), folder, files };
+        copy.files.iter().try_for_each(|file| copy.add(file))?;
         Ok(copy)
     }
 
@@ -149,6 +156,13 @@ impl TreeCopy {
         self.folder
             .join("tree")
             .join(original.strip_prefix(&self.from).expect("`from` is above the repository and the files"))
+    }
+
+    /// Gives the copy of each link what the copy of its target has now.
+    fn follow_links(&self) -> anyhow::Result<()> {
+        let targets = self.files.iter().filter_map(|file| Some((file, file.canonicalize().ok()?)));
+        let mut links = targets.filter(|(file, real)| *file != real && self.files.contains(real));
+        links.try_for_each(|(link, real)| self.put(link, std::fs::read(self.path(&real)).ok().as_deref()))
     }
 
     /// A file that cannot be read is missing in both states.
@@ -172,7 +186,8 @@ impl TreeCopy {
     }
 
     /// Applies a diff backwards. Its paths start at the repository or at the workspace, with `a/` and `b/` or without.
-    fn revert(&self, root: &Path, diff: &[u8]) -> anyhow::Result<()> {
+    fn revert(&self, sources: &Sources, diff: &[u8]) -> anyhow::Result<()> {
+        let root = sources.project.root.as_path();
         let file = self.folder.join("change.diff");
         std::fs::write(&file, diff).context("failed to write a temporary file")?;
         let top = repository_root(root).unwrap_or(root);
@@ -180,7 +195,8 @@ impl TreeCopy {
             let apply = |options: &[&str]| {
                 let mut git = command(&self.path(base));
                 git.env("GIT_CEILING_DIRECTORIES", &self.folder).args(["-c", "core.autocrlf=false", "apply", strip]);
-                git.args(["--unidiff-zero", "--whitespace=nowarn"]).args(INPUTS.map(|end| format!("--include=*{end}")));
+                git.args(["--unidiff-zero", "--whitespace=nowarn"])
+                    .args(input_ends(sources).iter().map(|end| format!("--include=*{end}")));
                 output(git.args(options).arg(&file))
             };
             let listed = String::from_utf8_lossy(&apply(&["--numstat", "-z"])?).into_owned();
@@ -218,6 +234,17 @@ fn add_inputs(folder: &Path, above: &mut Vec<PathBuf>, files: &mut BTreeSet<Path
         }
     }
     above.pop();
+}
+
+/// The usual ends, and the names of modules that `#[path]` gives another one.
+fn input_ends(sources: &Sources) -> Vec<&str> {
+    sources
+        .files
+        .iter()
+        .filter_map(|file| file.path.rsplit('/').next())
+        .filter(|name| !is_input(name))
+        .chain(INPUTS)
+        .collect()
 }
 
 fn is_input(name: &str) -> bool {

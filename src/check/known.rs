@@ -39,7 +39,7 @@ impl Known {
             None => baseline::read(&root.join(baseline::FILE))?,
         };
         let change = match (&args.since, &args.in_diff) {
-            (Some(revision), _) => Change::since(root, revision)?,
+            (Some(revision), _) => Change::since(sources, revision)?,
             (None, Some(file)) => Change::of_diff(file)?,
             (None, None) => return Ok(Known { accepted, earlier: None }),
         };
@@ -73,7 +73,8 @@ impl Known {
                 |at: &usize| positions[*at].is_some_and(|known| findings[*at].level <= earlier.entries[known].level);
             old.extend((0..findings.len()).filter(is_old));
             remarks.push(format!("compared with {before}: old findings at {} are left out", places(old.len())));
-            remarks.extend(gone(earlier, &positions.into_iter().flatten().collect()));
+            let grown = (0..earlier.entries.len()).filter(|at| today.has_ring(&earlier.entries[*at]));
+            remarks.extend(gone(earlier, &positions.into_iter().flatten().chain(grown).collect()));
         }
         if let Some(accepted) = &self.accepted {
             let (positions, n_before) = (accepted.positions_of(&today), old.len());
@@ -94,6 +95,9 @@ impl Known {
         }
         *findings =
             (0..).zip(findings.drain(..)).filter(|(at, _)| !old.contains(at)).map(|(_, finding)| finding).collect();
+        if let Some(known) = self.earlier.as_ref().map(|(earlier, _)| earlier).or(self.accepted.as_ref()) {
+            findings.iter_mut().for_each(|finding| known.point_to_new_places(finding));
+        }
         remarks
     }
 }

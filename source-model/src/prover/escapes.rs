@@ -143,6 +143,7 @@ impl Cursor<'_> {
                 let text = self.prover.workspace.digest_text(outer.span);
                 outer.children[0] == self.at || !(name.contains("biased") || text.contains(" biased ;"))
             }
+            Form::Branch | Form::While { .. } if outer.children[0] == self.at => false,
             Form::Statement(_) | Form::Assign | Form::Aggregate => false,
             Form::Let => self.prover.exprs(self.lowered).any(|other| {
                 let is_same = other.value.ty == self.value.ty && other.value.pending.is_some();
