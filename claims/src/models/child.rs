@@ -249,6 +249,7 @@ mod tests {
         kept_bytes: 1000,
     };
 
+    #[cfg(unix)]
     fn shell(script: &str) -> Command {
         let mut command = Command::new("sh");
         command.args(["-c", script]);
