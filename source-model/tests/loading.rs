@@ -121,7 +121,11 @@ fn files_that_cannot_be_read_are_facts() {
     let folder = Folder::new("unread", &[MANIFEST, ("src/lib.rs", "mod a; mod b; mod c;"), ("src/b.rs/x", "")]);
     std::fs::write(folder.0.join("src/c.rs"), [0xff, 0xfe]).unwrap();
     let sources = folder.load();
-    let expected = [("src/a.rs", "no such file"), ("src/b.rs", "not a regular file"), ("src/c.rs", "not valid utf-8")];
+    let expected = [
+        ("src/a.rs", "no such file"),
+        ("src/b.rs", "not a regular file"),
+        ("src/c.rs", "not valid utf-8: save it as utf-8"),
+    ];
     let found: Vec<_> =
         unread(&sources).iter().map(|(path, reason)| ((*path).to_owned(), reason.to_lowercase())).collect();
     assert_eq!(found, expected.map(|(path, reason)| (path.to_owned(), reason.to_owned())));

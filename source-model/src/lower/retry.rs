@@ -240,6 +240,6 @@ mod tests {
 
     #[test]
     fn text_that_is_no_token_stream_is_one_gap() {
-        check("fn a() {}\nfn b() { ) }\n", &[], &[1]);
+        check("fn a() {}\nfn b() { ) }\n", &[], &[2]);
     }
 }
