@@ -15,6 +15,7 @@ use crate::flow::callbacks::Callback;
 use crate::flow::graph::{Place, RawBody};
 use crate::flow::orders::{self, Order};
 use crate::flow::solve::{Solved, solve};
+use crate::flow::tuples::Part;
 use crate::ir::Name;
 use crate::levels::levels;
 use crate::locks::{Acquisition, BodyId, Wait};
@@ -38,6 +39,7 @@ pub(crate) struct Returned {
     pub(crate) acquisition: Arc<Acquisition>,
     pub(crate) fallible: bool,
     pub(crate) must: bool,
+    pub(crate) part: Part,
     pub(crate) chain: Vec<ChainStep>,
 }
 
@@ -45,6 +47,8 @@ pub(crate) struct Returned {
 struct Summary {
     entries: Vec<Entry>,
     returned: Vec<Returned>,
+    /// Parameters whose guard it returns: whether on every path, and where in its result.
+    handed_back: Vec<(u32, bool, Part)>,
     callbacks: Vec<Callback>,
     /// Acquisitions under guards of which the callers decide what they are of.
     orders: Vec<Order>,
@@ -261,6 +265,7 @@ impl Summaries {
         let summary = Summary {
             entries,
             returned: solved.returned.clone(),
+            handed_back: solved.handed_back.clone(),
             callbacks: solved.callbacks.clone(),
             orders,
             gives: solved.gives.clone(),
@@ -316,6 +321,12 @@ impl Summaries {
 
     pub(crate) fn returned(&self, body: BodyId) -> &[Returned] {
         self.summaries.get(&body).map(|summary| summary.returned.as_slice()).unwrap_or_default()
+    }
+
+    /// The guard of a parameter, if a body returns it: whether on every path, and where in its result.
+    pub(crate) fn handed_back(&self, body: BodyId, param: u32) -> Option<(bool, Part)> {
+        let found = self.summaries.get(&body)?.handed_back.iter().find(|(own, ..)| *own == param);
+        found.map(|(_, must, part)| (*must, *part))
     }
 
     /// Where a body calls or polls its parameters, or those of an enclosing function.
@@ -435,7 +446,7 @@ impl Summary {
         [
             n_needs,
             self.entries.len(),
-            self.returned.len(),
+            self.returned.len() + self.handed_back.len(),
             self.callbacks.len(),
             self.orders.len(),
             self.gives.len() + usize::from(self.never_returns) + usize::from(self.runs_through),

@@ -20,6 +20,7 @@ impl Builder<'_> {
 
     /// `(a, b.c) = value` assigns part by part.
     fn assign_value(&mut self, left: &Expr, value: Value, from: &Expr) {
+        let value = self.guards_apart(value);
         let name = match &left.kind {
             ExprKind::Path(path) if path.segments.len() == 1 => Some(path.segments[0].name),
             ExprKind::Tuple(parts) | ExprKind::Array(parts) => {
@@ -72,6 +73,7 @@ impl Builder<'_> {
     }
 
     fn assign_local(&mut self, name: &Name, old: Local, new: Value) {
+        self.set_flag(name, None);
         if old.body != self.state().id {
             self.view(old.body, old.value);
             self.consume(&new);

@@ -109,6 +109,9 @@ impl Builder<'_> {
         let Some(otherwise) = otherwise else {
             self.discard(pat, &value, init);
             self.bind(pat, value);
+            if let Pat::Bind { name, .. } = pat {
+                self.set_flag(name, Some(init));
+            }
             self.note_bound(pat, init);
             self.note_constant(pat);
             return;

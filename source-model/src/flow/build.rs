@@ -9,6 +9,7 @@ use rustc_hash::FxHashMap as HashMap;
 use crate::facts::BodyKind;
 use crate::flow::captures::MovedIn;
 use crate::flow::extensions::Extension;
+use crate::flow::flags::Candidate;
 use crate::flow::given::Fact;
 use crate::flow::graph::{BasicBlock, Op, Place, RawBody, RawCall, SlotId, Token};
 use crate::flow::objects::Building;
@@ -84,6 +85,8 @@ pub(crate) struct Local {
     pub(crate) body: BodyId,
     /// The scope of its body that drops it.
     pub(crate) scope: usize,
+    /// Its position among the variables that may be flags.
+    pub(crate) flag: Option<u32>,
 }
 
 /// Slots that are dropped together, in reverse order.
@@ -191,6 +194,8 @@ pub(crate) struct Builder<'a> {
     pub(crate) yielded: HashMap<BodyId, Place>,
     /// What variables that are conditions show, by their binding: where they are false, and where they are true.
     pub(crate) conditions: HashMap<u32, [Vec<Fact>; 2]>,
+    /// The variables that may be flags.
+    pub(crate) flags: Vec<Candidate>,
     /// Kept for audits alone.
     pub(crate) trace: Option<Trace>,
 }
@@ -221,6 +226,7 @@ impl<'a> Builder<'a> {
             building: None,
             yielded: HashMap::default(),
             conditions: HashMap::default(),
+            flags: Vec::new(),
             trace: None,
         }
     }
@@ -263,7 +269,8 @@ impl<'a> Builder<'a> {
         let exit = self.state().exit;
         self.goto(exit);
         self.env.pop();
-        let state = self.states.pop().expect("a body was entered");
+        let mut state = self.states.pop().expect("a body was entered");
+        self.keep_flags(&mut state.blocks);
         let parent = self.states.last().map(|state| state.id);
         let captures: Vec<Capture> =
             state.captures.iter().map(|capture| Capture::of(*capture, &state.blocks)).collect();
@@ -418,7 +425,7 @@ impl<'a> Builder<'a> {
         self.trace.iter_mut().for_each(|trace| trace.shadow(name));
         let body = body.unwrap_or(self.state().id);
         let scope = self.state().scopes.iter().rposition(|scope| scope.is_block).unwrap_or(0);
-        self.env.last_mut().expect("an environment").insert(name, Local { value, body, scope });
+        self.env.last_mut().expect("an environment").insert(name, Local { value, body, scope, flag: None });
     }
 
     pub(crate) fn local(&mut self, name: &Name) -> Option<Local> {

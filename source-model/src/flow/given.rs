@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::flow::build::{Builder, Value};
 use crate::flow::calls::Site;
+use crate::flow::flags::variable;
 use crate::flow::graph::{Op, RawCall, SlotId};
 use crate::flow::handed::{is_empty_list, own_binding};
 use crate::flow::known::is_plain;
@@ -76,6 +77,10 @@ pub(crate) struct Given {
     pub(crate) kept: u32,
     /// Guards that are moved into the callee: which argument, and what owns it until then.
     pub(crate) guards: Vec<(u32, SlotId)>,
+    /// Closures among the arguments whose guards come out of the call.
+    pub(crate) yielding: Vec<BodyId>,
+    /// The result is of the very type that these yield.
+    pub(crate) yields_as_is: bool,
 }
 
 impl Claim {
@@ -180,11 +185,11 @@ impl Given {
 }
 
 impl RawCall {
-    /// The call with the slot of its result: a guard that may come out again is there by now.
-    pub(super) fn yielding(mut self, result: Option<SlotId>) -> RawCall {
+    /// The call with the slot of its result: a guard that may come out again is there by now, unless it is held apart.
+    pub(super) fn yielding(mut self, result: Option<SlotId>, apart: &[(u32, SlotId)]) -> RawCall {
         self.given.guards = match (self.given.guards.as_slice(), result) {
             ([(argument, _)], Some(slot)) => vec![(*argument, slot)],
-            _ => Vec::new(),
+            _ => apart.to_vec(),
         };
         self
     }
@@ -210,16 +215,19 @@ impl Builder<'_> {
         let kept = values.iter().enumerate().take(32).filter(|of| keeps(*of)).fold(0, |all, (at, _)| all | 1 << at);
         let choices = self.choices(targets);
         let chooser = site.self_ty.as_ref().filter(|_| !choices.is_empty()).and_then(|ty| self.type_param(ty));
-        // Of several arguments that own something it is not known which one comes out again.
+        // Guards among several arguments that own something are held apart.
         let is_only = values.iter().filter(|value| !value.slots().is_empty()).count() == 1;
         let moved = values.iter().enumerate().filter(|(_, value)| is_only && self.is_bare_guard(&value.ty));
         let guards = moved.flat_map(|(at, value)| value.slots().into_iter().map(move |slot| (position(at), slot)));
         let guards = guards.collect();
-        Given { claims: claimed.chain(chosen).collect(), choices, chooser, types, kept, guards }
+        Given { claims: claimed.chain(chosen).collect(), choices, chooser, types, kept, guards, ..Given::default() }
     }
 
     /// After an assignment: what the place is now, as far as the right side says it.
     pub(crate) fn note_assigned(&mut self, left: &Expr, right: Option<&Expr>) {
+        if let Some(name) = variable(left) {
+            self.set_flag(name, right);
+        }
         let Some(value) = self.read(left) else { return };
         let Some(place) = self.asked_place(&value) else { return };
         let becomes = right.and_then(|right| self.claim_of(right, &value.ty));

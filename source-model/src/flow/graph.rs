@@ -8,6 +8,7 @@ use crate::drops::Glue;
 use crate::facts::{BodyKind, Branch, Dispatch, Spawn};
 use crate::flow::extensions::Extension;
 use crate::flow::given::{Claim, Fact, Given};
+use crate::flow::tuples::Position;
 use crate::ir::Name;
 use crate::locks::{AccessPath, Acquisition, BodyId, LockClass};
 use crate::objects::Construction;
@@ -124,8 +125,20 @@ pub(crate) enum Op {
     Move { from: SlotId, to: SlotId },
     /// One element of the content of `from` moves to `to`: which one is not known.
     MoveElement { from: SlotId, to: SlotId },
-    /// `to` may come to own any part of what `from` owns: which one is not known.
-    Share { from: SlotId, to: SlotId },
+    /// `to` owns what `from` has at a position of a tuple, and may own whatever has no known position.
+    Share { from: SlotId, to: SlotId, position: Option<Position> },
+    /// The content lies at a position of a tuple from here on; without one, anywhere in its value.
+    Pack { slot: SlotId, position: Option<Position> },
+    /// The slot stands for the only element of its tuple that owns anything.
+    Unpack { slot: SlotId },
+    /// A guard that a call was given moves to its result: `given` is the only callee, and which argument it was.
+    HandBack { from: SlotId, to: SlotId, given: Option<(BodyId, u32)> },
+    /// Values with a `Drop` have stayed with a callee: its result has room for their guards alone.
+    Shed { slot: SlotId },
+    /// A flag gets a value, or one that is not known.
+    SetFlag { flag: u32, value: Option<bool> },
+    /// A branch was taken that shows the value of a flag.
+    LearnFlag { flag: u32, value: bool },
     /// The slot owns nothing on this path: the pattern or condition says so.
     Absent { slot: SlotId },
     /// What the slot owns was cloned: from here on an `Arc` in it is not the last one. `is_shared`: the slot is one.

@@ -178,7 +178,7 @@ impl Builder<'_> {
         (None, crate::accessors::result_place(self.index, site.function, values, &chosen))
     }
 
-    fn run_plain(&mut self, site: &Site<'_>, scope: &TypeScope, values: Vec<Value>, ty: Ty, place: Place) -> Value {
+    fn run_plain(&mut self, site: &Site<'_>, scope: &TypeScope, mut values: Vec<Value>, ty: Ty, place: Place) -> Value {
         let data = self.index.fn_data(site.function);
         let model = data.model;
         let span = self.span(site.range);
@@ -205,17 +205,12 @@ impl Builder<'_> {
             values.iter().for_each(|value| self.lend(value));
         }
         let is_lazy = self.index.is_future(&ty) || (pending.is_none() && (within.is_empty() || !model.in_place));
+        self.note_yielding(data, &values, &ty, &mut call.given);
+        let apart = self.hold_apart(data, &mut values, &ty);
         self.extend_to = site.extend_to;
-        if model.drops {
-            values.iter().filter_map(|value| value.owner).for_each(|slot| self.op(Op::Drop { slot }));
-        }
-        if model.clear || model.drops {
-            self.drop_content(site, &values, span);
-        }
-        if let (true, [first, ..]) = (model.take && !model.put, values.as_slice()) {
-            self.note_taken(first);
-        }
+        self.let_go(site, &values, span);
         let mut owner = self.handed_on(data, values, &ty, span);
+        owner.into_iter().for_each(|slot| self.rearrange(data, slot, &ty));
         let call_result = (owner.is_none() && self.owns(&ty)).then(|| {
             self.extend_to = site.extend_to;
             self.new_temporary()
@@ -229,7 +224,7 @@ impl Builder<'_> {
         // awaited here is taken to run here: whoever gets the future may poll it by hand.
         let is_later = site.awaiting && returned.is_some();
         call.targets.retain(|target| !is_later || !self.is_async(*target));
-        self.op(Op::Call { call: Box::new(call.yielding(owner)), result: owner });
+        self.call_with(call, owner, &apart);
         if let (Some(token), Some(slot)) = (made, owner) {
             self.make_token(token, slot);
         }
@@ -247,6 +242,20 @@ impl Builder<'_> {
             return self.diverge();
         }
         Value { pending, ..value }
+    }
+
+    /// Ends what a modelled function drops, clears or takes out.
+    fn let_go(&mut self, site: &Site<'_>, values: &[Value], span: Span) {
+        let model = self.index.fn_data(site.function).model;
+        if model.drops {
+            values.iter().filter_map(|value| value.owner).for_each(|slot| self.op(Op::Drop { slot }));
+        }
+        if model.clear || model.drops {
+            self.drop_content(site, values, span);
+        }
+        if let (true, [first, ..]) = (model.take && !model.put, values) {
+            self.note_taken(first);
+        }
     }
 
     /// The slot of what a call's arguments owned and its result owns.

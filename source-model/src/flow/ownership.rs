@@ -4,7 +4,7 @@ use crate::drops::Glue;
 use crate::flow::build::{Builder, Value};
 use crate::flow::calls::Site;
 use crate::flow::graph::{Op, RawCall, SlotId, Token};
-use crate::index::{ModuleId, Owner, Shape};
+use crate::index::{ModuleId, Owner, Shape, position};
 use crate::ir::TypeRef;
 use crate::locks::BodyId;
 use crate::models::{FnModel, GuardModel};
@@ -28,7 +28,7 @@ impl Builder<'_> {
 
     /// Whether a result can hold what a value owns: a guard only where its type may have one. What becomes of a future in a
     /// struct is not followed: somebody has it from here on.
-    fn can_keep(&self, result: &Ty, value: &Value) -> bool {
+    pub(super) fn can_keep(&self, result: &Ty, value: &Value) -> bool {
         let is_known = !self.owns_at(&value.ty, 0) || self.owns_at(result, 0);
         is_known && (self.guard_model(&value.ty).is_none() || self.index.may_hold_guard(result))
     }
@@ -59,7 +59,7 @@ impl Builder<'_> {
     }
 
     /// Whether it is the type's own `Drop`, and not that of something in it.
-    fn is_own(&self, glue: Glue, ty: &Ty) -> bool {
+    pub(super) fn is_own(&self, glue: Glue, ty: &Ty) -> bool {
         let Ty::Adt(id, _) = ty else { return false };
         let owner = self.index.fn_data(glue.function).owner;
         matches!(owner, Owner::Impl(at) if self.index.impls[at as usize].self_type == Some(*id))
@@ -162,11 +162,21 @@ impl Builder<'_> {
                 if self.index.is_model_type(*id) {
                     return data.model.family.is_none() && args.iter().any(|arg| self.owns_at(arg, depth + 1));
                 }
-                self.index.holds_guard(*id)
+                self.index.holds_guard(*id) || (self.guard_model(ty).is_some() && self.has_owning_field(*id, ty, depth))
             }
             Ty::Outside(_, args) => args.iter().any(|arg| self.owns_at(arg, depth + 1)),
             _ => false,
         }
+    }
+
+    /// True if a generic type of the workspace owns something by the arguments that it has here.
+    fn has_owning_field(&self, id: TypeId, ty: &Ty, depth: u32) -> bool {
+        let variants: Vec<Option<u32>> = match &self.index.type_data(id).shape {
+            Shape::Struct(_) => vec![None],
+            Shape::Enum(def) => (0..def.variants.len()).map(|at| Some(position(at))).collect(),
+        };
+        let mut fields = variants.into_iter().flat_map(|variant| self.fields_of(id, variant, ty));
+        fields.any(|(_, field)| self.guard_model(&field).is_some() && self.owns_at(&field, depth + 1))
     }
 
     /// Whether a written type is a guard or contains one.
@@ -281,6 +291,11 @@ impl Builder<'_> {
     pub(super) fn holds_no_guard(&self, ty: &Ty) -> bool {
         let mut guards = Vec::new();
         self.guard_types(ty, &mut guards) && guards.is_empty()
+    }
+
+    /// True if a type is known throughout, and owns nothing but guards.
+    pub(super) fn is_only_guards(&self, ty: &Ty) -> bool {
+        self.guard_types(ty, &mut Vec::new()) && self.index.drops.of_type(self.index, ty).is_empty()
     }
 
     /// Collects the guard types that a type is made of; false when it may own others.

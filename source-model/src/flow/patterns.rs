@@ -2,7 +2,7 @@
 
 use crate::flow::build::{Builder, Value};
 use crate::flow::exprs::position_name;
-use crate::flow::graph::{Op, Place};
+use crate::flow::graph::Place;
 use crate::index::Shape;
 use crate::ir::{Name, Pat, PathRef};
 use crate::locks::{AccessPath, LockClass, Projection};
@@ -75,6 +75,7 @@ impl Builder<'_> {
 
     fn bind_name(&mut self, name: &Name, value: Value, by_ref: bool, mutable: bool) {
         let fresh = self.new_local_place(name);
+        let value = if by_ref { value } else { self.guards_apart(value) };
         let value = Value { place: self.named_place(name, value.place), ..value };
         let ty = if by_ref { Ty::reference(value.ty.clone()) } else { value.ty.clone() };
         let (owner, parts) = if by_ref { (None, Vec::new()) } else { self.settle(name, &value, &ty, mutable) };
@@ -93,6 +94,7 @@ impl Builder<'_> {
             Value { ty, place, owner, pending: value.pending, parts, lent, chain: value.chain, within: value.within },
             None,
         );
+        self.declare_flag(name, mutable);
     }
 
     fn bind_tuple(&mut self, parts: &[Pat], value: &Value) {
@@ -141,25 +143,8 @@ impl Builder<'_> {
         }
     }
 
-    /// A value whose parts own what came out of a call as one: any of them may own any of it.
-    fn unbundled(&mut self, value: &Value, parts: Vec<(Name, Ty)>) -> Value {
-        let is_open = |builder: &Self, (name, ty): &(Name, Ty)| value.part(name).is_none() && builder.owns(ty);
-        let open: Vec<(Name, Ty)> = parts.into_iter().filter(|part| is_open(self, part)).collect();
-        let Some(bundle) = value.owner.filter(|_| open.len() > 1 && !matches!(value.ty, Ty::Ref(_))) else {
-            return value.clone();
-        };
-        let mut value = Value { owner: None, ..value.clone() };
-        for (name, ty) in open {
-            let to = self.new_temporary();
-            self.op(Op::Share { from: bundle, to });
-            value.parts.push((name, Value { owner: Some(to), ..Value::of(ty) }));
-        }
-        self.op(Op::Consume { slot: bundle });
-        value
-    }
-
     /// The fields of a struct or variant, with their types.
-    fn fields_of(&self, ty: TypeId, variant: Option<u32>, whole: &Ty) -> Vec<(Name, Ty)> {
+    pub(super) fn fields_of(&self, ty: TypeId, variant: Option<u32>, whole: &Ty) -> Vec<(Name, Ty)> {
         let args = match whole.peeled() {
             Ty::Adt(own, args) if *own == ty => args,
             _ => return Vec::new(),

@@ -14,6 +14,7 @@ impl Builder<'_> {
     /// On a path where a pattern matched: the guard in `Some(..)` or `Ok(..)` is there.
     pub(super) fn present(&mut self, pat: &Pat, value: &Value) {
         self.learn_match(pat, value, true);
+        self.empty_if_matched(pat, value);
         match pat {
             Pat::Bind { sub: Some(sub), .. } => return self.present(sub, value),
             Pat::Tuple(parts) => {
@@ -40,6 +41,7 @@ impl Builder<'_> {
             self.empty(value);
         } else {
             self.refute(value);
+            self.empty_if_left(&[pat], value);
         }
     }
 
@@ -110,9 +112,18 @@ impl Builder<'_> {
         }
         if names_absence(&arm.pat) || (is_rest && earlier.iter().any(|arm| self.takes_all(arm))) {
             self.learn_match(&arm.pat, value, true);
-            if self.is_bare_without(value.ty.peeled()) { self.empty(value) } else { self.refute(value) }
+            if self.is_bare_without(value.ty.peeled()) {
+                self.empty(value)
+            } else {
+                self.refute(value)
+            }
+            self.empty_if_matched(&arm.pat, value);
         } else {
             self.present(&arm.pat, value);
+        }
+        if is_rest {
+            let taken: Vec<&Pat> = earlier.iter().filter(|arm| arm.guard.is_none()).map(|arm| &arm.pat).collect();
+            self.empty_if_left(&taken, value);
         }
     }
 
@@ -219,7 +230,8 @@ impl Builder<'_> {
             None => {}
         }
         let asked = self.asked_slot(cond);
-        if asked.is_none() && !self.shows(cond) {
+        let flags = [false, true].map(|holds| self.flags_shown(cond, holds));
+        if asked.is_none() && flags.iter().all(Vec::is_empty) && !self.shows(cond) {
             self.edge(failed);
             self.continue_in_new();
             return;
@@ -230,6 +242,7 @@ impl Builder<'_> {
         for (side, holds) in [(failing, false), (holding, true)] {
             self.switch_to(side);
             self.learn_if(cond, holds);
+            self.learn_flags(&flags[usize::from(holds)]);
             if let Some((slot, is_there, ty)) = &asked {
                 self.known_presence(*slot, *is_there == holds, ty);
             }

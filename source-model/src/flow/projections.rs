@@ -1,6 +1,7 @@
 //! Parts of values: fields, dereferences, elements, and borrows of them.
 
 use crate::accessors::dereferenced;
+use crate::flow::blocks::is_place;
 use crate::flow::build::{Builder, Value};
 use crate::flow::graph::Place;
 use crate::flow::implicit::INDEX;
@@ -24,6 +25,9 @@ impl Builder<'_> {
                     && is_made_here(base)
                 {
                     value = self.lift(value, scope);
+                }
+                if extend_to.is_none() && !is_place(base) {
+                    value = self.guards_apart(value);
                 }
                 self.field(value, name)
             }
@@ -63,6 +67,7 @@ impl Builder<'_> {
             value = self.lift(value, scope);
         }
         self.lend(&value);
+        self.lend_flag(base);
         let lent = value.owner.or(value.lent);
         Value { ty: Ty::reference(value.ty.clone()), lent, ..value.unowned() }
     }

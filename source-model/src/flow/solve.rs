@@ -17,11 +17,12 @@ use crate::flow::known::Known as Facts;
 use crate::flow::marks::{Mark, mark};
 use crate::flow::orders;
 use crate::flow::owned::Owned;
+use crate::flow::returns::CameOut;
+use crate::flow::tuples::{Part, share};
 use crate::ir::Name;
 use crate::locks::{AccessPath, Acquisition, BodyId};
 use crate::needs::Feasible;
 use crate::span::Span;
-use crate::substitution::{as_called, substitute};
 use crate::summaries::{Returned, Summaries};
 use crate::types::FnId;
 
@@ -62,6 +63,8 @@ pub(crate) struct Solved {
     pub(crate) args: HashMap<u32, Vec<Place>>,
     /// Guards that the body returns.
     pub(crate) returned: Vec<Returned>,
+    /// Parameters whose guard it returns: whether on every path, and where in its result.
+    pub(crate) handed_back: Vec<(u32, bool, Part)>,
     /// Calls and polls of parameters.
     pub(crate) callbacks: Vec<Callback>,
     /// Whether there was more to follow than is followed.
@@ -107,12 +110,12 @@ fn own_tokens(body: &RawBody, summaries: &Summaries) -> Vec<Known> {
     own.collect()
 }
 
-struct Flow<'a> {
-    body: &'a RawBody,
-    summaries: &'a Summaries,
-    known: Vec<Known>,
+pub(super) struct Flow<'a> {
+    pub(super) body: &'a RawBody,
+    pub(super) summaries: &'a Summaries,
+    pub(super) known: Vec<Known>,
     /// Tokens of guards returned by the call at (block, op).
-    from_calls: HashMap<(u32, usize), Vec<(u32, bool)>>,
+    pub(super) from_calls: HashMap<(u32, usize), Vec<CameOut>>,
 }
 
 impl Flow<'_> {
@@ -156,36 +159,25 @@ impl Flow<'_> {
             Op::Acquire { token, slot: Some(slot) } | Op::Make { token, slot } => {
                 let known = &self.known[*token as usize];
                 if !matches!(known, Known::Value { glue, .. } if glue.is_empty()) {
-                    state.put(*slot, *token, !is_fallible(known));
+                    state.put(*slot, *token, !is_fallible(known), Part::UNKNOWN);
                 }
             }
             Op::Call { call, result: Some(slot) } => {
-                for (token, must) in self.returned_by(call, at) {
-                    state.put(*slot, token, must);
+                for (token, must, part) in self.returned_by(call, at) {
+                    state.put(*slot, token, must, part);
                 }
             }
             Op::Move { from, to } => {
-                let moved: Vec<_> = state.by(*from).collect();
-                for (token, must) in moved {
-                    state.remove(*from, token);
-                    state.add(*to, token, must);
-                }
+                state.take(*from).into_iter().for_each(|(token, hold)| state.add(*to, token, hold))
             }
-            Op::MoveElement { from, to } => {
-                let moved: Vec<_> = state.by(*from).collect();
-                for (token, must) in &moved {
-                    // One of several stays behind: the held set keeps it there as "may".
-                    match moved.len() {
-                        1 => state.remove(*from, *token),
-                        _ => state.put(*from, *token, false),
-                    }
-                    state.add(*to, *token, *must);
-                }
-            }
-            Op::Share { from, to } => {
-                let shared: Vec<_> = state.by(*from).collect();
-                shared.into_iter().for_each(|(token, _)| state.put(*to, token, false));
-            }
+            Op::MoveElement { from, to } => move_element(state, *from, *to),
+            Op::Share { from, to, position } => share(state, *from, *to, *position),
+            Op::Pack { slot, position } => state.change(*slot, |_, hold| hold.part = hold.part.within(*position)),
+            Op::Unpack { slot } => state.change(*slot, |_, hold| hold.part = hold.part.inner()),
+            Op::HandBack { from, to, given } => self.hand_back(state, *from, *to, *given),
+            Op::Shed { slot } => state.keep(*slot, |token| !matches!(known[token as usize], Known::Value { .. })),
+            Op::SetFlag { flag, value } => state.set_flag(*flag, *value),
+            Op::LearnFlag { flag, value } if self.summaries.asks_for_paths() => state.learn_flag(*flag, *value),
             Op::Drop { slot } | Op::Consume { slot } | Op::Absent { slot } | Op::Empty { slot } => {
                 state.keep(*slot, |_| false)
             }
@@ -206,6 +198,7 @@ impl Flow<'_> {
             | Op::Spawn { .. }
             | Op::Cloned { .. }
             | Op::Learn { .. }
+            | Op::LearnFlag { .. }
             | Op::Assigned { .. }
             | Op::DropOld { .. }
             | Op::Discard { .. } => {}
@@ -215,40 +208,12 @@ impl Flow<'_> {
 
     /// A branch shows that something is there: what can only be this one is this one.
     fn confirm(&self, state: &mut Owned, slot: SlotId) {
-        let there: Vec<_> = state.by(slot).collect();
-        for (token, _) in &there {
-            let known = &self.known[*token as usize];
+        let is_only = state.by(slot).count() == 1;
+        state.change(slot, |token, hold| {
+            let known = &self.known[token as usize];
             let by_choice = matches!(known, Known::Guard { by_choice: true, .. });
-            if !by_choice && (there.len() == 1 || is_fallible(known)) {
-                state.put(slot, *token, true);
-            }
-        }
-    }
-
-    /// Guards that a call returns, as tokens of this body.
-    fn returned_by(&mut self, call: &RawCall, at: (u32, usize)) -> Vec<(u32, bool)> {
-        if let Some(tokens) = self.from_calls.get(&at) {
-            return tokens.clone();
-        }
-        let mut tokens = Vec::new();
-        for target in &call.targets {
-            let Some(target) = self.summaries.run_by(*target) else { continue };
-            for returned in self.summaries.returned(target) {
-                let acquisition = substitute(&returned.acquisition, &call.args, as_called(self.body.id, target));
-                let mut chain = vec![ChainStep {
-                    span: call.span,
-                    item: self.body.item.clone(),
-                    callee: self.summaries.item(target),
-                }];
-                chain.extend(returned.chain.iter().cloned());
-                let token = crate::index::position(self.known.len());
-                let by_choice = call.targets.len() > 1;
-                self.known.push(Known::Guard { acquisition, fallible: returned.fallible, by_choice, chain });
-                tokens.push((token, returned.must && call.targets.len() == 1));
-            }
-        }
-        self.from_calls.insert(at, tokens.clone());
-        tokens
+            hold.must |= !by_choice && (is_only || is_fallible(known));
+        });
     }
 
     // ---- points ----
@@ -395,7 +360,7 @@ impl Flow<'_> {
     ) {
         match op {
             Op::Use { slot } | Op::Consume { slot } => used.extend(state.by(*slot).map(|(token, _)| token)),
-            Op::Move { from, to } | Op::MoveElement { from, to } | Op::Share { from, to } if *to == RESULT => {
+            Op::Move { from, to } | Op::MoveElement { from, to } | Op::Share { from, to, .. } if *to == RESULT => {
                 used.extend(state.by(*from).map(|(token, _)| token))
             }
             Op::Drop { slot } => {
@@ -442,24 +407,16 @@ impl Flow<'_> {
         };
         Some(Point { span, kind, held: Vec::new(), in_loop })
     }
+}
 
-    fn note_returned(&self, state: &Owned, solved: &mut Solved, used: &mut BTreeSet<u32>) {
-        for (token, must) in state.by(RESULT) {
-            used.insert(token);
-            if let Known::Value { glue, is_new: true, .. } = &self.known[token as usize] {
-                solved.gives.extend(glue.iter().map(|glue| glue.function));
-            }
-            let Known::Guard { acquisition, fallible, chain, .. } = &self.known[token as usize] else { continue };
-            if self.body.keeps_guards {
-                continue;
-            }
-            let returned =
-                Returned { acquisition: acquisition.clone(), fallible: *fallible, must, chain: chain.clone() };
-            match solved.returned.iter_mut().find(|known| known.acquisition.span == returned.acquisition.span) {
-                Some(known) => known.must &= must,
-                None => solved.returned.push(returned),
-            }
+fn move_element(state: &mut Owned, from: SlotId, to: SlotId) {
+    let moved = state.take(from);
+    for (token, hold) in &moved {
+        // One of several stays behind: the held set keeps it there as "may".
+        if moved.len() > 1 {
+            state.add(from, *token, hold.unsure());
         }
+        state.add(to, *token, *hold);
     }
 }
 

@@ -50,6 +50,7 @@ impl Builder<'_> {
 
     /// Moves what a value owns into a slot.
     pub(crate) fn move_to(&mut self, value: &Value, to: SlotId) {
+        self.pack(value);
         for from in value.slots() {
             if from != to {
                 self.op(Op::Move { from, to });

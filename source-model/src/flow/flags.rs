@@ -1,0 +1,129 @@
+//! Flags: `bool` variables that a body branches on, and that nothing changes but its own assignments.
+//!
+//! A guard that is still owned only where a flag is `false` is not held behind `if flag`.
+
+use crate::flow::build::Builder;
+use crate::flow::graph::{BasicBlock, Op};
+use crate::index::position;
+use crate::ir::{BinaryOp, Expr, ExprKind, Literal, Name, UnaryOp};
+use crate::types::Ty;
+
+/// Flags that are followed in one body.
+const MAX_FLAGS: usize = 32;
+
+/// The values of those flags that have a known one, a bit for each.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Flags {
+    known: u32,
+    values: u32,
+}
+
+/// A variable that may be a flag.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Candidate {
+    is_mutable: bool,
+    is_asked: bool,
+    /// A reference or a closure may change it.
+    has_escaped: bool,
+}
+
+impl Flags {
+    pub(crate) fn get(self, flag: u32) -> Option<bool> {
+        (self.known >> flag & 1 == 1).then_some(self.values >> flag & 1 == 1)
+    }
+
+    pub(crate) fn set(&mut self, flag: u32, value: Option<bool>) {
+        self.known = self.known & !(1 << flag) | u32::from(value.is_some()) << flag;
+        self.values = self.values & !(1 << flag) | u32::from(value == Some(true)) << flag;
+    }
+
+    /// The values that two paths agree on.
+    pub(crate) fn common(self, other: Flags) -> Flags {
+        let known = self.known & other.known & !(self.values ^ other.values);
+        Flags { known, values: self.values & known }
+    }
+}
+
+impl Builder<'_> {
+    /// Makes a candidate of the variable that was just declared, if its type allows.
+    pub(super) fn declare_flag(&mut self, name: &Name, is_mutable: bool) {
+        let Some(local) = self.env.last_mut().and_then(|scope| scope.get_mut(name)) else { return };
+        if matches!(local.value.ty, Ty::Scalar | Ty::Unknown(_)) {
+            let flag = position(self.flags.len());
+            local.flag = Some(flag);
+            self.flags.push(Candidate { is_mutable, is_asked: false, has_escaped: false });
+            self.op(Op::SetFlag { flag, value: None });
+        }
+    }
+
+    /// A variable gets a value: that of an expression, where it is written down.
+    pub(super) fn set_flag(&mut self, name: &Name, to: Option<&Expr>) {
+        let value = match to.map(|to| &to.kind) {
+            Some(ExprKind::Literal(Literal::Bool(value))) => Some(*value),
+            _ => None,
+        };
+        match self.flag_named(name) {
+            Some((flag, true)) => self.op(Op::SetFlag { flag, value }),
+            Some((flag, false)) => self.flags[flag as usize].has_escaped = true,
+            None => {}
+        }
+    }
+
+    /// Notes that an expression is borrowed.
+    pub(super) fn lend_flag(&mut self, expr: &Expr) {
+        if let Some((flag, _)) = variable(expr).and_then(|name| self.flag_named(name)) {
+            let candidate = &mut self.flags[flag as usize];
+            candidate.has_escaped |= candidate.is_mutable;
+        }
+    }
+
+    /// The values that flags have where a condition holds, or where it fails.
+    pub(super) fn flags_shown(&self, cond: &Expr, holds: bool) -> Vec<(u32, bool)> {
+        match &cond.kind {
+            ExprKind::Unary { op: UnaryOp::Not, base } => self.flags_shown(base, !holds),
+            ExprKind::Binary { op, left, right } if *op == if holds { BinaryOp::And } else { BinaryOp::Or } => {
+                [self.flags_shown(left, holds), self.flags_shown(right, holds)].concat()
+            }
+            _ => match variable(cond).and_then(|name| self.flag_named(name)) {
+                Some((flag, true)) => vec![(flag, holds)],
+                _ => Vec::new(),
+            },
+        }
+    }
+
+    pub(super) fn learn_flags(&mut self, shown: &[(u32, bool)]) {
+        for (flag, value) in shown.iter().copied() {
+            self.flags[flag as usize].is_asked = true;
+            self.op(Op::LearnFlag { flag, value });
+        }
+    }
+
+    /// Numbers the flags of a finished body from zero, and takes out what was said of other candidates.
+    pub(super) fn keep_flags(&self, blocks: &mut [BasicBlock]) {
+        let mut kept: Vec<u32> = Vec::new();
+        for block in blocks {
+            block.ops.retain_mut(|(op, _)| {
+                let (Op::SetFlag { flag, .. } | Op::LearnFlag { flag, .. }) = op else { return true };
+                let Candidate { is_asked, has_escaped, .. } = self.flags[*flag as usize];
+                if is_asked && !has_escaped && kept.len() < MAX_FLAGS && !kept.contains(flag) {
+                    kept.push(*flag);
+                }
+                kept.iter().position(|known| known == flag).map(|at| *flag = position(at)).is_some()
+            });
+        }
+    }
+
+    /// The candidate that a name stands for, and whether it is one of the current body.
+    fn flag_named(&self, name: &Name) -> Option<(u32, bool)> {
+        let local = self.env.iter().rev().find_map(|scope| scope.get(name))?;
+        Some((local.flag?, local.body == self.state().id))
+    }
+}
+
+/// The name that an expression consists of.
+pub(super) fn variable(expr: &Expr) -> Option<&Name> {
+    match &expr.kind {
+        ExprKind::Path(path) if path.qself.is_none() && path.segments.len() == 1 => Some(&path.segments[0].name),
+        _ => None,
+    }
+}

@@ -1,0 +1,157 @@
+//! Guards that come out of a call: the callee's own, those that it was given, and those that its closures yield.
+
+use std::collections::BTreeSet;
+
+use crate::facts::ChainStep;
+use crate::flow::build::{Builder, Value};
+use crate::flow::given::Given;
+use crate::flow::graph::{Op, Place, RESULT, RawCall, SlotId};
+use crate::flow::owned::Owned;
+use crate::flow::solve::{Flow, Known, Solved};
+use crate::flow::tuples::Part;
+use crate::index::{FnData, position};
+use crate::locks::BodyId;
+use crate::substitution::{as_called, substitute};
+use crate::summaries::Returned;
+use crate::types::Ty;
+
+/// A guard that came out of a call: its token, whether it surely did, and where it lies in the result.
+pub(super) type CameOut = (u32, bool, Part);
+
+impl Builder<'_> {
+    /// Gives each guard among several arguments a slot for the time of a call: the callee may end one and keep another.
+    pub(super) fn hold_apart(&mut self, data: &FnData, values: &mut [Value], result: &Ty) -> Vec<(u32, SlotId)> {
+        if data.is_model || values.iter().filter(|value| !value.slots().is_empty()).count() < 2 || !self.owns(result) {
+            return Vec::new();
+        }
+        let mut apart = Vec::new();
+        for (at, value) in values.iter_mut().enumerate() {
+            let comes_out = self.may_come_out(value, result) && self.can_keep(result, value);
+            if let Some(from) = value.owner.take_if(|_| self.is_bare_guard(&value.ty) && comes_out) {
+                let to = self.new_temporary();
+                self.op(Op::Move { from, to });
+                apart.push((position(at), to));
+            }
+        }
+        apart
+    }
+
+    /// A call, behind which the guards that were held apart move to its result.
+    pub(super) fn call_with(&mut self, call: RawCall, result: Option<SlotId>, apart: &[(u32, SlotId)]) {
+        let callee = call.targets.first().copied().filter(|_| call.targets.len() == 1);
+        self.op(Op::Call { call: Box::new(call.yielding(result, apart)), result });
+        let Some(to) = result else { return };
+        for (argument, from) in apart.iter().copied() {
+            self.op(Op::HandBack { from, to, given: callee.map(|callee| (callee, argument)) });
+        }
+    }
+
+    /// Notes the closures whose guards a function of the workspace hands on: it returns a type that they choose.
+    pub(super) fn note_yielding(&self, data: &FnData, values: &[Value], result: &Ty, given: &mut Given) {
+        // A guard that the declaration names may be one of the function's own.
+        if data.is_model || self.guard_model(result).is_none() || self.names_guard(data.module, &data.def.ret, 0) {
+            return;
+        }
+        let callables = values.iter().filter_map(|value| self.callable(&value.ty));
+        let yielding: Vec<_> = callables.filter(|callable| self.wraps(result, &callable.ret)).collect();
+        given.yields_as_is = yielding.iter().all(|callable| callable.ret == *result);
+        given.yielding = yielding.iter().filter_map(|callable| callable.body).collect();
+    }
+
+    /// True if a type is one with a guard, or has it by value.
+    fn wraps(&self, outer: &Ty, inner: &Ty) -> bool {
+        let parts: &[Ty] = match outer {
+            _ if outer == inner => return self.guard_model(inner).is_some(),
+            Ty::Tuple(parts) => parts,
+            Ty::Adt(id, args) if !self.index.is_model_type(*id) && self.owns_at(outer, 0) => args,
+            Ty::Adt(_, args) if self.is_optional(outer) || self.is_result(outer) => args,
+            _ => &[],
+        };
+        parts.iter().any(|part| self.wraps(part, inner))
+    }
+
+    /// Notes what a call has made of the arguments that its result owns.
+    pub(super) fn rearrange(&mut self, data: &FnData, slot: SlotId, result: &Ty) {
+        if self.guard_model(result).is_none() {
+            return;
+        }
+        if !data.model.same || data.model.yields {
+            self.op(Op::Pack { slot, position: None });
+        }
+        if !data.is_model && self.is_only_guards(result) {
+            self.op(Op::Shed { slot });
+        }
+    }
+}
+
+impl Flow<'_> {
+    /// Guards that a call returns, as tokens of this body.
+    pub(super) fn returned_by(&mut self, call: &RawCall, at: (u32, usize)) -> Vec<CameOut> {
+        if let Some(tokens) = self.from_calls.get(&at) {
+            return tokens.clone();
+        }
+        let mut tokens = Vec::new();
+        for target in call.targets.iter().filter_map(|target| self.summaries.run_by(*target)) {
+            tokens.extend(self.returned_from(target, call, &call.args, call.targets.len()));
+        }
+        for closure in &call.given.yielding {
+            // In a result of another type the guard may be missing, or lie anywhere.
+            let yielded = self.returned_from(*closure, call, &[], call.given.yielding.len());
+            let is_all = |must: bool| must && call.given.yields_as_is;
+            let part = |part: Part| if call.given.yields_as_is { part } else { Part::UNKNOWN };
+            tokens.extend(yielded.into_iter().map(|(token, must, own)| (token, is_all(must), part(own))));
+        }
+        self.from_calls.insert(at, tokens.clone());
+        tokens
+    }
+
+    fn returned_from(&mut self, target: BodyId, call: &RawCall, args: &[Place], n_choices: usize) -> Vec<CameOut> {
+        let mut tokens = Vec::new();
+        for returned in self.summaries.returned(target) {
+            let acquisition = substitute(&returned.acquisition, args, as_called(self.body.id, target));
+            let step = ChainStep { span: call.span, item: self.body.item, callee: self.summaries.item(target) };
+            let chain = std::iter::once(step).chain(returned.chain.iter().cloned()).collect();
+            let by_choice = n_choices > 1;
+            tokens.push((position(self.known.len()), returned.must && !by_choice, returned.part));
+            self.known.push(Known::Guard { acquisition, fallible: returned.fallible, by_choice, chain });
+        }
+        tokens
+    }
+
+    /// Moves a guard that a callee was given into its result, unless that has put others in its place.
+    pub(super) fn hand_back(&self, state: &mut Owned, from: SlotId, to: SlotId, given: Option<(BodyId, u32)>) {
+        let back = given.and_then(|(callee, argument)| self.summaries.handed_back(callee, argument));
+        let is_replaced = given.is_some_and(|(callee, _)| !self.summaries.returned(callee).is_empty());
+        for (token, hold) in state.take(from) {
+            match back {
+                Some((true, part)) => state.add(to, token, hold.at(part)),
+                Some((false, part)) => state.add(to, token, hold.unsure().at(part)),
+                None if is_replaced => {}
+                None => state.add(to, token, hold.at(Part::UNKNOWN)),
+            }
+        }
+    }
+
+    pub(super) fn note_returned(&self, state: &Owned, solved: &mut Solved, used: &mut BTreeSet<u32>) {
+        for (token, hold) in state.holds(RESULT) {
+            used.insert(token);
+            let (must, part) = (hold.must, hold.part);
+            match &self.known[token as usize] {
+                Known::Value { glue, is_new: true, .. } => solved.gives.extend(glue.iter().map(|glue| glue.function)),
+                Known::Given { param } => solved.handed_back.push((*param, must, part)),
+                Known::Guard { acquisition, fallible, chain, .. } if !self.body.keeps_guards => {
+                    let is_same =
+                        |known: &&mut Returned| known.acquisition.span == acquisition.span && known.part == part;
+                    match solved.returned.iter_mut().find(is_same) {
+                        Some(known) => known.must &= must,
+                        None => {
+                            let (acquisition, chain) = (acquisition.clone(), chain.clone());
+                            solved.returned.push(Returned { acquisition, fallible: *fallible, must, part, chain });
+                        }
+                    }
+                }
+                _ => {}
+            }
+        }
+    }
+}
