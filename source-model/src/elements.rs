@@ -16,7 +16,7 @@ impl Workspace {
     #[must_use]
     pub fn compares_keys(&self, body: BodyId, first: Span, second: Span) -> bool {
         let Some(code) = self.code_of(body).map(|body| body.code) else { return false };
-        let keys = |call: Span| key_at(&code, call.range).map(|key| sources(&code, key));
+        let keys = |call: Span| key_of(&code, receiver_at(&code, call.range)?, 0).map(|key| sources(&code, key));
         match (keys(first), keys(second)) {
             (Some(one), Some(other)) => compares(&code, &one, &other),
             _ => false,
@@ -24,30 +24,56 @@ impl Workspace {
     }
 }
 
-/// The key in `all[key].lock()` or `all.get(key)..lock()`, by the place of the last call.
-fn key_at(expr: &Expr, call: TextRange) -> Option<&Expr> {
+/// The receiver of the call at a place.
+fn receiver_at(expr: &Expr, call: TextRange) -> Option<&Expr> {
     match &expr.kind {
-        ExprKind::MethodCall { receiver, call_range, .. } if call_range.plain() == call => key_of(receiver),
-        _ => parts(expr).into_iter().find_map(|part| key_at(part, call)),
+        ExprKind::MethodCall { receiver, call_range, .. } if call_range.plain() == call => Some(receiver),
+        _ => parts(expr).into_iter().find_map(|part| receiver_at(part, call)),
     }
 }
 
-fn key_of(expr: &Expr) -> Option<&Expr> {
+/// The key in `all[key]` or `all.get(key)..`, also where a variable was bound to that.
+fn key_of<'a>(code: &'a Expr, expr: &'a Expr, n_steps: usize) -> Option<&'a Expr> {
     match &expr.kind {
         ExprKind::Index { index, .. } => Some(index),
-        ExprKind::MethodCall { method, args, .. } if method == "get" => args.first(),
+        ExprKind::MethodCall { method, args, .. } if matches!(method.as_str(), "get" | "get_mut" | "entry") => {
+            args.first()
+        }
+        ExprKind::Call { args, .. } if args.len() == 1 => key_of(code, &args[0], n_steps),
+        ExprKind::Path(_) if n_steps < MAX_STEPS => {
+            key_of(code, bound_to(code, variable(expr)?, expr.range)?, n_steps + 1)
+        }
         ExprKind::MethodCall { receiver: base, .. }
         | ExprKind::Field { base, .. }
         | ExprKind::Ref(base)
         | ExprKind::Deref(base)
-        | ExprKind::Try(base) => key_of(base),
+        | ExprKind::Try(base) => key_of(code, base, n_steps),
         _ => None,
     }
 }
 
+/// The value that the variable at a place was bound to, by the innermost `let` before it.
+fn bound_to(code: &Expr, name: Name, at: TextRange) -> Option<&Expr> {
+    let (at_start, names) = (at.plain().start, BTreeSet::from([name]));
+    let is_around = |range: TextRange| range.plain().start <= at_start && at_start < range.plain().end;
+    let inner = parts(code).into_iter().filter(|part| is_around(part.range)).find_map(|part| bound_to(part, name, at));
+    inner.or_else(|| {
+        let block = blocks(code).into_iter().find(|block| is_around(block.range))?;
+        let mut before = block.stmts.iter().rev().filter(|stmt| stmt.range.plain().end <= at_start);
+        let by_statement = before.find_map(|stmt| match &stmt.kind {
+            StmtKind::Let(binding) if binds(&binding.pat, &names) => binding.init.as_ref(),
+            _ => None,
+        });
+        by_statement.or_else(|| match &parts(code).first()?.kind {
+            ExprKind::Let { pat, expr } if binds(pat, &names) => Some(&**expr),
+            _ => None,
+        })
+    })
+}
+
 /// The variables in an expression, and those that they were made of.
 fn sources(code: &Expr, key: &Expr) -> BTreeSet<Name> {
-    let mut found = BTreeSet::new();
+    let mut found: BTreeSet<Name> = variable(key).into_iter().collect();
     variables(key, &mut found);
     for _ in 0..MAX_STEPS {
         let n_before = found.len();
@@ -80,7 +106,7 @@ fn made_of(expr: &Expr, known: &mut BTreeSet<Name>) {
 fn binds(pat: &Pat, names: &BTreeSet<Name>) -> bool {
     match pat {
         Pat::Bind { name, .. } => names.contains(name),
-        Pat::Tuple(parts) => parts.iter().any(|part| binds(part, names)),
+        Pat::Tuple(parts) | Pat::TupleStruct { elems: parts, .. } => parts.iter().any(|part| binds(part, names)),
         Pat::Typed(inner, _) | Pat::Ref(inner) => binds(inner, names),
         _ => false,
     }
@@ -110,10 +136,12 @@ fn compares(code: &Expr, one: &BTreeSet<Name>, other: &BTreeSet<Name>) -> bool {
     is_here || parts(code).into_iter().any(|part| compares(part, one, other))
 }
 
+/// A variable, or a field of one as `request.id`.
 fn variable(expr: &Expr) -> Option<Name> {
     match &expr.kind {
         ExprKind::Path(path) if path.segments.len() == 1 => Some(path.segments[0].name),
         ExprKind::Ref(base) | ExprKind::Deref(base) => variable(base),
+        ExprKind::Field { base, name } => Some(format!("{}.{name}", variable(base)?).into()),
         _ => None,
     }
 }
