@@ -8,6 +8,7 @@ use crate::getters::{is_getter, shares_by_clone};
 use crate::index::{Def, Index, ModuleId};
 use crate::ir::{Block, ClosureDef, Expr, ExprKind, FnDef, Name, Param, Pat, PathRef};
 use crate::locks::{LockClass, Projection};
+use crate::looked_up::looked_up;
 use crate::places::{element_of, field_of, guarded, static_of};
 use crate::resolve::Namespace;
 use crate::types::{FnId, Ty};
@@ -60,7 +61,9 @@ fn through(index: &Index, function: FnId, args: &[(Ty, Place)], depth: u32) -> O
     if depth > MAX_DEPTH {
         return None;
     }
-    let (tail, scope) = def.body.as_ref()?.value_and_scope()?;
+    let body = def.body.as_ref()?;
+    let element = body.shown().and_then(|block| Some((looked_up(&block)?, block.scope)));
+    let (tail, scope) = element.or_else(|| body.value_and_scope())?;
     let module = scope.and_then(|scope| index.block_scope(data.module, scope)).unwrap_or(data.module);
     evaluate(index, &tail, &Scope { module, def, args, bound: &[], depth })
 }
@@ -206,7 +209,8 @@ fn named(index: &Index, path: &PathRef, scope: &Scope<'_>) -> Option<(Ty, Place)
 
 fn through_method(index: &Index, ty: &Ty, place: Place, method: &Name, depth: u32) -> Option<(Ty, Place)> {
     let Some(found) = index.method(ty, method) else {
-        return (method == "clone").then(|| (ty.peeled().clone(), place));
+        let is_same = matches!(method.as_str(), "clone" | "context" | "with_context" | "wrap_err" | "wrap_err_with");
+        return is_same.then(|| (ty.peeled().clone(), place));
     };
     let place = dereferenced(index, ty, place, depth, |at| *at == found.self_ty);
     let data = index.fn_data(found.function);

@@ -14,6 +14,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::cache::Key;
 use crate::ir::{Block, Expr, ExprKind, FileIr, Item, Literal, Outline};
+use crate::looked_up::looked_up;
 use crate::names::Name;
 use crate::span::{LineCol, TextRange};
 use crate::values::only_value;
@@ -32,6 +33,8 @@ pub struct Code<T> {
     pub range: TextRange,
     /// Whether it is a block that is nothing but its value.
     is_value: bool,
+    /// Whether it is more than that, and is read all the same where it is called.
+    is_shown: bool,
     file: Arc<FileCode>,
     bytes: CodeBytes,
     of: PhantomData<fn() -> T>,
@@ -60,7 +63,7 @@ struct Encoding {
     file: Arc<FileCode>,
     /// The line that the next range is relative to.
     line: u32,
-    /// Places, and bodies that are more than a value, are left out.
+    /// Places, and bodies that are neither a value nor shown, are left out.
     only_signatures: bool,
 }
 
@@ -99,7 +102,7 @@ pub(crate) fn decode_part<T: DeserializeOwned>(bytes: &Arc<[u8]>) -> Option<T> {
     decode_in(Arc::new(FileCode::of(&part, bytes)), 0, part.bytes.0)
 }
 
-/// The digest of what code elsewhere can see of items: everything but places, and bodies that are more than a value.
+/// The digest of what code elsewhere can see of items: everything but places, and bodies that are neither a value nor shown.
 pub(crate) fn signature(items: &[Item]) -> Key {
     let bytes = in_file(|| {
         ENCODING.with_borrow_mut(|encoding| encoding.only_signatures = true);
@@ -177,6 +180,10 @@ pub trait Placed {
     fn range(&self) -> TextRange;
     /// Whether it is a block that is nothing but its value.
     fn is_value(&self) -> bool;
+    /// Whether it is more than that, and is read all the same where it is called.
+    fn is_shown(&self) -> bool {
+        false
+    }
 }
 
 impl Placed for Block {
@@ -186,6 +193,10 @@ impl Placed for Block {
 
     fn is_value(&self) -> bool {
         only_value(self).is_some()
+    }
+
+    fn is_shown(&self) -> bool {
+        looked_up(self).is_some()
     }
 }
 
@@ -219,7 +230,7 @@ impl<T: Placed + Serialize> Code<T> {
             Arc::clone(&encoding.file)
         });
         let bytes = CodeBytes::Own(encoded(code).into_boxed_slice());
-        Code { range, is_value: code.is_value(), file, bytes, of: PhantomData }
+        Code { range, is_value: code.is_value(), is_shown: code.is_shown(), file, bytes, of: PhantomData }
     }
 }
 
@@ -234,6 +245,20 @@ impl<T: Default + DeserializeOwned> Code<T> {
 }
 
 impl Code<Block> {
+    /// Makes it a part of its file's signature.
+    pub(crate) fn show(&mut self) {
+        self.is_shown = true;
+    }
+
+    pub(crate) fn is_shown(&self) -> bool {
+        self.is_shown
+    }
+
+    /// The block, where it is more than a value and code elsewhere may depend on it.
+    pub(crate) fn shown(&self) -> Option<Block> {
+        self.is_shown.then(|| self.decode())
+    }
+
     /// The value of a block that is nothing but its value.
     pub(crate) fn only_value(&self) -> Option<Expr> {
         self.value_and_scope().map(|(value, _)| value)
@@ -267,19 +292,19 @@ impl<T> fmt::Debug for Code<T> {
 impl<T: Default + DeserializeOwned + Serialize> Serialize for Code<T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         if ENCODING.with_borrow(|encoding| encoding.only_signatures) {
-            return self.is_value.then(|| self.decode()).serialize(serializer);
+            return (self.is_value || self.is_shown).then(|| self.decode()).serialize(serializer);
         }
-        (self.range, self.is_value, Bytes(self.bytes())).serialize(serializer)
+        (self.range, self.is_value, self.is_shown, Bytes(self.bytes())).serialize(serializer)
     }
 }
 
 impl<'de, T> Deserialize<'de> for Code<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Code<T>, D::Error> {
-        let (range, is_value, Bytes(bytes)) = Deserialize::deserialize(deserializer)?;
+        let (range, is_value, is_shown, Bytes(bytes)) = Deserialize::deserialize(deserializer)?;
         let file = DECODING.with_borrow(|decoding| decoding.as_ref().map(|(file, _)| Arc::clone(file)));
         let file = file.ok_or_else(|| D::Error::custom("no file"))?;
         let bytes = place_in(&file.bytes, bytes).unwrap_or_else(|| CodeBytes::Own(bytes.into()));
-        Ok(Code { range, is_value, file, bytes, of: PhantomData })
+        Ok(Code { range, is_value, is_shown, file, bytes, of: PhantomData })
     }
 }
 

@@ -34,6 +34,7 @@ mod infer;
 mod ir;
 mod levels;
 mod locks;
+mod looked_up;
 mod lower;
 mod macros;
 mod methods;
