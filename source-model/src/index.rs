@@ -10,6 +10,7 @@ mod own_locks;
 mod trait_locks;
 mod user_models;
 mod well_known;
+mod wrapped_methods;
 mod wrappers;
 
 use std::sync::Arc;
@@ -227,7 +228,7 @@ pub(crate) struct Index {
     calls: HashMap<FileId, Vec<TextRange>>,
     pub(crate) well_known: WellKnown,
     crates_by_name: HashMap<Name, Vec<u32>>,
-    /// Types that only wrap a lock of what they are generic over, with the field.
+    /// Types that wrap one lock of what they are generic over, with the field.
     wrappers: HashMap<TypeId, Name>,
     /// Types that hold a guard.
     guard_holders: guard_holders::GuardHolders,
@@ -293,6 +294,7 @@ impl Index {
         index.describe_own_libraries();
         index.find_trait_locks();
         index.find_own_locks();
+        index.describe_wrappers();
         let mentions = Mentions::of(&index);
         index.drops = DropGlue::of(&index, &mentions);
         index.guard_holders = index.find_guard_holders(&mentions);

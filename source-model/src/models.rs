@@ -13,7 +13,7 @@ use crate::lower::parse_file;
 use crate::macros::FileMacros;
 use crate::sources::in_pool;
 use crate::span::TextRange;
-use crate::types::TraitId;
+use crate::types::{TraitId, TypeId};
 
 /// The files of `models/`, as crate name and text.
 macro_rules! curated {
@@ -262,6 +262,15 @@ pub(crate) struct AcquireModel {
     pub(crate) extent: Extent,
     /// No model says so, but the declaration of a trait whose implementations are locks.
     pub(crate) through: Option<TraitLock>,
+    /// No model says so, but the body of a wrapper's method.
+    pub(crate) wraps: Option<WrappedLock>,
+}
+
+/// The lock that a wrapper's method acquires in the end.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct WrappedLock {
+    pub(crate) lock: TypeId,
+    pub(crate) guard: GuardModel,
 }
 
 /// A trait whose implementations are locks.
@@ -350,5 +359,6 @@ fn acquire(args: &[Name]) -> AcquireModel {
             Extent::Whole
         },
         through: None,
+        wraps: None,
     }
 }

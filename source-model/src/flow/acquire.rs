@@ -26,7 +26,9 @@ impl Builder<'_> {
         self.note_traced(|call| call.acquires = lock.map(|lock| (acquisition.clone(), lock.peeled().clone())));
         let is_future = self.index.is_future(&ty);
         let output = if is_future { self.index.awaited(&ty) } else { ty.clone() };
-        let fallible = model.is_try || self.is_optional(&output);
+        // A wrapper that panics where it would have to wait gives a guard or nothing at all.
+        let is_sure = model.wraps.is_some() && !self.is_result(&output);
+        let fallible = (model.is_try && !is_sure) || self.is_optional(&output);
         self.tally.n_calls_resolved += 1;
         values.iter().skip(usize::from(site.receiver.is_some())).for_each(|value| self.consume(value));
         if is_future {
@@ -46,7 +48,10 @@ impl Builder<'_> {
         let closures: Vec<Runnable> = values.iter().filter_map(|value| self.runnable(value)).collect();
         let keeps = owner.filter(|_| !acquisition.momentary);
         self.acquire_around(acquisition, fallible, keeps, &closures, site.range);
-        Value { owner, ..Value::of(ty).at(place) }
+        // What a wrapper puts around the guard may run code when it goes.
+        let is_around = model.wraps.is_some() && self.guard_model(&ty).is_none();
+        let value = Value { owner, ..Value::of(ty).at(place) };
+        if is_around { self.made(value, site.range) } else { value }
     }
 
     /// Acquires, and runs closures that the operation calls while it holds the lock.
@@ -83,10 +88,13 @@ impl Builder<'_> {
         let lock_ty =
             site.self_ty.clone().unwrap_or_else(|| values.first().map_or(Ty::Never, |value| value.ty.clone()));
         let lock_ty = lock_ty.peeled().clone();
-        let type_model = match &lock_ty {
+        let wrapped = model.wraps.map(|wrapped| Ty::Adt(wrapped.lock, [].into()));
+        let of_library = wrapped.as_ref().unwrap_or(&lock_ty);
+        let type_model = match of_library {
             Ty::Adt(id, _) => index.type_data(*id).model,
             _ => TypeModel::default(),
         };
+        let known_guard = model.through.map(|through| through.guard).or(model.wraps.map(|wrapped| wrapped.guard));
         let place = values.first().map(|value| value.place.clone()).unwrap_or_default();
         let class = self.lock_class(&place, &lock_ty);
         let is_future = index.is_future(ty);
@@ -95,7 +103,7 @@ impl Builder<'_> {
             lock: LockRef { class, path: place.path },
             lock_type: match model.through {
                 Some(through) => index.trait_data(through.of_trait).path,
-                None => index.show(&lock_ty).into(),
+                None => index.show(of_library).into(),
             },
             guarded: index.declared_name(lock_ty.args().first()),
             family: type_model.family.or(model.through.map(|through| through.family)).unwrap_or(LockFamily::Mutex),
@@ -105,14 +113,13 @@ impl Builder<'_> {
                 (false, true) => Wait::Task,
                 (false, false) => Wait::Thread,
             },
-            blocking_guard: model.through.map_or(self.guard_model(&output), |through| Some(through.guard))
-                == Some(GuardModel::Blocking),
+            blocking_guard: known_guard.or_else(|| self.guard_model(&output)) == Some(GuardModel::Blocking),
             reentrant: type_model.reentrant
                 || (model.mode == Mode::Shared && (model.recursive || type_model.reader_preferring)),
             extent: if type_model.family == Some(LockFamily::Map) { model.extent } else { Extent::Whole },
             operation: site.name.clone(),
             assumed: model.through.is_some_and(|through| through.is_assumed),
-            momentary: match model.through {
+            momentary: match known_guard {
                 Some(_) => false,
                 // What the future yields stands in its own declaration.
                 None if is_future && !data.is_async => self.guard_model(&output).is_none(),

@@ -36,7 +36,9 @@ impl Index {
             self.types[guard.0 as usize].model.guard.get_or_insert(model);
         }
         for OwnLock { id, family, methods } in locks {
-            self.types[id.0 as usize].model.family = Some(family);
+            let reader_preferring = !self.has_queueing_readers(id);
+            let model = &mut self.types[id.0 as usize].model;
+            (model.family, model.reader_preferring) = (Some(family), reader_preferring);
             for (method, model) in methods {
                 self.fns[method.0 as usize].model.acquire = Some(model);
             }
@@ -45,13 +47,25 @@ impl Index {
 
     /// Types of the workspace that dereference to a parameter of theirs and are dropped by hand.
     fn own_guards(&self) -> HashSet<TypeId> {
-        let is_dropped = |id: &TypeId| self.impls_of_type(*id).any(|data| data.of_trait == Some(self.well_known.drop));
+        self.pointers_to_params().filter(|id| self.is_dropped_by_hand(*id)).collect()
+    }
+
+    /// Types of the workspace that dereference to a parameter of theirs.
+    pub(super) fn pointers_to_params(&self) -> impl Iterator<Item = TypeId> {
         let of_deref = self.impls_of_trait(self.well_known.deref).filter(|data| {
             let target = data.assoc.get(&self.well_known.names.target);
             target.is_some_and(|target| matches!(self.lower(target, &self.scope_of(data)), Ty::Param(..)))
         });
-        let guards = of_deref.filter_map(|data| data.self_type).filter(|id| !self.is_model_type(*id));
-        guards.filter(is_dropped).collect()
+        of_deref.filter_map(|data| data.self_type).filter(|id| !self.is_model_type(*id))
+    }
+
+    /// Whether a type is built on a library's lock whose readers queue behind a writer. Of others nobody knows that.
+    fn has_queueing_readers(&self, id: TypeId) -> bool {
+        let queues = |at: Ty| {
+            let model = at.head().map(|id| self.type_data(id).model).unwrap_or_default();
+            model.family == Some(LockFamily::RwLock) && !model.reader_preferring
+        };
+        self.field_types(id).iter().any(|(_, ty)| self.derefs(ty).any(queues))
     }
 
     fn own_lock(&self, id: TypeId, guards: &HashSet<TypeId>) -> Option<OwnLock> {
@@ -75,23 +89,20 @@ impl Index {
         is_lock.then_some(OwnLock { id, family, methods })
     }
 
-    fn is_shared(&self, method: FnId) -> bool {
+    pub(super) fn is_shared(&self, method: FnId) -> bool {
         self.fn_data(method).def.self_param.as_ref().is_some_and(|receiver| !receiver.mutable)
     }
 
     /// How many fields are locks of what the type is for: one that guards notes on the other is a part of it.
     fn n_locks(&self, id: TypeId) -> usize {
-        let data = self.type_data(id);
-        let mut scope = TypeScope::of_module(data.module);
-        self.declare_params(data.generics(), &mut scope);
         let is_of_param =
             |ty: &Ty| matches!(ty, Ty::Adt(_, args) if args.iter().any(|arg| matches!(arg, Ty::Param(..))));
-        let is_lock = |ty: Ty| self.derefs(&ty).any(|at| self.is_lock(&at) && is_of_param(&at));
-        data.fields().filter(|field| is_lock(self.lower(&field.ty, &scope))).count()
+        let is_lock = |ty: &Ty| self.derefs(ty).any(|at| self.is_lock(&at) && is_of_param(&at));
+        self.field_types(id).iter().filter(|(_, ty)| is_lock(ty)).count()
     }
 
     /// The guard of a type parameter that a method gives, maybe within a `Result` or `Option`.
-    fn given(&self, method: FnId, guards: &HashSet<TypeId>) -> Option<TypeId> {
+    pub(super) fn given(&self, method: FnId, guards: &HashSet<TypeId>) -> Option<TypeId> {
         let data = self.fn_data(method);
         let super::Owner::Impl(owner) = data.owner else { return None };
         let scope = self.scope_of(&self.impls[owner as usize]);
@@ -118,7 +129,7 @@ impl Index {
 }
 
 /// How a method acquires, judged by its name: `lock`, `try_read`, `lock_irq_disabled`.
-fn acquires(name: &str) -> Option<AcquireModel> {
+pub(super) fn acquires(name: &str) -> Option<AcquireModel> {
     let is_try = name.starts_with("try_");
     let words = name.strip_prefix("try_").unwrap_or(name);
     let mode = match words.split('_').next()? {
@@ -126,5 +137,5 @@ fn acquires(name: &str) -> Option<AcquireModel> {
         "read" => Mode::Shared,
         _ => return None,
     };
-    Some(AcquireModel { mode, is_try, recursive: false, extent: Extent::Whole, through: None })
+    Some(AcquireModel { mode, is_try, recursive: false, extent: Extent::Whole, through: None, wraps: None })
 }

@@ -58,7 +58,8 @@ impl Index {
             self.trait_locks.push(of_trait);
             for (function, Words { mode, is_try, family }) in methods {
                 let through = Some(TraitLock { family, ..lock });
-                let model = AcquireModel { mode, is_try, recursive: false, extent: Extent::Whole, through };
+                let model =
+                    AcquireModel { mode, is_try, recursive: false, extent: Extent::Whole, through, wraps: None };
                 self.fns[function.0 as usize].model.acquire = Some(model);
             }
             for keeper in keepers {
@@ -158,7 +159,7 @@ impl Index {
         }
     }
 
-    fn is_dropped_by_hand(&self, id: TypeId) -> bool {
+    pub(super) fn is_dropped_by_hand(&self, id: TypeId) -> bool {
         self.impls_of_type(id).any(|data| data.of_trait == Some(self.well_known.drop))
     }
 

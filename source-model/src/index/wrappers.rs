@@ -1,20 +1,121 @@
-//! Wrappers: types of the workspace that add nothing but a name to a lock of whatever they are generic over.
+//! Wrappers: types of the workspace around one lock of whatever they are generic over.
 //!
 //! `struct Mutex<T>(PhantomData<T>, parking_lot::Mutex<T>)` is made at as many declarations as a library's lock is, so the
-//! class is where the wrapper is declared, as it is for the library's.
+//! class is where the wrapper is declared, as it is for the library's. The same holds for a wrapper of a wrapper, and for
+//! one with further fields that has methods to acquire it by (`wrapped_methods`).
 
-use rustc_hash::FxHashMap as HashMap;
+use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
 
+use super::own_locks::acquires;
+use super::wrapped_methods::Wrapper;
 use super::{Index, Shape, position};
 use crate::infer::TypeScope;
 use crate::ir::Name;
 use crate::locks::LockFamily;
-use crate::types::{Ty, TypeId};
+use crate::models::{AcquireModel, TypeModel};
+use crate::types::{FnId, Ty, TypeId};
+
+/// Wrappers of wrappers are followed this far.
+const MAX_DEPTH: usize = 3;
 
 impl Index {
     pub(super) fn find_wrappers(&self) -> HashMap<TypeId, Name> {
         let ids = (0..position(self.types.len())).map(TypeId);
         ids.filter_map(|id| Some((id, self.wrapped_field(id)?))).collect()
+    }
+
+    /// Makes acquisitions of the methods of wrappers, innermost first.
+    pub(super) fn describe_wrappers(&mut self) {
+        let ids = (0..position(self.types.len())).map(TypeId);
+        let mut open: Vec<TypeId> = ids.filter(|id| self.may_wrap(*id)).collect();
+        let guards: HashSet<TypeId> = self.pointers_to_params().filter(|id| self.may_be_guard(*id)).collect();
+        for _ in 0..MAX_DEPTH {
+            let found: Vec<Wrapper> = open.iter().filter_map(|id| self.wrapper(*id)).collect();
+            let is_ready = |wrapper: &&Wrapper| found.iter().all(|inner| wrapper.lock.head() != Some(inner.id));
+            for wrapper in found.iter().filter(is_ready) {
+                open.retain(|id| *id != wrapper.id);
+                self.describe_wrapper(wrapper, &guards);
+            }
+        }
+    }
+
+    fn describe_wrapper(&mut self, wrapper: &Wrapper, guards: &HashSet<TypeId>) {
+        let mut methods = self.wrapped_methods(wrapper, guards);
+        methods.retain(|(method, model)| self.says_all(*method, *model, guards));
+        let is_own = self.field_types(wrapper.id).contains(&(wrapper.field, wrapper.lock.clone()));
+        let inner = wrapper.lock.head().map(|lock| self.type_data(lock).model).filter(|_| is_own);
+        // What points to its lock shares it with its clones: it is no lock of its own.
+        let inner = inner.filter(|inner| inner.family.is_some());
+        // Beside another lock the field keeps its name, by which the type's own methods order the two.
+        let is_lock = |(_, ty): &&(Name, Ty)| self.derefs(ty).any(|at| self.is_lock(&at));
+        let stands_for_it = inner.is_some() && self.field_types(wrapper.id).iter().filter(is_lock).count() == 1;
+        if methods.is_empty() || !(stands_for_it || self.is_known_wrapper(wrapper.id)) {
+            return;
+        }
+        if stands_for_it {
+            self.wrappers.insert(wrapper.id, wrapper.field);
+        }
+        if let Some(TypeModel { family, reentrant, reader_preferring, .. }) = inner {
+            let model = &mut self.types[wrapper.id.0 as usize].model;
+            *model = TypeModel { family: model.family.or(family), reentrant, reader_preferring, ..*model };
+        }
+        for (method, model) in methods {
+            self.fns[method.0 as usize].model.acquire = Some(model);
+        }
+    }
+
+    /// Whether an acquisition stands for all that a method does. A lock that waits by means of its own may only try the
+    /// wrapped one, and no `Drop` is known to run for what an awaited acquisition gives.
+    fn says_all(&self, method: FnId, model: AcquireModel, guards: &HashSet<TypeId>) -> bool {
+        let data = self.fn_data(method);
+        match data.model.acquire {
+            Some(by_name) => by_name.is_try || !model.is_try,
+            None => !data.is_async || self.given(method, guards).is_none_or(|guard| !self.is_dropped_by_hand(guard)),
+        }
+    }
+
+    fn is_known_wrapper(&self, id: TypeId) -> bool {
+        self.wrappers.contains_key(&id) || self.type_data(id).model.family.is_some()
+    }
+
+    /// Whether a type is a generic struct of the workspace with a method that is named as an acquisition.
+    fn may_wrap(&self, id: TypeId) -> bool {
+        let data = self.type_data(id);
+        let is_generic = matches!(&data.shape, Shape::Struct(def) if !def.generics.params.is_empty());
+        let is_modelled = || {
+            let krate = self.module(data.module).krate;
+            self.is_model_type(id) || self.own_libraries.iter().any(|(own, _)| *own == krate)
+        };
+        let mut names = self.impls_of_type(id).flat_map(|own| own.fns.keys());
+        is_generic && !is_modelled() && names.any(|name| acquires(name).is_some())
+    }
+
+    /// Whether a pointer of the workspace releases something by hand, or has a guard in it.
+    fn may_be_guard(&self, id: TypeId) -> bool {
+        let has_guard = |ty: &Ty| self.is_guard(ty) || ty.args().iter().any(|arg| self.is_guard(arg));
+        self.is_dropped_by_hand(id) || self.field_types(id).iter().any(|(_, ty)| has_guard(ty))
+    }
+
+    /// A type with its only field that leads to a lock of a parameter.
+    fn wrapper(&self, id: TypeId) -> Option<Wrapper> {
+        let is_lock = |at: &Ty| {
+            let is_wrapper = matches!(at, Ty::Adt(id, _) if self.wrappers.contains_key(id));
+            self.locks_a_param(at) == Some(true)
+                || (is_wrapper && at.args().iter().any(|arg| matches!(arg, Ty::Param(..))))
+        };
+        let fields = self.field_types(id).into_iter();
+        let mut locks =
+            fields.filter_map(|(field, ty)| Some(Wrapper { id, field, lock: self.derefs(&ty).find(is_lock)? }));
+        locks.next().filter(|_| locks.next().is_none())
+    }
+
+    /// The fields of a type that are compiled, with its parameters standing for themselves.
+    pub(super) fn field_types(&self, id: TypeId) -> Vec<(Name, Ty)> {
+        let data = self.type_data(id);
+        let mut scope = TypeScope::of_module(data.module);
+        self.declare_params(data.generics(), &mut scope);
+        let fields = data.fields().filter(|field| self.predicate_holds(data.module, field.cfg.as_ref()));
+        fields.map(|field| (field.name, self.lower(&field.ty, &scope))).collect()
     }
 
     /// Whether a field is the lock that its type wraps.
@@ -29,13 +130,7 @@ impl Index {
         if def.generics.params.is_empty() || self.is_model_type(id) || !self.locks_by_method(id) {
             return None;
         }
-        let mut scope = TypeScope::of_module(data.module);
-        self.declare_params(&def.generics, &mut scope);
-        let fields = def.fields.iter().filter(|field| self.predicate_holds(data.module, field.cfg.as_ref()));
-        let mut content = fields.filter_map(|field| {
-            let ty = self.lower(&field.ty, &scope);
-            (!self.is_phantom(&ty)).then_some((field.name, ty))
-        });
+        let mut content = self.field_types(id).into_iter().filter(|(_, ty)| !self.is_phantom(ty));
         let (name, ty) = content.next()?;
         (content.next().is_none() && self.is_lock_of_param(ty)).then_some(name)
     }

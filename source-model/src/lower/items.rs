@@ -242,8 +242,12 @@ impl Lowerer {
         let head = Head::new("".into(), &def.attrs, &words, def.impl_token.span, def.brace_token.span.close());
         let mut items = Vec::with_capacity(def.items.len());
         self.impl_members(&def.items, &mut items);
+        let generics = types::generics(&def.generics);
+        if def.trait_.is_none() && !generics.params.is_empty() {
+            super::guard_givers::show_guard_givers(&generics, &mut items);
+        }
         head.item(ItemKind::Impl(Arc::new(ImplDef {
-            generics: types::generics(&def.generics),
+            generics,
             of_trait: def.trait_.as_ref().map(|(path, _)| types::lower_path(path)),
             self_ty: types::lower(&def.self_ty),
             items,

@@ -8,6 +8,7 @@ pub(crate) mod expand;
 mod exprs;
 mod formats;
 mod generators;
+mod guard_givers;
 mod item_macros;
 mod items;
 mod lists;

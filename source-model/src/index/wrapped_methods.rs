@@ -1,0 +1,132 @@
+//! Methods of wrappers that do no more than acquire the wrapped lock and give its guard, or one around it.
+//!
+//! They are acquisitions where they are called, in the way of the library's operation in their bodies. Those bodies are
+//! part of their file's signature (`lower/guard_givers.rs`). Any other method stays a call that is followed.
+
+use rustc_hash::FxHashSet as HashSet;
+
+use super::{Index, Owner};
+use crate::ir::{Expr, ExprKind, Name};
+use crate::models::{AcquireModel, GuardModel, WrappedLock};
+use crate::types::{FnId, Ty, TypeId};
+use crate::walk::{in_block, parts};
+
+/// Methods that call one another are followed this far.
+const MAX_DEPTH: u32 = 4;
+
+/// A type with the field that holds its lock.
+pub(super) struct Wrapper {
+    pub(super) id: TypeId,
+    pub(super) field: Name,
+    /// The type of that lock, behind any pointer.
+    pub(super) lock: Ty,
+}
+
+/// An acquisition in a body, and whether it is awaited.
+type Operation = (AcquireModel, bool);
+
+impl Index {
+    /// The methods of a wrapper that are acquisitions. `guards` are the workspace's own.
+    pub(super) fn wrapped_methods(&self, wrapper: &Wrapper, guards: &HashSet<TypeId>) -> Vec<(FnId, AcquireModel)> {
+        let own = self.impls_of_type(wrapper.id).filter(|own| own.of_trait.is_none()).flat_map(|own| own.fns.values());
+        let giving = own.filter(|method| self.is_shared(**method) && self.given(**method, guards).is_some());
+        let mut methods: Vec<(FnId, AcquireModel)> =
+            giving.filter_map(|method| Some((*method, self.operation_of(wrapper, *method, 0)?))).collect();
+        methods.sort_unstable_by_key(|(method, _)| *method);
+        methods
+    }
+
+    /// The one way in which a method acquires. One that tries and also waits, waits.
+    fn operation_of(&self, wrapper: &Wrapper, method: FnId, depth: u32) -> Option<AcquireModel> {
+        let data = self.fn_data(method);
+        if depth > MAX_DEPTH || self.runs_callers_code(method) {
+            return None;
+        }
+        let body = data.def.body.as_ref()?.shown()?;
+        let mut found = Vec::new();
+        in_block(&body).into_iter().try_for_each(|expr| self.operations(wrapper, expr, depth, &mut found))?;
+        let (model, is_async) = *found.iter().find(|(model, _)| !model.is_try).or(found.first())?;
+        let is_alike = |(other, _): &Operation| other.mode == model.mode;
+        (is_async == data.is_async && found.iter().all(is_alike)).then_some(model)
+    }
+
+    /// Whether a method is given closures or guards, or may call the workspace's methods of what is guarded.
+    fn runs_callers_code(&self, method: FnId) -> bool {
+        let data = self.fn_data(method);
+        let Owner::Impl(owner) = data.owner else { return true };
+        let scope = self.fn_scope(data, None);
+        let has_own_bound = |name: &Name| {
+            let Some(Ty::Param(_, bounds)) = scope.generic(name) else { return false };
+            bounds.iter().filter_map(|bound| bound.of_trait).any(|of_trait| self.is_own_trait(of_trait))
+        };
+        self.impls[owner as usize].def.generics.params.iter().any(|param| has_own_bound(&param.name))
+            || data.def.params.iter().any(|param| self.may_hold_guard(&self.lower(&param.ty, &scope)))
+    }
+
+    /// Collects the acquisitions of the wrapped lock; `None` where one is not understood, or a static is locked too.
+    fn operations(&self, wrapper: &Wrapper, expr: &Expr, depth: u32, into: &mut Vec<Operation>) -> Option<()> {
+        if let ExprKind::MethodCall { receiver, method, args, .. } = &expr.kind {
+            match &plain(receiver).kind {
+                ExprKind::Field { base, name } if is_self(base) && *name == wrapper.field => {
+                    into.extend(self.operation_on(&wrapper.lock, method));
+                }
+                _ if is_self(receiver) => {
+                    let own = self.impls_of_type(wrapper.id).find_map(|own| own.fns.get(method).copied());
+                    if let Some(own) = own.filter(|own| self.is_shown(*own)) {
+                        into.push((self.operation_of(wrapper, own, depth + 1)?, self.fn_data(own).is_async));
+                    }
+                }
+                _ if args.is_empty() && is_global(receiver) && matches!(method.as_str(), "lock" | "read" | "write") => {
+                    return None;
+                }
+                _ => {}
+            }
+        }
+        parts(expr).into_iter().try_for_each(|part| self.operations(wrapper, part, depth, into))
+    }
+
+    fn is_shown(&self, method: FnId) -> bool {
+        self.fn_data(method).def.body.as_ref().is_some_and(|body| body.is_shown())
+    }
+
+    /// The acquisition that a method of the wrapped lock is.
+    fn operation_on(&self, lock: &Ty, method: &Name) -> Option<Operation> {
+        let found = self.method(lock, method)?;
+        let data = self.fn_data(found.function);
+        let model = data.model.acquire?;
+        let result = self.result_type(data, &self.fn_scope(data, Some(&found.self_ty)), None);
+        let is_async = self.is_future(&result);
+        let wraps = model.wraps.or_else(|| {
+            let output = if is_async { self.awaited(&result) } else { result };
+            Some(WrappedLock { lock: found.self_ty.head()?, guard: self.guard_within(&output)? })
+        })?;
+        Some((AcquireModel { wraps: Some(wraps), ..model }, is_async))
+    }
+
+    fn guard_within(&self, ty: &Ty) -> Option<GuardModel> {
+        self.type_data(ty.head()?).model.guard.or_else(|| self.guard_within(ty.args().first()?))
+    }
+}
+
+/// An expression without the steps that lead to the same object.
+fn plain(expr: &Expr) -> &Expr {
+    match &expr.kind {
+        ExprKind::Ref(base) | ExprKind::Deref(base) => plain(base),
+        ExprKind::MethodCall { receiver, method, .. } if method == "clone" || method == "as_ref" => plain(receiver),
+        _ => expr,
+    }
+}
+
+fn is_self(expr: &Expr) -> bool {
+    matches!(&expr.kind, ExprKind::Path(path) if path.segments.len() == 1 && path.segments[0].name == "self")
+}
+
+/// Whether a receiver is reached from a static, or from what a function gives.
+fn is_global(expr: &Expr) -> bool {
+    match &plain(expr).kind {
+        ExprKind::Path(path) => path.segments.last().is_some_and(|last| last.name.starts_with(char::is_uppercase)),
+        ExprKind::Field { base, .. } | ExprKind::MethodCall { receiver: base, .. } => is_global(base),
+        ExprKind::Call { .. } => true,
+        _ => false,
+    }
+}

@@ -1,0 +1,39 @@
+//! Methods that may give a guard of their type's parameter, judged by their heads. The index reads their bodies, so these
+//! belong to the signature of their file.
+
+use std::sync::Arc;
+
+use crate::ir::{Generics, Item, ItemKind, Name, Segment, TypeRef};
+
+/// Words in the names of methods that acquire.
+const ACQUIRING: [&str; 3] = ["lock", "read", "write"];
+
+/// Shows the bodies of such methods among the members of an inherent impl.
+pub(super) fn show_guard_givers(generics: &Generics, members: &mut [Item]) {
+    for member in members {
+        if let ItemKind::Fn(def) = &mut member.kind
+            && def.self_param.as_ref().is_some_and(|receiver| !receiver.mutable)
+            && may_be_guard(generics, member.name, &def.ret)
+            && let Some(body) = &mut Arc::make_mut(def).body
+        {
+            body.show();
+        }
+    }
+}
+
+fn may_be_guard(generics: &Generics, method: Name, ty: &TypeRef) -> bool {
+    let Some(last) = last_segment(ty) else { return false };
+    let is_param =
+        |arg: &TypeRef| last_segment(arg).is_some_and(|arg| generics.params.iter().any(|own| own.name == arg.name));
+    let is_named = || last.name.contains("Guard") || ACQUIRING.iter().any(|word| method.contains(word));
+    let is_around = last.name == "Option" || last.name.ends_with("Result");
+    (!is_around && last.args.iter().any(is_param) && is_named())
+        || (is_around && last.args.first().is_some_and(|arg| may_be_guard(generics, method, arg)))
+}
+
+fn last_segment(ty: &TypeRef) -> Option<&Segment> {
+    match ty {
+        TypeRef::Path(path) => path.segments.last(),
+        _ => None,
+    }
+}
