@@ -16,13 +16,13 @@ impl Drop for Ticket {
 impl Ticket { fn void(mut self) -> Option<OwnedSemaphorePermit> { self.permit.take() } }
 ";
 
-/// The number of places at which the methods of the depot wait for themselves.
+/// The number of deadlocks among the methods of the depot.
 fn found(methods: &str) -> usize {
     let text = format!("{SUPPORT}\nimpl Depot {{ {methods} }}\n");
     let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &text));
     assert_eq!(workspace.coverage().unparsed, []);
     let findings = run(&workspace, &LockGraph::build(&workspace), &Config::default()).findings;
-    findings.iter().filter(|finding| finding.lint.id == "reentrant-lock").count()
+    findings.iter().filter(|finding| ["reentrant-lock", "lock-order-inversion"].contains(&finding.lint.id)).count()
 }
 
 fn found_in_pause(pause: &str) -> usize {

@@ -1350,7 +1350,7 @@ fn f() {
 }
 
 #[test]
-fn guards_that_come_out_of_a_call_together_are_not_told_apart() {
+fn guards_that_come_out_of_a_call_are_told_apart_in_a_tuple_and_not_in_a_struct() {
     check(
         "
 struct Both<'a> { shelf: MutexGuard<'a, Shelf>, desk: MutexGuard<'a, u32> }
@@ -1364,7 +1364,7 @@ fn f(d: &Depot) {
                  //^^^^^ acquires d.desk by two
     drop(b);
     at();
-  //^^ maybe d.shelf from two, maybe d.desk from two
+  //^^ held d.shelf from two
     drop(a);
     at();
   //^^ free

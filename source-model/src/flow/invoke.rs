@@ -248,7 +248,7 @@ impl Builder<'_> {
     fn let_go(&mut self, site: &Site<'_>, values: &[Value], span: Span) {
         let model = self.index.fn_data(site.function).model;
         if model.drops {
-            values.iter().filter_map(|value| value.owner).for_each(|slot| self.op(Op::Drop { slot }));
+            values.iter().flat_map(Value::slots).for_each(|slot| self.op(Op::Drop { slot }));
         }
         if model.clear || model.drops {
             self.drop_content(site, values, span);

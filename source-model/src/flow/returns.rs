@@ -109,7 +109,10 @@ impl Flow<'_> {
         let mut tokens = Vec::new();
         for returned in self.summaries.returned(target) {
             let acquisition = substitute(&returned.acquisition, args, as_called(self.body.id, target));
-            let step = ChainStep { span: call.span, item: self.body.item, callee: self.summaries.item(target) };
+            // A closure's guard comes by way of the function that was given the closure.
+            let given_to = call.path.filter(|_| call.given.yielding.contains(&target));
+            let callee = given_to.unwrap_or_else(|| self.summaries.item(target));
+            let step = ChainStep { span: call.span, item: self.body.item, callee };
             let chain = std::iter::once(step).chain(returned.chain.iter().cloned()).collect();
             let by_choice = n_choices > 1;
             tokens.push((position(self.known.len()), returned.must && !by_choice, returned.part));
