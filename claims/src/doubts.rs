@@ -64,11 +64,15 @@ impl Inquiry<'_, '_> {
             let fits = |call: &str| Callee::of(subject).is_some_and(|callee| callee.fit(call) == Fit::Yes);
             return assumed().any(|about| matches!(about, Assumed::Call(call) if fits(call)));
         };
+        predicate.value_given(&|part| self.assumes_off(part) || *part == CfgExpr::Flag("test".to_owned()))
+            == Some(false)
+    }
+
+    /// True if somebody vouches that this very predicate is off.
+    pub(crate) fn assumes_off(&self, predicate: &CfgExpr) -> bool {
         let plain = |text: &str| text.replace([' ', '"'], "");
-        let is_off = |part: &CfgExpr| {
-            assumed().any(|about| matches!(about, Assumed::Cfg(own) if plain(own) == plain(&part.to_string())))
-        };
-        predicate.value_given(&|part| is_off(part) || *part == CfgExpr::Flag("test".to_owned())) == Some(false)
+        let is_it = |own: &str| plain(own) == plain(&predicate.to_string());
+        self.assumes.iter().any(|assume| matches!(&assume.about, Assumed::Cfg(own) if is_it(own)))
     }
 
     fn is_read_elsewhere(&self, subject: &Subject) -> bool {

@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 
 use interlock_lints::{Certainty, Level};
-use interlock_source::{BodyId, Function, Goal, Held, Point, PointKind, Question, SymbolPattern};
+use interlock_source::{BodyId, CfgExpr, Function, Goal, Held, LockClass, Point, PointKind, Question, SymbolPattern};
 
 use crate::checks::call_absent_under_lock::may_be;
 use crate::checks::lint_absent::{REENTRIES, locks_of, touches};
@@ -12,6 +12,9 @@ use crate::doubts::Inquiry;
 use crate::nearest::last_two_segments;
 use crate::outcome::{Evidence, Status};
 use crate::{Change, CheckKind, Claim, check, subject};
+
+/// Words of a text that may be the name of one lock.
+const MAX_WORDS: usize = 4;
 
 /// The remarks on a check's surroundings.
 #[derive(Debug, Default)]
@@ -31,6 +34,7 @@ impl Neighbours {
         self.add_twins(inquiry, kind, &functions);
         self.add_callees_guards(inquiry, kind, &functions);
         self.add_callers_guards(inquiry, kind, &functions);
+        self.add_rings(inquiry, kind, &functions);
         let scope = claim.scope.iter().flat_map(|symbol| inquiry.analysis.workspace.find_functions(&symbol.pattern));
         self.add_findings(inquiry, kind, &functions.iter().copied().chain(scope).collect::<Vec<_>>());
     }
@@ -103,6 +107,60 @@ impl Neighbours {
                 self.doubts.insert(format!("the title names `{word}`, and no check looks at it"));
             }
         }
+    }
+
+    /// Looks for a lock that the title or the root cause names in words ("the raft node"), where they name none of the checks'.
+    pub(crate) fn add_described_lock(&mut self, inquiry: &Inquiry<'_, '_>, claim: &Claim) {
+        let text = format!("{} {}", claim.title, claim.root_cause.as_deref().unwrap_or_default()).to_lowercase();
+        let words: Vec<&str> = text.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty()).collect();
+        let phrases: BTreeSet<String> =
+            (1..=MAX_WORDS).flat_map(|n| words.windows(n)).map(|some| some.join("_")).collect();
+        let last = |path: &str| path.rsplit("::").next().unwrap_or_default().to_lowercase();
+        let checked: Vec<String> = claim.checks.iter().filter_map(|check| check.kind.lock()).map(last).collect();
+        if checked.is_empty() || checked.iter().any(|name| phrases.contains(name)) {
+            return;
+        }
+        let described = inquiry.analysis.locks().keys().find(|class| match class {
+            LockClass::Field { field, .. } => field.contains('_') && phrases.contains(field.as_str()),
+            _ => false,
+        });
+        let doubt = |class| {
+            format!("the claim speaks of `{class}`, and its checks of `{}`: name that lock in the title", checked[0])
+        };
+        self.doubts.extend(described.map(doubt));
+    }
+
+    /// Looks for a feature that is assumed to be off, though a plain `cargo build` has it and no build of the manifest does.
+    pub(crate) fn add_default_features(&mut self, inquiry: &Inquiry<'_, '_>) {
+        for off @ (package, feature) in inquiry.builds[0].default_features_off() {
+            let predicate = CfgExpr::KeyValue("feature".to_owned(), feature.to_owned());
+            let is_unread =
+                || inquiry.builds.iter().all(|build| build.default_features_off().any(|other| other == off));
+            if inquiry.assumes_off(&predicate) && is_unread() {
+                self.doubts.insert(format!(
+                    "`{feature}` is assumed to be off, but is a default feature of `{package}`: add a `[[target.build]]` that has it"
+                ));
+            }
+        }
+    }
+
+    /// Looks for a ring of lock orders through the check's lock and its functions: waiting for another lock is waiting for
+    /// whoever holds that.
+    fn add_rings(&mut self, inquiry: &Inquiry<'_, '_>, kind: &CheckKind, functions: &[&Function]) {
+        let CheckKind::LockNotAcquiredWhile { lock, .. } = kind else { return };
+        let Ok(lock) = subject::lock(inquiry.analysis, lock) else { return };
+        let lock = lock.lock.class.to_string();
+        let findings = inquiry.analysis.findings().map(|(finding, _)| finding);
+        let rings =
+            findings.filter(|finding| finding.lint.id == "lock-order-inversion" && finding.locks.contains(&lock));
+        let mut open = rings.filter(|ring| touches(ring, functions) && !inquiry.vouches_for(&ring.primary.item));
+        self.doubts.extend(open.next().map(|ring| {
+            format!(
+                "the holder may wait for a task that waits for its lock: {}{}",
+                ring.message,
+                advice(&ring.primary.item)
+            )
+        }));
     }
 
     /// Runs the check on functions and locks whose type and name are the same.

@@ -1,7 +1,7 @@
 //! Each rule of `docs/doubts.md`: code that comes back to a lock on a hidden way, and its twin that takes another lock.
 
 use interlock_claims::{ClaimResult, ControlMode, Manifest, Status, Verdict, run_builds};
-use interlock_source::{Edition, Sources, Workspace};
+use interlock_source::{Edition, LoadOptions, Sources, Workspace};
 
 const NODE: &str = "
 use std::sync::{Arc, LazyLock, Mutex, MutexGuard, mpsc};
@@ -26,11 +26,14 @@ with = 'let again = node.log.lock();'
 ";
 
 fn decide(text: &str, claim: &str) -> ClaimResult {
+    decide_in(&Workspace::analyse(Sources::of_text("example", Edition::E2021, text)), claim)
+}
+
+fn decide_in(workspace: &Workspace, claim: &str) -> ClaimResult {
     let manifest = format!("[target]\npath = '.'\n[[claim]]\nid = 'c'\ntitle = 't'\n{claim}");
     let manifest = Manifest::parse("audit.toml", &manifest).unwrap_or_else(|error| panic!("{error}"));
-    let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, text));
     assert_eq!(workspace.coverage().unparsed, []);
-    run_builds(&manifest, &[&workspace], ControlMode::Run, &mut |_| ()).claims.remove(0)
+    run_builds(&manifest, &[workspace], ControlMode::Run, &mut |_| ()).claims.remove(0)
 }
 
 /// `LOCK` in `body` stands for the statements that acquire the guard; without it they come first.
@@ -326,4 +329,61 @@ fn a_constant_argument_may_keep_a_call_from_running() {
         passes("kind = 'call-present'\ncall = 'Node::touch'", &body)
     };
     assert!(is_present("is_idle") && !is_present("false"));
+}
+
+#[test]
+fn a_wait_for_a_lock_whose_holder_waits_for_ours_is_a_doubt() {
+    let relay = |then: &str| {
+        let items = format!("pub fn relay(node: &Node) {{ let other = node.other.lock().unwrap(); {then} }}");
+        program("log", &items, "drop(node.other.lock());")
+    };
+    check_doubt(&relay("node.touch();"), NO_REENTRY, "may wait for a task that waits for its lock");
+    assert_eq!(decide(&relay("drop(other); node.touch();"), NO_REENTRY).verdict, Verdict::Verified);
+}
+
+#[test]
+fn a_claim_that_speaks_of_another_lock_than_its_check_is_a_doubt() {
+    let items = "pub struct Peer { raft_node: Mutex<u8> } pub fn step(peer: &Peer) { drop(peer.raft_node.lock()); }";
+    let text = program("log", items, "");
+    let claim = |cause: &str| format!("root_cause = '{cause}'\n{NO_REENTRY}");
+    check_doubt(&text, &claim("It locked the raft node twice"), "speaks of `example::Peer::raft_node`");
+    assert_eq!(decide(&text, &claim("It locked the log of the raft node twice")).verdict, Verdict::Verified);
+}
+
+#[test]
+fn a_default_feature_cannot_be_assumed_away() {
+    let verdict = |default: &str| {
+        let root = std::env::temp_dir().join(format!("interlock-default-{default}-{}", std::process::id()));
+        let features = format!("default = ['{default}']\nfull = ['eager']\neager = []\nplain = []");
+        let package = format!("[package]\nname = 'example'\nedition = '2021'\n[workspace]\n[features]\n{features}");
+        std::fs::create_dir_all(root.join("src")).expect("a temporary folder");
+        std::fs::write(root.join("Cargo.toml"), package).expect("a temporary file");
+        let text = program("log", "", "#[cfg(feature = \"eager\")] node.touch();");
+        std::fs::write(root.join("src/lib.rs"), text).expect("a temporary file");
+        let options =
+            LoadOptions { dir: root.clone(), offline: true, no_default_features: true, ..LoadOptions::default() };
+        let workspace = Workspace::load(&options).expect("the crate loads");
+        let verdict = decide_in(&workspace, &assuming("cfg = 'feature = \"eager\"'")).verdict;
+        std::fs::remove_dir_all(&root).expect("the folder is ours");
+        verdict
+    };
+    assert!(matches!(verdict("full"), Verdict::Inconclusive(why) if why.contains("is a default feature")));
+    assert_eq!(verdict("plain"), Verdict::Verified);
+}
+
+#[test]
+fn a_guard_that_is_sent_lives_on_in_the_channel() {
+    let sends = |sent: &str| {
+        let channel = "let (sender, receiver) = tokio::sync::oneshot::channel();";
+        program("log", "", &format!("{channel} let _ = sender.send({sent}); node.touch(); drop(receiver);"))
+    };
+    check_doubt(&sends("log"), NO_REENTRY, "may keep a guard");
+    assert_eq!(decide(&sends("drop(log)"), NO_REENTRY).verdict, Verdict::Verified);
+}
+
+#[test]
+fn erased_values_behind_a_guard_may_be_of_any_type() {
+    let items = "impl Drop for Handle { fn drop(&mut self) { self.0.touch(); } }
+        static LEASES: Mutex<Vec<Box<dyn Send>>> = Mutex::new(Vec::new());";
+    check_twins(items, "LEASES.lock().unwrap().clear();");
 }

@@ -107,6 +107,8 @@ pub struct Package {
     pub dependencies: Vec<Dependency>,
     /// The features that are on.
     pub features: BTreeSet<String>,
+    /// The features that `default` turns on within the package, whether they are on or not.
+    pub default_features: BTreeSet<String>,
     /// Its targets: library first, then by kind and name.
     pub targets: Vec<Target>,
     /// Whether nobody outside the workspace can depend on it: it may not be published, or lacks the description without
@@ -336,10 +338,11 @@ fn finish(draft: Draft, options: &LoadOptions) -> Project {
     let dependencies: Vec<_> =
         draft.packages.iter().map(|package| dependencies(package, &draft.packages, options)).collect();
     let mut packages = Vec::new();
-    for (package, dependencies) in draft.packages.into_iter().zip(dependencies) {
+    for (mut package, dependencies) in draft.packages.into_iter().zip(dependencies) {
         let targets = targets(&package, options, &mut notes);
+        let default_features = features::defaults(&mut package);
         let PackageDraft { name, id, manifest, features_on: features, is_internal, .. } = package;
-        packages.push(Package { name, id, manifest, dependencies, features, targets, is_internal });
+        packages.push(Package { name, id, manifest, dependencies, features, default_features, targets, is_internal });
     }
     let given = options.target_directory.clone().or(draft.target_directory);
     let target_directory = given.unwrap_or_else(|| draft.root.join("target"));

@@ -200,6 +200,14 @@ impl Workspace {
         self.sources.crates.iter().any(|source| source.name == krate && source.cfg.matches(predicate))
     }
 
+    /// The default features that are off here, each with its package.
+    pub fn default_features_off(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.sources.project.packages.iter().flat_map(|package| {
+            let off = package.default_features.difference(&package.features);
+            off.map(|feature| (package.name.as_str(), feature.as_str()))
+        })
+    }
+
     /// The models that the user wrote.
     #[must_use]
     pub fn user_models(&self) -> &[crate::UserModel] {

@@ -89,10 +89,10 @@ impl<'m> Checked<'m> {
             checks.extend(outcomes.reduce(Outcome::and).map(|outcome| CheckResult { check: check.clone(), outcome }));
         }
         if checks.iter().all(|check| check.outcome.status == Status::Pass) {
-            neighbours.add_title(
-                &Inquiry { analysis: &builds[0], assumes: &assumed, builds: &workspaces, trail: &trail },
-                claim,
-            );
+            let inquiry = Inquiry { analysis: &builds[0], assumes: &assumed, builds: &workspaces, trail: &trail };
+            neighbours.add_title(&inquiry, claim);
+            neighbours.add_described_lock(&inquiry, claim);
+            neighbours.add_default_features(&inquiry);
         }
         let (remarks, doubts) = (neighbours.twins.into_iter().collect(), neighbours.doubts.into_iter().collect());
         Checked { claim, checks, trail: trail.into_inner(), controls: Vec::new(), remarks, doubts, assumed }

@@ -1,6 +1,8 @@
 //! Which features are on: the requested and default ones, those that binaries require, what they turn on, and what
 //! members ask of each other.
 
+use std::collections::BTreeSet;
+
 use super::{LoadError, LoadOptions, PackageDraft, TargetKind};
 
 /// Turns features on until nothing changes, over all members at once as a build of the workspace would.
@@ -19,6 +21,13 @@ pub(super) fn turn_on(packages: &mut [PackageDraft], options: &LoadOptions) -> R
     // Ends: every round but the last turns at least one feature on, and their number is finite.
     while spread(packages, options) {}
     Ok(())
+}
+
+/// The features that `default` turns on within a package.
+pub(super) fn defaults(package: &mut PackageDraft) -> BTreeSet<String> {
+    let on = std::mem::take(&mut package.features_on);
+    turn_on_in(package, "default");
+    std::mem::replace(&mut package.features_on, on)
 }
 
 /// Turns on what the binaries of a package require: they are what it is built for, and so is the code behind these features.

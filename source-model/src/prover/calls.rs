@@ -192,7 +192,13 @@ impl Cursor<'_> {
         let index = self.index();
         let is_container = |ty: &Ty| !matches!(ty, Ty::Ref(_)) && ty.head().is_none_or(|id| index.is_model_type(id));
         let innermost = index.derefs(&first.value.ty).last().filter(is_container);
-        innermost.iter().for_each(|ty| first.used_as(ty, Use::Drop, leads));
+        let Some(innermost) = innermost else { return };
+        first.used_as(&innermost, Use::Drop, leads);
+        // Anybody may have filled a container that is reached through a guard or a reference.
+        if index.derefs(&first.value.ty).any(|ty| index.is_guard(&ty) || matches!(ty, Ty::Ref(_))) {
+            let function = Some(self.lowered.function);
+            Walk { index, used: Use::Drop, origin: Origin::Stored, function, class: None }.through(&innermost, leads);
+        }
     }
 
     /// Adds a use of the operands that the callee's signature says too little of.

@@ -34,6 +34,10 @@ impl Cursor<'_> {
             || self.path().is_some_and(|path| path.contains("ManuallyDrop"));
         for operand in self.operands().take(n_operands) {
             let index = self.index();
+            // A channel keeps what it is sent, though its error could give that back.
+            let is_sent = self.declaration().is_some_and(|data| data.is_model && data.name.contains("send"));
+            let sent = self.guard_in(&operand.value.ty).filter(|_| is_sent && operand.is_moved());
+            leads.extend(sent.map(|ty| Lead::Escapes(Escaped::Typed(ty))));
             // A method that is not known may take an iterator by value.
             let is_taken = self.callee.is_some()
                 && self.declaration().is_none()

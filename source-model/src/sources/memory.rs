@@ -63,6 +63,7 @@ fn project(name: &str, root: PathBuf) -> Project {
             .map(|krate| Dependency { extern_name: krate.into(), crate_name: krate.into() })
             .collect(),
         features: BTreeSet::new(),
+        default_features: BTreeSet::new(),
         targets: Vec::new(),
         is_internal: false,
     };
