@@ -137,6 +137,12 @@ fn returns_after_read(workspace: &Workspace, read: &Effect, later: &Effect) -> b
         && workspace.digest_text(between).split(' ').any(|word| word == "return")
 }
 
+/// True if a `Drop` acquires the lock, and it runs within a callee: the holder's own code does not show that the value goes.
+pub(crate) fn is_dropped_by_callee(effect: &Effect) -> bool {
+    effect.assumed == Some(Assumption::Dropped)
+        && effect.chain.first().is_some_and(|call| !call.callee.ends_with("::drop"))
+}
+
 /// Whether one of two acquisitions excludes the other.
 pub(crate) fn exclusive_on_either_side(first: &Acquisition, second: &Acquisition) -> bool {
     first.mode == Mode::Exclusive || second.mode == Mode::Exclusive
@@ -150,7 +156,11 @@ impl Reentry<'_> {
         let is_open = path.is_some_and(|path| !path.is_exact());
         let are_calls = !self.held.chain.is_empty() && !self.effect.chain.is_empty();
         let is_far = self.effect.assumed.is_some() && self.effect.chain.len() > MAX_CALLS;
-        if is_far || self.n_doubts > 1 || (is_open && are_calls) { Level::Note } else { Level::Deny }
+        if is_far || is_dropped_by_callee(&self.effect) || self.n_doubts > 1 || (is_open && are_calls) {
+            Level::Note
+        } else {
+            Level::Deny
+        }
     }
 
     /// The step that shows where the lock is held.

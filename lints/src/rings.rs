@@ -8,6 +8,7 @@ use interlock_source::{
     Projection, Root, Span, Wait, Workspace,
 };
 
+use crate::context::is_dropped_by_callee;
 use crate::finding::place;
 use crate::gates::{Guarded, gate_between};
 use crate::holders::Holders;
@@ -64,6 +65,7 @@ enum Receiver {
 }
 
 const AT_ONE_TIME: &str = "both places run at the same time";
+const TWO_RUNS: &str = "the one function that leads to both places runs twice at once";
 const SAME_OBJECTS: &str = "both places mean the same objects";
 
 /// Every ring of the workspace, as its surest witnesses show it. Those that acquire their lock at some places are left out.
@@ -154,6 +156,7 @@ impl Search<'_> {
         let is_given = |witness: &Witness| self.workspace.is_given_away(witness.body);
         let run_together = |one: &Witness, other: &Witness| match self.beside(one, other) {
             Fit::Surely => true,
+            Fit::Perhaps(TWO_RUNS) => certainty == Certainty::Assumed(TWO_RUNS.to_owned()),
             Fit::Perhaps(AT_ONE_TIME) => is_given(one) || is_given(other),
             _ => false,
         };
@@ -184,7 +187,7 @@ impl Search<'_> {
         };
         match witness.acquired.assumed {
             Some(Assumption::TraitDispatch) => true,
-            Some(Assumption::Dropped) => !has_one_owner(witness),
+            Some(Assumption::Dropped) => !has_one_owner(witness) || is_dropped_by_callee(&witness.acquired),
             _ => !has_one_owner(witness) && is_new(&witness.acquired.acquisition.lock),
         }
     }
@@ -274,6 +277,7 @@ impl Search<'_> {
                 Fit::Perhaps("two objects of one type share these locks")
             }
             _ if beside == Beside::Perhaps => Fit::Perhaps(AT_ONE_TIME),
+            _ if self.workspace.have_common_dominator(first.body, second.body) => Fit::Perhaps(TWO_RUNS),
             _ => Fit::Surely,
         }
     }

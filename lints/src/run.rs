@@ -8,7 +8,7 @@ use rayon::prelude::*;
 use sha2::{Digest, Sha256};
 
 use crate::rules::RULES;
-use crate::{Certainty, Config, Finding, Level, LintContext, Report, bounds, causes, suppressions};
+use crate::{Certainty, Config, Finding, Level, LintContext, Report, Step, bounds, causes, suppressions};
 
 /// Runs every lint that is not off.
 #[must_use]
@@ -78,12 +78,15 @@ fn for_programs(workspace: &Workspace, finding: Finding) -> Finding {
     }
     let is_alone = ALONE.contains(&finding.lint.id);
     let holder = finding.steps.first().map_or(finding.primary.item.as_str(), |step| step.item());
+    let has_others = finding.steps.iter().any(Step::is_further_holder);
+    // A ring needs all of its parties, unless other places close it too.
+    let parties = finding.steps.iter().filter(|step| step.holds() && !has_others).map(Step::item);
     let mut owners = finding.locks.iter().filter_map(|lock| Some(lock.trim_end_matches("[]").rsplit_once("::")?.0));
     let reason = if is_alone {
         let owner = owners.find(|owner| workspace.is_made_by_nobody(owner));
         let unmade = owner.map(|owner| format!("nobody in this workspace makes a `{owner}`"));
         unmade.or_else(|| workspace.is_run_by_nobody(holder).then(|| "nobody in this workspace runs it".to_owned()))
-    } else if workspace.is_run_by_no_program(holder) {
+    } else if parties.chain([holder]).any(|party| workspace.is_run_by_no_program(party)) {
         Some("no program of this workspace runs it".to_owned())
     } else {
         let owner = owners.find(|owner| workspace.is_made_by_no_program(owner));

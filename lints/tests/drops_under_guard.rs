@@ -1,6 +1,6 @@
 //! A `Drop` that locks, run where a value goes under a guard of the same lock.
 
-use interlock_lints::{Config, run};
+use interlock_lints::{Config, Level, run};
 use interlock_lockgraph::LockGraph;
 use interlock_source::{Edition, Sources, Workspace};
 
@@ -172,4 +172,18 @@ fn what_a_panic_drops_is_not_followed() {
     };
     assert_eq!(found(&body("return;")), 1);
     assert_eq!(found(&body("panic!(\"no rooms\");")), 0);
+}
+
+#[test]
+fn a_drop_within_a_callee_is_a_note() {
+    let levels = |then: &str| {
+        let text = format!(
+            "{SUPPORT} fn visit() {{ let _guest = Guest {{}}; }} pub fn f() {{ let live = LIVE.lock().unwrap(); {then} }}"
+        );
+        let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &text));
+        let findings = run(&workspace, &LockGraph::build(&workspace), &Config::default()).findings;
+        findings.iter().map(|finding| finding.level).collect::<Vec<_>>()
+    };
+    assert_eq!(levels("let _guest = Guest {};"), [Level::Warn]);
+    assert_eq!(levels("visit();"), [Level::Note]);
 }

@@ -150,3 +150,29 @@ fn the_last_block_that_is_on_is_the_value() {
     let text = "pub fn signal() -> impl Future { #[cfg(all())] { async { os::wait().await } HERE } #[cfg(any())] { other() } }";
     check("unawaited-future", text, ["", ";"]);
 }
+
+#[test]
+fn an_empty_field_says_nothing_of_the_guard_beside_it() {
+    let text = "use parking_lot::MutexGuard;
+        struct Both<'a> { own: MutexGuard<'a, u8>, spare: Option<MutexGuard<'a, u8>> }
+        fn both(lock: &Mutex<u8>) -> Both<'_> { Both { own: lock.lock(), spare: None } }
+        pub fn f(lock: &Mutex<u8>) { let both = both(lock); if let None = &both.spare { HERE lock.lock(); } }";
+    check("reentrant-lock", text, ["drop(both);", ""]);
+}
+
+#[test]
+fn a_wrapper_that_does_more_than_acquire_is_followed() {
+    let text = "use parking_lot::MutexGuard;
+        static LOG: Mutex<u8> = Mutex::new(0);
+        fn log() { *LOG.lock() += 1; }
+        pub struct Own<T>(Mutex<T>);
+        impl<T> Own<T> {
+            pub fn lock(&self) -> MutexGuard<'_, T> { self.0.lock() }
+            pub fn logged(&self) -> MutexGuard<'_, T> { log(); self.0.lock() }
+            pub fn slow(&self) -> MutexGuard<'_, T> { self.0.try_lock().unwrap_or_else(|| Mutex::lock(&self.0)) }
+            pub fn lock_if(&self, is_wanted: bool) -> Option<MutexGuard<'_, T>> { if is_wanted { Some(self.0.lock()) } else { None } }
+        }
+        pub fn f(own: &Own<u8>) { HERE; }";
+    check("reentrant-lock", text, ["let log = LOG.lock(); own.lock()", "let log = LOG.lock(); own.logged()"]);
+    check("reentrant-lock", text, ["let g = own.lock(); own.lock_if(false)", "let g = own.lock(); own.slow()"]);
+}

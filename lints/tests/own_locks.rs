@@ -96,3 +96,22 @@ fn what_is_taken_out_of_guarded_data_is_not_the_guard() {
         expect(&both(takes, "drop(job)"), &[ring]);
     }
 }
+
+#[test]
+fn a_method_that_tries_waits_for_nobody() {
+    let twice = |name: &str| {
+        format!(
+            "impl<T> Spin<T> {{ pub fn {name}(&self) -> Option<SpinGuard<'_, T>> {{ self.try_lock() }} }}
+            impl S {{ pub fn f(&self) {{ let a = self.a.lock_irq(); let again = self.a.{name}(); }} }}"
+        )
+    };
+    expect(&twice("write_try_lock"), &[]);
+    expect(&twice("write_lock"), &[("reentrant-lock", &["example::S::a"])]);
+}
+
+#[test]
+fn a_read_that_takes_a_closure_is_not_the_locks_own() {
+    let twice = |argument: &str| format!("pub fn f(l: &RwLock<u8>) {{ let n = l.read({argument}); l.write(); }}");
+    expect(&twice("|n| *n"), &[]);
+    expect(&twice(""), &[("reentrant-lock", &["example::f::l"])]);
+}

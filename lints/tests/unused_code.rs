@@ -10,6 +10,10 @@ use interlock_source::{LoadOptions, Workspace};
 
 /// The level of a double lock in a library, by what its program does.
 fn level(name: &str, main: &str) -> Vec<Level> {
+    levels("reentrant-lock", name, main)
+}
+
+fn levels(lint: &str, name: &str, main: &str) -> Vec<Level> {
     let root = std::env::temp_dir().join(format!("interlock-unused-{name}-{}", std::process::id()));
     let write = |path: &str, text: &str| {
         let path = root.join(path);
@@ -23,10 +27,12 @@ fn level(name: &str, main: &str) -> Vec<Level> {
         "depot/src/lib.rs",
         &format!(
             "use std::sync::Mutex;
-            pub struct Shelf {{ n: Mutex<u8> }}
+            pub struct Shelf {{ n: Mutex<u8>, m: Mutex<u8> }}
             impl Shelf {{
-                pub fn new() -> Shelf {{ Shelf {{ n: Mutex::new(1) }} }}
+                pub fn new() -> Shelf {{ Shelf {{ n: Mutex::new(1), m: Mutex::new(1) }} }}
                 pub fn count(&self) {{ {twice} }}
+                pub fn nm(&self) {{ let n = self.n.lock(); let m = self.m.lock(); }}
+                pub fn mn(&self) {{ let m = self.m.lock(); let n = self.n.lock(); }}
             }}"
         ),
     );
@@ -36,7 +42,7 @@ fn level(name: &str, main: &str) -> Vec<Level> {
     std::fs::remove_dir_all(&root).unwrap();
     let workspace = workspace.unwrap();
     let report = run(&workspace, &LockGraph::build(&workspace), &Config::default());
-    report.findings.iter().filter(|found| found.lint.id == "reentrant-lock").map(|found| found.level).collect()
+    report.findings.iter().filter(|found| found.lint.id == lint).map(|found| found.level).collect()
 }
 
 #[test]
@@ -44,4 +50,16 @@ fn a_double_lock_that_nobody_runs_is_a_note() {
     assert_eq!(level("run", "depot::Shelf::new().count();"), [Level::Deny]);
     assert_eq!(level("not-run", "depot::Shelf::new();"), [Level::Note]);
     assert_eq!(level("not-made", "let count = depot::Shelf::count;"), [Level::Note]);
+}
+
+#[test]
+fn a_ring_with_a_party_that_no_program_runs_is_a_note() {
+    let ring = |spawned: &str, then: &str| {
+        let start = "let s = std::sync::Arc::new(depot::Shelf::new()); let t = s.clone();";
+        let main = format!("{start} std::thread::spawn(move || t.{spawned}()); s.{then}();");
+        levels("lock-order-inversion", &format!("{spawned}-{then}"), &main)
+    };
+    assert_eq!(ring("nm", "mn"), [Level::Deny]);
+    assert_eq!(ring("nm", "nm"), [Level::Note]);
+    assert_eq!(ring("mn", "mn"), [Level::Note]);
 }

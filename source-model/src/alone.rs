@@ -5,15 +5,16 @@ mod made;
 mod reach;
 mod uses;
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
-use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
+use rustc_hash::FxHashSet as HashSet;
 
 use crate::conditions::Condition;
 use crate::facts::PointKind;
 use crate::flow::graph::Place;
 use crate::ir::Name;
 use crate::locks::{AccessPath, BodyId, LockClass, LockRef, Projection, Root};
+use crate::memo::Memo;
 use crate::span::Span;
 use crate::workspace::Workspace;
 use uses::Uses;
@@ -21,17 +22,17 @@ use uses::Uses;
 /// Places looked at for one question; an object that comes from further away may be anybody's.
 const MAX_PLACES: usize = 64;
 
-/// Where others can have an object, by the body that declares the variable, and its name.
-type Known = HashMap<(BodyId, Name), Option<Arc<Uses>>>;
-
 /// What is known of variables that somebody asked for.
 #[derive(Debug, Default)]
 pub(crate) struct Alone {
-    /// Held for one look-up at a time, never while code is read. No other lock is taken under it.
-    known: Mutex<Known>,
+    /// The places where others can have an object, by the body that declares the variable, and its name.
+    uses: Memo<(BodyId, Name), Option<Arc<Uses>>>,
+    /// The arguments that callers lend for a parameter, by its body and position.
+    lenders: Memo<(BodyId, u32), Option<Arc<[Asked]>>>,
 }
 
 /// A variable, or a part of it, at a place.
+#[derive(Clone, Debug)]
 struct Asked {
     path: AccessPath,
     at: Span,
@@ -58,10 +59,11 @@ impl Workspace {
                 return false;
             }
             match &path.root {
-                Root::Param { body, index, .. } if !self.owns(*body, *index) => match self.lenders(*body, *index) {
-                    Some(lenders) => open.extend(lenders),
-                    None => return false,
-                },
+                Root::Param { body, index, .. } if !self.owns(*body, *index) => {
+                    let lenders = self.threads.alone().lenders.get((*body, *index), || self.lenders(*body, *index));
+                    let Some(lenders) = lenders else { return false };
+                    open.extend(lenders.iter().cloned());
+                }
                 _ => {}
             }
         }
@@ -87,7 +89,7 @@ impl Workspace {
     }
 
     /// What every caller lends a function for a parameter; `None` where somebody may call it who is not known.
-    fn lenders(&self, body: BodyId, index: u32) -> Option<Vec<Asked>> {
+    fn lenders(&self, body: BodyId, index: u32) -> Option<Arc<[Asked]>> {
         if body.part != 0 || !self.is_borrowed(body, index) || !self.has_known_callers(body) {
             return None;
         }
@@ -104,17 +106,11 @@ impl Workspace {
                 }
             }
         }
-        (!lenders.is_empty()).then_some(lenders)
+        (!lenders.is_empty()).then(|| lenders.into())
     }
 
     /// Where others can have what a variable stands for; `None` if that is not known.
     fn uses_of(&self, body: BodyId, name: Name) -> Option<Arc<Uses>> {
-        let known = || self.threads.alone().known.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(uses) = known().get(&(body, name)) {
-            return uses.clone();
-        }
-        let uses = self.read_uses(body, name).map(Arc::new);
-        known().insert((body, name), uses.clone());
-        uses
+        self.threads.alone().uses.get((body, name), || self.read_uses(body, name).map(Arc::new))
     }
 }

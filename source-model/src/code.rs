@@ -50,8 +50,10 @@ impl Workspace {
 
     /// The declaration of the function that a body is of; `None` where a macro took it from elsewhere.
     pub(crate) fn function_of(&self, id: BodyId) -> Option<Arc<FnDef>> {
-        let function = self.body(BodyId { part: 0, ..id }).span;
-        function_at(&self.sources.file(function.file).items(), function.range)
+        self.declarations.get(id.function, || {
+            let function = self.body(BodyId { part: 0, ..id }).span;
+            function_at(&self.sources.file(function.file).items(), function.range)
+        })
     }
 
     /// The code of a body.

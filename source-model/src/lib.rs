@@ -37,6 +37,7 @@ mod locks;
 mod looked_up;
 mod lower;
 mod macros;
+mod memo;
 mod methods;
 mod models;
 mod names;

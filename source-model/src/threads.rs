@@ -3,6 +3,7 @@
 mod branches;
 mod clones;
 mod declared;
+mod dominators;
 mod making;
 mod parts;
 mod phases;
@@ -17,6 +18,7 @@ use crate::alone::Alone;
 use crate::conditions::Condition;
 use crate::ir::Name;
 use crate::locks::{BodyId, LockClass, LockRef, Root};
+use crate::memo::Memo;
 use crate::workspace::Workspace;
 pub(crate) use declared::Declared;
 use making::Making;
@@ -34,6 +36,7 @@ pub(crate) struct Threads {
     /// Paths of types that can be cloned.
     clones: FxHashSet<Name>,
     alone: Alone,
+    dominators: Memo<BodyId, Arc<[BodyId]>>,
 }
 
 /// Whether two bodies can run at the same time, on the same object.

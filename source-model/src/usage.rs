@@ -21,6 +21,8 @@ pub(crate) struct Usage {
     /// `pub` functions that nobody outside the workspace can call, nor anybody through a trait or a macro. (Where nobody
     /// calls a private one the compiler warns: there are callers whom the analysis does not see.)
     internal: HashSet<u32>,
+    /// `pub` functions of libraries that others can depend on, outside traits.
+    pub(crate) exported: HashSet<u32>,
     /// Functions that are handed around by name.
     pub(crate) named: HashSet<u32>,
     /// The functions with a struct expression of a type, by its path, outside tests.
@@ -77,6 +79,8 @@ impl Usage {
             let is_exposed = data.is_rewritten || index.exposed.contains(&FnId(body.id.function));
             if data.is_public && !is_of_trait && !is_exposed && crates.contains(krate) {
                 usage.internal.insert(body.id.function);
+            } else if data.is_public && !is_of_trait && index.crate_of(data.module).is_library {
+                usage.exported.insert(body.id.function);
             }
         }
         usage

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
+use std::sync::Arc;
 
 use crate::built::{Built, BuiltBody, build};
 use crate::conditions::Condition;
@@ -11,8 +12,9 @@ use crate::facts::{Body, Dispatch, Effect, Point, PointKind};
 use crate::flow::tally::Tally;
 use crate::gates::Gates;
 use crate::index::{FnData, Index, position};
-use crate::ir::Name;
+use crate::ir::{FnDef, Name};
 use crate::locks::{BodyId, LockClass};
+use crate::memo::Memo;
 use crate::objects::Objects;
 use crate::project::{LoadError, LoadOptions};
 use crate::sources::{SourceFile, Sources, in_pool};
@@ -69,6 +71,8 @@ pub struct Workspace {
     pub(crate) threads: Threads,
     pub(crate) usage: Usage,
     pub(crate) gates: Gates,
+    /// The declarations that were read again, by function: each costs the decoding of its file.
+    pub(crate) declarations: Memo<u32, Option<Arc<FnDef>>>,
     cache_notes: Vec<String>,
 }
 
@@ -343,6 +347,7 @@ fn analyse(sources: Sources) -> Workspace {
         threads,
         usage,
         gates,
+        declarations: Memo::default(),
         cache_notes,
     }
 }

@@ -37,7 +37,12 @@ declare_lint! {
     ///
     /// A guard of `std` or `parking_lot` keeps its task on one thread: it is `warn`, as only those who wait on that thread,
     /// such as another branch of a `join!`, or in a task that the holder has started itself, surely hang it. In a
-    /// function that allows `clippy::await_holding_lock` such a warning is a `note`.
+    /// function that allows `clippy::await_holding_lock` such a warning is a `note`. It is `warn`, too, where the holder or
+    /// the waiter has a thread of its own: the waiter loses time, and nobody hangs.
+    ///
+    /// It is one level lower where the task is seldom parked with the guard: only some paths hold it, only some
+    /// implementations of a trait block, or the await is a `send` on a channel, which suspends only while that is full, and the
+    /// waiter does not receive.
     ///
     /// ## Silent
     /// ```rust,silent
@@ -94,12 +99,18 @@ declare_lint! {
     }
 }
 
+/// Calls that are followed from an await point.
+const MAX_CALLS: u32 = 4;
+
 /// Libraries whose guards are not `Send`.
 const STAYS_ON_THREAD: [&str; 2] = ["std::", "parking_lot::"];
 
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let opponents = Opponents::of(context.workspace);
     for (body, point) in context.points() {
+        if !point.held.iter().any(|held| held.acquisition.blocking_guard) {
+            continue;
+        }
         let Some(parked) = parked(context.workspace, body, point) else { continue };
         for held in point.held.iter().filter(|held| held.acquisition.blocking_guard) {
             let (opponent, harm) = waiting(&opponents, context.workspace, (body, point), held);
@@ -109,20 +120,41 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
                 // Two doubts are one too many.
                 continue;
             }
-            let found = finding(body, held, &parked);
-            let is_known = harm != Harm::Hang && is_allowed_for_clippy(context.workspace, body);
-            let found = if is_known { found.at_most(Level::Note) } else { found };
-            findings.extend(match harm {
-                Harm::Delay => {
-                    let told = found.against(opponent, "waits meanwhile, on a thread that the holder does not need");
-                    told.map(|found| found.at_most(Level::Warn))
-                }
-                harm => {
-                    let told = "waits meanwhile, and blocks the thread that the holder may need to go on";
-                    found.against(opponent, told).map(|found| if harm == Harm::Hang { found } else { found.at_most(Level::Warn) })
-                }
-            });
+            let is_rare = !held.must || (parked.is_seldom && harm != Harm::Needed);
+            let level = match harm {
+                Harm::Needed | Harm::Hang if !is_rare => Level::Deny,
+                Harm::Needed | Harm::Hang => Level::Warn,
+                Harm::Delay if is_rare => Level::Note,
+                _ if !held.must || is_allowed_for_clippy(context.workspace, body) => Level::Note,
+                _ => Level::Warn,
+            };
+            let told = match harm {
+                Harm::Delay => "waits meanwhile, on a thread that the holder does not need",
+                _ => "waits meanwhile, and blocks the thread that the holder may need to go on",
+            };
+            findings.extend(finding(body, held, &parked).at_most(level).against(opponent, told));
         }
+    }
+}
+
+/// True if an await point only sends on channels, itself or in what it calls: it suspends only while one of them is full.
+fn waits_only_for_room(workspace: &Workspace, body: &Body, point: &Point, depth: u32) -> bool {
+    let PointKind::Await { at } = point.kind else { return false };
+    let is_operand = |call: &&Point| {
+        matches!(call.kind, PointKind::Call(_) | PointKind::Acquire(_))
+            && point.span.range.contains(call.span.range)
+            && call.span.range.end <= at.range.end
+    };
+    let operand = body.points.iter().filter(is_operand).max_by_key(|call| call.span.range.end);
+    let Some(PointKind::Call(call)) = operand.map(|operand| &operand.kind) else { return false };
+    match call.targets[..] {
+        [] => call.path.is_some_and(|path| path.ends_with("Sender>::send") || path.ends_with("Sender::send")),
+        [target] if depth < MAX_CALLS => {
+            let callee = workspace.body(target);
+            let mut awaits = callee.points.iter().filter(|point| matches!(point.kind, PointKind::Await { .. }));
+            suspends(callee) && awaits.all(|point| waits_only_for_room(workspace, callee, point, depth + 1))
+        }
+        _ => false,
     }
 }
 
@@ -137,6 +169,8 @@ fn is_allowed_for_clippy(workspace: &Workspace, body: &Body) -> bool {
 /// What becomes of those who wait for a guard across an await.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Harm {
+    /// The holder may wait for them: all of them hang.
+    Needed,
     /// The holder may need their thread: all of them hang.
     Hang,
     /// The same, if they run on the one thread that the holder is bound to.
@@ -165,16 +199,25 @@ fn waiting(
         _ => None,
     };
     let started: Vec<BodyId> = body.points.iter().filter_map(starts).collect();
-    // The holder may wait for what it starts, and branches of one `join!` have one thread.
+    // The holder may wait for what it starts, and for who receives what it sends. Branches of one `join!` have one thread.
+    let sends = waits_only_for_room(workspace, body, point, 0);
     let is_needed = |other: &Body| {
         let start = workspace.started_in(other.id);
-        start.is_some_and(|start| started.contains(&start)) || workspace.are_joined(body.id, other.id)
+        start.is_some_and(|start| started.contains(&start)) || workspace.are_joined(body.id, other.id) || (sends && receives(other))
     };
     // The compiler lets no such guard into a task that changes threads.
     let is_bound = STAYS_ON_THREAD.iter().any(|library| held.acquisition.lock_type.starts_with(library));
     let harm = if is_bound { Harm::Perhaps } else { Harm::Hang };
-    let is_near = |other: &Body| !workspace.is_on_own_thread(other.id);
-    let by_harm = [(among(&is_needed), Harm::Hang), (among(&is_near), harm), (among(&|_| true), Harm::Delay)];
+    // A thread of its own, which blocks on its futures, is blocked only by what it runs or starts itself.
+    let is_near = |other: &Body| match workspace.is_on_own_thread(body.id) {
+        true => {
+            let start = workspace.started_in(other.id);
+            let starter = start.and_then(|start| workspace.started_in(workspace.body(start).parent?));
+            [start, starter].contains(&workspace.started_in(body.id))
+        }
+        false => !workspace.is_on_own_thread(other.id),
+    };
+    let by_harm = [(among(&is_needed), Harm::Needed), (among(&is_near), harm), (among(&|_| true), Harm::Delay)];
     let named = by_harm.into_iter().find(|(found, _)| found.is_named());
     named.unwrap_or_else(|| (among(&|_| true), harm))
 }
@@ -183,13 +226,20 @@ fn waiting(
 struct Parked {
     place: Place,
     chain: Vec<ChainStep>,
+    /// It takes a full channel, or one of several implementations of a trait.
+    is_seldom: bool,
 }
 
 fn parked(workspace: &Workspace, body: &Body, point: &Point) -> Option<Parked> {
     match &point.kind {
-        PointKind::Await { at } => Some(Parked { place: place(*at, &body.item), chain: Vec::new() }),
-        PointKind::Call(call) if is_async(body) && point.held.iter().any(|held| held.acquisition.blocking_guard) => {
-            call.targets.iter().find_map(|target| blocked_on(workspace, (body, point.span), *target, 0))
+        PointKind::Await { at } => {
+            let is_seldom = waits_only_for_room(workspace, body, point, 0);
+            Some(Parked { place: place(*at, &body.item), chain: Vec::new(), is_seldom })
+        }
+        PointKind::Call(call) if is_async(body) => {
+            let parked = |target: &BodyId| blocked_on(workspace, (body, point.span), *target, 0);
+            let is_seldom = call.dispatch == Dispatch::Trait && !call.targets.iter().all(|one| parked(one).is_some());
+            call.targets.iter().find_map(parked).map(|parked| Parked { is_seldom, ..parked })
         }
         _ => None,
     }
@@ -197,6 +247,10 @@ fn parked(workspace: &Workspace, body: &Body, point: &Point) -> Option<Parked> {
 
 fn is_async(body: &Body) -> bool {
     matches!(body.kind, BodyKind::AsyncFunction | BodyKind::AsyncBlock)
+}
+
+fn receives(body: &Body) -> bool {
+    body.points.iter().any(|point| matches!(&point.kind, PointKind::Call(call) if call.name == "recv"))
 }
 
 fn suspends(body: &Body) -> bool {
@@ -207,7 +261,7 @@ fn suspends(body: &Body) -> bool {
 fn blocked_on(workspace: &Workspace, (from, at): (&Body, Span), target: BodyId, depth: u32) -> Option<Parked> {
     let callee = workspace.body(target);
     // Where an `async fn` suspends, the point that awaits it says so.
-    if is_async(callee) && suspends(callee) || depth == 4 {
+    if is_async(callee) && suspends(callee) || depth == MAX_CALLS {
         return None;
     }
     let step = ChainStep { span: at, item: from.item, callee: callee.item };
@@ -218,7 +272,7 @@ fn blocked_on(workspace: &Workspace, (from, at): (&Body, Span), target: BodyId, 
             is_async(body) && suspends(body)
         };
         let mut found = if call.targets.iter().any(runs_future) {
-            Parked { place: place(point.span, &callee.item), chain: Vec::new() }
+            Parked { place: place(point.span, &callee.item), chain: Vec::new(), is_seldom: false }
         } else {
             let direct = call.targets.iter().filter(|_| call.dispatch == Dispatch::Direct);
             direct.map(|target| blocked_on(workspace, (callee, point.span), *target, depth + 1)).next()??

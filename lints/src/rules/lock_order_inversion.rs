@@ -258,6 +258,9 @@ fn shown(witness: &Witness) -> Vec<(Place, String)> {
     let (from, to) = (&held.acquisition.lock.class, &acquired.acquisition.lock.class);
     let got = held.chain.first().map_or(held.acquisition.span, |step| step.span);
     let mut steps = vec![(place(got, item), format!("also holds `{from}` .."))];
+    if !held.chain.is_empty() {
+        steps.push((place(held.acquisition.span, item), format!("also acquires `{from}` here")));
+    }
     if let Some(call) = acquired.chain.first() {
         steps.push((place(call.span, item), format!("also calls `{}`, which waits for `{to}`", call.callee)));
     }

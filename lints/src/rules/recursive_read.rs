@@ -1,6 +1,6 @@
 //! `recursive-read`: a reader-writer lock is read while the same thread or task already reads it.
 
-use interlock_source::{Acquisition, LockClass, LockFamily, Mode, Wait, Workspace};
+use interlock_source::{Acquisition, Body, LockClass, LockFamily, Mode, Wait, Workspace};
 
 use crate::context::{Reentry, exclusive_on_either_side};
 use crate::finding::place;
@@ -131,9 +131,17 @@ fn finding(workspace: &Workspace, reentry: &Reentry<'_>, opponents: &Opponents<'
         .with_help(reentry.help())
         .at_most(reentry.level());
     let own = (reentry.body, reentry.effect.begins_at(), reentry.around);
-    let opponent = opponents.of_guard(own, &reentry.held.acquisition, |wanted| wanted.mode == Mode::Exclusive);
-    // A writer who may not be there is one doubt, and two are one too many.
-    let is_doubtful = reentry.n_doubts > 0 && matches!(opponent, Opponent::Perhaps(_));
+    let writes = |wanted: &Acquisition| wanted.mode == Mode::Exclusive;
+    let is_apart = |writer: &Body| !workspace.have_common_dominator(reentry.body.id, writer.id);
+    let apart = opponents.of_guard_among(own, &reentry.held.acquisition, |writer, wanted| writes(wanted) && is_apart(writer));
+    let is_named = apart.is_named();
+    let opponent = if is_named { apart } else { opponents.of_guard(own, &reentry.held.acquisition, writes) };
+    // A writer on the reader's own call path needs a second run of it. That is one doubt, as is a writer who may not be there,
+    // and two are one too many.
+    let needs_two_runs = !is_named && opponent.is_named();
+    let n_doubts = reentry.n_doubts + usize::from(needs_two_runs);
+    let is_doubtful = (n_doubts > 0 && matches!(opponent, Opponent::Perhaps(_))) || n_doubts > 1;
+    let found = if needs_two_runs { found.at_most(Level::Warn) } else { found };
     // Whoever gives a function its lock may write it, and so does the other end of a channel.
     let is_unwritten = matches!(opponent, Opponent::Perhaps(None))
         && !opponents.may_write(&reentry.held.acquisition)

@@ -156,6 +156,8 @@ pub(crate) struct State {
     /// The type of the first `return` value.
     pub(crate) returned: Option<Ty>,
     pub(crate) made: Vec<Construction>,
+    /// Slots that own a value together with one of its fields.
+    pub(crate) with_fields: Vec<SlotId>,
     /// A closure or block that takes what it uses.
     pub(crate) takes: bool,
 }
@@ -239,6 +241,7 @@ impl<'a> Builder<'a> {
         self.n_parts += 1;
         self.states.push(State {
             id,
+            with_fields: Vec::new(),
             kind,
             span,
             blocks: vec![BasicBlock::default(), BasicBlock::default()],

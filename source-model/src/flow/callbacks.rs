@@ -74,7 +74,7 @@ pub(super) fn run(
             }
             // An iterator may run several.
             for (_, runnable) in call.passed.iter().filter(|(at, _)| *at == param.index) {
-                hand_in(solved, summaries, runnable, &inner, call, in_loop);
+                hand_in((body, summaries), solved, runnable, &inner, call, in_loop);
             }
         }
     }
@@ -82,8 +82,8 @@ pub(super) fn run(
 
 /// What a callee does with something that it was handed.
 fn hand_in(
+    (body, summaries): (&RawBody, &Summaries),
     solved: &mut Solved,
-    summaries: &Summaries,
     runnable: &Runnable,
     callback: &Callback,
     call: &RawCall,
@@ -94,6 +94,14 @@ fn hand_in(
         add(solved, Callback { through, ..callback.clone() });
     } else if let Some(run) = runnable.run(callback, call) {
         push(solved, summaries, &run, callback.held.clone(), in_loop);
+        // The closure may call a parameter of this function in turn.
+        for target in run.targets.iter().filter(|target| target.function == body.id.function) {
+            for inner in summaries.callbacks(*target).iter().filter(|inner| inner.through.param.body != *target) {
+                let inner = seen_by_caller(body, summaries, &run, *target, inner, callback.held.clone());
+                let (n_calls, is_bounded) = (inner.n_calls + callback.n_calls, inner.is_bounded || run.is_bounded);
+                add(solved, Callback { n_calls, is_bounded, ..inner });
+            }
+        }
     }
 }
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::flow::build::Builder;
 use crate::index::{Def, Owner, Shape};
-use crate::ir::{Name, PathRef, TypeRef};
+use crate::ir::{Expr, ExprKind, Name, PathRef, TypeRef};
 use crate::methods::MethodMatch;
 use crate::resolve::Namespace;
 use crate::types::{FnId, TraitId, Ty, TypeId, segment_names};
@@ -107,6 +107,13 @@ impl Builder<'_> {
             None => other.self_ty == found.self_ty,
         };
         index.method_where(receiver, name, is_callable).filter(is_better).or(Some(found))
+    }
+
+    /// False for `lock.read(|data| ..)`, where the lock's own `read` takes nothing: a trait that is not read has that method.
+    pub(super) fn takes(&self, found: &MethodMatch, args: &[Expr]) -> bool {
+        let data = self.index.fn_data(found.function);
+        let is_closure = |arg: &Expr| matches!(arg.kind, ExprKind::Closure(_));
+        data.model.acquire.is_none() || !data.def.params.is_empty() || !args.iter().any(is_closure)
     }
 
     fn associated_or_variant(&mut self, base: Ty, name: &Name) -> Callee {

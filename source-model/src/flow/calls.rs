@@ -77,7 +77,7 @@ impl Builder<'_> {
         extend_to: Option<usize>,
     ) -> Value {
         let receiver = self.operand(receiver_expr, Construct::Receiver, range);
-        let found = self.method_in_scope(&receiver.ty, method, args.len());
+        let found = self.method_in_scope(&receiver.ty, method, args.len()).filter(|found| self.takes(found, args));
         let receiver = self.dereferenced(receiver, found.as_ref());
         if args.is_empty() && LOCK_LIKE.contains(&method.as_str()) {
             self.tally_receiver(&receiver, *method, range, found.as_ref());

@@ -91,6 +91,9 @@ impl Builder<'_> {
         let has_field = |holder: &Ty| holder.head() == owner;
         let can_own = self.owns(&ty) && self.may_lie_in(&ty, &base.ty, has_field);
         let lent = base.lent.filter(|_| can_own);
+        if can_own {
+            self.state_mut().with_fields.extend(base.owner.into_iter().chain(lent));
+        }
         if let Some(part) = part {
             return Value { owner: part.owner, parts: part.parts, lent, ..Value::of(ty).at(place) };
         }

@@ -54,7 +54,8 @@ impl Builder<'_> {
         }
         let callables = values.iter().filter_map(|value| self.callable(&value.ty));
         let yielding: Vec<_> = callables.filter(|callable| self.wraps(result, &callable.ret)).collect();
-        given.yields_as_is = yielding.iter().all(|callable| callable.ret == *result);
+        given.yields_as_is =
+            yielding.iter().all(|callable| callable.ret == *result) && values.iter().all(|value| value.ty != *result);
         given.yielding = yielding.iter().filter_map(|callable| callable.body).collect();
     }
 

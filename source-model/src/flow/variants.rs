@@ -2,7 +2,7 @@
 
 use crate::flow::build::{Builder, Value};
 use crate::flow::exprs::position_name;
-use crate::flow::graph::Op;
+use crate::flow::graph::{Op, SlotId};
 use crate::index::{Def, Shape, position};
 use crate::ir::{Name, Pat};
 use crate::resolve::Namespace;
@@ -20,7 +20,9 @@ impl Builder<'_> {
     }
 
     fn empty_if(&mut self, value: &Value, is_empty: impl Fn(&Self, &Ty) -> bool) {
-        let Some(slot) = value.owner.or(value.lent) else { return };
+        // A field that is empty says nothing of the others in its slot.
+        let is_whole = |slot: &SlotId| !self.state().with_fields.contains(slot);
+        let Some(slot) = value.owner.or(value.lent).filter(is_whole) else { return };
         let ty = value.ty.peeled();
         if self.owns_at(ty, 0) && is_empty(self, ty) {
             self.op(Op::Empty { slot });

@@ -130,7 +130,7 @@ impl Index {
 
 /// How a method acquires, judged by its name: `lock`, `try_read`, `lock_irq_disabled`.
 pub(super) fn acquires(name: &str) -> Option<AcquireModel> {
-    let is_try = name.starts_with("try_");
+    let is_try = name.split('_').any(|word| word == "try");
     let words = name.strip_prefix("try_").unwrap_or(name);
     let mode = match words.split('_').next()? {
         "lock" | "write" => Mode::Exclusive,

@@ -5,9 +5,10 @@
 
 use rustc_hash::FxHashSet as HashSet;
 
-use super::{Index, Owner};
+use super::{Def, Index, ModuleId, Owner};
 use crate::ir::{Expr, ExprKind, Name};
 use crate::models::{AcquireModel, GuardModel, WrappedLock};
+use crate::resolve::Namespace;
 use crate::types::{FnId, Ty, TypeId};
 use crate::walk::{in_block, parts};
 
@@ -44,8 +45,15 @@ impl Index {
         }
         let body = data.def.body.as_ref()?.shown()?;
         let mut found = Vec::new();
-        in_block(&body).into_iter().try_for_each(|expr| self.operations(wrapper, expr, depth, &mut found))?;
+        in_block(&body)
+            .into_iter()
+            .try_for_each(|expr| self.operations((wrapper, data.module), expr, depth, &mut found))?;
         let (model, is_async) = *found.iter().find(|(model, _)| !model.is_try).or(found.first())?;
+        // One that waits and may give nothing acquires under a condition.
+        let result = self.lower(&data.def.ret, &self.fn_scope(data, None));
+        if !model.is_try && result.head() == Some(self.well_known.option) {
+            return None;
+        }
         let is_alike = |(other, _): &Operation| other.mode == model.mode;
         (is_async == data.is_async && found.iter().all(is_alike)).then_some(model)
     }
@@ -63,12 +71,18 @@ impl Index {
             || data.def.params.iter().any(|param| self.may_hold_guard(&self.lower(&param.ty, &scope)))
     }
 
-    /// Collects the acquisitions of the wrapped lock; `None` where one is not understood, or a static is locked too.
-    fn operations(&self, wrapper: &Wrapper, expr: &Expr, depth: u32, into: &mut Vec<Operation>) -> Option<()> {
+    /// Collects the acquisitions of the wrapped lock; `None` where one is not understood, or another lock may be acquired too.
+    fn operations(&self, of: (&Wrapper, ModuleId), expr: &Expr, depth: u32, into: &mut Vec<Operation>) -> Option<()> {
+        let (wrapper, module) = of;
+        let n_before = into.len();
+        if matches!(&expr.kind, ExprKind::Field { base, name } if is_self(base) && *name == wrapper.field) {
+            return None;
+        }
         if let ExprKind::MethodCall { receiver, method, args, .. } = &expr.kind {
             match &plain(receiver).kind {
                 ExprKind::Field { base, name } if is_self(base) && *name == wrapper.field => {
                     into.extend(self.operation_on(&wrapper.lock, method));
+                    return args.iter().try_for_each(|arg| self.operations(of, arg, depth, into));
                 }
                 _ if is_self(receiver) => {
                     let own = self.impls_of_type(wrapper.id).find_map(|own| own.fns.get(method).copied());
@@ -82,7 +96,16 @@ impl Index {
                 _ => {}
             }
         }
-        parts(expr).into_iter().try_for_each(|part| self.operations(wrapper, part, depth, into))
+        parts(expr).into_iter().try_for_each(|part| self.operations(of, part, depth, into))?;
+        // A function around the acquisition unwraps its result. Any other one may lock something.
+        (into.len() > n_before || !self.calls_own_function(module, expr)).then_some(())
+    }
+
+    fn calls_own_function(&self, module: ModuleId, expr: &Expr) -> bool {
+        let ExprKind::Call { callee, .. } = &expr.kind else { return false };
+        let ExprKind::Path(path) = &callee.kind else { return false };
+        let resolved = self.resolve_path(module, path, Namespace::Values);
+        resolved.is_some_and(|resolved| matches!(resolved.def, Def::Fn(function) if !self.fn_data(function).is_model))
     }
 
     fn is_shown(&self, method: FnId) -> bool {

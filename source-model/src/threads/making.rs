@@ -1,6 +1,6 @@
 //! Making: code that only runs while an object is made, before a thread is started that could have it.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
 
@@ -9,6 +9,7 @@ use crate::facts::{Body, Point, PointKind, Spawn};
 use crate::index::names_in;
 use crate::ir::{Name, TypeRef};
 use crate::locks::{BodyId, LockClass};
+use crate::memo::Memo;
 use crate::span::Span;
 use crate::threads::roots::ThreadRoot;
 use crate::workspace::Workspace;
@@ -19,8 +20,10 @@ const MAX_BODIES: usize = 64;
 /// Who makes objects of each type, and who starts threads, by position.
 #[derive(Debug)]
 pub(super) struct Making {
-    /// Held for one look-up at a time. No other lock is taken under it.
-    known: Mutex<HashMap<Asked, Arc<HashSet<usize>>>>,
+    /// The bodies that come to something.
+    callers: Memo<Asked, Arc<HashSet<usize>>>,
+    /// True for a body that only the makers of a type run, or `main` before it starts a thread.
+    only_makers: Memo<(BodyId, Option<Name>), bool>,
     starts_threads: HashSet<usize>,
     /// Who starts each thread.
     starters: HashMap<BodyId, Vec<usize>>,
@@ -49,7 +52,7 @@ impl Making {
                 }
             }
         }
-        Making { known: Mutex::default(), starts_threads, starters }
+        Making { callers: Memo::default(), only_makers: Memo::default(), starts_threads, starters }
     }
 }
 
@@ -73,7 +76,9 @@ impl Workspace {
         if here.is_some_and(|here| self.makes_before(body, here, makers.as_deref())) {
             return true;
         }
-        self.each_way_begins(body, |caller, at| self.makes_before(caller, at, makers.as_deref()))
+        self.making().only_makers.get((body, owner), || {
+            self.each_way_begins(body, |caller, at| self.makes_before(caller, at, makers.as_deref()))
+        })
     }
 
     /// Whether a body only runs before a thread is started: each way there begins in a function that starts it later, or in
@@ -184,17 +189,12 @@ impl Workspace {
     /// The positions of all bodies that come to something.
     fn all_who_come_to(&self, asked: Asked) -> Arc<HashSet<usize>> {
         let making = self.making();
-        let known = || making.known.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(bodies) = known().get(&asked) {
-            return Arc::clone(bodies);
-        }
-        let direct = match asked {
-            Asked::Object(owner) => self.makers(owner).map(|body| self.position(body)).collect(),
-            Asked::Thread(body) => making.starters.get(&body).cloned().unwrap_or_default(),
-        };
-        let bodies = Arc::new(self.and_callers(direct));
-        known().insert(asked, Arc::clone(&bodies));
-        bodies
+        making.callers.get(asked, || {
+            Arc::new(self.and_callers(match asked {
+                Asked::Object(owner) => self.makers(owner).map(|body| self.position(body)).collect(),
+                Asked::Thread(body) => making.starters.get(&body).cloned().unwrap_or_default(),
+            }))
+        })
     }
 
     fn making(&self) -> &Making {

@@ -55,6 +55,8 @@ pub(crate) struct Roots {
     processes: Processes,
     /// The spawned bodies that are threads, not tasks.
     threads: HashSet<BodyId>,
+    /// The bodies that something outside is given to run.
+    handed: HashSet<BodyId>,
     /// The functions of the bodies that are roots.
     items: HashMap<BodyId, Name>,
     reached: Vec<Reached>,
@@ -70,15 +72,14 @@ impl Roots {
     pub(crate) fn of(workspace: &Workspace) -> Roots {
         let bodies = workspace.bodies();
         let spawned = spawned(bodies);
-        let handed = handed(bodies);
         let callees = callees(workspace, &spawned);
         let callers = callers(bodies, &callees);
         let repeated = repeated(workspace, &callees);
         let reached = vec![Reached::default(); bodies.len()];
         let single = single_threaded(workspace, &spawned);
         let processes = Processes::of(&workspace.sources.project.packages);
-        let threads = threads(bodies);
-        let mut roots = Roots { processes, threads, reached, callers, repeated, ..Roots::default() };
+        let (threads, handed) = (threads(bodies), handed(bodies));
+        let mut roots = Roots { processes, threads, handed, reached, callers, repeated, ..Roots::default() };
         let mut open = Vec::new();
         for (at, body) in bodies.iter().enumerate() {
             if spawned.binary_search(&body.id).is_ok() {
@@ -94,7 +95,7 @@ impl Roots {
             if !roots.reached[at].roots.is_empty() {
                 roots.items.insert(body.id, body.item);
             }
-            roots.reached[at].is_handed = handed.contains(&body.id);
+            roots.reached[at].is_handed = roots.is_handed_itself(body.id);
             if !roots.reached[at].roots.is_empty() || roots.reached[at].is_handed {
                 open.push(at);
             }
@@ -166,6 +167,11 @@ impl Roots {
     /// Whether something outside may run a body, by its position.
     pub(crate) fn is_handed(&self, at: usize) -> bool {
         self.reached.get(at).is_some_and(|reached| reached.is_handed)
+    }
+
+    /// True if something outside is given this very body.
+    pub(crate) fn is_handed_itself(&self, body: BodyId) -> bool {
+        self.handed.contains(&body)
     }
 
     /// Whether a spawned body is a thread, not a task.

@@ -1,0 +1,67 @@
+//! Dominators: near callers that every call path to a body passes through.
+
+use std::sync::Arc;
+
+use rustc_hash::FxHashSet as HashSet;
+
+use crate::conditions::Condition;
+use crate::locks::BodyId;
+use crate::threads::roots::ThreadRoot;
+use crate::workspace::Workspace;
+
+/// Calls between a dominator and the body. One further up is a server's dispatcher as a rule, which many threads run.
+const MAX_CALLS: usize = 4;
+/// Bodies looked at above one body.
+const MAX_BODIES: usize = 64;
+
+impl Workspace {
+    /// True if one function is, or leads to, both bodies on its own thread, and nobody comes to either past it. They meet only
+    /// if that function runs twice at once. One that only outside code calls, or that is spawned in a loop, does
+    /// not count: any number of threads run it.
+    #[must_use]
+    pub fn have_common_dominator(&self, first: BodyId, second: BodyId) -> bool {
+        if !self.asks_for(Condition::Threads) || self.are_joined(first, second) {
+            return false;
+        }
+        let (own, others) = (self.dominators(first), self.dominators(second));
+        let outermost = own.iter().rfind(|dominator| others.contains(dominator));
+        outermost.is_some_and(|dominator| {
+            let roots = self.roots().of_body(self.position(*dominator));
+            let is_open = matches!(roots, [ThreadRoot::Function(_) | ThreadRoot::Receiver(_)]);
+            let is_pool = self.is_spawned(*dominator) && self.is_repeated(*dominator);
+            !is_pool && (self.is_called(*dominator) || !is_open)
+        })
+    }
+
+    /// The body and its near dominators, innermost first.
+    fn dominators(&self, body: BodyId) -> Arc<[BodyId]> {
+        self.threads.dominators.get(body, || {
+            // A dominator lies on every path, so on the first one too.
+            let path = std::iter::successors(Some(body), |below| self.callers_of(*below).find(|up| up != below));
+            path.take(MAX_CALLS + 1).filter(|up| self.dominates(*up, body)).collect()
+        })
+    }
+
+    fn dominates(&self, dominator: BodyId, body: BodyId) -> bool {
+        let mut seen: HashSet<BodyId> = HashSet::from_iter([dominator]);
+        let mut open = vec![body];
+        while let Some(body) = open.pop() {
+            if !seen.insert(body) {
+                continue;
+            }
+            if seen.len() > MAX_BODIES || self.is_entry(body) {
+                return false;
+            }
+            open.extend(self.callers_of(body));
+        }
+        true
+    }
+
+    /// True if a thread of control may begin at a body.
+    fn is_entry(&self, body: BodyId) -> bool {
+        self.callers_of(body).all(|caller| caller == body)
+            || self.is_spawned(body)
+            || self.roots().is_handed_itself(body)
+            || (body.part == 0 && self.usage.exported.contains(&body.function))
+    }
+}
