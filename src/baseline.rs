@@ -28,7 +28,7 @@ pub(crate) fn run(args: &BaselineArgs) -> anyhow::Result<Outcome> {
     }
     let mut baseline = Baseline::of(&workspace, &levels.run_by_place(&workspace).findings);
     let (gaps, mut n_new) = (&workspace.coverage().unparsed, 0);
-    gaps.iter().for_each(|gap| complain(&format!("note: not read: {}:{}: {}", gap.file, gap.line, gap.reason)));
+    crate::run::note_gaps(&workspace);
     if let Some(old) = &old {
         let positions = old.positions_of(&baseline);
         n_new = positions.iter().filter(|position| position.is_none()).count();

@@ -52,6 +52,9 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
     for target in &targets {
         target.write(&checked.render(target, args.color))?;
     }
+    if !targets.iter().any(|target| target.path.is_none() && target.format.has_coverage()) {
+        crate::run::note_gaps(&workspace);
+    }
     if args.stats {
         complain(stats(&report.coverage, &workspace).trim_end());
     }

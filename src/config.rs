@@ -106,7 +106,7 @@ const MODEL_KEYS: [&str; 3] = ["crate", "source", "files"];
 
 /// Reads the configuration of a workspace. An unknown key, lint or attribute is an error with a suggestion.
 pub(crate) fn load(root: &Path) -> anyhow::Result<Settings> {
-    let own = root.join("interlock.toml");
+    let own = file_in(root);
     if let Some(text) = read_optional(&own)? {
         return settings(&text, &own);
     }
@@ -122,6 +122,14 @@ pub(crate) fn load(root: &Path) -> anyhow::Result<Settings> {
     let interlock = |section: Option<Section>| section?.metadata?.interlock;
     let written = interlock(parsed.workspace).or_else(|| interlock(parsed.package));
     of_written(written.unwrap_or_default(), &text, &manifest)
+}
+
+/// The workspace's `interlock.toml`, in any letter case, as macOS and Windows find it.
+pub(crate) fn file_in(root: &Path) -> PathBuf {
+    let plain = root.join("interlock.toml");
+    let entries = std::fs::read_dir(root).into_iter().flatten().flatten();
+    let others = entries.filter(|entry| entry.file_name().eq_ignore_ascii_case("interlock.toml"));
+    others.map(|entry| entry.path()).min().filter(|_| !plain.exists()).unwrap_or(plain)
 }
 
 /// The settings of an `interlock.toml`.

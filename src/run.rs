@@ -30,3 +30,10 @@ pub(crate) fn analyse(sources: Sources, settings: &Settings, args: &WorkspaceArg
     );
     workspace
 }
+
+/// Names on stderr what could not be read.
+pub(crate) fn note_gaps(workspace: &Workspace) {
+    for gap in &workspace.coverage().unparsed {
+        crate::output::complain(&format!("note: not read: {}:{}: {}", gap.file, gap.line, gap.reason));
+    }
+}

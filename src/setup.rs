@@ -31,7 +31,7 @@ pub(crate) fn init(args: &RootArgs) -> anyhow::Result<Outcome> {
          # allow, note, warn or deny; for one member, [package.NAME.lints].\n[lints]\n"
     );
     text.extend(lints().map(|lint| format!("# {} = \"{}\"\n", lint.id, lint.level)));
-    let file = sources.project.root.join("interlock.toml");
+    let file = crate::config::file_in(&sources.project.root);
     write_file(&file, &text)?;
     complain(&format!("wrote {}", file.display()));
     Ok(Outcome::Clean)

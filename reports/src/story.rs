@@ -85,7 +85,10 @@ pub(crate) fn further(finding: &Finding, files: &dyn Files) -> Option<String> {
     let mut lines: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for step in further.iter().take(N_FURTHER_MAX) {
         let span = step.place.span;
-        lines.entry(files.path(span.file)).or_default().push(span.range.start.line.to_string());
+        let (known, line) = (lines.entry(files.path(span.file)).or_default(), span.range.start.line.to_string());
+        if !known.contains(&line) {
+            known.push(line);
+        }
     }
     let named: Vec<String> = lines.iter().map(|(path, lines)| format!("{path}:{}", lines.join(", "))).collect();
     let more = match further.len().saturating_sub(N_FURTHER_MAX) {
@@ -146,7 +149,7 @@ mod tests {
         let finding = with(400, "also: locked here");
         assert_eq!(parts(&finding), parts(&with(0, "")));
         let text = further(&finding, &Sample).unwrap();
-        assert!(text.starts_with("src/store.rs:3, 3, ") && text.ends_with(" and 388 more places"), "{text}");
+        assert_eq!(text, "src/store.rs:3 and 388 more places");
         assert_eq!(further(&with(0, ""), &Sample), None);
     }
 

@@ -39,6 +39,13 @@ pub(super) const FORMATS: [(&str, Format); 11] = [
     ("markdown", Format::Markdown),
 ];
 
+impl Format {
+    /// True if the document names what could not be read.
+    pub(super) fn has_coverage(self) -> bool {
+        !matches!(self, Format::Short | Format::Steps | Format::RustcJson | Format::Github | Format::Gitlab)
+    }
+}
+
 /// The result of a run.
 pub(super) struct Checked<'a> {
     pub(super) workspace: &'a Workspace,

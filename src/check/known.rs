@@ -73,19 +73,27 @@ impl Known {
                 |at: &usize| positions[*at].is_some_and(|known| findings[*at].level <= earlier.entries[known].level);
             old.extend((0..findings.len()).filter(is_old));
             remarks.push(format!("compared with {before}: old findings at {} are left out", places(old.len())));
-            let grown = (0..earlier.entries.len()).filter(|at| today.has_ring(&earlier.entries[*at]));
-            remarks.extend(gone(earlier, &positions.into_iter().flatten().chain(grown).collect()));
+            // A function that is missing may be in what was not read.
+            let is_unread = |entry| !workspace.coverage().unparsed.is_empty() && !today.has_functions_of(entry);
+            let stays = |at: &usize| today.has_ring(&earlier.entries[*at]) || is_unread(&earlier.entries[*at]);
+            let staying = (0..earlier.entries.len()).filter(stays);
+            remarks.extend(gone(earlier, &positions.into_iter().flatten().chain(staying).collect()));
         }
         if let Some(accepted) = &self.accepted {
             let (positions, n_before) = (accepted.positions_of(&today), old.len());
             // To raise a lint's level does not take back what was accepted.
             let is_set = |finding: &Finding| levels.config_of(workspace, finding).levels.contains_key(finding.lint.id);
             let is_covered = |entry: &BaselineEntry, finding: &Finding| finding.level <= entry.level || is_set(finding);
-            old.extend(
-                (0..findings.len()).filter(|at| {
-                    positions[*at].is_some_and(|known| is_covered(&accepted.entries[known], &findings[*at]))
-                }),
-            );
+            // A baseline tells equal statements of one function apart by their order alone: any of them may be the new one.
+            let statement = |at: usize| {
+                let BaselineEntry { lint, functions, subjects, .. } = &today.entries[at];
+                (lint, functions, subjects, workspace.digest_text(findings[at].primary.span))
+            };
+            let grown: BTreeSet<_> = (0..findings.len()).filter(|at| positions[*at].is_none()).map(statement).collect();
+            old.extend((0..findings.len()).filter(|at| {
+                positions[*at].is_some_and(|known| is_covered(&accepted.entries[known], &findings[*at]))
+                    && !grown.contains(&statement(*at))
+            }));
             let n_hidden = old.len() - n_before;
             remarks.extend(
                 (n_hidden > 0).then(|| {

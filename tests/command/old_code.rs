@@ -143,3 +143,31 @@ fn a_ring_that_grows_is_reported_at_its_new_place() {
     let ring = locks + &order("pay", 'a', 'b') + &order("refund", 'b', 'a');
     check_new("grown", &ring, &(ring.clone() + &order("cancel", 'b', 'a')), "src/lib.rs:4:");
 }
+
+#[test]
+fn an_old_double_lock_does_not_excuse_its_like_in_the_same_function() {
+    let function = |new: &str| {
+        let old = "let a = n.lock();\nlet b = n.lock();";
+        format!("pub fn f(n: &std::sync::Mutex<u8>, is_fast: bool) {{\n{new}\n{old}\n}}\n")
+    };
+    let scratch = Scratch::new("alike");
+    scratch.package(&function(""));
+    scratch.run(&["baseline"]).ends(0, "1 place");
+    let before = scratch.commit();
+    scratch.package(&function("if is_fast { let c = n.lock(); let d = n.lock(); return; }"));
+    scratch.run(&["--since", &before, "--message-format", "short"]).ends(1, "src/lib.rs:2:");
+    let all = scratch.run(&["--message-format", "json"]);
+    assert!(findings(&all)[0]["steps"].as_array().unwrap().iter().any(|step| step["line"] == 2), "{}", all.out);
+}
+
+#[test]
+fn a_file_that_cannot_be_read_is_named_and_mends_nothing() {
+    let scratch = service("unread");
+    let before = scratch.commit();
+    scratch.write("src/store.rs", [b"// caf\xe9\n", STORE.as_bytes()].concat());
+    for format in ["short", "steps", "github", "gitlab", "rustc-json"] {
+        let run = scratch.run(&["--since", &before, "--message-format", format]);
+        assert!(run.err.contains("not read: src/store.rs:1"), "{format}: {}", run.err);
+        assert!(!run.out.contains("gone with this change"), "{}", run.out);
+    }
+}

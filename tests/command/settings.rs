@@ -109,3 +109,12 @@ fn workspaces_that_share_a_target_folder_have_a_cache_each() {
     }
     assert_eq!(std::fs::read_dir(shared.0.join("interlock")).unwrap().count(), 2);
 }
+
+#[test]
+fn the_configuration_is_found_in_any_letter_case() {
+    let scratch = Scratch::new("letter-case");
+    scratch.package("pub fn f(n: &std::sync::Mutex<u8>) { let a = n.lock(); let b = n.lock(); }");
+    scratch.run(&[]).ends(1, "reentrant-lock");
+    scratch.write("Interlock.toml", "[lints]\nreentrant-lock = 'warn'\n");
+    scratch.run(&[]).ends(0, "reentrant-lock");
+}
