@@ -1,8 +1,8 @@
-//! Makes the findings of `docs/precision.md` again: each project of its table, at its commit, out of clones on this disk.
+//! Makes the findings of `docs/precision.md` again: each project of a round, at its commit, out of clones on this disk.
 //!
-//! `cargo run --release --example precision -- CLONES [WARNINGS]`, where `CLONES/OWNER/NAME` is a git clone (bare or not)
-//! of each project that is to be read. Every `deny` finding is printed and WARNINGS `warn` findings (60), drawn with a fixed
-//! seed: tab-separated project, commit, lint, level, place and message. Then the number of findings by lint.
+//! `cargo run --release --example precision -- CLONES [ROUND]`, where `CLONES/OWNER/NAME` is a git clone (bare or not) of each
+//! project that is to be read. Every `deny` and `warn` finding is printed: tab-separated project, commit, lint, level, place and
+//! message. Then the number of findings by lint.
 
 #![allow(clippy::print_stdout, reason = "a tool that prints its table")]
 
@@ -16,12 +16,10 @@ use interlock_lints::{Config, Finding, Level};
 use interlock_lockgraph::LockGraph;
 use interlock_source::{LoadOptions, Workspace};
 
-const TABLE: &str = include_str!("../docs/precision.md");
-const SEED: u64 = 1;
+const PROJECTS: &str = include_str!("../docs/precision/projects.tsv");
 
 /// A finding as a row of the output.
 struct Row {
-    project: String,
     lint: &'static str,
     level: Level,
     text: String,
@@ -29,22 +27,23 @@ struct Row {
 
 fn main() -> anyhow::Result<()> {
     let mut arguments = std::env::args().skip(1);
-    let clones = PathBuf::from(arguments.next().context("usage: precision CLONES [WARNINGS]")?);
-    let n_warnings = arguments.next().map_or(Ok(60), |number| number.parse())?;
+    let clones = PathBuf::from(arguments.next().context("usage: precision CLONES [ROUND]")?);
+    let last = PROJECTS.lines().last().and_then(|line| line.split('\t').next());
+    let round = arguments.next().or(last.map(str::to_owned)).context("the table has no round")?;
+    let projects = projects(&round);
+    ensure!(!projects.is_empty(), "docs/precision/projects.tsv has no round {round}");
 
     let mut rows = Vec::new();
-    for (project, commit) in projects(TABLE) {
-        let clone = clones.join(&project);
+    for (project, commit) in projects {
+        let clone = clones.join(project);
         if clone.exists() {
-            rows.extend(findings(&project, &commit, &clone).with_context(|| project.clone())?);
+            rows.extend(findings(project, commit, &clone).context(project)?);
         } else {
             println!("{project}\t{commit}\tno clone");
         }
     }
 
-    let (deny, warn): (Vec<&Row>, Vec<&Row>) =
-        rows.iter().filter(|row| row.level >= Level::Warn).partition(|row| row.level == Level::Deny);
-    for row in deny.into_iter().chain(drawn(warn, n_warnings)) {
+    for row in rows.iter().filter(|row| row.level >= Level::Warn) {
         println!("{}", row.text);
     }
     for ((lint, level), number) in counted(&rows) {
@@ -53,18 +52,10 @@ fn main() -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Project and commit of each row of the table, each project once.
-fn projects(table: &str) -> Vec<(String, String)> {
-    let mut projects: Vec<(String, String)> = Vec::new();
-    for row in table.lines().filter(|line| line.starts_with("| ")) {
-        let cells: Vec<&str> = row.split('|').map(|cell| cell.trim().trim_matches('`')).collect();
-        let [_, _, project, commit, ..] = cells.as_slice() else { continue };
-        let is_commit = commit.len() == 40 && commit.bytes().all(|byte| byte.is_ascii_hexdigit());
-        if is_commit && !projects.iter().any(|(known, _)| known == project) {
-            projects.push(((*project).to_owned(), (*commit).to_owned()));
-        }
-    }
-    projects
+/// Project and commit of each row of a round.
+fn projects(round: &str) -> Vec<(&'static str, &'static str)> {
+    let rows = PROJECTS.lines().map(|line| line.split('\t').collect::<Vec<_>>());
+    rows.filter_map(|cells| matches!(cells[..], [own, _, _] if own == round).then(|| (cells[1], cells[2]))).collect()
 }
 
 fn findings(project: &str, commit: &str, clone: &Path) -> anyhow::Result<Vec<Row>> {
@@ -87,7 +78,7 @@ fn row(project: &str, commit: &str, finding: &Finding, workspace: &Workspace) ->
     let (lint, level) = (finding.lint.id, finding.level);
     let message = finding.message.replace(['\t', '\n'], " ");
     let text = format!("{project}\t{commit}\t{lint}\t{level}\t{file}:{line}\t{message}");
-    Row { project: project.to_owned(), lint, level, text }
+    Row { lint, level, text }
 }
 
 /// The workspace's manifest, or where the root has none those of the folders in it.
@@ -139,20 +130,6 @@ fn check_out(clone: &Path, commit: &str, into: &Path) -> anyhow::Result<()> {
     drop(asked);
     cat.wait()?;
     Ok(())
-}
-
-/// Draws without replacement, the same rows for the same findings.
-fn drawn(mut rows: Vec<&Row>, number: usize) -> Vec<&Row> {
-    let mut state = SEED;
-    let mut chosen = Vec::new();
-    while chosen.len() < number && !rows.is_empty() {
-        // Knuth's linear congruential generator: its high bits are as good as a sample needs.
-        state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        let at = (state >> 33) as usize % rows.len();
-        chosen.push(rows.swap_remove(at));
-    }
-    chosen.sort_by(|a, b| (&a.project, &a.text).cmp(&(&b.project, &b.text)));
-    chosen
 }
 
 fn counted(rows: &[Row]) -> BTreeMap<(&'static str, Level), usize> {
