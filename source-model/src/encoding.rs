@@ -33,7 +33,7 @@ pub struct Code<T> {
     pub range: TextRange,
     /// Whether it is a block that is nothing but its value.
     is_value: bool,
-    /// Whether it is more than that, and is read all the same where it is called.
+    /// True if it is more than that, and is read all the same where it is called.
     is_shown: bool,
     file: Arc<FileCode>,
     bytes: CodeBytes,
@@ -180,7 +180,7 @@ pub trait Placed {
     fn range(&self) -> TextRange;
     /// Whether it is a block that is nothing but its value.
     fn is_value(&self) -> bool;
-    /// Whether it is more than that, and is read all the same where it is called.
+    /// True if it is more than that, and is read all the same where it is called.
     fn is_shown(&self) -> bool {
         false
     }

@@ -119,7 +119,7 @@ fn binds(pat: &Pat, wanted: Name) -> bool {
     }
 }
 
-/// Whether an expression has no value, or one that says that there is none.
+/// True if an expression has no value, or one that says that there is none.
 fn fails(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::Return(_) => true,
@@ -132,7 +132,7 @@ fn fails(expr: &Expr) -> bool {
     }
 }
 
-/// Whether all that is returned early is a failure, and no variable gets another value.
+/// True if all that is returned early is a failure, and no variable gets another value.
 fn leaves_by_failure(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::Return(value) => value.as_deref().is_some_and(fails),
@@ -142,7 +142,7 @@ fn leaves_by_failure(expr: &Expr) -> bool {
     }
 }
 
-/// Whether one of the steps from `self` to a value is of a kind.
+/// True if one of the steps from `self` to a value is of a kind.
 fn has_step(value: &Expr, is_it: fn(&ExprKind) -> bool) -> bool {
     let before = match &value.kind {
         ExprKind::Call { args, .. } => args.first(),

@@ -59,7 +59,7 @@ impl Index {
         of_deref.filter_map(|data| data.self_type).filter(|id| !self.is_model_type(*id))
     }
 
-    /// Whether a type is built on a library's lock whose readers queue behind a writer. Of others nobody knows that.
+    /// True if a type is built on a library's lock whose readers queue behind a writer. Of others nobody knows that.
     fn has_queueing_readers(&self, id: TypeId) -> bool {
         let queues = |at: Ty| {
             let model = at.head().map(|id| self.type_data(id).model).unwrap_or_default();

@@ -58,7 +58,7 @@ impl Index {
         (is_async == data.is_async && found.iter().all(is_alike)).then_some(model)
     }
 
-    /// Whether a method is given closures or guards, or may call the workspace's methods of what is guarded.
+    /// True if a method is given closures or guards, or may call the workspace's methods of what is guarded.
     fn runs_callers_code(&self, method: FnId) -> bool {
         let data = self.fn_data(method);
         let Owner::Impl(owner) = data.owner else { return true };
@@ -144,7 +144,7 @@ fn is_self(expr: &Expr) -> bool {
     matches!(&expr.kind, ExprKind::Path(path) if path.segments.len() == 1 && path.segments[0].name == "self")
 }
 
-/// Whether a receiver is reached from a static, or from what a function gives.
+/// True if a receiver is reached from a static, or from what a function gives.
 fn is_global(expr: &Expr) -> bool {
     match &plain(expr).kind {
         ExprKind::Path(path) => path.segments.last().is_some_and(|last| last.name.starts_with(char::is_uppercase)),

@@ -64,7 +64,7 @@ impl Index {
         }
     }
 
-    /// Whether an acquisition stands for all that a method does. A lock that waits by means of its own may only try the
+    /// True if an acquisition stands for all that a method does. A lock that waits by means of its own may only try the
     /// wrapped one, and no `Drop` is known to run for what an awaited acquisition gives.
     fn says_all(&self, method: FnId, model: AcquireModel, guards: &HashSet<TypeId>) -> bool {
         let data = self.fn_data(method);
@@ -78,7 +78,7 @@ impl Index {
         self.wrappers.contains_key(&id) || self.type_data(id).model.family.is_some()
     }
 
-    /// Whether a type is a generic struct of the workspace with a method that is named as an acquisition.
+    /// True if a type is a generic struct of the workspace with a method that is named as an acquisition.
     fn may_wrap(&self, id: TypeId) -> bool {
         let data = self.type_data(id);
         let is_generic = matches!(&data.shape, Shape::Struct(def) if !def.generics.params.is_empty());
@@ -90,7 +90,7 @@ impl Index {
         is_generic && !is_modelled() && names.any(|name| acquires(name).is_some())
     }
 
-    /// Whether a pointer of the workspace releases something by hand, or has a guard in it.
+    /// True if a pointer of the workspace releases something by hand, or has a guard in it.
     fn may_be_guard(&self, id: TypeId) -> bool {
         let has_guard = |ty: &Ty| self.is_guard(ty) || ty.args().iter().any(|arg| self.is_guard(arg));
         self.is_dropped_by_hand(id) || self.field_types(id).iter().any(|(_, ty)| has_guard(ty))
