@@ -4,7 +4,7 @@ use std::fs::File;
 use std::path::Path;
 
 use anyhow::Context;
-use interlock_claims::models::{
+use interlock_model_runner::{
     BuildOptions, Discovery, FoundModel, ModelCommand as Done, ModelKind, ModelReport, ModelWorkspace, Part,
     ReplayToken, RunEvent, RunOptions, Shard, Suite, SuiteError, SuiteRequest, Verdict, describe_all, discover,
     matching, merge, replay, run_all, suites, watches_memory,

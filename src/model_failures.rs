@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use interlock_claims::models::{ConcernOptions, Concerns, ModelKind, ModelRun};
+use interlock_model_runner::{ConcernOptions, Concerns, ModelKind, ModelRun};
 use interlock_reports::model_steps_text;
 use interlock_source::LoadOptions;
 

@@ -1,6 +1,6 @@
 //! `model --overlay`: the tests of a crate that knows nothing of models.
 
-use interlock_claims::models::{
+use interlock_model_runner::{
     BuildOptions, ModelKind, OverlayError, OverlayLibrary, OverlayRequest, Suite, discover, overlay,
 };
 

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::io::{IsTerminal, Write};
 use std::time::{Duration, Instant};
 
-use interlock_claims::models::{ModelKind, ModelRun, RunEvent};
+use interlock_model_runner::{ModelKind, ModelRun, RunEvent};
 
 use crate::output::{complain, progress, width};
 

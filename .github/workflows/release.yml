@@ -43,7 +43,7 @@ jobs:
       - name: Test the libraries
         run: >-
           cargo test --locked --no-fail-fast
-          -p interlock-source -p interlock-lockgraph -p interlock-lints -p interlock-claims -p interlock-reports
+          -p interlock-source -p interlock-lockgraph -p interlock-lints -p interlock-model-runner -p interlock-claims -p interlock-reports
       - name: Test the command
         if: runner.os == 'Linux'
         run: cargo test --locked --no-fail-fast -p cargo-interlock

@@ -1,5 +1,4 @@
 //! Audits: claims about a target, the checks that decide them, the controls that put the bug back, the verdicts.
-//! And models, run as processes.
 //!
 //! Nothing here renders, and nothing writes into the analysed tree, its target folder aside.
 
@@ -12,7 +11,6 @@ mod control;
 mod doubts;
 mod manifest;
 mod mending;
-pub mod models;
 mod nearest;
 mod neighbours;
 mod outcome;
@@ -37,3 +35,9 @@ pub use place::{Excerpt, Place, Site};
 pub use reading::Reading;
 pub use symbol_record::{SymbolDigest, SymbolRecord};
 pub use verdict::{Confidence, Grounds, Verdict, recorded_verdict};
+
+/// The former path of the crate `interlock-model-runner`.
+#[deprecated(note = "use the crate `interlock-model-runner`")]
+pub mod models {
+    pub use interlock_model_runner::*;
+}

@@ -1,6 +1,6 @@
 //! Findings and failed models as workflow commands of GitHub Actions, which become annotations.
 
-use interlock_claims::models::ModelReport;
+use interlock_model_runner::ModelReport;
 use interlock_lints::{Finding, Report};
 
 use crate::coverage_text::{LEVELS, verdict};

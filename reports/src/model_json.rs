@@ -23,7 +23,7 @@
 
 use crate::visible::json_text;
 
-use interlock_claims::models::{
+use interlock_model_runner::{
     Bound, BoundDone, Description, Failure, FailureStep, HolderAt, LintConcerned, ModelId, ModelKind, ModelReport,
     ModelRun, SearchPlan, Twin, Verdict,
 };
@@ -407,7 +407,7 @@ fn step_object(step: &FailureStep) -> StepObject<'_> {
 
 #[cfg(test)]
 mod tests {
-    use interlock_claims::models::{Part, Shard, merge};
+    use interlock_model_runner::{Part, Shard, merge};
 
     use super::*;
     use crate::sample;

@@ -1,6 +1,6 @@
 //! What became of models as JUnit XML: one suite a model, one case for it and one for each of its twins.
 
-use interlock_claims::models::{ModelReport, ModelRun};
+use interlock_model_runner::{ModelReport, ModelRun};
 
 use crate::model_words::{full_name, left_out, lint_lines, message, remarks, shown, step_rows};
 use crate::visible::visible;
@@ -41,7 +41,7 @@ fn fate(run: &ModelRun) -> Fate {
     match (run.is_failure(), run.is_fine()) {
         (true, _) => Fate::Failure,
         (false, false) => Fate::Error,
-        (false, true) if run.verdict == interlock_claims::models::Verdict::NotRun => Fate::Skipped,
+        (false, true) if run.verdict == interlock_model_runner::Verdict::NotRun => Fate::Skipped,
         (false, true) => Fate::Success,
     }
 }

@@ -1,6 +1,6 @@
 //! What became of models as Markdown: a table, and of each failure its steps.
 
-use interlock_claims::models::{ModelReport, ModelRun};
+use interlock_model_runner::{ModelReport, ModelRun};
 
 use crate::Heading;
 use crate::markdown_text::{cell, code, prose};

@@ -1,6 +1,6 @@
 //! What became of models, for a terminal: a table, and of each failure its steps and its replay token.
 
-use interlock_claims::models::{ModelCommand, ModelReport, ModelRun, Verdict};
+use interlock_model_runner::{ModelCommand, ModelReport, ModelRun, Verdict};
 
 use crate::model_words::{
     STEP_HEADER, all_step_rows, asked, asked_of_twin, found, full_name, left_out, lint_lines, message, remarks,

@@ -1,6 +1,6 @@
 //! Words that every document about models shares: what a model was asked, what a run shows, the table of steps.
 
-use interlock_claims::models::{
+use interlock_model_runner::{
     Bound, Failure, LintConcerned, ModelCommand, ModelReport, ModelRun, SearchPlan, Told, Twin,
 };
 

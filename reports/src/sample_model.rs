@@ -1,6 +1,6 @@
 //! Hand-made results of models, for the tests of the renderers.
 
-use interlock_claims::models::{
+use interlock_model_runner::{
     Bound, BoundDone, Description, EmptyBinary, Failure, FailureStep, MadeAt, ModelCommand, ModelId, ModelKind,
     ModelReport, ModelRun, SearchPlan, Shard, Twin, Verdict,
 };

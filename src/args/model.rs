@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use interlock_claims::models::Shard;
+use interlock_model_runner::Shard;
 
 use super::Color;
 

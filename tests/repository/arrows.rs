@@ -5,10 +5,11 @@ use std::path::{Path, PathBuf};
 use cargo_metadata::{DependencyKind, Metadata, MetadataCommand, Package};
 
 /// The tools in order: each may depend on those further right, and on no other of the workspace.
-const LINE: [&str; 6] = [
+const LINE: [&str; 7] = [
     "cargo-interlock",
     "interlock-reports",
     "interlock-claims",
+    "interlock-model-runner",
     "interlock-lints",
     "interlock-lockgraph",
     "interlock-source",

@@ -20,8 +20,8 @@ use cargo_metadata::{Metadata, MetadataCommand, Package, PackageId, Target, Targ
 pub use library::OverlayLibrary;
 use manifest::Overlaid;
 
-use super::build::BuildOptions;
-use super::suite::{ModelKind, ModelWorkspace, Suite, SuiteError, has_targets};
+use crate::build::BuildOptions;
+use crate::suite::{ModelKind, ModelWorkspace, Suite, SuiteError, has_targets};
 
 /// What an overlay is made of.
 #[derive(Clone, Debug, Default)]

@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 
 use cargo_metadata::{Metadata, MetadataCommand, Package, TargetKind};
 
-use super::overlay::OverlaidFrom;
+use crate::overlay::OverlaidFrom;
 
 /// Features by which a package says that its tests are models.
-pub(super) const MODEL_FEATURES: [&str; 2] = ["model-shuttle", "model-loom"];
+pub(crate) const MODEL_FEATURES: [&str; 2] = ["model-shuttle", "model-loom"];
 /// The library that models are written with.
 const MODEL_LIBRARY: &str = "interlock-models";
 

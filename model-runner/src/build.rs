@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 
 use cargo_metadata::{Message, Package};
 
-use super::suite::{ModelWorkspace, Suite, SuiteError};
+use crate::suite::{ModelWorkspace, Suite, SuiteError};
 
 /// Says to the libraries that a model is being built, so that no production build slips into it.
 pub(crate) const BUILD_VARIABLE: &str = "INTERLOCK_MODEL_BUILD";

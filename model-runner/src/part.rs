@@ -2,12 +2,12 @@
 
 use serde::Deserialize;
 
-use super::bound::BoundDone;
-use super::discover::{EmptyBinary, ModelId};
-use super::model_run::ModelRun;
-use super::protocol::{Description, Failure, Twin, VerdictObject};
-use super::shard::Shard;
-use super::suite::ModelKind;
+use crate::bound::BoundDone;
+use crate::discover::{EmptyBinary, ModelId};
+use crate::model_run::ModelRun;
+use crate::protocol::{Description, Failure, Twin, VerdictObject};
+use crate::shard::Shard;
+use crate::suite::ModelKind;
 
 /// The schema of the JSON lines that is understood.
 const SCHEMA: u32 = 1;

@@ -2,14 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::bound::{Bound, BoundDone};
-use super::discover::ModelId;
-use super::model_report::{ModelCommand, ModelReport};
-use super::model_run::ModelRun;
-use super::part::Part;
-use super::protocol::Twin;
-use super::shard::Shard;
-use super::verdict::Verdict;
+use crate::bound::{Bound, BoundDone};
+use crate::discover::ModelId;
+use crate::model_report::{ModelCommand, ModelReport};
+use crate::model_run::ModelRun;
+use crate::part::Part;
+use crate::protocol::Twin;
+use crate::shard::Shard;
+use crate::verdict::Verdict;
 
 /// What is joined: a model, or a twin of it by its bug.
 type Key = (ModelId, Option<String>);
@@ -268,7 +268,7 @@ fn gap(runs: &[&ModelRun]) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::models::protocol::{Description, Failure, SearchPlan};
+    use crate::protocol::{Description, Failure, SearchPlan};
 
     fn up_to(preemptions: u32) -> Verdict {
         Verdict::CompleteUpTo { bound: Bound::Preemptions(preemptions), passed_over: None }

@@ -11,9 +11,9 @@ use interlock_lints::Config;
 use interlock_lockgraph::LockGraph;
 use interlock_source::{LoadOptions, PointKind, Sources, Span, UserModel, Workspace};
 
-use super::model_run::ModelRun;
-use super::protocol::{Failure, FailureStep, LintConcerned};
-use super::suite::MODEL_FEATURES;
+use crate::model_run::ModelRun;
+use crate::protocol::{Failure, FailureStep, LintConcerned};
+use crate::suite::MODEL_FEATURES;
 
 /// How long the analysis is waited for.
 const ANALYSIS_MAX: Duration = Duration::from_secs(20);
@@ -270,7 +270,7 @@ fn ordered<'a>(a: &'a str, b: &'a str) -> [&'a str; 2] {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::models::protocol::HolderAt;
+    use crate::protocol::HolderAt;
 
     fn step(task: &str, line: u32, what: &str, object: &str) -> FailureStep {
         FailureStep {

@@ -1,12 +1,12 @@
 //! What is known of one model, or of one twin of it, after its process has ended: lines and ending become a verdict.
 
-use super::bound::BoundDone;
-use super::child::{Ended, Ending, Stop};
-use super::discover::{FoundModel, ModelId};
-use super::protocol::{Description, End, Failure, Line, PROTOCOL, SearchPlan, Twin};
-use super::shard::Shard;
-use super::suite::ModelKind;
-use super::verdict::{Judgement, Verdict};
+use crate::bound::BoundDone;
+use crate::child::{Ended, Ending, Stop};
+use crate::discover::{FoundModel, ModelId};
+use crate::protocol::{Description, End, Failure, Line, PROTOCOL, SearchPlan, Twin};
+use crate::shard::Shard;
+use crate::suite::ModelKind;
+use crate::verdict::{Judgement, Verdict};
 
 /// Bytes of output from which on it is worth a note.
 const MUCH_OUTPUT_BYTES: u64 = 1 << 20;

@@ -9,9 +9,9 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use super::capture::{Capture, captured};
-use super::process::{cpu_ms, memory_bytes};
-use super::protocol::Line;
+use crate::capture::{Capture, captured};
+use crate::process::{cpu_ms, memory_bytes};
+use crate::protocol::Line;
 
 /// How often a process is looked at, at least.
 const LOOK_EVERY: Duration = Duration::from_millis(20);

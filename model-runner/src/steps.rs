@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use super::protocol::{Failure, FailureStep, HolderAt};
+use crate::protocol::{Failure, FailureStep, HolderAt};
 
 /// Steps that are kept of a failure in memory and in JSON, once all of them are in a file.
 const KEPT_MAX: usize = 2_000;

@@ -4,9 +4,9 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
-use super::build::{BuildError, BuildOptions, TestBinary, build};
-use super::child::{self, Ending, Life, Limits};
-use super::suite::{ModelKind, ModelWorkspace, Suite};
+use crate::build::{BuildError, BuildOptions, TestBinary, build};
+use crate::child::{self, Ending, Life, Limits};
+use crate::suite::{ModelKind, ModelWorkspace, Suite};
 
 /// How the path of a test ends that speaks the protocol.
 const MODEL_SUFFIX: &str = "::interlock_model";

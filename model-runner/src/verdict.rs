@@ -1,7 +1,7 @@
 //! What became of a model, and of a twin: verdicts and their words.
 
-use super::bound::{Bound, Counted};
-use super::protocol::{Failure, SearchPlan, Twin};
+use crate::bound::{Bound, Counted};
+use crate::protocol::{Failure, SearchPlan, Twin};
 
 /// What became of one model.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -1,9 +1,9 @@
 //! What a command about models has to tell: runs, what is missing, and the exit code.
 
-use super::discover::{EmptyBinary, ModelId};
-use super::model_run::ModelRun;
-use super::shard::Shard;
-use super::verdict::Judgement;
+use crate::discover::{EmptyBinary, ModelId};
+use crate::model_run::ModelRun;
+use crate::shard::Shard;
+use crate::verdict::Judgement;
 
 /// What was done with the models.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -115,9 +115,9 @@ impl ModelReport {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::models::bound::Bound;
-    use crate::models::protocol::{Description, SearchPlan, Twin};
-    use crate::models::verdict::Verdict;
+    use crate::bound::Bound;
+    use crate::protocol::{Description, SearchPlan, Twin};
+    use crate::verdict::Verdict;
 
     fn model(verdict: Verdict) -> ModelRun {
         let search = SearchPlan::Bounded { preemptions: 2 };

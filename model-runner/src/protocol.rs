@@ -5,9 +5,9 @@
 use serde::Deserialize;
 use serde_json::json;
 
-use super::bound::{Bound, BoundDone, Counted};
-use super::shard::Shard;
-use super::verdict::Verdict;
+use crate::bound::{Bound, BoundDone, Counted};
+use crate::shard::Shard;
+use crate::verdict::Verdict;
 
 /// The version that is asked for and understood.
 pub(crate) const PROTOCOL: u32 = 1;

@@ -5,14 +5,14 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc;
 use std::time::Duration;
 
-use super::build::BUILD_VARIABLE;
-use super::child::{self, Life, Limits};
-use super::discover::{FoundModel, ModelId};
-use super::model_run::{ModelRun, Said};
-use super::protocol::{Ask, Line, OUT_VARIABLE, REQUEST_VARIABLE, Request, Twin};
-use super::shard::Shard;
-use super::suite::ModelKind;
-use super::verdict::Verdict;
+use crate::build::BUILD_VARIABLE;
+use crate::child::{self, Life, Limits};
+use crate::discover::{FoundModel, ModelId};
+use crate::model_run::{ModelRun, Said};
+use crate::protocol::{Ask, Line, OUT_VARIABLE, REQUEST_VARIABLE, Request, Twin};
+use crate::shard::Shard;
+use crate::suite::ModelKind;
+use crate::verdict::Verdict;
 
 /// What is kept of the start of what a process prints, and of the end.
 const KEPT_BYTES: usize = 16 * 1024;
