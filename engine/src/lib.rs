@@ -14,6 +14,7 @@ pub mod calls;
 #[cfg(feature = "server")]
 pub mod client;
 pub mod consumer;
+mod context;
 pub mod core;
 pub mod disk;
 pub mod engine;
@@ -31,6 +32,7 @@ pub mod peer;
 pub mod raft;
 mod requests;
 pub mod server;
+mod settings;
 #[cfg(feature = "mutation")]
 pub mod sim;
 pub mod slot;

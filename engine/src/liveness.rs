@@ -16,7 +16,8 @@ use crate::heartbeat::{Connection, ElectionFailed, Elector, Partition, Receiver,
 use crate::member::Member;
 use crate::peer::PeerFrame;
 use crate::raft::eraftpb::MessageType;
-use crate::server::{Context, Server};
+use crate::context::Context;
+use crate::server::Server;
 
 /// How another server is.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -10,7 +10,7 @@ use interlock_sync::time::{Duration, Instant};
 
 use crate::core::snapshot::{Facts, Kind, Occasion, Snapshots, TIMER_JITTER, Verdict};
 use crate::raft::{Checkpoint, InstallError, Node};
-use crate::server::Context;
+use crate::context::Context;
 
 /// What a written snapshot covers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

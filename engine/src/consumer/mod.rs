@@ -29,7 +29,7 @@ use crate::disk::Open;
 use crate::engine::{Engine, Foundation};
 use crate::events::Event;
 use crate::member::Member;
-use crate::server::Context;
+use crate::context::Context;
 use crate::store::StoreError;
 use crate::stream::Stream;
 

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use super::Engine;
 use crate::core::meta::{Changed, MetaChange, MetaEntry};
-use crate::server::Context;
+use crate::context::Context;
 
 impl Engine {
     /// An engine that has read all of a log in which there was nothing.

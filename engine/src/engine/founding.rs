@@ -13,7 +13,7 @@ use crate::core::names::GroupName;
 use crate::core::write_error::WriteError;
 use crate::disk::sync_folder;
 use crate::raft::{ApplyQueue, GroupOptions, Node, NodeContext, has_begun};
-use crate::server::make_durably;
+use crate::context::make_durably;
 
 /// What an entity that exists brings into its group.
 pub struct Foundation {

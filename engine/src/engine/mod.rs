@@ -32,7 +32,7 @@ use crate::core::names::{ConsumerKey, GroupName, ServerId};
 use crate::core::write_error::WriteError;
 use crate::peer::PeerFrame;
 use crate::raft::{ApplyQueue, Node};
-use crate::server::Context;
+use crate::context::Context;
 use crate::sticky::Sticky;
 use crate::stream::Stream;
 

@@ -22,7 +22,8 @@ use crate::disk::Disk;
 use crate::heartbeat;
 use crate::peer::PeerFrame;
 use crate::raft;
-use crate::server::{Server, Settings};
+use crate::server::Server;
+use crate::settings::Settings;
 
 pub use counted_disk::{CountedVfs, DiskCounters};
 

@@ -18,7 +18,8 @@ use crate::disk::{Disk, SimulatedDisk};
 use crate::engine::Engine;
 use crate::events::Event;
 use crate::raft::NodeHost;
-use crate::server::{Server, Settings};
+use crate::server::Server;
+use crate::settings::Settings;
 use crate::stream::Stream;
 
 /// When the clock of a world begins: nanoseconds since 1970.

@@ -37,7 +37,7 @@ use crate::engine::{Engine, Foundation};
 use crate::events::Event;
 use crate::member::Member;
 use crate::raft::Salvage;
-use crate::server::Context;
+use crate::context::Context;
 use crate::store::{Store, StoreError, StoreOptions, SyncPolicy, flusher};
 use batch::Stage;
 use serve::Hold;
