@@ -6,8 +6,8 @@
 
 #![allow(clippy::print_stdout, reason = "a tool that prints its table")]
 
-#[path = "../tests/mutations/mod.rs"]
-mod mutations;
+#[path = "../tests/cli/damage.rs"]
+mod damage;
 
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Write};
@@ -16,10 +16,10 @@ use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
+use damage::{Random, mutated};
 use interlock_lints::Config;
 use interlock_lockgraph::LockGraph;
 use interlock_source::{Edition, LoadOptions, Sources, Workspace};
-use mutations::{Random, mutated};
 
 /// A job that takes longer counts as hung.
 const LIMIT: Duration = Duration::from_secs(10);

@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use interlock_model_runner::{ModelKind, Suite};
 use interlock_lints::{Config, Level, find, lints_after, normalised_id};
+use interlock_model_runner::{ModelKind, Suite};
 use interlock_source::UserModel;
 use serde::Deserialize;
 use toml::Spanned;

@@ -52,7 +52,7 @@ jobs:
         if: runner.os != 'Linux'
         run: >-
           cargo test --locked --no-fail-fast -p cargo-interlock
-          --bins --test cli --test docs --test robustness --test static_mutations
+          --bins --test cli --test repository
 
       - run: cargo build --locked --release -p cargo-interlock --target "$TARGET"
       # The archive and its folder have a name that cargo-binstall tries by default.

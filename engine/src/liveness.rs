@@ -10,13 +10,13 @@ use interlock_sync::lock::Mutex;
 use interlock_sync::select;
 use interlock_sync::time::{Duration, Instant, MissedTickBehavior, interval};
 
+use crate::context::Context;
 use crate::core::names::{GroupName, ServerId};
 use crate::engine::{Engine, meta};
 use crate::heartbeat::{Connection, ElectionFailed, Elector, Partition, Receiver, ReceiverStatus, Timing};
 use crate::member::Member;
 use crate::peer::PeerFrame;
 use crate::raft::eraftpb::MessageType;
-use crate::context::Context;
 use crate::server::Server;
 
 /// How another server is.

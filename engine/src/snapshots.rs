@@ -8,9 +8,9 @@ use interlock_sync::channel::oneshot;
 use interlock_sync::random::Random;
 use interlock_sync::time::{Duration, Instant};
 
+use crate::context::Context;
 use crate::core::snapshot::{Facts, Kind, Occasion, Snapshots, TIMER_JITTER, Verdict};
 use crate::raft::{Checkpoint, InstallError, Node};
-use crate::context::Context;
 
 /// What a written snapshot covers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

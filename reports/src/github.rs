@@ -1,7 +1,7 @@
 //! Findings and failed models as workflow commands of GitHub Actions, which become annotations.
 
-use interlock_model_runner::ModelReport;
 use interlock_lints::{Finding, Report};
+use interlock_model_runner::ModelReport;
 
 use crate::coverage_text::{LEVELS, verdict};
 use crate::model_junit::details;

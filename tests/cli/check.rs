@@ -1,21 +1,6 @@
 //! The command as a user meets it: the fixtures, the formats, and bad input with its exit codes.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod command {
-    mod audits;
-    mod compatibility;
-    mod formats;
-    pub(crate) mod harness;
-    mod install;
-    mod old_code;
-    #[cfg(unix)]
-    mod recipes;
-    mod schemas;
-    mod settings;
-}
-
-use command::harness::{Run, Scratch, check_fixture, findings, interlock_in, root};
+use crate::harness::{Run, Scratch, check_fixture, findings, interlock_in, root};
 
 fn of_lint<'a>(findings: &'a [serde_json::Value], lint: &str) -> Vec<&'a serde_json::Value> {
     findings.iter().filter(|finding| finding["lint"] == lint).collect()

@@ -1,17 +1,13 @@
 //! Damaged source is data: no text panics, overflows or hangs the analysis, and what is lost is counted.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod mutations;
-
 use std::path::{Path, PathBuf};
 use std::sync::mpsc;
 use std::time::Duration;
 
+use crate::damage::{Random, mutated};
 use interlock_lints::Config;
 use interlock_lockgraph::LockGraph;
 use interlock_source::{Edition, Sources, Workspace};
-use mutations::{Random, mutated};
 
 /// What one file may take; the whole test takes less than that.
 const LIMIT: Duration = Duration::from_secs(10);

@@ -1,9 +1,6 @@
 //! What a run does to the machine: it starts `cargo metadata --no-deps` and nothing else, writes below the target folder
 //! and nowhere else, and opens no connection. Each checker is shown to see what it looks for.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-#![cfg(unix)]
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};

@@ -1,14 +1,9 @@
 //! `cargo interlock model` on models that go wrong in every way: each gets its verdict, and the run goes on.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-#[path = "model_command/mod.rs"]
-mod model_command;
-
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-use model_command::{Run, lines, model, scratch};
+use crate::model_command::{Run, lines, model, scratch};
 use serde_json::Value;
 
 const FIXTURE: [&str; 4] = ["--manifest-path", "fixtures/model-faults/Cargo.toml", "--offline", "--quiet"];

@@ -1,14 +1,9 @@
 //! `cargo interlock model` on failures: the page from nothing to a found bug is what comes out, locks have their names and
 //! lints, and a table of many steps has an end.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-#[path = "model_command/mod.rs"]
-mod model_command;
-
 use std::path::Path;
 
-use model_command::{Run, lines, model, scratch};
+use crate::model_command::{Run, lines, model, scratch};
 use serde_json::Value;
 
 const FAULTS: [&str; 3] = ["--manifest-path", "fixtures/model-faults/Cargo.toml", "--quiet"];

@@ -1,8 +1,6 @@
 //! `cargo interlock model run --overlay` on a crate that knows nothing of models: each of its bugs is found, with its
 //! steps, and the same code without it is explored to the end.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::OnceLock;

@@ -1,6 +1,6 @@
 //! `docs/lints.md` says what the lints say: it is rendered from their documentation and compared.
 //!
-//! `INTERLOCK_BLESS=1 cargo test --test docs` rewrites the file.
+//! `INTERLOCK_BLESS=1 cargo test --test repository docs` rewrites the file.
 
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
@@ -10,7 +10,7 @@ use interlock_lints::{Lint, lints};
 const INTRODUCTION: &str = "\
 # Lints
 
-<!-- Generated from the doc comments in lints/src/rules/. Rewrite with: INTERLOCK_BLESS=1 cargo test --test docs -->
+<!-- Generated from the doc comments in lints/src/rules/. Rewrite with: INTERLOCK_BLESS=1 cargo test --test repository docs -->
 
 The level is that of a finding that follows from resolved facts (`derived`). A finding that rests on an assumption
 is never `deny`. A check may raise a finding by one level for a reason that it shows as a step, or lower it; what
@@ -58,7 +58,7 @@ fn the_page_of_lints_is_up_to_date() {
     let differs = written.lines().zip(rendered.lines()).position(|(old, new)| old != new);
     let line = differs.unwrap_or_else(|| written.lines().count().min(rendered.lines().count())) + 1;
     let same = written == rendered;
-    assert!(same, "docs/lints.md differs from line {line} on: run INTERLOCK_BLESS=1 cargo test --test docs");
+    assert!(same, "docs/lints.md differs from line {line} on: run INTERLOCK_BLESS=1 cargo test --test repository docs");
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! `engine/LOCKS.md` says which locks the engine has and in which order they are taken. The order is declared by hand;
 //! the edges are the lock graph's, compared one by one.
 //!
-//! `INTERLOCK_BLESS=1 cargo test --test locks` rewrites the edges; the order stays for people.
+//! `INTERLOCK_BLESS=1 cargo test --test repository locks` rewrites the edges; the order stays for people.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};

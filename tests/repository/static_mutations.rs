@@ -2,7 +2,7 @@
 //! and the analysis sees it. As shipped it is silent.
 //!
 //! `audits/controls/README.md` lists them, and the bugs with the form of `docs/engine/mutations.md` only:
-//! `INTERLOCK_BLESS=1 cargo test --test static_mutations` rewrites the lists.
+//! `INTERLOCK_BLESS=1 cargo test --test repository static_mutations` rewrites the lists.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -100,7 +100,10 @@ fn every_bug_has_a_form_and_the_page_lists_them() {
         return;
     }
     let stale = page.lines().zip(current.lines()).find(|(old, new)| old != new);
-    assert_eq!(stale, None, "run `INTERLOCK_BLESS=1 cargo test --test static_mutations` and read what changes");
+    assert_eq!(
+        stale, None,
+        "run `INTERLOCK_BLESS=1 cargo test --test repository static_mutations` and read what changes"
+    );
     assert_eq!(page.len(), current.len());
 }
 

@@ -3,8 +3,6 @@
 //! The audit reads `std::sync::Mutex`. The compiled programs have a watchdog in its place, which notes the acquisition
 //! that would wait for ever and lets it pass, so no clock decides. `INTERLOCK_SCALE=full` makes ten times as many.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::path::Path;
 use std::process::Command;
 

@@ -17,6 +17,7 @@ use interlock_sync::time::Duration;
 
 use crate::api::ConsumerInfo;
 use crate::calls::Calls;
+use crate::context::Context;
 use crate::core::assignment::ConsumerAssignment;
 use crate::core::config::ConsumerConfig;
 use crate::core::consumer::ConsumerState;
@@ -29,7 +30,6 @@ use crate::disk::Open;
 use crate::engine::{Engine, Foundation};
 use crate::events::Event;
 use crate::member::Member;
-use crate::context::Context;
 use crate::store::StoreError;
 use crate::stream::Stream;
 

@@ -6,8 +6,8 @@
 use std::sync::Arc;
 
 use super::Engine;
-use crate::core::meta::{Changed, MetaChange, MetaEntry};
 use crate::context::Context;
+use crate::core::meta::{Changed, MetaChange, MetaEntry};
 
 impl Engine {
     /// An engine that has read all of a log in which there was nothing.

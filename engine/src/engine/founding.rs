@@ -8,12 +8,12 @@ use bytes::Bytes;
 use super::placement::Entity;
 use super::running::Running;
 use super::{Engine, TableEntry};
+use crate::context::make_durably;
 use crate::core::assignment::RaftGroup;
 use crate::core::names::GroupName;
 use crate::core::write_error::WriteError;
 use crate::disk::sync_folder;
 use crate::raft::{ApplyQueue, GroupOptions, Node, NodeContext, has_begun};
-use crate::context::make_durably;
 
 /// What an entity that exists brings into its group.
 pub struct Foundation {

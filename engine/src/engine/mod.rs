@@ -26,13 +26,13 @@ use interlock_sync::token::Token;
 
 use crate::calls::Calls;
 use crate::consumer::Consumer;
+use crate::context::Context;
 use crate::core::assignment::{ConsumerAssignment, StreamAssignment};
 use crate::core::meta::{AssignedStream, Assignments, MetaEntry, Refused, decode};
 use crate::core::names::{ConsumerKey, GroupName, ServerId};
 use crate::core::write_error::WriteError;
 use crate::peer::PeerFrame;
 use crate::raft::{ApplyQueue, Node};
-use crate::context::Context;
 use crate::sticky::Sticky;
 use crate::stream::Stream;
 

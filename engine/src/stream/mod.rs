@@ -27,6 +27,7 @@ use apply::Failure;
 
 use crate::calls::Calls;
 use crate::consumer::Consumer;
+use crate::context::Context;
 use crate::core::assignment::StreamAssignment;
 use crate::core::config::StreamConfig;
 use crate::core::meta::{decode, encode};
@@ -37,7 +38,6 @@ use crate::engine::{Engine, Foundation};
 use crate::events::Event;
 use crate::member::Member;
 use crate::raft::Salvage;
-use crate::context::Context;
 use crate::store::{Store, StoreError, StoreOptions, SyncPolicy, flusher};
 use batch::Stage;
 use serve::Hold;

@@ -1,7 +1,5 @@
 //! Findings that one change mends are one, with all their places; what needs changes of its own stays apart.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use interlock_lints::{Config, Finding, Report, run};
 use interlock_lockgraph::LockGraph;
 use interlock_source::{Edition, Sources, Workspace};

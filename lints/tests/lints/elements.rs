@@ -1,7 +1,5 @@
 //! Elements of collections: those that a function looks up for its caller, and those that are known to be two.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use interlock_lints::{Config, run};
 use interlock_lockgraph::LockGraph;
 use interlock_source::{Edition, Sources, Workspace};

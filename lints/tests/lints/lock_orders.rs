@@ -1,7 +1,5 @@
 //! Rings of lock orders: who can wait for whom, and which places a finding names.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use interlock_lints::{Config, Finding, Level, run};
 use interlock_lockgraph::LockGraph;
 use interlock_source::{Edition, Sources, Workspace};

@@ -1,7 +1,5 @@
 //! Locks that a workspace writes itself are locks: what makes them one is what their methods give.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use interlock_lints::{Config, run};
 use interlock_lockgraph::LockGraph;
 use interlock_source::{Edition, Sources, Workspace};

@@ -1,7 +1,5 @@
 //! Dropped task handles: what a reader should know of is `warn`, the rest `note`.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use interlock_lints::{Config, Level, run};
 use interlock_lockgraph::LockGraph;
 use interlock_source::{Edition, Sources, Workspace};

@@ -1,7 +1,5 @@
 //! A guard that is kept for too long is told of once: by the strongest lint that has something to say of it.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use interlock_lints::{Config, Level, run};
 use interlock_lockgraph::LockGraph;
 use interlock_source::{Edition, Sources, Workspace};

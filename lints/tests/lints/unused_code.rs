@@ -1,7 +1,5 @@
 //! Bugs in code that nobody runs: worth a note at most.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::path::Path;
 
 use interlock_lints::{Config, Level, run};

@@ -1,7 +1,5 @@
 //! Wrappers of a library's lock are acquired where their methods are called, and behave as the library's lock does.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use interlock_lints::{Config, run};
 use interlock_lockgraph::LockGraph;
 use interlock_source::{Edition, Sources, Workspace};

@@ -1,7 +1,5 @@
 //! The cache: a run that uses it finds what a run without it finds, whatever has happened to the pack.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::path::{Path, PathBuf};
 
 use interlock_source::{LoadOptions, Workspace};

@@ -3,10 +3,6 @@
 //! Long because it is a flat list of cases. Below a call stands what it acquires and by which functions, below `at()`
 //! what is held there, below a future or task that nobody polls or keeps that it is dropped.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod probe;
-
 use interlock_source::{
     Assumption, Body, ChainStep, Edition, Effect, Held, LineCol, Point, PointKind, Sources, Wait, Workspace,
 };
@@ -14,6 +10,8 @@ use interlock_source::{
 /// What the examples call and lock.
 const SUPPORT: &str = "
 use std::sync::{Arc, Mutex, MutexGuard, RwLock};
+
+use crate::probe;
 fn at() {}
 struct Shelf { n: u32 }
 impl Shelf { fn count(&self) -> u32 { 0 } }

@@ -2,16 +2,14 @@
 //!
 //! `at()` marks a point; below it stands what is held there.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod probe;
-
 use interlock_source::{Edition, Held, LineCol, PointKind, Workspace};
 
 const SUPPORT: &str = "
 use std::sync::{Mutex, MutexGuard};
 use std::task::Poll;
 use dashmap::{DashMap, try_result::TryResult};
+
+use crate::probe;
 type G<'a> = MutexGuard<'a, u32>;
 fn at() {}
 struct Depot { shelf: Mutex<u32>, desk: Mutex<u32>, bays: DashMap<u32, u32> }

@@ -1,13 +1,11 @@
 //! Guards that are acquired only for `_` to drop them.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod probe;
-
 use interlock_source::{Edition, LineCol, PointKind, Workspace};
 
 const SUPPORT: &str = "
 use std::sync::{Condvar, Mutex, MutexGuard, RwLock};
+
+use crate::probe;
 struct Depot { shelf: Mutex<u32>, desk: tokio::sync::Mutex<u32>, rate: RwLock<u32>, bell: Condvar }
 struct Two<'a> { shelf: MutexGuard<'a, u32>, n: u32 }
 fn enter(d: &Depot) -> MutexGuard<'_, u32> { d.enter() }

@@ -1,14 +1,12 @@
 //! Guards that a construct keeps although nobody needs them any more.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod probe;
-
 use interlock_source::{Edition, LineCol, PointKind, Workspace};
 
 const SUPPORT: &str = "
 use std::collections::HashMap;
 use std::sync::{Mutex, RwLock};
+
+use crate::probe;
 fn at() {}
 async fn tick() {}
 fn num(_: u32) -> u32 { 0 }

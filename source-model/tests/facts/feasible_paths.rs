@@ -2,14 +2,12 @@
 //!
 //! Below a call stands what it acquires, or `nothing`.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod probe;
-
 use interlock_source::{Edition, LineCol, PointKind, Workspace};
 
 const SUPPORT: &str = "
 use std::sync::{Arc, Mutex};
+
+use crate::probe;
 #[derive(PartialEq)] enum Kind { Full, Delta }
 struct Depot { shelf: Mutex<u32>, desk: Mutex<u32>, tag: Option<u32>, kind: Kind, closed: bool }
 impl Depot {

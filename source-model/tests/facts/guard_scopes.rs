@@ -3,16 +3,14 @@
 //! Long because it is a flat list of cases. `at()` marks a point; below it stands what is held there. Where the
 //! editions differ, the answers are those of the compiler's own drop elaboration (`rustc --emit=mir`).
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod probe;
-
 use interlock_source::{Body, Edition, Held, LineCol, Point, PointKind, Sources, Workspace};
 
 /// What the examples call and lock.
 const SUPPORT: &str = "
 use std::sync::{Condvar, Mutex, MutexGuard, RwLock};
 use dashmap::DashMap;
+
+use crate::probe;
 fn at() {}
 fn pair(_: u32, _: u32) -> u32 { 0 }
 fn sink(_: MutexGuard<'_, Shelf>) {}

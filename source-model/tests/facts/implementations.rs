@@ -1,7 +1,5 @@
 //! Which implementations of a trait a call means: type arguments tell them apart, and many are followed like few.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use interlock_source::{Dispatch, Edition, PointKind, Sources, Workspace};
 
 /// The lines of the functions that the calls in `f` may run, and how each target is known.

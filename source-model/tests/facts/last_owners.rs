@@ -2,15 +2,13 @@
 //!
 //! Below an expression stands which `Drop` runs when its value goes, or `nothing`.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod probe;
-
 use interlock_source::{Dispatch, Edition, LineCol, PointKind, Workspace};
 
 const SUPPORT: &str = "
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, Weak};
+
+use crate::probe;
 static LOG: Mutex<u32> = Mutex::new(0);
 struct Entry { n: u32 }
 impl Drop for Entry { fn drop(&mut self) { *LOG.lock().unwrap() -= 1; } }

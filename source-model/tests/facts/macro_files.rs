@@ -1,13 +1,9 @@
 //! Macros of other files and crates of the workspace: which calls mean them, and what is kept of files that use them.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod located;
-
 use std::path::PathBuf;
 
+use crate::located::facts;
 use interlock_source::{LoadOptions, Sources, Workspace};
-use located::facts;
 
 /// A workspace below the temporary directory; removed at the end.
 struct Folder(PathBuf);

@@ -1,7 +1,5 @@
 //! Macros by path: `select!` and its like suspend a task only where they are those of a library of futures.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use interlock_source::{Edition, PointKind, Sources, Workspace};
 
 fn load(text: &str) -> Workspace {

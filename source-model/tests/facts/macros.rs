@@ -1,11 +1,7 @@
 //! Macros of the workspace: what their calls expand to is seen, with its place, and what cannot be expanded is counted.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod located;
-
+use crate::located::facts;
 use interlock_source::{Coverage, Edition, PointKind, Sources, Workspace};
-use located::facts;
 
 const SUPPORT: &str = "
 use std::sync::{Mutex, MutexGuard};

@@ -1,7 +1,5 @@
 //! Names of locks that several fields share: one class, that of the field for which the lock was made.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use interlock_source::{Edition, LockRef, Sources, Workspace};
 
 fn workspace(text: &str) -> Workspace {

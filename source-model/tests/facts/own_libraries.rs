@@ -2,11 +2,9 @@
 //!
 //! Below each method that acquires stands the lock class that it acquires, and the classes that are held then.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod probe;
-
 use interlock_source::{Edition, LineCol, PointKind, Wait, Workspace};
+
+use crate::probe;
 
 /// A library with a lock behind a private module, as such libraries have it.
 const TOKIO: &str = "

@@ -1,7 +1,5 @@
 //! Which functions can meet in one process.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::path::Path;
 
 use interlock_source::{Beside, LoadOptions, Workspace};

@@ -1,7 +1,5 @@
 //! Which bodies run at the same time, by where their threads begin.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use interlock_source::{Beside, Body, Condition, Edition, Sources, Workspace};
 
 const HEAD: &str = "use std::thread::spawn;\nfn a() {}\nfn b() {}\n";

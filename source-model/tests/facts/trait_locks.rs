@@ -3,11 +3,9 @@
 //! Below each call that acquires stands the class, what waits, whether that rests on the trait's declaration alone, and
 //! which classes are held then.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
-mod probe;
-
 use interlock_source::{Acquisition, Edition, LineCol, PointKind, Wait, Workspace};
+
+use crate::probe;
 
 #[track_caller]
 fn check(text: &str) {

@@ -3,9 +3,9 @@
 //! Long because it is a flat list of cases. Below each method that acquires stands the lock class that it acquires;
 //! nothing else may be taken for a lock.
 
-mod probe;
-
 use interlock_source::{Edition, LineCol, PointKind, ReceiverKind, Workspace};
+
+use crate::probe;
 
 /// What the examples lock. Names are imported by each example, as imports are part of what is tested.
 const SUPPORT: &str = "

@@ -1,7 +1,5 @@
 //! What the programs of a workspace run and make, where nobody outside can use its packages.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::path::Path;
 
 use interlock_source::{LoadOptions, Workspace};

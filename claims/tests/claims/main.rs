@@ -1,0 +1,8 @@
+//! Tests of audits: manifests, checks, doubts and soundness.
+
+#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+mod audits;
+mod doubts;
+mod manifests;
+mod soundness;

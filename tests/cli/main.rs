@@ -1,0 +1,19 @@
+//! Tests that run the command as a user does.
+
+#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+mod audits;
+mod check;
+mod compatibility;
+mod damage;
+mod formats;
+mod harness;
+mod install;
+mod old_code;
+#[cfg(unix)]
+mod recipes;
+mod robustness;
+#[cfg(unix)]
+mod sandbox;
+mod schemas;
+mod settings;

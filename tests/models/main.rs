@@ -1,0 +1,8 @@
+//! Tests of `cargo interlock model`, which build and run the models of the fixtures.
+
+#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+mod model;
+mod model_command;
+mod model_failures;
+mod overlay;

@@ -1,0 +1,9 @@
+//! Tests of this repository itself: its layout, style, generated pages and lock order.
+
+#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+mod arrows;
+mod docs;
+mod house_rules;
+mod locks;
+mod static_mutations;
