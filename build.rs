@@ -10,12 +10,21 @@ fn main() -> io::Result<()> {
         true => (root.clone(), root.join("Cargo.toml")),
         false => (root.join("dist/library"), root.join("Cargo.toml.orig")),
     };
-    let mut code = format!("const MANIFEST: &str = include_str!({manifest:?});\nconst FILES: &[(&str, &[u8])] = &[\n");
+    let mut code = format!(
+        "const MANIFEST: &str = include_str!({manifest:?});\nconst FILES: &[(&str, &[u8])] = &[\n"
+    );
     for part in ["sync", "loom-models"] {
         println!("cargo::rerun-if-changed={}", library.join(part).display());
         for file in files_below(&library.join(part))? {
-            let name = file.strip_prefix(&library).unwrap_or(&file).to_string_lossy().replace('\\', "/");
-            code += &format!("({:?}, include_bytes!({file:?})),\n", name.replace("manifest.toml", "Cargo.toml"));
+            let name = file
+                .strip_prefix(&library)
+                .unwrap_or(&file)
+                .to_string_lossy()
+                .replace('\\', "/");
+            code += &format!(
+                "({:?}, include_bytes!({file:?})),\n",
+                name.replace("manifest.toml", "Cargo.toml")
+            );
         }
     }
     let out = std::env::var_os("OUT_DIR").expect("cargo runs this script");

@@ -27,11 +27,24 @@ struct Row {
 
 fn main() -> anyhow::Result<()> {
     let mut arguments = std::env::args().skip(1);
-    let clones = PathBuf::from(arguments.next().context("usage: precision CLONES [ROUND]")?);
-    let last = PROJECTS.lines().last().and_then(|line| line.split('\t').next());
-    let round = arguments.next().or(last.map(str::to_owned)).context("the table has no round")?;
+    let clones = PathBuf::from(
+        arguments
+            .next()
+            .context("usage: precision CLONES [ROUND]")?,
+    );
+    let last = PROJECTS
+        .lines()
+        .last()
+        .and_then(|line| line.split('\t').next());
+    let round = arguments
+        .next()
+        .or(last.map(str::to_owned))
+        .context("the table has no round")?;
     let projects = projects(&round);
-    ensure!(!projects.is_empty(), "docs/precision/projects.tsv has no round {round}");
+    ensure!(
+        !projects.is_empty(),
+        "docs/precision/projects.tsv has no round {round}"
+    );
 
     let mut rows = Vec::new();
     for (project, commit) in projects {
@@ -54,8 +67,13 @@ fn main() -> anyhow::Result<()> {
 
 /// Project and commit of each row of a round.
 fn projects(round: &str) -> Vec<(&'static str, &'static str)> {
-    let rows = PROJECTS.lines().map(|line| line.split('\t').collect::<Vec<_>>());
-    rows.filter_map(|cells| matches!(cells[..], [own, _, _] if own == round).then(|| (cells[1], cells[2]))).collect()
+    let rows = PROJECTS
+        .lines()
+        .map(|line| line.split('\t').collect::<Vec<_>>());
+    rows.filter_map(|cells| {
+        matches!(cells[..], [own, _, _] if own == round).then(|| (cells[1], cells[2]))
+    })
+    .collect()
 }
 
 fn findings(project: &str, commit: &str, clone: &Path) -> anyhow::Result<Vec<Row>> {
@@ -63,10 +81,23 @@ fn findings(project: &str, commit: &str, clone: &Path) -> anyhow::Result<Vec<Row
     check_out(clone, commit, &tree)?;
     let mut rows = Vec::new();
     for manifest in manifests(&tree) {
-        let options = LoadOptions { manifest_path: Some(manifest), offline: true, ..LoadOptions::default() };
+        let options = LoadOptions {
+            manifest_path: Some(manifest),
+            offline: true,
+            ..LoadOptions::default()
+        };
         let workspace = Workspace::load(&options)?;
-        let report = interlock_lints::run(&workspace, &LockGraph::build(&workspace), &Config::default());
-        rows.extend(report.findings.iter().map(|finding| row(project, commit, finding, &workspace)));
+        let report = interlock_lints::run(
+            &workspace,
+            &LockGraph::build(&workspace),
+            &Config::default(),
+        );
+        rows.extend(
+            report
+                .findings
+                .iter()
+                .map(|finding| row(project, commit, finding, &workspace)),
+        );
     }
     std::fs::remove_dir_all(&tree)?;
     Ok(rows)
@@ -88,8 +119,10 @@ fn manifests(tree: &Path) -> Vec<PathBuf> {
         return vec![root];
     }
     let folders = std::fs::read_dir(tree).into_iter().flatten().flatten();
-    let mut found: Vec<PathBuf> =
-        folders.map(|folder| folder.path().join("Cargo.toml")).filter(|path| path.exists()).collect();
+    let mut found: Vec<PathBuf> = folders
+        .map(|folder| folder.path().join("Cargo.toml"))
+        .filter(|path| path.exists())
+        .collect();
     found.sort();
     found
 }
@@ -101,17 +134,31 @@ fn check_out(clone: &Path, commit: &str, into: &Path) -> anyhow::Result<()> {
         git.arg("-C").arg(clone);
         git
     };
-    let listed = git().args(["ls-tree", "-r", "-z", "--full-tree", commit]).output()?;
-    ensure!(listed.status.success(), "{}", String::from_utf8_lossy(&listed.stderr).trim());
+    let listed = git()
+        .args(["ls-tree", "-r", "-z", "--full-tree", commit])
+        .output()?;
+    ensure!(
+        listed.status.success(),
+        "{}",
+        String::from_utf8_lossy(&listed.stderr).trim()
+    );
     let listed = String::from_utf8_lossy(&listed.stdout).into_owned();
-    let entries = listed.split('\0').filter_map(|entry| entry.split_once('\t'));
-    let is_read = |path: &str| path.ends_with(".rs") || path.ends_with(".toml") || path.ends_with("Cargo.lock");
+    let entries = listed
+        .split('\0')
+        .filter_map(|entry| entry.split_once('\t'));
+    let is_read = |path: &str| {
+        path.ends_with(".rs") || path.ends_with(".toml") || path.ends_with("Cargo.lock")
+    };
     let files: Vec<(&str, &str)> = entries
         .filter(|(meta, path)| meta.starts_with("100") && is_read(path))
         .filter_map(|(meta, path)| Some((meta.split(' ').nth(2)?, path)))
         .collect();
 
-    let mut cat = git().args(["cat-file", "--batch"]).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
+    let mut cat = git()
+        .args(["cat-file", "--batch"])
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .spawn()?;
     let mut asked = cat.stdin.take().context("git reads what it is asked")?;
     let mut answers = BufReader::new(cat.stdout.take().context("git answers")?);
     for (blob, path) in files {
@@ -119,7 +166,14 @@ fn check_out(clone: &Path, commit: &str, into: &Path) -> anyhow::Result<()> {
         let mut head = String::new();
         answers.read_line(&mut head)?;
         // A clone may lack large files.
-        let Some(size) = head.trim().split(' ').nth(2).and_then(|size| size.parse::<usize>().ok()) else { continue };
+        let Some(size) = head
+            .trim()
+            .split(' ')
+            .nth(2)
+            .and_then(|size| size.parse::<usize>().ok())
+        else {
+            continue;
+        };
         let mut content = vec![0; size + 1];
         answers.read_exact(&mut content)?;
         content.pop();

@@ -31,14 +31,26 @@ const HANG: &str = "hang";
 
 fn main() {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    match arguments.iter().map(String::as_str).collect::<Vec<_>>().as_slice() {
+    match arguments
+        .iter()
+        .map(String::as_str)
+        .collect::<Vec<_>>()
+        .as_slice()
+    {
         ["worker"] => work(),
-        ["crates", folders @ ..] => {
-            survey(&folders.iter().map(|folder| format!("crate\t{folder}")).collect::<Vec<_>>())
-        }
+        ["crates", folders @ ..] => survey(
+            &folders
+                .iter()
+                .map(|folder| format!("crate\t{folder}"))
+                .collect::<Vec<_>>(),
+        ),
         ["files", paths @ ..] => {
             let files = paths.iter().flat_map(|path| rust_files(Path::new(path)));
-            survey(&files.map(|file| format!("file\t{}", file.display())).collect::<Vec<_>>());
+            survey(
+                &files
+                    .map(|file| format!("file\t{}", file.display()))
+                    .collect::<Vec<_>>(),
+            );
         }
         ["mutated", count, seed, paths @ ..] => survey(&drawn(count, seed, paths)),
         _ => println!("usage: survey crates DIR.. | files PATH.. | mutated COUNT SEED PATH.."),
@@ -48,11 +60,22 @@ fn main() {
 /// Draws pairs of files, each pair with a seed of its own.
 fn drawn(count: &str, seed: &str, paths: &[&str]) -> Vec<String> {
     let mut random = Random(seed.parse().expect("SEED is a number"));
-    let mut files: Vec<PathBuf> = paths.iter().flat_map(|path| rust_files(Path::new(path))).collect();
+    let mut files: Vec<PathBuf> = paths
+        .iter()
+        .flat_map(|path| rust_files(Path::new(path)))
+        .collect();
     files.sort();
     let jobs = (0..count.parse::<usize>().expect("COUNT is a number")).map(|_| {
-        let (a, b) = (&files[random.below(files.len())], &files[random.below(files.len())]);
-        format!("mutated\t{}\t{}\t{}", a.display(), b.display(), random.next())
+        let (a, b) = (
+            &files[random.below(files.len())],
+            &files[random.below(files.len())],
+        );
+        format!(
+            "mutated\t{}\t{}\t{}",
+            a.display(),
+            b.display(),
+            random.next()
+        )
     });
     jobs.collect()
 }
@@ -63,10 +86,17 @@ fn rust_files(path: &Path) -> Vec<PathBuf> {
     }
     let mut files = Vec::new();
     for entry in std::fs::read_dir(path).into_iter().flatten().flatten() {
-        let Ok(kind) = entry.file_type() else { continue };
+        let Ok(kind) = entry.file_type() else {
+            continue;
+        };
         if kind.is_dir() && entry.file_name() != "target" && entry.file_name() != ".git" {
             files.extend(rust_files(&entry.path()));
-        } else if kind.is_file() && entry.path().extension().is_some_and(|extension| extension == "rs") {
+        } else if kind.is_file()
+            && entry
+                .path()
+                .extension()
+                .is_some_and(|extension| extension == "rs")
+        {
             files.push(entry.path());
         }
     }
@@ -89,8 +119,15 @@ impl Worker {
             .stderr(Stdio::null())
             .spawn()
             .expect("this program can be started again");
-        let (jobs, answers) = (child.stdin.take().expect("it is piped"), child.stdout.take().expect("it is piped"));
-        Worker { child, jobs, answers: BufReader::new(answers) }
+        let (jobs, answers) = (
+            child.stdin.take().expect("it is piped"),
+            child.stdout.take().expect("it is piped"),
+        );
+        Worker {
+            child,
+            jobs,
+            answers: BufReader::new(answers),
+        }
     }
 
     fn replaced(mut self) -> Worker {
@@ -159,7 +196,8 @@ impl Totals {
             match line.split_once('\t') {
                 Some(("count", rest)) => {
                     let (name, n) = rest.split_once('\t').unwrap_or((rest, "0"));
-                    *self.counts.entry(name.to_owned()).or_default() += n.parse::<u64>().unwrap_or(0);
+                    *self.counts.entry(name.to_owned()).or_default() +=
+                        n.parse::<u64>().unwrap_or(0);
                 }
                 Some(("gap", rest)) => {
                     let (reason, place) = rest.split_once('\t').unwrap_or((rest, ""));
@@ -194,11 +232,14 @@ impl Totals {
         self.failed.iter().for_each(|line| println!("  {line}"));
         println!("slowest: {} ms {}", self.slowest.0, self.slowest.1);
         println!("slow: {}", self.slow.len());
-        self.slow.iter().for_each(|(ms, job)| println!("  {ms} ms {job}"));
+        self.slow
+            .iter()
+            .for_each(|(ms, job)| println!("  {ms} ms {job}"));
         let mut gaps: Vec<_> = self.gaps.iter().collect();
         gaps.sort_by_key(|(_, (n, _))| std::cmp::Reverse(*n));
         println!("gaps: {}", gaps.iter().map(|(_, (n, _))| n).sum::<u64>());
-        gaps.iter().for_each(|(reason, (n, first))| println!("  {n} {reason}:{first}"));
+        gaps.iter()
+            .for_each(|(reason, (n, first))| println!("  {n} {reason}:{first}"));
     }
 }
 
@@ -243,7 +284,12 @@ fn answer(job: &str) -> Vec<String> {
         ["mutated", path, other, seed] => {
             let mut random = Random(seed.parse().unwrap_or(0));
             let text = mutated(&read(path), &read(other), &mut random);
-            let editions = [Edition::E2015, Edition::E2018, Edition::E2021, Edition::E2024];
+            let editions = [
+                Edition::E2015,
+                Edition::E2018,
+                Edition::E2021,
+                Edition::E2024,
+            ];
             text_facts(&text, editions[random.below(4)])
         }
         _ => vec!["error unknown job".to_owned()],
@@ -273,6 +319,17 @@ fn facts(sources: Sources) -> Vec<String> {
         ("calls unknown", coverage.n_calls_unknown),
     ];
     let gaps = coverage.unparsed.iter();
-    let gaps = gaps.map(|gap| format!("gap\t{}\t{}:{}", gap.reason.replace('\n', " "), gap.file, gap.line));
-    counts.iter().map(|(name, n)| format!("count\t{name}\t{n}")).chain(gaps).collect()
+    let gaps = gaps.map(|gap| {
+        format!(
+            "gap\t{}\t{}:{}",
+            gap.reason.replace('\n', " "),
+            gap.file,
+            gap.line
+        )
+    });
+    counts
+        .iter()
+        .map(|(name, n)| format!("count\t{name}\t{n}"))
+        .chain(gaps)
+        .collect()
 }

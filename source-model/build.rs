@@ -15,14 +15,21 @@ fn main() {
             hasher.write(&std::fs::read(&file).unwrap_or_default());
         }
     }
-    println!("cargo::rustc-env=INTERLOCK_SOURCE_DIGEST={:016x}", hasher.finish());
+    println!(
+        "cargo::rustc-env=INTERLOCK_SOURCE_DIGEST={:016x}",
+        hasher.finish()
+    );
 }
 
 fn files_below(folder: &Path) -> Vec<PathBuf> {
     let mut files = Vec::new();
     for entry in std::fs::read_dir(folder).into_iter().flatten().flatten() {
         let path = entry.path();
-        if path.is_dir() { files.extend(files_below(&path)) } else { files.push(path) }
+        if path.is_dir() {
+            files.extend(files_below(&path))
+        } else {
+            files.push(path)
+        }
     }
     files.sort();
     files

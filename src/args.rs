@@ -9,7 +9,9 @@ use clap::{Args, Parser, Subcommand, ValueEnum};
 use interlock_source::{Condition, LoadOptions};
 
 pub(crate) use self::levels::LevelArgs;
-pub(crate) use self::model::{ModelArgs, ModelBuildArgs, ModelCommand, ModelLimitArgs, ModelListArgs};
+pub(crate) use self::model::{
+    ModelArgs, ModelBuildArgs, ModelCommand, ModelLimitArgs, ModelListArgs,
+};
 pub(crate) use self::model::{ModelOutputArgs, ModelReplayArgs, ModelRunArgs};
 
 const EXIT_CODES: &str = "Exit codes: 0 clean · 1 findings at or above the threshold, a failed model, a twin not caught · \
@@ -127,13 +129,19 @@ pub(crate) struct WorkspaceArgs {
 }
 
 fn condition(name: &str) -> Result<Condition, String> {
-    let found = Condition::ALL.into_iter().find(|condition| condition.name() == name);
+    let found = Condition::ALL
+        .into_iter()
+        .find(|condition| condition.name() == name);
     found.ok_or_else(|| format!("one of {}", Condition::ALL.map(Condition::name).join(", ")))
 }
 
 impl WorkspaceArgs {
     pub(crate) fn options(&self) -> LoadOptions {
-        let split = |list: &[String]| list.iter().flat_map(|part| part.split_whitespace().map(str::to_owned)).collect();
+        let split = |list: &[String]| {
+            list.iter()
+                .flat_map(|part| part.split_whitespace().map(str::to_owned))
+                .collect()
+        };
         let here = std::env::current_dir().unwrap_or_else(|_| PathBuf::from("."));
         LoadOptions {
             manifest_path: self.manifest_path.clone(),

@@ -3,7 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
-use interlock_claims::{Activity, Audit, Build, ControlMode, Manifest, NotRunPolicy, Progress, TargetSource, Verdict};
+use interlock_claims::{
+    Activity, Audit, Build, ControlMode, Manifest, NotRunPolicy, Progress, TargetSource, Verdict,
+};
 use interlock_reports::{Provenance, audit_markdown};
 use interlock_source::{LoadOptions, Sources, Workspace};
 
@@ -17,26 +19,55 @@ use crate::provenance::{Checkout, command_line, today};
 /// Decides the claims of a manifest and writes the report.
 pub(crate) fn run(args: &AuditArgs) -> anyhow::Result<Outcome> {
     let file = manifest_file(&args.manifest);
-    ensure!(file.exists(), "there is no audit manifest {}; name one, or its folder", file.display());
+    ensure!(
+        file.exists(),
+        "there is no audit manifest {}; name one, or its folder",
+        file.display()
+    );
     let text = read_text(&file)?;
-    let mut manifest =
-        Manifest::parse(&file.display().to_string(), &text).map_err(|error| UsageError(error.to_string()))?;
+    let mut manifest = Manifest::parse(&file.display().to_string(), &text)
+        .map_err(|error| UsageError(error.to_string()))?;
     let root = target_root(&manifest, &file, args)?;
     for build in &mut manifest.builds {
-        build.features.extend(args.features.iter().flat_map(|list| list.split_whitespace()).map(str::to_owned));
+        build.features.extend(
+            args.features
+                .iter()
+                .flat_map(|list| list.split_whitespace())
+                .map(str::to_owned),
+        );
         build.cfgs.extend(args.cfgs.iter().cloned());
     }
-    let builds = manifest.builds.iter().map(|build| load(build, &root, args)).collect::<anyhow::Result<Vec<_>>>()?;
+    let builds = manifest
+        .builds
+        .iter()
+        .map(|build| load(build, &root, args))
+        .collect::<anyhow::Result<Vec<_>>>()?;
     if builds[0].coverage().n_bodies == 0 {
         return Ok(Outcome::NothingAnalysed);
     }
-    let mode = if args.no_controls { ControlMode::Skip } else { ControlMode::Run };
+    let mode = if args.no_controls {
+        ControlMode::Skip
+    } else {
+        ControlMode::Run
+    };
     let mut tell = |at: Progress<'_>| progress(args.quiet, &described(&at));
-    let mut audit = interlock_claims::run_builds(&manifest, &builds.iter().collect::<Vec<_>>(), mode, &mut tell);
+    let mut audit = interlock_claims::run_builds(
+        &manifest,
+        &builds.iter().collect::<Vec<_>>(),
+        mode,
+        &mut tell,
+    );
     let checkout = Checkout::of(&builds, commit_of(&manifest));
     // The lines of another tree are not those of the manifest's commit.
-    let local = args.target.as_ref().filter(|_| commit_of(&manifest).is_none() || !checkout.differences.is_empty());
-    let (date, command, source_base) = (today(), command_line(args), local.map(|root| root.display().to_string()));
+    let local = args
+        .target
+        .as_ref()
+        .filter(|_| commit_of(&manifest).is_none() || !checkout.differences.is_empty());
+    let (date, command, source_base) = (
+        today(),
+        command_line(args),
+        local.map(|root| root.display().to_string()),
+    );
     audit.reading.differences = checkout.differences;
     let provenance = Provenance {
         date: Some(&date),
@@ -55,7 +86,11 @@ pub(crate) fn run(args: &AuditArgs) -> anyhow::Result<Outcome> {
 
 /// A folder stands for the `audit.toml` in it.
 fn manifest_file(given: &Path) -> PathBuf {
-    if given.is_dir() { given.join("audit.toml") } else { given.to_owned() }
+    if given.is_dir() {
+        given.join("audit.toml")
+    } else {
+        given.to_owned()
+    }
 }
 
 fn commit_of(manifest: &Manifest) -> Option<&str> {
@@ -76,7 +111,11 @@ fn target_root(manifest: &Manifest, file: &Path, args: &AuditArgs) -> Result<Pat
 }
 
 fn load(build: &Build, root: &Path, args: &AuditArgs) -> anyhow::Result<Workspace> {
-    let manifest_path = if root.is_dir() { root.join("Cargo.toml") } else { root.to_owned() };
+    let manifest_path = if root.is_dir() {
+        root.join("Cargo.toml")
+    } else {
+        root.to_owned()
+    };
     let options = LoadOptions {
         manifest_path: Some(manifest_path),
         features: build.features.clone(),
@@ -89,7 +128,10 @@ fn load(build: &Build, root: &Path, args: &AuditArgs) -> anyhow::Result<Workspac
     let workspace = Workspace::analyse(sources.with_models(models));
     let coverage = workspace.coverage();
     let (name, files, lines) = (workspace.name(), coverage.n_files, coverage.n_lines);
-    progress(args.quiet, &format!("analysed {name}: {files} files, {lines} lines"));
+    progress(
+        args.quiet,
+        &format!("analysed {name}: {files} files, {lines} lines"),
+    );
     Ok(workspace)
 }
 
@@ -97,31 +139,55 @@ fn described(at: &Progress<'_>) -> String {
     let (number, n_claims, claim) = (at.claim_number, at.n_claims, at.claim);
     match at.activity {
         Activity::Check(check) => format!("claim {number}/{n_claims} {claim}: check {check}"),
-        Activity::Control(control) => format!("claim {number}/{n_claims} {claim}: control {control}, the bug put back"),
+        Activity::Control(control) => {
+            format!("claim {number}/{n_claims} {claim}: control {control}, the bug put back")
+        }
     }
 }
 
 /// One line a claim on stderr, so that a log shows the verdicts without the report.
 fn summarise(audit: &Audit) {
-    audit.reading.differences.iter().for_each(|difference| complain(&format!("note: {difference}")));
+    audit
+        .reading
+        .differences
+        .iter()
+        .for_each(|difference| complain(&format!("note: {difference}")));
     for result in &audit.claims {
-        let n_sites: usize = result.checks.iter().map(|check| check.outcome.sites.len()).sum();
+        let n_sites: usize = result
+            .checks
+            .iter()
+            .map(|check| check.outcome.sites.len())
+            .sum();
         let (word, id) = (result.verdict.to_string(), &result.claim.id);
         let why = match &result.verdict {
             Verdict::Inconclusive(why) | Verdict::NotRun(why) => format!(": {why}"),
             Verdict::Verified if !result.assumed.is_empty() => {
-                let assumed: Vec<String> = result.assumed.iter().map(|assume| assume.about.to_string()).collect();
+                let assumed: Vec<String> = result
+                    .assumed
+                    .iter()
+                    .map(|assume| assume.about.to_string())
+                    .collect();
                 format!(", assuming {}", assumed.join(" and "))
             }
             _ => String::new(),
         };
-        complain(&format!("{word:<12} {id} ({n_sites} sites examined, {} controls){why}", result.controls.len()));
-        result.remarks.iter().for_each(|remark| complain(&format!("  note: {remark}")));
+        complain(&format!(
+            "{word:<12} {id} ({n_sites} sites examined, {} controls){why}",
+            result.controls.len()
+        ));
+        result
+            .remarks
+            .iter()
+            .for_each(|remark| complain(&format!("  note: {remark}")));
     }
 }
 
 fn outcome(audit: &Audit, args: &AuditArgs) -> Outcome {
-    let policy = if args.allow_not_run { NotRunPolicy::Allowed } else { NotRunPolicy::Fails };
+    let policy = if args.allow_not_run {
+        NotRunPolicy::Allowed
+    } else {
+        NotRunPolicy::Fails
+    };
     match audit.exit_code(policy) {
         0 => Outcome::Clean,
         3 => Outcome::Refuted,

@@ -18,7 +18,10 @@ pub(crate) const FILE: &str = "interlock.baseline";
 pub(crate) fn run(args: &BaselineArgs) -> anyhow::Result<Outcome> {
     let start = Instant::now();
     let (sources, settings) = crate::run::read(&args.workspace.options())?;
-    let file = args.baseline.clone().unwrap_or_else(|| sources.project.root.join(FILE));
+    let file = args
+        .baseline
+        .clone()
+        .unwrap_or_else(|| sources.project.root.join(FILE));
     let old = if args.accept_new { None } else { read(&file)? };
     let levels = Levels::of(&sources, &settings, &LevelArgs::default())?;
     let workspace = crate::run::analyse(sources, &settings, &args.workspace, start);
@@ -31,35 +34,61 @@ pub(crate) fn run(args: &BaselineArgs) -> anyhow::Result<Outcome> {
     crate::run::note_gaps(&workspace);
     if let Some(old) = &old {
         let positions = old.positions_of(&baseline);
-        n_new = positions.iter().filter(|position| position.is_none()).count();
+        n_new = positions
+            .iter()
+            .filter(|position| position.is_none())
+            .count();
         // A function that is missing may be in what was not read.
-        let is_unread = |at: &usize| !gaps.is_empty() && !baseline.has_functions_of(&old.entries[*at]);
-        let stays =
-            |at: &usize| !positions.contains(&Some(*at)) && (is_unread(at) || baseline.has_ring(&old.entries[*at]));
-        let kept: Vec<_> = (0..old.entries.len()).filter(stays).map(|at| old.entries[at].clone()).collect();
+        let is_unread =
+            |at: &usize| !gaps.is_empty() && !baseline.has_functions_of(&old.entries[*at]);
+        let stays = |at: &usize| {
+            !positions.contains(&Some(*at))
+                && (is_unread(at) || baseline.has_ring(&old.entries[*at]))
+        };
+        let kept: Vec<_> = (0..old.entries.len())
+            .filter(stays)
+            .map(|at| old.entries[at].clone())
+            .collect();
         let mut positions = positions.into_iter();
         baseline.entries.retain_mut(|entry| {
             // A finding that has become louder stays new.
-            let known = positions.next().flatten().inspect(|at| entry.level = old.entries[*at].level);
+            let known = positions
+                .next()
+                .flatten()
+                .inspect(|at| entry.level = old.entries[*at].level);
             known.is_some()
         });
         baseline.entries.extend(kept);
     }
     write_file(&file, &baseline.to_string())?;
     let n_kept = baseline.entries.len();
-    let before = old.map(|old| format!(" ({} before)", old.entries.len())).unwrap_or_default();
-    complain(&format!("wrote {} with {}{before}; commit it", file.display(), places(n_kept)));
+    let before = old
+        .map(|old| format!(" ({} before)", old.entries.len()))
+        .unwrap_or_default();
+    complain(&format!(
+        "wrote {} with {}{before}; commit it",
+        file.display(),
+        places(n_kept)
+    ));
     if n_new > 0 {
-        complain(&format!("note: new findings at {} are not added; `--accept-new` adds them", places(n_new)));
+        complain(&format!(
+            "note: new findings at {} are not added; `--accept-new` adds them",
+            places(n_new)
+        ));
     }
     Ok(Outcome::Clean)
 }
 
 /// The baseline of a file, if that exists.
 pub(crate) fn read(file: &Path) -> anyhow::Result<Option<Baseline>> {
-    let Some(text) = read_optional(file)? else { return Ok(None) };
+    let Some(text) = read_optional(file)? else {
+        return Ok(None);
+    };
     let baseline = Baseline::parse(&text).map_err(|error| {
-        UsageError(format!("{}: {error} (`cargo interlock baseline --accept-new` writes it anew)", file.display()))
+        UsageError(format!(
+            "{}: {error} (`cargo interlock baseline --accept-new` writes it anew)",
+            file.display()
+        ))
     })?;
     let (theirs, ours) = (&baseline.version, env!("CARGO_PKG_VERSION"));
     if theirs != ours {

@@ -28,7 +28,11 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
     let targets = targets(&args.message_format, &FORMATS)?;
     let fail_on = args.fail_on.as_deref().map(parse_level).transpose()?;
     let (sources, settings, scope) = Scope::read(args, paths)?;
-    let threshold = if args.levels.denies_warnings { settings.fail_on.min(Level::Warn) } else { settings.fail_on };
+    let threshold = if args.levels.denies_warnings {
+        settings.fail_on.min(Level::Warn)
+    } else {
+        settings.fail_on
+    };
     let fail_on = fail_on.unwrap_or(threshold).max(Level::Note);
     let levels = Levels::of(&sources, &settings, &args.levels)?;
     let known = Known::of(&sources, &settings, &levels, args)?;
@@ -39,20 +43,36 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
     let mut report = join_places(&workspace, by_place);
     remarks.extend(scope.narrow(&mut report, &workspace));
 
-    let is_for_editor = targets.iter().any(|target| target.format == Format::RustcJson);
+    let is_for_editor = targets
+        .iter()
+        .any(|target| target.format == Format::RustcJson);
     let format = if is_for_editor { "json" } else { "human" };
-    let compiled = args.also_check.then(|| cargo_check::run(args, workspace.root(), format)).transpose()?;
+    let compiled = args
+        .also_check
+        .then(|| cargo_check::run(args, workspace.root(), format))
+        .transpose()?;
     let outcome = match &compiled {
         Some(compiled) if !compiled.is_success => Outcome::Incomplete,
         _ => outcome(&report, fail_on),
     };
     let advice = advice(&report, fail_on, &known);
     let cargo_lines = compiled.map(|compiled| compiled.lines).unwrap_or_default();
-    let checked = Checked { workspace: &workspace, report: &report, fail_on, outcome, remarks, advice, cargo_lines };
+    let checked = Checked {
+        workspace: &workspace,
+        report: &report,
+        fail_on,
+        outcome,
+        remarks,
+        advice,
+        cargo_lines,
+    };
     for target in &targets {
         target.write(&checked.render(target, args.color))?;
     }
-    if !targets.iter().any(|target| target.path.is_none() && target.format.has_coverage()) {
+    if !targets
+        .iter()
+        .any(|target| target.path.is_none() && target.format.has_coverage())
+    {
         crate::run::note_gaps(&workspace);
     }
     if args.stats {
@@ -65,24 +85,41 @@ fn outcome(report: &Report, fail_on: Level) -> Outcome {
     if report.coverage.n_bodies == 0 {
         return Outcome::NothingAnalysed;
     }
-    if report.findings.iter().any(|finding| finding.level >= fail_on) { Outcome::Findings } else { Outcome::Clean }
+    if report
+        .findings
+        .iter()
+        .any(|finding| finding.level >= fail_on)
+    {
+        Outcome::Findings
+    } else {
+        Outcome::Clean
+    }
 }
 
 /// The commands that a reader is likely to need next.
 fn advice(report: &Report, fail_on: Level, known: &Known) -> Vec<String> {
     let mut advice = Vec::new();
-    if report.findings.iter().any(|finding| finding.level < fail_on) {
+    if report
+        .findings
+        .iter()
+        .any(|finding| finding.level < fail_on)
+    {
         advice.push("see every finding in full: --message-format full".to_owned());
     }
     let loudest = report.findings.iter().max_by_key(|finding| finding.level);
-    if let Some(lint) = loudest.filter(|finding| finding.level >= fail_on).map(|finding| finding.lint.id) {
+    if let Some(lint) = loudest
+        .filter(|finding| finding.level >= fail_on)
+        .map(|finding| finding.lint.id)
+    {
         advice.push(format!("understand a lint: cargo interlock explain {lint}"));
         advice.extend(
             (!lint.contains("suppression"))
                 .then(|| format!("accept one finding: // interlock: allow({lint}): your reason")),
         );
         advice.extend(
-            known.is_empty().then(|| "accept all, and fail only on new ones: cargo interlock baseline".to_owned()),
+            known.is_empty().then(|| {
+                "accept all, and fail only on new ones: cargo interlock baseline".to_owned()
+            }),
         );
     }
     advice

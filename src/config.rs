@@ -100,8 +100,23 @@ struct Metadata {
     interlock: Option<Written>,
 }
 
-const KEYS: [&str; 6] = ["lints", "fail-on", "lints-as-of", "model", "model-suite", "package"];
-const SUITE_KEYS: [&str; 7] = ["package", "cfg", "features", "no-default-features", "test", "lib", "own-tests"];
+const KEYS: [&str; 6] = [
+    "lints",
+    "fail-on",
+    "lints-as-of",
+    "model",
+    "model-suite",
+    "package",
+];
+const SUITE_KEYS: [&str; 7] = [
+    "package",
+    "cfg",
+    "features",
+    "no-default-features",
+    "test",
+    "lib",
+    "own-tests",
+];
 const MODEL_KEYS: [&str; 3] = ["crate", "source", "files"];
 
 /// Reads the configuration of a workspace. An unknown key, lint or attribute is an error with a suggestion.
@@ -113,12 +128,22 @@ pub(crate) fn load(root: &Path) -> anyhow::Result<Settings> {
     let manifest = root.join("Cargo.toml");
     let text = std::fs::read_to_string(&manifest).unwrap_or_default();
     let table: toml::Table = text.parse().unwrap_or_default();
-    let section = |name: &str| table.get(name)?.get("metadata")?.get("interlock")?.as_table();
+    let section = |name: &str| {
+        table
+            .get(name)?
+            .get("metadata")?
+            .get("interlock")?
+            .as_table()
+    };
     let Some(written) = section("workspace").or_else(|| section("package")) else {
-        return Ok(Settings { file: None, ..of_written(Written::default(), "", &manifest)? });
+        return Ok(Settings {
+            file: None,
+            ..of_written(Written::default(), "", &manifest)?
+        });
     };
     check_keys(written, &manifest)?;
-    let parsed: Manifest = toml::from_str(&text).map_err(|error| bad(&manifest, &error.to_string()))?;
+    let parsed: Manifest =
+        toml::from_str(&text).map_err(|error| bad(&manifest, &error.to_string()))?;
     let interlock = |section: Option<Section>| section?.metadata?.interlock;
     let written = interlock(parsed.workspace).or_else(|| interlock(parsed.package));
     of_written(written.unwrap_or_default(), &text, &manifest)
@@ -129,25 +154,45 @@ pub(crate) fn file_in(root: &Path) -> PathBuf {
     let plain = root.join("interlock.toml");
     let entries = std::fs::read_dir(root).into_iter().flatten().flatten();
     let others = entries.filter(|entry| entry.file_name().eq_ignore_ascii_case("interlock.toml"));
-    others.map(|entry| entry.path()).min().filter(|_| !plain.exists()).unwrap_or(plain)
+    others
+        .map(|entry| entry.path())
+        .min()
+        .filter(|_| !plain.exists())
+        .unwrap_or(plain)
 }
 
 /// The settings of an `interlock.toml`.
 fn settings(text: &str, file: &Path) -> anyhow::Result<Settings> {
-    let table: toml::Table = text.parse().map_err(|error: toml::de::Error| bad(file, &error.to_string()))?;
+    let table: toml::Table = text
+        .parse()
+        .map_err(|error: toml::de::Error| bad(file, &error.to_string()))?;
     check_keys(&table, file)?;
     let written: Written = toml::from_str(text).map_err(|error| bad(file, &error.to_string()))?;
     of_written(written, text, file)
 }
 
 fn check_keys(table: &toml::Table, file: &Path) -> Result<(), UsageError> {
-    let unknown = |key: &str, known: &[&str]| bad(file, &format!("unknown key `{key}`{}", suggestion(key, known)));
+    let unknown = |key: &str, known: &[&str]| {
+        bad(
+            file,
+            &format!("unknown key `{key}`{}", suggestion(key, known)),
+        )
+    };
     if let Some(key) = table.keys().find(|key| !KEYS.contains(&key.as_str())) {
         return Err(unknown(key, &KEYS));
     }
-    for (list, known) in [("model", MODEL_KEYS.as_slice()), ("model-suite", SUITE_KEYS.as_slice())] {
-        let tables = table.get(list).and_then(toml::Value::as_array).into_iter().flatten();
-        let mut keys = tables.filter_map(toml::Value::as_table).flat_map(toml::Table::keys);
+    for (list, known) in [
+        ("model", MODEL_KEYS.as_slice()),
+        ("model-suite", SUITE_KEYS.as_slice()),
+    ] {
+        let tables = table
+            .get(list)
+            .and_then(toml::Value::as_array)
+            .into_iter()
+            .flatten();
+        let mut keys = tables
+            .filter_map(toml::Value::as_table)
+            .flat_map(toml::Table::keys);
         if let Some(key) = keys.find(|key| !known.contains(&key.as_str())) {
             return Err(unknown(key, known));
         }
@@ -157,9 +202,18 @@ fn check_keys(table: &toml::Table, file: &Path) -> Result<(), UsageError> {
 
 fn of_written(written: Written, text: &str, file: &Path) -> anyhow::Result<Settings> {
     let mut levels = levels_of(&written.lints, file)?;
-    let as_of = written.as_of.map(|release| lower_newer_lints(release, &mut levels, file)).transpose()?;
-    let packages = written.package.iter().map(|(name, package)| Ok((name.clone(), levels_of(&package.lints, file)?)));
-    let (packages, has_fail_on) = (packages.collect::<Result<_, UsageError>>()?, written.fail_on.is_some());
+    let as_of = written
+        .as_of
+        .map(|release| lower_newer_lints(release, &mut levels, file))
+        .transpose()?;
+    let packages = written
+        .package
+        .iter()
+        .map(|(name, package)| Ok((name.clone(), levels_of(&package.lints, file)?)));
+    let (packages, has_fail_on) = (
+        packages.collect::<Result<_, UsageError>>()?,
+        written.fail_on.is_some(),
+    );
     let fail_on = match written.fail_on {
         Some(level) => parse_level(&level).map_err(|error| bad(file, &error.0))?,
         None => Level::Deny,
@@ -186,20 +240,38 @@ fn of_written(written: Written, text: &str, file: &Path) -> anyhow::Result<Setti
 
 /// The levels of `[package.metadata.interlock.lints]` in the manifest of a member.
 pub(crate) fn levels_of_member(manifest: &Path) -> Result<BTreeMap<String, Level>, UsageError> {
-    let text = std::fs::read_to_string(manifest).ok().filter(|text| text.contains("interlock"));
+    let text = std::fs::read_to_string(manifest)
+        .ok()
+        .filter(|text| text.contains("interlock"));
     let table: toml::Table = text.and_then(|text| text.parse().ok()).unwrap_or_default();
-    let lints = || table.get("package")?.get("metadata")?.get("interlock")?.get("lints").cloned();
-    let written = lints().map(toml::Value::try_into).transpose().map_err(|error| bad(manifest, &error.to_string()))?;
+    let lints = || {
+        table
+            .get("package")?
+            .get("metadata")?
+            .get("interlock")?
+            .get("lints")
+            .cloned()
+    };
+    let written = lints()
+        .map(toml::Value::try_into)
+        .transpose()
+        .map_err(|error| bad(manifest, &error.to_string()))?;
     levels_of(&written.unwrap_or_default(), manifest)
 }
 
-fn levels_of(written: &BTreeMap<String, String>, file: &Path) -> Result<BTreeMap<String, Level>, UsageError> {
+fn levels_of(
+    written: &BTreeMap<String, String>,
+    file: &Path,
+) -> Result<BTreeMap<String, Level>, UsageError> {
     let mut levels = BTreeMap::new();
     for (id, level) in written {
         let lint = find(&normalised_id(id)).map_err(|unknown| bad(file, &unknown.to_string()))?;
         let level = parse_level(level).map_err(|error| bad(file, &format!("`{id}`: {error}")))?;
         if levels.insert(lint.id.to_owned(), level).is_some() {
-            return Err(bad(file, &format!("`{}` is set twice, in two spellings", lint.id)));
+            return Err(bad(
+                file,
+                &format!("`{}` is set twice, in two spellings", lint.id),
+            ));
         }
     }
     Ok(levels)
@@ -211,21 +283,55 @@ fn lower_newer_lints(
     levels: &mut BTreeMap<String, Level>,
     file: &Path,
 ) -> Result<(String, Vec<&'static str>), UsageError> {
-    let numbers: Option<Vec<u32>> =
-        release.trim().trim_start_matches('v').split('.').map(|part| part.parse().ok()).collect();
+    let numbers: Option<Vec<u32>> = release
+        .trim()
+        .trim_start_matches('v')
+        .split('.')
+        .map(|part| part.parse().ok())
+        .collect();
     let Some(&([major, minor] | [major, minor, _])) = numbers.as_deref() else {
-        return Err(bad(file, &format!("`lints-as-of = \"{release}\"` names no release: write it as \"0.1\"")));
+        return Err(bad(
+            file,
+            &format!("`lints-as-of = \"{release}\"` names no release: write it as \"0.1\""),
+        ));
     };
-    let newer: Vec<_> = lints_after((major, minor)).filter(|lint| !levels.contains_key(lint.id)).collect();
-    levels.extend(newer.iter().map(|lint| (lint.id.to_owned(), lint.level.min(Level::Note))));
+    let newer: Vec<_> = lints_after((major, minor))
+        .filter(|lint| !levels.contains_key(lint.id))
+        .collect();
+    levels.extend(
+        newer
+            .iter()
+            .map(|lint| (lint.id.to_owned(), lint.level.min(Level::Note))),
+    );
     Ok((release, newer.iter().map(|lint| lint.id).collect()))
 }
 
 fn suite(written: WrittenSuite) -> Suite {
-    let WrittenSuite { package, cfg, features, no_default_features, test, lib, own_tests } = written;
+    let WrittenSuite {
+        package,
+        cfg,
+        features,
+        no_default_features,
+        test,
+        lib,
+        own_tests,
+    } = written;
     let takes_every_test = own_tests.unwrap_or(!cfg.is_empty());
-    let kind = if takes_every_test { ModelKind::OwnTest } else { ModelKind::Interlock };
-    Suite { package, features, no_default_features, cfgs: cfg, tests: test, lib, kind, ..Suite::default() }
+    let kind = if takes_every_test {
+        ModelKind::OwnTest
+    } else {
+        ModelKind::Interlock
+    };
+    Suite {
+        package,
+        features,
+        no_default_features,
+        cfgs: cfg,
+        tests: test,
+        lib,
+        kind,
+        ..Suite::default()
+    }
 }
 
 /// A model's text, or texts, with the files and lines that messages name.
@@ -235,30 +341,63 @@ fn read_model(model: &WrittenModel, text: &str, file: &Path) -> anyhow::Result<V
     if let Some(source) = &model.source {
         let before = &text[..source.span().start];
         // A line break right after the opening quotes is not part of the text.
-        let opened = text[source.span()].trim_start_matches(['"', '\'']).starts_with(['\n', '\r']);
+        let opened = text[source.span()]
+            .trim_start_matches(['"', '\''])
+            .starts_with(['\n', '\r']);
         let line = u32::try_from(before.matches('\n').count()).unwrap_or(0) + 1 + u32::from(opened);
         let text = source.get_ref().clone();
-        models.push(UserModel { krate: krate.as_str().into(), file: file.display().to_string(), line, text });
+        models.push(UserModel {
+            krate: krate.as_str().into(),
+            file: file.display().to_string(),
+            line,
+            text,
+        });
     }
     for name in &model.files {
         let path = file.parent().unwrap_or(Path::new("")).join(name);
         let text = read_text(&path).map_err(|error| {
-            bad(file, &format!("the model of `{krate}` names `{name}`, which cannot be read: {}", error.root_cause()))
+            bad(
+                file,
+                &format!(
+                    "the model of `{krate}` names `{name}`, which cannot be read: {}",
+                    error.root_cause()
+                ),
+            )
         })?;
-        models.push(UserModel { krate: krate.as_str().into(), file: path.display().to_string(), line: 1, text });
+        models.push(UserModel {
+            krate: krate.as_str().into(),
+            file: path.display().to_string(),
+            line: 1,
+            text,
+        });
     }
     if models.is_empty() {
         let hint = "give it `source = \"\"\"..\"\"\"` or `files = [..]`";
-        return Err(bad(file, &format!("the model of `{krate}` has no declarations; {hint}")).into());
+        return Err(bad(
+            file,
+            &format!("the model of `{krate}` has no declarations; {hint}"),
+        )
+        .into());
     }
     Ok(models)
 }
 
 fn check_model(model: &UserModel) -> Result<(), UsageError> {
-    let Some(error) = model.errors().into_iter().next() else { return Ok(()) };
-    let near = error.unknown.as_ref().map(|(word, known)| suggestion(word, known)).unwrap_or_default();
-    let what = format!("{}:{}: model of `{}`: {}{near}", model.file, error.line, model.krate, error.problem);
-    Err(UsageError(format!("{what} (docs/library-models.md lists the attributes)")))
+    let Some(error) = model.errors().into_iter().next() else {
+        return Ok(());
+    };
+    let near = error
+        .unknown
+        .as_ref()
+        .map(|(word, known)| suggestion(word, known))
+        .unwrap_or_default();
+    let what = format!(
+        "{}:{}: model of `{}`: {}{near}",
+        model.file, error.line, model.krate, error.problem
+    );
+    Err(UsageError(format!(
+        "{what} (docs/library-models.md lists the attributes)"
+    )))
 }
 
 fn bad(file: &Path, what: &str) -> UsageError {
@@ -267,7 +406,11 @@ fn bad(file: &Path, what: &str) -> UsageError {
 
 /// A level by its name.
 pub(crate) fn parse_level(text: &str) -> Result<Level, UsageError> {
-    Level::of_name(text).ok_or_else(|| UsageError(format!("`{text}` is no level: write allow, note, warn or deny")))
+    Level::of_name(text).ok_or_else(|| {
+        UsageError(format!(
+            "`{text}` is no level: write allow, note, warn or deny"
+        ))
+    })
 }
 
 /// "; did you mean ..", when something known is near.
@@ -277,11 +420,16 @@ pub(crate) fn suggestion(word: &str, known: &[&str]) -> String {
         let n_segments = word.split("::").count();
         let tail: Vec<&str> = candidate.rsplit("::").take(n_segments).collect();
         let tail = tail.into_iter().rev().collect::<Vec<_>>().join("::");
-        strsim::jaro_winkler(&word.to_lowercase(), &candidate.to_lowercase()).max(strsim::jaro_winkler(word, &tail))
+        strsim::jaro_winkler(&word.to_lowercase(), &candidate.to_lowercase())
+            .max(strsim::jaro_winkler(word, &tail))
     };
     let scored = known.iter().map(|candidate| (score(candidate), candidate));
-    let best = scored.max_by(|a, b| a.0.total_cmp(&b.0)).filter(|(score, _)| *score > 0.75);
-    best.map_or_else(String::new, |(_, candidate)| format!("; did you mean `{candidate}`?"))
+    let best = scored
+        .max_by(|a, b| a.0.total_cmp(&b.0))
+        .filter(|(score, _)| *score > 0.75);
+    best.map_or_else(String::new, |(_, candidate)| {
+        format!("; did you mean `{candidate}`?")
+    })
 }
 
 #[cfg(test)]
@@ -295,13 +443,19 @@ mod tests {
     #[test]
     fn an_unknown_key_is_an_error_with_a_suggestion() {
         let error = read("[lint]\nreentrant-lock = 'warn'\n").unwrap_err();
-        assert_eq!(error, "interlock.toml: unknown key `lint`; did you mean `lints`?");
+        assert_eq!(
+            error,
+            "interlock.toml: unknown key `lint`; did you mean `lints`?"
+        );
     }
 
     #[test]
     fn an_unknown_lint_is_an_error_with_a_suggestion() {
         let error = read("[lints]\nreentrant-locks = 'warn'\n").unwrap_err();
-        assert_eq!(error, "interlock.toml: no lint is called `reentrant-locks`; did you mean `reentrant-lock`?");
+        assert_eq!(
+            error,
+            "interlock.toml: no lint is called `reentrant-locks`; did you mean `reentrant-lock`?"
+        );
     }
 
     #[test]
@@ -309,13 +463,20 @@ mod tests {
         let settings = read("fail-on = 'warn'\n[lints]\nreentrant-lock = 'allow'\n").unwrap();
         assert_eq!(settings.fail_on, Level::Warn);
         assert_eq!(settings.lints.levels["reentrant-lock"], Level::Allow);
-        assert!(read("fail-on = 'loud'\n").unwrap_err().contains("is no level"));
+        assert!(
+            read("fail-on = 'loud'\n")
+                .unwrap_err()
+                .contains("is no level")
+        );
     }
 
     #[test]
     fn an_error_in_a_model_names_its_line_and_what_to_write() {
-        let model =
-            |source: &str| format!("fail-on = 'deny'\n[[model]]\ncrate = 'store'\nsource = \"\"\"\n{source}\n\"\"\"\n");
+        let model = |source: &str| {
+            format!(
+                "fail-on = 'deny'\n[[model]]\ncrate = 'store'\nsource = \"\"\"\n{source}\n\"\"\"\n"
+            )
+        };
         let error = read(&model(
             "#[lock(mutex)] pub struct Cell<T>;\nimpl<T> Cell<T> {\n    #[aquire(exclusive)] pub fn take(&self) {}\n}",
         ));
@@ -324,11 +485,16 @@ mod tests {
         assert_eq!(error.unwrap_err(), expected);
         let error = read(&model("#[lock(mutx)] pub struct Cell<T>;")).unwrap_err();
         assert!(
-            error.starts_with("interlock.toml:5: model of `store`: `#[lock]` has no `mutx`; did you mean `mutex`?"),
+            error.starts_with(
+                "interlock.toml:5: model of `store`: `#[lock]` has no `mutx`; did you mean `mutex`?"
+            ),
             "{error}"
         );
         let error = read(&model("pub struct Cell<T>;\npub fnn make() {}")).unwrap_err();
-        assert!(error.starts_with("interlock.toml:6: model of `store`: not read as Rust declarations"), "{error}");
+        assert!(
+            error.starts_with("interlock.toml:6: model of `store`: not read as Rust declarations"),
+            "{error}"
+        );
     }
 
     #[test]
@@ -340,16 +506,28 @@ mod tests {
             (["queue_loom".to_owned()].as_slice(), ModelKind::OwnTest)
         );
         let error = read("[[model-suite]]\npackage = 'queue'\ncfgs = ['loom']\n").unwrap_err();
-        assert_eq!(error, "interlock.toml: unknown key `cfgs`; did you mean `cfg`?");
+        assert_eq!(
+            error,
+            "interlock.toml: unknown key `cfgs`; did you mean `cfg`?"
+        );
     }
 
     #[test]
     fn a_model_needs_declarations_and_known_keys() {
         let error = read("[[model]]\ncrate = 'store'\n").unwrap_err();
-        assert!(error.contains("the model of `store` has no declarations; give it `source"), "{error}");
+        assert!(
+            error.contains("the model of `store` has no declarations; give it `source"),
+            "{error}"
+        );
         let error = read("[[model]]\ncrate = 'store'\nfile = ['a.rs']\n").unwrap_err();
-        assert_eq!(error, "interlock.toml: unknown key `file`; did you mean `files`?");
+        assert_eq!(
+            error,
+            "interlock.toml: unknown key `file`; did you mean `files`?"
+        );
         let error = read("[[model]]\ncrate = 'store'\nfiles = ['not-there.rs']\n").unwrap_err();
-        assert!(error.contains("names `not-there.rs`, which cannot be read"), "{error}");
+        assert!(
+            error.contains("names `not-there.rs`, which cannot be read"),
+            "{error}"
+        );
     }
 }

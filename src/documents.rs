@@ -23,20 +23,36 @@ impl<F> Target<F> {
 }
 
 /// The documents that were asked for; by default the first of those that are known.
-pub(crate) fn targets<F: Copy>(asked: &[String], known: &[(&str, F)]) -> Result<Vec<Target<F>>, UsageError> {
+pub(crate) fn targets<F: Copy>(
+    asked: &[String],
+    known: &[(&str, F)],
+) -> Result<Vec<Target<F>>, UsageError> {
     if asked.is_empty() {
-        return Ok(known.iter().take(1).map(|(_, format)| Target { format: *format, path: None }).collect());
+        return Ok(known
+            .iter()
+            .take(1)
+            .map(|(_, format)| Target {
+                format: *format,
+                path: None,
+            })
+            .collect());
     }
     asked.iter().map(|text| target(text, known)).collect()
 }
 
 fn target<F: Copy>(text: &str, known: &[(&str, F)]) -> Result<Target<F>, UsageError> {
     let (name, path) = match text.split_once('=') {
-        Some((_, "")) => return Err(UsageError(format!("`--message-format {text}` names no file"))),
+        Some((_, "")) => {
+            return Err(UsageError(format!(
+                "`--message-format {text}` names no file"
+            )));
+        }
         Some((name, path)) => (name, Some(PathBuf::from(path))),
         None => (text, None),
     };
-    let found = known.iter().find(|(known, _)| known.eq_ignore_ascii_case(name));
+    let found = known
+        .iter()
+        .find(|(known, _)| known.eq_ignore_ascii_case(name));
     let names: Vec<&str> = known.iter().map(|(known, _)| *known).collect();
     let unknown = || {
         UsageError(format!(
@@ -45,5 +61,10 @@ fn target<F: Copy>(text: &str, known: &[(&str, F)]) -> Result<Target<F>, UsageEr
             suggestion(name, &names)
         ))
     };
-    found.map(|(_, format)| Target { format: *format, path }).ok_or_else(unknown)
+    found
+        .map(|(_, format)| Target {
+            format: *format,
+            path,
+        })
+        .ok_or_else(unknown)
 }

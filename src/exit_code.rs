@@ -39,7 +39,10 @@ const CODES: [(Outcome, u8); 8] = [
 
 impl From<Outcome> for ExitCode {
     fn from(outcome: Outcome) -> ExitCode {
-        let code = CODES.iter().find(|(known, _)| *known == outcome).map_or(70, |(_, code)| *code);
+        let code = CODES
+            .iter()
+            .find(|(known, _)| *known == outcome)
+            .map_or(70, |(_, code)| *code);
         ExitCode::from(code)
     }
 }
@@ -59,7 +62,9 @@ impl std::error::Error for UsageError {}
 /// What an error means for the caller.
 pub(crate) fn of_error(error: &anyhow::Error) -> Outcome {
     let is_usage = error.chain().any(|cause| cause.is::<UsageError>());
-    let is_empty = error.chain().any(|cause| matches!(cause.downcast_ref(), Some(LoadError::NoPackages { .. })));
+    let is_empty = error
+        .chain()
+        .any(|cause| matches!(cause.downcast_ref(), Some(LoadError::NoPackages { .. })));
     if is_empty {
         Outcome::NothingAnalysed
     } else if is_usage {

@@ -8,7 +8,10 @@ use crate::output::print;
 /// Prints a lint's documentation.
 pub(crate) fn explain(id: &str) -> anyhow::Result<Outcome> {
     let lint = find(&normalised_id(id)).map_err(|unknown| UsageError(unknown.to_string()))?;
-    let mut text = format!("# {}\n\n{} (default level: {})\n\n", lint.id, lint.summary, lint.level);
+    let mut text = format!(
+        "# {}\n\n{} (default level: {})\n\n",
+        lint.id, lint.summary, lint.level
+    );
     for line in lint.docs {
         text.push_str(line.strip_prefix(' ').unwrap_or(line));
         text.push('\n');
@@ -21,7 +24,12 @@ pub(crate) fn explain(id: &str) -> anyhow::Result<Outcome> {
 pub(crate) fn list() -> anyhow::Result<Outcome> {
     let mut text = String::new();
     for lint in lints() {
-        text.push_str(&format!("{:<32} {:<5} {}\n", lint.id, lint.level.to_string(), lint.summary));
+        text.push_str(&format!(
+            "{:<32} {:<5} {}\n",
+            lint.id,
+            lint.level.to_string(),
+            lint.summary
+        ));
     }
     print(&text)?;
     Ok(Outcome::Clean)

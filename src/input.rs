@@ -8,8 +8,14 @@ use crate::exit_code::UsageError;
 
 /// The text of a file, with `\n` for each line end.
 pub(crate) fn read_text(path: &Path) -> anyhow::Result<String> {
-    let bytes = std::fs::read(path).with_context(|| format!("failed to read {}", path.display()))?;
-    let wrong = |line| UsageError(format!("{}:{line}: not valid UTF-8: save it as UTF-8", path.display()));
+    let bytes =
+        std::fs::read(path).with_context(|| format!("failed to read {}", path.display()))?;
+    let wrong = |line| {
+        UsageError(format!(
+            "{}:{line}: not valid UTF-8: save it as UTF-8",
+            path.display()
+        ))
+    };
     let text = String::from_utf8(as_utf8(bytes))
         .map_err(|error| wrong(line_at(error.as_bytes(), error.utf8_error().valid_up_to())))?;
     match text.find('\0') {

@@ -21,42 +21,86 @@ pub(crate) struct Levels {
 }
 
 impl Levels {
-    pub(crate) fn of(sources: &Sources, settings: &Settings, flags: &LevelArgs) -> Result<Levels, UsageError> {
+    pub(crate) fn of(
+        sources: &Sources,
+        settings: &Settings,
+        flags: &LevelArgs,
+    ) -> Result<Levels, UsageError> {
         let with = |own: BTreeMap<String, (Level, PathBuf)>| {
             let own = own.into_iter().map(|(lint, (level, _))| (lint, level));
             Config {
-                levels: settings.lints.levels.clone().into_iter().chain(own).chain(flags.levels.clone()).collect(),
+                levels: settings
+                    .lints
+                    .levels
+                    .clone()
+                    .into_iter()
+                    .chain(own)
+                    .chain(flags.levels.clone())
+                    .collect(),
             }
         };
-        let by_package = of_packages(sources, settings)?.into_iter().map(|(name, own)| (name, with(own))).collect();
-        Ok(Levels { common: with(BTreeMap::new()), by_package })
+        let by_package = of_packages(sources, settings)?
+            .into_iter()
+            .map(|(name, own)| (name, with(own)))
+            .collect();
+        Ok(Levels {
+            common: with(BTreeMap::new()),
+            by_package,
+        })
     }
 
     /// The configuration of the package that has a finding's primary place.
     pub(crate) fn config_of(&self, workspace: &Workspace, finding: &Finding) -> &Config {
-        self.by_package.get(workspace.owner_of(finding.primary.span.file).package).unwrap_or(&self.common)
+        self.by_package
+            .get(workspace.owner_of(finding.primary.span.file).package)
+            .unwrap_or(&self.common)
     }
 
     /// Runs the lints once for each configuration, and keeps the places of its packages.
     pub(crate) fn run_by_place(&self, workspace: &Workspace) -> Report {
         let (graph, mut all) = (LockGraph::build(workspace), Report::default());
-        let configs: BTreeMap<_, _> =
-            self.by_package.values().chain([&self.common]).map(|config| (&config.levels, config)).collect();
+        let configs: BTreeMap<_, _> = self
+            .by_package
+            .values()
+            .chain([&self.common])
+            .map(|config| (&config.levels, config))
+            .collect();
         for config in configs.into_values() {
             let report = run_by_place(workspace, &graph, config);
-            let is_own = |finding: &Finding| self.by_package.is_empty() || self.config_of(workspace, finding) == config;
-            all.findings.extend(report.findings.into_iter().filter(is_own));
-            all.suppressed.extend(report.suppressed.into_iter().filter(|(finding, _)| is_own(finding)));
+            let is_own = |finding: &Finding| {
+                self.by_package.is_empty() || self.config_of(workspace, finding) == config
+            };
+            all.findings
+                .extend(report.findings.into_iter().filter(is_own));
+            all.suppressed.extend(
+                report
+                    .suppressed
+                    .into_iter()
+                    .filter(|(finding, _)| is_own(finding)),
+            );
         }
         all
     }
 }
 
 /// The levels that members set in their manifests, and those that the workspace sets for them, which come last.
-pub(crate) fn of_packages(sources: &Sources, settings: &Settings) -> Result<PackageLevels, UsageError> {
-    let (packages, file) = (&sources.project.packages, settings.file.clone().unwrap_or_default());
-    let names: Vec<&str> = packages.iter().map(|package| package.name.as_str()).collect();
-    if let Some(name) = settings.packages.keys().find(|name| !names.contains(&name.as_str())) {
+pub(crate) fn of_packages(
+    sources: &Sources,
+    settings: &Settings,
+) -> Result<PackageLevels, UsageError> {
+    let (packages, file) = (
+        &sources.project.packages,
+        settings.file.clone().unwrap_or_default(),
+    );
+    let names: Vec<&str> = packages
+        .iter()
+        .map(|package| package.name.as_str())
+        .collect();
+    if let Some(name) = settings
+        .packages
+        .keys()
+        .find(|name| !names.contains(&name.as_str()))
+    {
         return Err(UsageError(format!(
             "{}: no package is called `{name}`{}",
             file.display(),
@@ -67,10 +111,17 @@ pub(crate) fn of_packages(sources: &Sources, settings: &Settings) -> Result<Pack
     for package in packages {
         // The root's table is the workspace's configuration.
         let is_member = package.manifest.parent() != Some(&sources.project.root);
-        let own = is_member.then(|| levels_of_member(&package.manifest)).transpose()?;
-        for (levels, origin) in [(own.as_ref(), &package.manifest), (settings.packages.get(&package.name), &file)] {
+        let own = is_member
+            .then(|| levels_of_member(&package.manifest))
+            .transpose()?;
+        for (levels, origin) in [
+            (own.as_ref(), &package.manifest),
+            (settings.packages.get(&package.name), &file),
+        ] {
             for (lint, level) in levels.into_iter().flatten() {
-                all.entry(package.name.clone()).or_default().insert(lint.clone(), (*level, origin.clone()));
+                all.entry(package.name.clone())
+                    .or_default()
+                    .insert(lint.clone(), (*level, origin.clone()));
             }
         }
     }

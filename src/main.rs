@@ -52,7 +52,11 @@ fn run(arguments: &[std::ffi::OsString]) -> Outcome {
         Err(error) => {
             // Clap writes help to stdout and errors to stderr; a closed pipe is no error of ours.
             let _ = error.print();
-            return if error.use_stderr() { Outcome::Usage } else { Outcome::Clean };
+            return if error.use_stderr() {
+                Outcome::Usage
+            } else {
+                Outcome::Clean
+            };
         }
     };
     let result = match cli.command {

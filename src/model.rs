@@ -5,15 +5,18 @@ use std::path::Path;
 
 use anyhow::Context;
 use interlock_model_runner::{
-    BuildOptions, Discovery, FoundModel, ModelCommand as Done, ModelKind, ModelReport, ModelWorkspace, Part,
-    ReplayToken, RunEvent, RunOptions, Shard, Suite, SuiteError, SuiteRequest, Verdict, describe_all, discover,
-    matching, merge, replay, run_all, suites, watches_memory,
+    BuildOptions, Discovery, FoundModel, ModelCommand as Done, ModelKind, ModelReport,
+    ModelWorkspace, Part, ReplayToken, RunEvent, RunOptions, Shard, Suite, SuiteError,
+    SuiteRequest, Verdict, describe_all, discover, matching, merge, replay, run_all, suites,
+    watches_memory,
 };
-use interlock_reports::{Heading, ModelTextStyle, model_github, model_json, model_junit, model_markdown, model_text};
+use interlock_reports::{
+    Heading, ModelTextStyle, model_github, model_json, model_junit, model_markdown, model_text,
+};
 
 use crate::args::{
-    Color, ModelArgs, ModelBuildArgs, ModelCommand, ModelLimitArgs, ModelListArgs, ModelOutputArgs, ModelReplayArgs,
-    ModelRunArgs,
+    Color, ModelArgs, ModelBuildArgs, ModelCommand, ModelLimitArgs, ModelListArgs, ModelOutputArgs,
+    ModelReplayArgs, ModelRunArgs,
 };
 use crate::config::{self, Settings, suggestion};
 use crate::documents::{Target, targets};
@@ -73,19 +76,30 @@ fn list(args: &ModelListArgs) -> anyhow::Result<Outcome> {
     let limits = ModelLimitArgs::default();
     let options = options(&built, &limits, None, Shard::WHOLE);
     let runs = describe_all(&built.discovery.models, &options, &mut |_| ());
-    let report = ModelReport { runs, ..report(&built, &options, Done::List) };
+    let report = ModelReport {
+        runs,
+        ..report(&built, &options, Done::List)
+    };
     finish(&report, &built, &documents)
 }
 
 fn run_models(args: &ModelRunArgs) -> anyhow::Result<Outcome> {
-    let documents = Documents { with_twins: args.verbose, ..Documents::of(&args.output)? };
+    let documents = Documents {
+        with_twins: args.verbose,
+        ..Documents::of(&args.output)?
+    };
     let mut built = build(&args.build)?;
     built.discovery.models = chosen(&built.discovery, &args.names)?;
     if !args.names.is_empty() && !built.discovery.models.is_empty() {
         // What was asked for is there.
         built.discovery.empty.clear();
     }
-    let options = options(&built, &args.limits, args.jobs, args.shard.unwrap_or_default());
+    let options = options(
+        &built,
+        &args.limits,
+        args.jobs,
+        args.shard.unwrap_or_default(),
+    );
     let mut told = ModelProgress::new(args.build.quiet, options.budget);
     let mut failures = Failures::new(&built, &args.build, documents.with_twins);
     let result = run_all(&built.discovery.models, &options, &mut |mut event| {
@@ -119,24 +133,39 @@ fn chosen(discovery: &Discovery, names: &[String]) -> Result<Vec<FoundModel>, Us
 }
 
 fn no_model(discovery: &Discovery, name: &str) -> UsageError {
-    let known: Vec<&str> = discovery.models.iter().map(|model| model.name.as_str()).collect();
-    UsageError(format!("no model is called `{name}`{}", suggestion(name, &known)))
+    let known: Vec<&str> = discovery
+        .models
+        .iter()
+        .map(|model| model.name.as_str())
+        .collect();
+    UsageError(format!(
+        "no model is called `{name}`{}",
+        suggestion(name, &known)
+    ))
 }
 
 fn several_models(found: &[&FoundModel], name: &str) -> UsageError {
     let names: Vec<&str> = found.iter().map(|model| model.name.as_str()).collect();
-    UsageError(format!("`{name}` means several models: {}; write NAME=TOKEN with one of them", names.join(", ")))
+    UsageError(format!(
+        "`{name}` means several models: {}; write NAME=TOKEN with one of them",
+        names.join(", ")
+    ))
 }
 
 fn replay_failure(args: &ModelReplayArgs) -> anyhow::Result<Outcome> {
-    let documents = Documents { with_twins: true, ..Documents::of(&args.output)? };
+    let documents = Documents {
+        with_twins: true,
+        ..Documents::of(&args.output)?
+    };
     let path = Path::new(&args.token);
     let text = if path.is_file() {
-        std::fs::read_to_string(path).with_context(|| format!("failed to read {}", path.display()))?
+        std::fs::read_to_string(path)
+            .with_context(|| format!("failed to read {}", path.display()))?
     } else {
         args.token.clone()
     };
-    let unread = || UsageError("this is no replay token: it has the form NAME=.. or NAME+BUG=..".to_owned());
+    let unread =
+        || UsageError("this is no replay token: it has the form NAME=.. or NAME+BUG=..".to_owned());
     let token = ReplayToken::parse(&text).ok_or_else(unread)?;
     let built = build(&args.build)?;
     let found = matching(&built.discovery.models, &token.name);
@@ -151,17 +180,26 @@ fn replay_failure(args: &ModelReplayArgs) -> anyhow::Result<Outcome> {
     failures.settle(&mut run);
     failures.error.map_or(Ok(()), Err)?;
     if !run.verdict.is_failure() && !matches!(run.verdict, Verdict::Refused(_)) {
-        run.notes.push("the failure did not happen again".to_owned());
+        run.notes
+            .push("the failure did not happen again".to_owned());
     }
-    let report = ModelReport { runs: vec![run], empty: Vec::new(), ..report(&built, &options, Done::Replay) };
+    let report = ModelReport {
+        runs: vec![run],
+        empty: Vec::new(),
+        ..report(&built, &options, Done::Replay)
+    };
     finish(&report, &built, &documents)
 }
 
 fn join(args: &ModelRunArgs) -> anyhow::Result<Outcome> {
-    let documents = Documents { with_twins: args.verbose, ..Documents::of(&args.output)? };
+    let documents = Documents {
+        with_twins: args.verbose,
+        ..Documents::of(&args.output)?
+    };
     let mut parts = Vec::new();
     for path in &args.merge {
-        let text = std::fs::read_to_string(path).with_context(|| format!("failed to read {}", path.display()))?;
+        let text = std::fs::read_to_string(path)
+            .with_context(|| format!("failed to read {}", path.display()))?;
         let part = Part::read(&path.display().to_string(), &text);
         parts.push(part.map_err(|error| UsageError(error.to_string()))?);
     }
@@ -183,16 +221,32 @@ pub(crate) fn usage(error: SuiteError) -> anyhow::Error {
 
 /// Builds what is asked for, and looks for the models in it.
 fn build(args: &ModelBuildArgs) -> anyhow::Result<Built> {
-    let options = BuildOptions { locked: args.locked, offline: args.offline, quiet: args.quiet };
+    let options = BuildOptions {
+        locked: args.locked,
+        offline: args.offline,
+        quiet: args.quiet,
+    };
     if args.overlay {
         return model_overlay::build(args, &explicit(args), options);
     }
     let workspace = ModelWorkspace::load(args.manifest_path.as_deref()).map_err(usage)?;
     let settings = config::load(&workspace.root)?;
-    let request = SuiteRequest { packages: args.packages.clone(), explicit: explicit(args) };
+    let request = SuiteRequest {
+        packages: args.packages.clone(),
+        explicit: explicit(args),
+    };
     let suites = suites(&workspace, &request, &settings.suites).map_err(usage)?;
     let discovery = discover(&workspace, &suites, options)?;
-    Ok(Built { settings: Some(settings), ..Built::new(workspace, discovery, request.explicit.kind, Vec::new(), None)? })
+    Ok(Built {
+        settings: Some(settings),
+        ..Built::new(
+            workspace,
+            discovery,
+            request.explicit.kind,
+            Vec::new(),
+            None,
+        )?
+    })
 }
 
 impl Built {
@@ -205,14 +259,26 @@ impl Built {
         lock: Option<File>,
     ) -> anyhow::Result<Built> {
         let lines = workspace.target.join(LINES_FOLDER);
-        std::fs::create_dir_all(&lines).with_context(|| format!("failed to make the folder {}", lines.display()))?;
-        Ok(Built { workspace, discovery, kind, notes, _lock: lock, settings: None })
+        std::fs::create_dir_all(&lines)
+            .with_context(|| format!("failed to make the folder {}", lines.display()))?;
+        Ok(Built {
+            workspace,
+            discovery,
+            kind,
+            notes,
+            _lock: lock,
+            settings: None,
+        })
     }
 }
 
 /// The suite that the arguments name; the default one where they name none.
 fn explicit(args: &ModelBuildArgs) -> Suite {
-    let split = |list: &[String]| list.iter().flat_map(|part| part.split_whitespace().map(str::to_owned)).collect();
+    let split = |list: &[String]| {
+        list.iter()
+            .flat_map(|part| part.split_whitespace().map(str::to_owned))
+            .collect()
+    };
     let takes_every_test = args.own_tests || !args.cfgs.is_empty();
     Suite {
         package: String::new(),
@@ -221,14 +287,20 @@ fn explicit(args: &ModelBuildArgs) -> Suite {
         no_default_features: args.no_default_features,
         tests: args.tests.clone(),
         lib: args.lib,
-        kind: if takes_every_test { ModelKind::OwnTest } else { ModelKind::Interlock },
+        kind: if takes_every_test {
+            ModelKind::OwnTest
+        } else {
+            ModelKind::Interlock
+        },
         ..Suite::default()
     }
 }
 
 fn options(built: &Built, limits: &ModelLimitArgs, jobs: Option<u16>, shard: Shard) -> RunOptions {
     let available = || std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
-    let scale = std::env::var("INTERLOCK_SCALE").ok().filter(|scale| scale == "full");
+    let scale = std::env::var("INTERLOCK_SCALE")
+        .ok()
+        .filter(|scale| scale == "full");
     RunOptions {
         budget: limits.budget,
         silence: limits.hang_after,
@@ -251,7 +323,12 @@ fn report(built: &Built, options: &RunOptions, command: Done) -> ModelReport {
         scale: options.scale.clone(),
         budget_ms: u64::try_from(options.budget.as_millis()).unwrap_or(u64::MAX),
         empty: built.discovery.empty.clone(),
-        notes: built.notes.iter().cloned().chain((!watches_memory()).then_some(unwatched)).collect(),
+        notes: built
+            .notes
+            .iter()
+            .cloned()
+            .chain((!watches_memory()).then_some(unwatched))
+            .collect(),
         ..ModelReport::default()
     }
 }
@@ -267,13 +344,21 @@ struct Documents {
 impl Documents {
     fn of(output: &ModelOutputArgs) -> Result<Documents, UsageError> {
         let targets = targets(&output.message_format, &FORMATS)?;
-        Ok(Documents { targets, color: output.color, with_twins: false })
+        Ok(Documents {
+            targets,
+            color: output.color,
+            with_twins: false,
+        })
     }
 }
 
 /// Writes the documents, and says what to do where there was nothing to run.
 fn finish(report: &ModelReport, built: &Built, documents: &Documents) -> anyhow::Result<Outcome> {
-    let Discovery { models, empty, n_binaries } = &built.discovery;
+    let Discovery {
+        models,
+        empty,
+        n_binaries,
+    } = &built.discovery;
     if models.is_empty() && empty.is_empty() {
         explain_nothing(*n_binaries, built.kind);
     }
@@ -282,11 +367,20 @@ fn finish(report: &ModelReport, built: &Built, documents: &Documents) -> anyhow:
 }
 
 fn write(report: &ModelReport, documents: &Documents) -> anyhow::Result<()> {
-    let heading = Heading { workspace: &report.workspace, version: env!("CARGO_PKG_VERSION") };
+    let heading = Heading {
+        workspace: &report.workspace,
+        version: env!("CARGO_PKG_VERSION"),
+    };
     for target in &documents.targets {
         let color = target.path.is_none() && wants_color(documents.color);
         let text = match target.format {
-            Format::Human => model_text(report, ModelTextStyle { color, with_twins: documents.with_twins }),
+            Format::Human => model_text(
+                report,
+                ModelTextStyle {
+                    color,
+                    with_twins: documents.with_twins,
+                },
+            ),
             Format::Json => model_json(report, heading.version),
             Format::Github => model_github(report),
             Format::Junit => model_junit(report),

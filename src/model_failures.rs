@@ -39,9 +39,16 @@ impl Failures {
             target_directory: Some(built.workspace.target.clone()),
             ..LoadOptions::default()
         };
-        let settings = built.settings.as_ref().map(|settings| (settings.models.clone(), settings.lints.clone()));
+        let settings = built
+            .settings
+            .as_ref()
+            .map(|settings| (settings.models.clone(), settings.lints.clone()));
         let (models, lints) = settings.unwrap_or_default();
-        let concerns = Concerns::new(ConcernOptions { load, models, lints });
+        let concerns = Concerns::new(ConcernOptions {
+            load,
+            models,
+            lints,
+        });
         Failures {
             concerns,
             folder: built.workspace.target.join("replay"),
@@ -58,7 +65,9 @@ impl Failures {
         if run.kind != ModelKind::Overlaid && (self.with_twins || !run.is_fine()) {
             self.concerns.name(run);
         }
-        if let Err(error) = keep_long_token(run, &self.folder).and_then(|()| keep_long_table(run, &self.folder)) {
+        if let Err(error) =
+            keep_long_token(run, &self.folder).and_then(|()| keep_long_table(run, &self.folder))
+        {
             self.error.get_or_insert(error);
         }
     }
@@ -66,7 +75,12 @@ impl Failures {
 
 /// A long token goes into a file, whose name is printed instead.
 fn keep_long_token(run: &mut ModelRun, folder: &Path) -> anyhow::Result<()> {
-    let Some(token) = run.replay_token().filter(|token| token.len() > TOKEN_CHARACTERS_MAX) else { return Ok(()) };
+    let Some(token) = run
+        .replay_token()
+        .filter(|token| token.len() > TOKEN_CHARACTERS_MAX)
+    else {
+        return Ok(());
+    };
     let path = folder.join(format!("{}.token", file_name(run)));
     write_file(&path, &token)?;
     run.replay_file = Some(path.display().to_string());
@@ -75,7 +89,9 @@ fn keep_long_token(run: &mut ModelRun, folder: &Path) -> anyhow::Result<()> {
 
 /// A long table goes into a file, and only the steps that matter are kept for the results.
 fn keep_long_table(run: &mut ModelRun, folder: &Path) -> anyhow::Result<()> {
-    let Some(table) = model_steps_text(run) else { return Ok(()) };
+    let Some(table) = model_steps_text(run) else {
+        return Ok(());
+    };
     let path = folder.join(format!("{}.steps.txt", file_name(run)));
     write_file(&path, &table)?;
     if let Some(failure) = &mut run.failure {
@@ -87,6 +103,13 @@ fn keep_long_table(run: &mut ModelRun, folder: &Path) -> anyhow::Result<()> {
 
 /// The model's name, and its bug's, as far as files may have them.
 fn file_name(run: &ModelRun) -> String {
-    let bug = run.twin.as_ref().map(|twin| format!("+{}", twin.bug)).unwrap_or_default();
-    format!("{}{bug}", run.name).replace(|char: char| !char.is_ascii_alphanumeric() && !"+-_".contains(char), "_")
+    let bug = run
+        .twin
+        .as_ref()
+        .map(|twin| format!("+{}", twin.bug))
+        .unwrap_or_default();
+    format!("{}{bug}", run.name).replace(
+        |char: char| !char.is_ascii_alphanumeric() && !"+-_".contains(char),
+        "_",
+    )
 }

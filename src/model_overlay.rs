@@ -13,7 +13,11 @@ use crate::output::complain;
 include!(concat!(env!("OUT_DIR"), "/overlay_library.rs"));
 
 /// Lays the overlay, builds it, and looks for the tests in it.
-pub(crate) fn build(args: &ModelBuildArgs, suite: &Suite, options: BuildOptions) -> anyhow::Result<Built> {
+pub(crate) fn build(
+    args: &ModelBuildArgs,
+    suite: &Suite,
+    options: BuildOptions,
+) -> anyhow::Result<Built> {
     let request = OverlayRequest {
         packages: args.packages.clone(),
         tests: args.add_test.clone(),
@@ -22,15 +26,21 @@ pub(crate) fn build(args: &ModelBuildArgs, suite: &Suite, options: BuildOptions)
         keeps_std: args.keep_std,
     };
     let waits = || complain("waiting for another run, which has the overlay's folder");
-    let laid =
-        overlay(args.manifest_path.as_deref(), &request, &library(), options, &waits).map_err(|error| match error {
-            OverlayError::Suite(error) => usage(error),
-            OverlayError::NoDependency(_)
-            | OverlayError::NoTest(_)
-            | OverlayError::SameName(_)
-            | OverlayError::WhosePackage => UsageError(error.to_string()).into(),
-            OverlayError::File { .. } | OverlayError::Library(_) => error.into(),
-        })?;
+    let laid = overlay(
+        args.manifest_path.as_deref(),
+        &request,
+        &library(),
+        options,
+        &waits,
+    )
+    .map_err(|error| match error {
+        OverlayError::Suite(error) => usage(error),
+        OverlayError::NoDependency(_)
+        | OverlayError::NoTest(_)
+        | OverlayError::SameName(_)
+        | OverlayError::WhosePackage => UsageError(error.to_string()).into(),
+        OverlayError::File { .. } | OverlayError::Library(_) => error.into(),
+    })?;
     let mut suite = suite.clone();
     if suite.tests.is_empty() && !suite.lib {
         // Who brings a test means that one.
@@ -38,11 +48,23 @@ pub(crate) fn build(args: &ModelBuildArgs, suite: &Suite, options: BuildOptions)
     }
     let suites = laid.suites(&suite);
     let discovery = discover(&laid.workspace, &suites, options)?;
-    Built::new(laid.workspace, discovery, ModelKind::Overlaid, laid.notes, Some(laid.lock))
+    Built::new(
+        laid.workspace,
+        discovery,
+        ModelKind::Overlaid,
+        laid.notes,
+        Some(laid.lock),
+    )
 }
 
 /// The packages that overlaid crates are built with, as this command carries them.
 fn library() -> OverlayLibrary {
-    let files = FILES.iter().map(|(path, bytes)| ((*path).to_owned(), bytes.to_vec())).collect();
-    OverlayLibrary { files, manifest: MANIFEST.to_owned() }
+    let files = FILES
+        .iter()
+        .map(|(path, bytes)| ((*path).to_owned(), bytes.to_vec()))
+        .collect();
+    OverlayLibrary {
+        files,
+        manifest: MANIFEST.to_owned(),
+    }
 }

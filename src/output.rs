@@ -11,7 +11,9 @@ use crate::args::Color;
 /// Prints a result. A reader that has closed the pipe has read enough.
 pub(crate) fn print(text: &str) -> anyhow::Result<()> {
     match std::io::stdout().lock().write_all(text.as_bytes()) {
-        Err(error) if error.kind() != std::io::ErrorKind::BrokenPipe => Err(error).context("failed to write to stdout"),
+        Err(error) if error.kind() != std::io::ErrorKind::BrokenPipe => {
+            Err(error).context("failed to write to stdout")
+        }
         _ => Ok(()),
     }
 }
@@ -19,7 +21,11 @@ pub(crate) fn print(text: &str) -> anyhow::Result<()> {
 /// Says something on stderr.
 pub(crate) fn complain(text: &str) {
     // There is nowhere left to report a failure of stderr.
-    let _ = writeln!(std::io::stderr().lock(), "{}", interlock_reports::visible(text));
+    let _ = writeln!(
+        std::io::stderr().lock(),
+        "{}",
+        interlock_reports::visible(text)
+    );
 }
 
 /// Says how far a long run is, unless the user wants quiet.
@@ -43,25 +49,34 @@ pub(crate) fn write_file(path: &Path, text: &str) -> anyhow::Result<()> {
 }
 
 fn replace(path: &Path, text: &str, permissions: Option<Permissions>) -> std::io::Result<()> {
-    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let folder = path
+        .parent()
+        .filter(|folder| !folder.as_os_str().is_empty())
+        .unwrap_or(Path::new("."));
     std::fs::create_dir_all(folder)?;
-    let mut beside = tempfile::Builder::new().prefix(".interlock").make_in(folder, |path| File::create_new(path))?;
+    let mut beside = tempfile::Builder::new()
+        .prefix(".interlock")
+        .make_in(folder, |path| File::create_new(path))?;
     beside.write_all(text.as_bytes())?;
-    permissions.map_or(Ok(()), |permissions| beside.as_file().set_permissions(permissions))?;
+    permissions.map_or(Ok(()), |permissions| {
+        beside.as_file().set_permissions(permissions)
+    })?;
     beside.persist(path)?;
     Ok(())
 }
 
 /// Whether stdout gets colour.
 pub(crate) fn wants_color(color: Color) -> bool {
-    let set = |name: &str| std::env::var_os(name).is_some_and(|value| !value.is_empty() && value != "0");
+    let set =
+        |name: &str| std::env::var_os(name).is_some_and(|value| !value.is_empty() && value != "0");
     match color {
         Color::Always => true,
         Color::Never => false,
         Color::Auto => {
-            let forced =
-                set("CLICOLOR_FORCE") || std::env::var("CARGO_TERM_COLOR").is_ok_and(|value| value == "always");
-            let refused = set("NO_COLOR") || std::env::var("CARGO_TERM_COLOR").is_ok_and(|value| value == "never");
+            let forced = set("CLICOLOR_FORCE")
+                || std::env::var("CARGO_TERM_COLOR").is_ok_and(|value| value == "always");
+            let refused = set("NO_COLOR")
+                || std::env::var("CARGO_TERM_COLOR").is_ok_and(|value| value == "never");
             !refused && (forced || std::io::stdout().is_terminal())
         }
     }
@@ -69,6 +84,17 @@ pub(crate) fn wants_color(color: Color) -> bool {
 
 /// The columns that `COLUMNS` names, or that the terminal of stdout has; else 100.
 pub(crate) fn width() -> usize {
-    let given = std::env::var("COLUMNS").ok().and_then(|columns| columns.parse().ok());
-    given.or_else(|| Some(terminal_size::terminal_size_of(std::io::stdout())?.0.0.into())).unwrap_or(100)
+    let given = std::env::var("COLUMNS")
+        .ok()
+        .and_then(|columns| columns.parse().ok());
+    given
+        .or_else(|| {
+            Some(
+                terminal_size::terminal_size_of(std::io::stdout())?
+                    .0
+                    .0
+                    .into(),
+            )
+        })
+        .unwrap_or(100)
 }

@@ -17,8 +17,17 @@ pub(crate) fn read(options: &LoadOptions) -> anyhow::Result<(Sources, Settings)>
 }
 
 /// Analyses files, and says how long the run has taken since `start`.
-pub(crate) fn analyse(sources: Sources, settings: &Settings, args: &WorkspaceArgs, start: Instant) -> Workspace {
-    let workspace = Workspace::analyse(sources.with_models(settings.models.clone()).ignoring(&args.without));
+pub(crate) fn analyse(
+    sources: Sources,
+    settings: &Settings,
+    args: &WorkspaceArgs,
+    start: Instant,
+) -> Workspace {
+    let workspace = Workspace::analyse(
+        sources
+            .with_models(settings.models.clone())
+            .ignoring(&args.without),
+    );
     for note in workspace.cache_notes() {
         complain(&format!("note: {note}"));
     }
@@ -26,7 +35,10 @@ pub(crate) fn analyse(sources: Sources, settings: &Settings, args: &WorkspaceArg
     let (name, ms) = (workspace.name(), start.elapsed().as_millis());
     progress(
         args.quiet,
-        &format!("analysed {name}: {} files, {} lines in {ms} ms", coverage.n_files, coverage.n_lines),
+        &format!(
+            "analysed {name}: {} files, {} lines in {ms} ms",
+            coverage.n_files, coverage.n_lines
+        ),
     );
     workspace
 }
@@ -34,6 +46,9 @@ pub(crate) fn analyse(sources: Sources, settings: &Settings, args: &WorkspaceArg
 /// Names on stderr what could not be read.
 pub(crate) fn note_gaps(workspace: &Workspace) {
     for gap in &workspace.coverage().unparsed {
-        crate::output::complain(&format!("note: not read: {}:{}: {}", gap.file, gap.line, gap.reason));
+        crate::output::complain(&format!(
+            "note: not read: {}:{}: {}",
+            gap.file, gap.line, gap.reason
+        ));
     }
 }

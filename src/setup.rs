@@ -15,15 +15,21 @@ use crate::output::{complain, print, write_file};
 use crate::{baseline, levels};
 
 const BINARY: &str = "cargo-interlock";
-const RELEASE: &str = concat!(env!("CARGO_PKG_VERSION_MAJOR"), ".", env!("CARGO_PKG_VERSION_MINOR"));
+const RELEASE: &str = concat!(
+    env!("CARGO_PKG_VERSION_MAJOR"),
+    ".",
+    env!("CARGO_PKG_VERSION_MINOR")
+);
 
 /// Writes a configuration that changes nothing today, and keeps later lints from failing a run.
 pub(crate) fn init(args: &RootArgs) -> anyhow::Result<Outcome> {
     let (sources, settings) = read(args)?;
     if let Some(file) = settings.file {
-        return Err(
-            UsageError(format!("{} has a configuration already; `config --show` prints it", file.display())).into()
-        );
+        return Err(UsageError(format!(
+            "{} has a configuration already; `config --show` prints it",
+            file.display()
+        ))
+        .into());
     }
     let mut text = format!(
         "# Lints of later releases are notes until this is raised.\nlints-as-of = \"{RELEASE}\"\n\n\
@@ -41,12 +47,25 @@ pub(crate) fn init(args: &RootArgs) -> anyhow::Result<Outcome> {
 pub(crate) fn show_config(args: &RootArgs) -> anyhow::Result<Outcome> {
     let (sources, settings) = read(args)?;
     let root = &sources.project.root;
-    let name = |file: &Path| file.strip_prefix(root).unwrap_or(file).display().to_string();
+    let name = |file: &Path| {
+        file.strip_prefix(root)
+            .unwrap_or(file)
+            .display()
+            .to_string()
+    };
     let file = settings.file.as_deref().map(name).unwrap_or_default();
     let line = |key: &str, value: &dyn std::fmt::Display, origin: &str| {
         format!("{:<44}# {origin}\n", format!("{key} = \"{value}\""))
     };
-    let mut text = line("fail-on", &settings.fail_on, if settings.has_fail_on { &file } else { "default" });
+    let mut text = line(
+        "fail-on",
+        &settings.fail_on,
+        if settings.has_fail_on {
+            &file
+        } else {
+            "default"
+        },
+    );
     text += &match &settings.as_of {
         Some((release, _)) => line("lints-as-of", release, &file),
         None => line("lints-as-of", &RELEASE, "default: the release that runs"),
@@ -62,15 +81,35 @@ pub(crate) fn show_config(args: &RootArgs) -> anyhow::Result<Outcome> {
     }
     for (package, levels) in levels::of_packages(&sources, &settings)? {
         text += &format!("\n[package.{package}.lints]\n");
-        text.extend(levels.iter().map(|(lint, (level, origin))| line(lint, level, &name(origin))));
+        text.extend(
+            levels
+                .iter()
+                .map(|(lint, (level, origin))| line(lint, level, &name(origin))),
+        );
     }
-    text += &format!("\n# baseline: {}\n", if root.join(baseline::FILE).exists() { baseline::FILE } else { "none" });
-    let models = settings
-        .models
-        .iter()
-        .map(|own| format!("# model of `{}`: {}:{}\n", own.krate, name(own.file.as_ref()), own.line));
+    text += &format!(
+        "\n# baseline: {}\n",
+        if root.join(baseline::FILE).exists() {
+            baseline::FILE
+        } else {
+            "none"
+        }
+    );
+    let models = settings.models.iter().map(|own| {
+        format!(
+            "# model of `{}`: {}:{}\n",
+            own.krate,
+            name(own.file.as_ref()),
+            own.line
+        )
+    });
     text.extend(
-        models.chain(settings.suites.iter().map(|own| format!("# model-suite of `{}`: {file}\n", own.package))),
+        models.chain(
+            settings
+                .suites
+                .iter()
+                .map(|own| format!("# model-suite of `{}`: {file}\n", own.package)),
+        ),
     );
     print(&visible(&text)).map(|()| Outcome::Clean)
 }
@@ -87,22 +126,36 @@ pub(crate) fn man() -> anyhow::Result<Outcome> {
     let mut command = Cli::command().name(BINARY).disable_help_subcommand(true);
     command.build();
     let (top, mut page) = (Man::new(command.clone()), Vec::new());
-    for section in
-        [Man::render_title, Man::render_name_section, Man::render_synopsis_section, Man::render_extra_section]
-    {
+    for section in [
+        Man::render_title,
+        Man::render_name_section,
+        Man::render_synopsis_section,
+        Man::render_extra_section,
+    ] {
         section(&top, &mut page)?;
     }
     let mut page = String::from_utf8_lossy(&page).replace(".SH EXTRA", ".SH \"EXIT STATUS\"");
-    for own in command.get_subcommands().flat_map(|own| std::iter::once(own).chain(own.get_subcommands())) {
+    for own in command
+        .get_subcommands()
+        .flat_map(|own| std::iter::once(own).chain(own.get_subcommands()))
+    {
         let (man, mut part) = (Man::new(own.clone()), Vec::new());
         man.render_description_section(&mut part)?;
         man.render_options_section(&mut part)?;
         let heading = format!(".SH \"{}\"", own.get_bin_name().unwrap_or_default());
-        page += &String::from_utf8_lossy(&part).replace(".SH DESCRIPTION", &heading).replace(".SH OPTIONS\n", "");
+        page += &String::from_utf8_lossy(&part)
+            .replace(".SH DESCRIPTION", &heading)
+            .replace(".SH OPTIONS\n", "");
     }
     print(&page).map(|()| Outcome::Clean)
 }
 
 fn read(args: &RootArgs) -> anyhow::Result<(Sources, Settings)> {
-    crate::run::read(&WorkspaceArgs { manifest_path: args.manifest_path.clone(), ..WorkspaceArgs::default() }.options())
+    crate::run::read(
+        &WorkspaceArgs {
+            manifest_path: args.manifest_path.clone(),
+            ..WorkspaceArgs::default()
+        }
+        .options(),
+    )
 }

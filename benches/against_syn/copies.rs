@@ -22,19 +22,36 @@ impl Drop for Copies {
 
 impl Copies {
     pub(crate) fn new(manifest: &Path) -> Copies {
-        let options = LoadOptions { manifest_path: Some(manifest.to_owned()), ..LoadOptions::default() };
+        let options = LoadOptions {
+            manifest_path: Some(manifest.to_owned()),
+            ..LoadOptions::default()
+        };
         let sources = Sources::load(&options).expect("the manifest is readable");
         let folder = std::env::temp_dir().join(format!("against-syn-{}", std::process::id()));
         copy(&sources, &folder.join("one"), &["a"]);
         copy(&sources, &folder.join("three"), &["a", "b", "c"]);
-        let edited = sources.files.iter().map(|file| folder.join("one/a").join(inside(&file.path)));
+        let edited = sources
+            .files
+            .iter()
+            .map(|file| folder.join("one/a").join(inside(&file.path)));
         let edited = edited.filter_map(|path| Some((std::fs::read_to_string(&path).ok()?, path)));
         // A file of ordinary size with a function to edit.
-        let mut candidates: Vec<_> = edited.filter(|(text, _)| body_start(text).is_some()).collect();
+        let mut candidates: Vec<_> = edited
+            .filter(|(text, _)| body_start(text).is_some())
+            .collect();
         candidates.sort_by_key(|(text, path)| (text.len(), path.clone()));
         let (text, path) = candidates.swap_remove(candidates.len() / 2);
-        let n_lines = sources.files.iter().map(|file| file.outline.n_lines as usize).sum();
-        Copies { folder, edited: (path, text), n_files: sources.files.len(), n_lines }
+        let n_lines = sources
+            .files
+            .iter()
+            .map(|file| file.outline.n_lines as usize)
+            .sum();
+        Copies {
+            folder,
+            edited: (path, text),
+            n_files: sources.files.len(),
+            n_lines,
+        }
     }
 
     pub(crate) fn one(&self) -> PathBuf {
@@ -54,12 +71,18 @@ impl Copies {
     pub(crate) fn edit_body(&self) {
         let (path, text) = &self.edited;
         let at = body_start(text).expect("the file was chosen for its function");
-        write(path, &format!("{}    let _edited = 0;\n{}", &text[..at], &text[at..]));
+        write(
+            path,
+            &format!("{}    let _edited = 0;\n{}", &text[..at], &text[at..]),
+        );
     }
 
     pub(crate) fn add_item(&self) {
         let (path, text) = &self.edited;
-        write(path, &format!("{text}\npub fn item_that_was_added() {{}}\n"));
+        write(
+            path,
+            &format!("{text}\npub fn item_that_was_added() {{}}\n"),
+        );
     }
 }
 
@@ -83,7 +106,8 @@ fn body_start(text: &str) -> Option<usize> {
 }
 
 fn write(path: &Path, text: &str) {
-    std::fs::create_dir_all(path.parent().expect("a file has a folder")).expect("the temporary folder is writable");
+    std::fs::create_dir_all(path.parent().expect("a file has a folder"))
+        .expect("the temporary folder is writable");
     std::fs::write(path, text).expect("the temporary folder is writable");
 }
 
@@ -102,43 +126,66 @@ fn copy(sources: &Sources, folder: &Path, names: &[&str]) {
             let _ = writeln!(list, "{}", to.display());
         }
         for at in 0..sources.project.packages.len() {
-            write(&folder.join(format!("packages/{name}{at}/Cargo.toml")), &manifest(sources, at, name));
+            write(
+                &folder.join(format!("packages/{name}{at}/Cargo.toml")),
+                &manifest(sources, at, name),
+            );
             let _ = write!(members, "\"packages/{name}{at}\", ");
         }
     }
     write(&folder.join("files.txt"), &list);
-    write(&folder.join("Cargo.toml"), &format!("[workspace]\nresolver = \"2\"\nmembers = [{members}]\n"));
+    write(
+        &folder.join("Cargo.toml"),
+        &format!("[workspace]\nresolver = \"2\"\nmembers = [{members}]\n"),
+    );
 }
 
 /// The manifest of a package in one of the copies. What depends on a member depends on the one of the same copy.
 fn manifest(sources: &Sources, at: usize, copy: &str) -> String {
     let package = &sources.project.packages[at];
-    let year = |edition: &dyn std::fmt::Debug| format!("{edition:?}").trim_start_matches('E').to_owned();
-    let edition = package.targets.first().map_or_else(|| "2021".to_owned(), |target| year(&target.edition));
+    let year =
+        |edition: &dyn std::fmt::Debug| format!("{edition:?}").trim_start_matches('E').to_owned();
+    let edition = package
+        .targets
+        .first()
+        .map_or_else(|| "2021".to_owned(), |target| year(&target.edition));
     let mut text = format!(
         "[package]\nname = \"{}-{copy}\"\nversion = \"0.1.0\"\nedition = \"{edition}\"\n\
          autobins = false\nautotests = false\nautobenches = false\nautoexamples = false\n",
         package.name
     );
     for target in &package.targets {
-        let Some(file) =
-            sources.files.iter().find(|file| Some(&file.absolute) == target.root.canonicalize().ok().as_ref())
+        let Some(file) = sources
+            .files
+            .iter()
+            .find(|file| Some(&file.absolute) == target.root.canonicalize().ok().as_ref())
         else {
             continue;
         };
-        let head = if target.kind.is_library() { "[lib]" } else { "[[bin]]" };
+        let head = if target.kind.is_library() {
+            "[lib]"
+        } else {
+            "[[bin]]"
+        };
         let (name, path) = (&target.crate_name, inside(&file.path));
-        let _ = write!(text, "{head}\nname = \"{name}_{copy}\"\npath = \"../../{copy}/{path}\"\n");
+        let _ = write!(
+            text,
+            "{head}\nname = \"{name}_{copy}\"\npath = \"../../{copy}/{path}\"\n"
+        );
     }
     text += "[dependencies]\n";
     let mut seen = std::collections::BTreeSet::new();
     for dependency in &package.dependencies {
         let key = dependency.extern_name.to_string();
-        let member = (0..sources.project.packages.len())
-            .find(|at| sources.project.packages[*at].library() == Some(dependency.crate_name.as_str()));
+        let member = (0..sources.project.packages.len()).find(|at| {
+            sources.project.packages[*at].library() == Some(dependency.crate_name.as_str())
+        });
         let value = match member {
             Some(at) => reference(sources, at, copy),
-            None => format!("{{ package = \"{}\", version = \"*\" }}", dependency.crate_name),
+            None => format!(
+                "{{ package = \"{}\", version = \"*\" }}",
+                dependency.crate_name
+            ),
         };
         if seen.insert(key.clone()) {
             let _ = writeln!(text, "{key} = {value}");
@@ -147,7 +194,12 @@ fn manifest(sources: &Sources, at: usize, copy: &str) -> String {
     if let Some(own) = package.library().filter(|own| !seen.contains(*own)) {
         let _ = writeln!(text, "{own} = {}", reference(sources, at, copy));
     }
-    let features: Vec<String> = package.features.iter().filter(|name| *name != "default").cloned().collect();
+    let features: Vec<String> = package
+        .features
+        .iter()
+        .filter(|name| *name != "default")
+        .cloned()
+        .collect();
     let _ = writeln!(text, "[features]\ndefault = {features:?}");
     for feature in features {
         let _ = writeln!(text, "{feature:?} = []");
@@ -156,5 +208,8 @@ fn manifest(sources: &Sources, at: usize, copy: &str) -> String {
 }
 
 fn reference(sources: &Sources, at: usize, copy: &str) -> String {
-    format!("{{ package = \"{}-{copy}\", path = \"../{copy}{at}\" }}", sources.project.packages[at].name)
+    format!(
+        "{{ package = \"{}-{copy}\", path = \"../{copy}{at}\" }}",
+        sources.project.packages[at].name
+    )
 }

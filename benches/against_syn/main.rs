@@ -4,8 +4,15 @@
 //! The workspace is copied first, so that nothing in it is touched. Each figure is the median of interleaved rounds, each
 //! in a process of its own, on two threads. `docs/cache.md` has the budgets.
 
-#![allow(clippy::print_stdout, clippy::print_stderr, reason = "a benchmark prints its table")]
-#![allow(clippy::cast_precision_loss, reason = "a ratio is shown with two digits")]
+#![allow(
+    clippy::print_stdout,
+    clippy::print_stderr,
+    reason = "a benchmark prints its table"
+)]
+#![allow(
+    clippy::cast_precision_loss,
+    reason = "a ratio is shown with two digits"
+)]
 
 mod copies;
 
@@ -23,10 +30,19 @@ use copies::Copies;
 const ROUNDS: usize = 3;
 
 fn main() {
-    let arguments: Vec<String> = std::env::args().skip(1).filter(|argument| argument != "--bench").collect();
+    let arguments: Vec<String> = std::env::args()
+        .skip(1)
+        .filter(|argument| argument != "--bench")
+        .collect();
     match arguments.as_slice() {
-        [mode, folder] if mode == "parse" || mode == "check" || mode == "plain" => measure(mode, Path::new(folder)),
-        [] => compare(&[concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/p0-3-buggy/Cargo.toml").to_owned()]),
+        [mode, folder] if mode == "parse" || mode == "check" || mode == "plain" => {
+            measure(mode, Path::new(folder))
+        }
+        [] => compare(&[concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/fixtures/p0-3-buggy/Cargo.toml"
+        )
+        .to_owned()]),
         manifests => compare(manifests),
     }
 }
@@ -50,7 +66,11 @@ fn check(folder: &Path, use_cache: bool) {
     };
     let workspace = Workspace::load(&options).expect("the copy is readable");
     let graph = LockGraph::build(&workspace);
-    std::hint::black_box(interlock_lints::run(&workspace, &graph, &Config::default()).findings.len());
+    std::hint::black_box(
+        interlock_lints::run(&workspace, &graph, &Config::default())
+            .findings
+            .len(),
+    );
     // A command that is done leaves its memory to the system.
     std::mem::forget((workspace, graph));
 }
@@ -66,7 +86,10 @@ fn parse(files: &[PathBuf]) {
                     proc_macro2::extra::invalidate_current_thread_spans();
                 }
             };
-            std::thread::Builder::new().stack_size(64 << 20).spawn_scoped(scope, parse_part).expect("a thread starts");
+            std::thread::Builder::new()
+                .stack_size(64 << 20)
+                .spawn_scoped(scope, parse_part)
+                .expect("a thread starts");
         }
     });
 }
@@ -74,7 +97,10 @@ fn parse(files: &[PathBuf]) {
 /// Peak resident memory as Linux tells it; 0 elsewhere.
 fn peak_kib() -> u64 {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap_or_default();
+    let line = status
+        .lines()
+        .find_map(|line| line.strip_prefix("VmHWM:"))
+        .unwrap_or_default();
     line.trim().trim_end_matches(" kB").parse().unwrap_or(0)
 }
 
@@ -100,7 +126,9 @@ fn compare(manifests: &[String]) {
         }
         print_table(manifest, &copies, &rounds.map(median));
     }
-    println!("A ratio is to the parse. `3 x the code` is without a cache, and its ratio is to `cold, no cache`.");
+    println!(
+        "A ratio is to the parse. `3 x the code` is without a cache, and its ratio is to `cold, no cache`."
+    );
 }
 
 fn round(copies: &Copies) -> [(u64, u64); FIGURES.len()] {
@@ -114,7 +142,15 @@ fn round(copies: &Copies) -> [(u64, u64); FIGURES.len()] {
     let body = child("check", &one);
     copies.add_item();
     let item = child("check", &one);
-    [parsed, plain, cold, warm, body, item, child("plain", &three)]
+    [
+        parsed,
+        plain,
+        cold,
+        warm,
+        body,
+        item,
+        child("plain", &three),
+    ]
 }
 
 /// The figures of one run. A run that did not end as it should has none, so neither has the whole.
@@ -123,12 +159,18 @@ fn child(mode: &str, folder: &Path) -> (u64, u64) {
     command.arg(mode).arg(folder).env("RAYON_NUM_THREADS", "2");
     let output = command.output().expect("the benchmark runs itself");
     let text = String::from_utf8_lossy(&output.stdout);
-    let figures: Vec<u64> = text.split_whitespace().map_while(|figure| figure.parse().ok()).collect();
+    let figures: Vec<u64> = text
+        .split_whitespace()
+        .map_while(|figure| figure.parse().ok())
+        .collect();
     match figures.as_slice() {
         [ms, kib] if output.status.success() => (*ms, *kib),
         _ => {
             let errors = String::from_utf8_lossy(&output.stderr);
-            eprintln!("{command:?} ended with {} and said: {text}{errors}", output.status);
+            eprintln!(
+                "{command:?} ended with {} and said: {text}{errors}",
+                output.status
+            );
             std::process::exit(101);
         }
     }
@@ -141,12 +183,18 @@ fn median(mut figures: Vec<(u64, u64)>) -> (u64, u64) {
 
 fn print_table(manifest: &str, copies: &Copies, figures: &[(u64, u64)]) {
     let ratio = |part: u64, whole: u64| part as f64 / whole.max(1) as f64;
-    println!("{manifest}: {} files, {} lines\n", copies.n_files, copies.n_lines);
+    println!(
+        "{manifest}: {} files, {} lines\n",
+        copies.n_files, copies.n_lines
+    );
     println!("| | time | ratio | peak | ratio |\n| --- | --- | --- | --- | --- |");
     for (at, (name, (ms, kib))) in FIGURES.iter().zip(figures).enumerate() {
         let base = figures[usize::from(at == FIGURES.len() - 1)];
         let (time, memory) = (ratio(*ms, base.0), ratio(*kib, base.1));
-        println!("| {name} | {ms} ms | {time:.2} | {} MiB | {memory:.2} |", kib / 1024);
+        println!(
+            "| {name} | {ms} ms | {time:.2} | {} MiB | {memory:.2} |",
+            kib / 1024
+        );
     }
     println!();
 }

@@ -22,7 +22,14 @@ pub(crate) struct Analysis<'w> {
 impl<'w> Analysis<'w> {
     pub(crate) fn of(workspace: &'w Workspace, original: Option<&'w Workspace>) -> Self {
         let (graph, report, prover, locks) = Default::default();
-        Analysis { workspace, original, graph, report, prover, locks }
+        Analysis {
+            workspace,
+            original,
+            graph,
+            report,
+            prover,
+            locks,
+        }
     }
 
     pub(crate) fn graph(&self) -> &LockGraph {
@@ -32,11 +39,20 @@ impl<'w> Analysis<'w> {
     /// The findings of every lint, also of those that are off, each with the reason of the comment that suppresses it.
     pub(crate) fn findings(&self) -> impl Iterator<Item = (&Finding, Option<&str>)> {
         let report = self.report.get_or_init(|| {
-            let levels = lints().map(|lint| (lint.id.to_owned(), lint.level.max(Level::Warn))).collect();
+            let levels = lints()
+                .map(|lint| (lint.id.to_owned(), lint.level.max(Level::Warn)))
+                .collect();
             interlock_lints::run_by_place(self.workspace, self.graph(), &Config { levels })
         });
-        let suppressed = report.suppressed.iter().map(|(finding, reason)| (finding, Some(reason.as_str())));
-        report.findings.iter().map(|finding| (finding, None)).chain(suppressed)
+        let suppressed = report
+            .suppressed
+            .iter()
+            .map(|(finding, reason)| (finding, Some(reason.as_str())));
+        report
+            .findings
+            .iter()
+            .map(|finding| (finding, None))
+            .chain(suppressed)
     }
 
     pub(crate) fn prover(&self) -> &Prover<'w> {

@@ -130,7 +130,10 @@ impl Audit {
     /// The exit code of the audit: 3 for a REFUTED claim, 4 for one that is not decided, else 0.
     #[must_use]
     pub fn exit_code(&self, not_run: NotRunPolicy) -> u8 {
-        let codes = self.claims.iter().map(|result| exit_code(&result.verdict, not_run));
+        let codes = self
+            .claims
+            .iter()
+            .map(|result| exit_code(&result.verdict, not_run));
         // 3 comes before 4: a refuted claim is not hidden by an undecided one.
         codes.filter(|code| *code != 0).min().unwrap_or(0)
     }
@@ -152,7 +155,12 @@ pub fn run(
     control_mode: ControlMode,
     progress: &mut dyn FnMut(Progress<'_>),
 ) -> Audit {
-    decide(manifest, &[workspace], (control_mode, NextDoor::Remark), progress)
+    decide(
+        manifest,
+        &[workspace],
+        (control_mode, NextDoor::Remark),
+        progress,
+    )
 }
 
 /// Decides every claim as the command does: in a workspace for each of [`Manifest::builds`], and with the same bug beside
@@ -176,16 +184,33 @@ fn decide(
     progress: &mut dyn FnMut(Progress<'_>),
 ) -> Audit {
     let (workspace, n_claims) = (builds[0], manifest.claims.len());
-    let analyses: Vec<Analysis<'_>> = builds.iter().map(|build| Analysis::of(build, None)).collect();
+    let analyses: Vec<Analysis<'_>> = builds
+        .iter()
+        .map(|build| Analysis::of(build, None))
+        .collect();
     let mut tell = |at: usize, activity| {
-        progress(Progress { claim: &manifest.claims[at].id, claim_number: at + 1, n_claims, activity })
+        progress(Progress {
+            claim: &manifest.claims[at].id,
+            claim_number: at + 1,
+            n_claims,
+            activity,
+        })
     };
     let check = |(at, claim)| {
-        Checked::of(&analyses, &manifest.claims, claim, next_door, &mut |check| tell(at, Activity::Check(check + 1)))
+        Checked::of(
+            &analyses,
+            &manifest.claims,
+            claim,
+            next_door,
+            &mut |check| tell(at, Activity::Check(check + 1)),
+        )
     };
     let mut checked: Vec<Checked<'_>> = manifest.claims.iter().enumerate().map(check).collect();
     run_controls(&analyses[0], &mut checked, control_mode, &mut tell);
-    let claims = checked.into_iter().map(|claim| claim.result(&analyses)).collect();
+    let claims = checked
+        .into_iter()
+        .map(|claim| claim.result(&analyses))
+        .collect();
     Audit {
         target: TargetInfo {
             name: workspace.name().to_owned(),
@@ -215,24 +240,38 @@ fn run_controls(
         for (idx, control) in claim.claim.controls.iter().enumerate() {
             let plan = match why_no_controls(checks, control_mode) {
                 Some(why) => Err(ControlVerdict::NotRun(why.to_owned())),
-                None => Plan::of(analysis, control, followed).map_err(ControlVerdict::CouldNotApply),
+                None => {
+                    Plan::of(analysis, control, followed).map_err(ControlVerdict::CouldNotApply)
+                }
             };
             match plan {
                 Ok(plan) => {
                     positions.push((at, idx, plan.moved.clone()));
-                    trials.push(Trial { control, checks, plan, followed });
+                    trials.push(Trial {
+                        control,
+                        checks,
+                        plan,
+                        followed,
+                    });
                 }
-                Err(verdict) => results.push(((at, idx, None), control::without_edits(control, verdict))),
+                Err(verdict) => {
+                    results.push(((at, idx, None), control::without_edits(control, verdict)))
+                }
             }
         }
     }
     let ran = control::run_all(analysis, &trials, &mut |trial| {
-        tell(positions[trial].0, Activity::Control(positions[trial].1 + 1))
+        tell(
+            positions[trial].0,
+            Activity::Control(positions[trial].1 + 1),
+        )
     });
     results.extend(positions.into_iter().zip(ran));
     results.sort_by_key(|((at, idx, _), _)| (*at, *idx));
     for ((at, idx, moved), result) in results {
-        claims[at].remarks.extend(moved.map(|moved| format!("control {}: {moved}", idx + 1)));
+        claims[at]
+            .remarks
+            .extend(moved.map(|moved| format!("control {}: {moved}", idx + 1)));
         claims[at].controls.push(result);
     }
 }
@@ -253,15 +292,33 @@ fn why_no_controls(checks: &[CheckResult], control_mode: ControlMode) -> Option<
 /// What the audit cannot see, in sentences; the counted ones only where there is something to count.
 fn blind_spots(coverage: &Coverage) -> Vec<String> {
     let counted = [
-        (coverage.unparsed.len(), "files or items that could not be read"),
-        (coverage.n_receivers_unknown, "calls named like an acquisition whose receiver has an unknown type"),
+        (
+            coverage.unparsed.len(),
+            "files or items that could not be read",
+        ),
+        (
+            coverage.n_receivers_unknown,
+            "calls named like an acquisition whose receiver has an unknown type",
+        ),
         (coverage.n_calls_unknown, "calls whose target is not known"),
-        (coverage.n_macros_unread, "macro calls whose arguments were not read"),
-        (coverage.n_cfg_skipped, "items skipped because their `cfg` predicate is false"),
+        (
+            coverage.n_macros_unread,
+            "macro calls whose arguments were not read",
+        ),
+        (
+            coverage.n_cfg_skipped,
+            "items skipped because their `cfg` predicate is false",
+        ),
         (coverage.n_files_unreached, "files that no target reaches"),
-        (coverage.n_build_scripts, "build scripts, which are not analysed"),
+        (
+            coverage.n_build_scripts,
+            "build scripts, which are not analysed",
+        ),
     ];
-    let counted = counted.into_iter().filter(|(n, _)| *n > 0).map(|(n, what)| format!("{n} {what}"));
+    let counted = counted
+        .into_iter()
+        .filter(|(n, _)| *n > 0)
+        .map(|(n, what)| format!("{n} {what}"));
     let always = [
         "code outside the workspace is taken to run only what it is given: not a panic hook, an allocator or a signal handler",
         "implementations of the workspace's traits in crates that depend on it are not known",

@@ -23,14 +23,19 @@ pub(crate) struct Callee {
 impl Callee {
     /// What runs at the point: a call, an acquisition, or the start of a task.
     pub(crate) fn at(point: &Point) -> Option<Callee> {
-        let known = |path: String| Callee { written: path.clone(), path: Some(path) };
+        let known = |path: String| Callee {
+            written: path.clone(),
+            path: Some(path),
+        };
         match &point.kind {
-            PointKind::Call(call) => {
-                Some(Callee { written: call.name.to_string(), path: call.path.as_ref().map(ToString::to_string) })
-            }
-            PointKind::Acquire(acquisition) => {
-                Some(known(format!("{}::{}", acquisition.lock_type, acquisition.operation)))
-            }
+            PointKind::Call(call) => Some(Callee {
+                written: call.name.to_string(),
+                path: call.path.as_ref().map(ToString::to_string),
+            }),
+            PointKind::Acquire(acquisition) => Some(known(format!(
+                "{}::{}",
+                acquisition.lock_type, acquisition.operation
+            ))),
             PointKind::Spawn(spawn) => Some(known(spawn.function.to_string())),
             PointKind::Await { .. }
             | PointKind::GuardDiscarded(_)
@@ -41,8 +46,13 @@ impl Callee {
 
     /// The callee of a step of the prover.
     pub(crate) fn of(subject: &Subject) -> Option<Callee> {
-        let Subject::Call { name, path } = subject else { return None };
-        Some(Callee { written: name.to_string(), path: path.map(|path| path.to_string()) })
+        let Subject::Call { name, path } = subject else {
+            return None;
+        };
+        Some(Callee {
+            written: name.to_string(),
+            path: path.map(|path| path.to_string()),
+        })
     }
 
     /// True if it is known whose function it is.
@@ -63,7 +73,11 @@ impl Callee {
     /// Whether it is the callee whose path ends in `suffix`.
     pub(crate) fn fit(&self, suffix: &str) -> Fit {
         let wanted = segments(suffix);
-        if self.path.as_deref().is_some_and(|path| segments(path).ends_with(&wanted)) {
+        if self
+            .path
+            .as_deref()
+            .is_some_and(|path| segments(path).ends_with(&wanted))
+        {
             return Fit::Yes;
         }
         let written = segments(&self.written);
@@ -71,7 +85,11 @@ impl Callee {
             return Fit::Yes;
         }
         let is_same_name = written.last() == wanted.last();
-        if is_same_name && self.path.is_none() { Fit::Maybe } else { Fit::No }
+        if is_same_name && self.path.is_none() {
+            Fit::Maybe
+        } else {
+            Fit::No
+        }
     }
 }
 
@@ -82,7 +100,9 @@ fn segments(path: &str) -> Vec<&str> {
         let segment = segment.trim_start_matches('<');
         segment.split(['<', '>']).next().unwrap_or(segment).trim()
     });
-    named.filter(|segment| !segment.is_empty() && *segment != "crate").collect()
+    named
+        .filter(|segment| !segment.is_empty() && *segment != "crate")
+        .collect()
 }
 
 /// The last segment of a callee as written.
@@ -95,7 +115,11 @@ mod tests {
     use super::*;
 
     fn fit(written: &str, path: Option<&str>, suffix: &str) -> Fit {
-        Callee { written: written.to_owned(), path: path.map(str::to_owned) }.fit(suffix)
+        Callee {
+            written: written.to_owned(),
+            path: path.map(str::to_owned),
+        }
+        .fit(suffix)
     }
 
     #[test]
@@ -108,7 +132,10 @@ mod tests {
 
     #[test]
     fn a_written_name_decides_as_far_as_it_goes() {
-        assert_eq!(fit("apply_conf_change", None, "apply_conf_change"), Fit::Yes);
+        assert_eq!(
+            fit("apply_conf_change", None, "apply_conf_change"),
+            Fit::Yes
+        );
         assert_eq!(fit("send", None, "UnboundedSender::send"), Fit::Maybe);
         assert_eq!(fit("recv", None, "UnboundedSender::send"), Fit::No);
         assert_eq!(fit("Sender<u8>::send", None, "Sender::send"), Fit::Yes);
@@ -116,11 +143,21 @@ mod tests {
 
     #[test]
     fn a_type_in_angle_brackets_is_a_segment() {
-        assert_eq!(fit("send", Some("tokio::sync::mpsc::<UnboundedSender>::send"), "UnboundedSender::send"), Fit::Yes);
+        assert_eq!(
+            fit(
+                "send",
+                Some("tokio::sync::mpsc::<UnboundedSender>::send"),
+                "UnboundedSender::send"
+            ),
+            Fit::Yes
+        );
     }
 
     #[test]
     fn whole_segments_are_compared() {
-        assert_eq!(fit("try_send", Some("a::Sender::try_send"), "send"), Fit::No);
+        assert_eq!(
+            fit("try_send", Some("a::Sender::try_send"), "send"),
+            Fit::No
+        );
     }
 }

@@ -2,15 +2,23 @@
 
 use interlock_source::{Acquisition, Function};
 
-use crate::checks::{call_absent_under_lock, call_present, lint_absent, lock_not_acquired_while, lock_not_reachable};
+use crate::checks::{
+    call_absent_under_lock, call_present, lint_absent, lock_not_acquired_while, lock_not_reachable,
+};
 use crate::doubts::Inquiry;
 use crate::outcome::{Outcome, Status};
 use crate::{CheckKind, subject};
 
 /// Runs a check on the functions and the lock that it names.
 pub(crate) fn run(inquiry: &Inquiry<'_, '_>, kind: &CheckKind) -> Outcome {
-    let functions = kind.symbol().map(|symbol| subject::functions(inquiry.analysis.workspace, symbol)).transpose();
-    let lock = kind.lock().map(|name| subject::lock(inquiry.analysis, name)).transpose();
+    let functions = kind
+        .symbol()
+        .map(|symbol| subject::functions(inquiry.analysis.workspace, symbol))
+        .transpose();
+    let lock = kind
+        .lock()
+        .map(|name| subject::lock(inquiry.analysis, name))
+        .transpose();
     match (functions, lock) {
         (Err(why), _) => Outcome::without_sites(Status::Unresolved(why)),
         (_, Err(why)) => Outcome::without_sites(Status::Vacuous(why)),
@@ -31,12 +39,17 @@ pub(crate) fn run_on(
         (CheckKind::LockNotAcquiredWhile { .. }, Some(lock)) => {
             lock_not_acquired_while::check(inquiry, lock, functions)
         }
-        (CheckKind::LockNotReachable { .. }, Some(lock)) => lock_not_reachable::check(inquiry, lock, functions),
+        (CheckKind::LockNotReachable { .. }, Some(lock)) => {
+            lock_not_reachable::check(inquiry, lock, functions)
+        }
         (CheckKind::CallAbsentUnderLock { call, .. }, Some(lock)) => {
             call_absent_under_lock::check(inquiry, call, lock, functions)
         }
         _ => {
-            let why = format!("checks of kind `{}` are not supported by this version", kind.word());
+            let why = format!(
+                "checks of kind `{}` are not supported by this version",
+                kind.word()
+            );
             Outcome::without_sites(Status::NotRun(why))
         }
     }

@@ -72,12 +72,26 @@ pub(crate) fn without_edits(control: &Control, verdict: ControlVerdict) -> Contr
 
 /// Runs the checks that pass without a control in a workspace that has its edits.
 fn run(original: &Analysis<'_>, edited: &Analysis<'_>, trial: &Trial<'_>) -> ControlResult {
-    let Trial { control, checks, plan, .. } = trial;
-    let inquiry = Inquiry { analysis: edited, assumes: &[], builds: &[], trail: &RefCell::default() };
+    let Trial {
+        control,
+        checks,
+        plan,
+        ..
+    } = trial;
+    let inquiry = Inquiry {
+        analysis: edited,
+        assumes: &[],
+        builds: &[],
+        trail: &RefCell::default(),
+    };
     let mut failed_checks = Vec::new();
     let mut evidence = Vec::new();
     let mut unnoticed = Vec::new();
-    for (idx, check) in checks.iter().enumerate().filter(|(_, check)| check.outcome.status == Status::Pass) {
+    for (idx, check) in checks
+        .iter()
+        .enumerate()
+        .filter(|(_, check)| check.outcome.status == Status::Pass)
+    {
         let outcome = check::run(&inquiry, &check.check.kind);
         if outcome.status == Status::Fail {
             failed_checks.push(idx);
@@ -88,20 +102,45 @@ fn run(original: &Analysis<'_>, edited: &Analysis<'_>, trial: &Trial<'_>) -> Con
     }
     let mut verdict = judge(control, &failed_checks, &unnoticed, checks);
     if verdict == ControlVerdict::MadeFail
-        && let Some(callee) = missing_callees(edited, plan).difference(&missing_callees(original, plan)).next()
+        && let Some(callee) = missing_callees(edited, plan)
+            .difference(&missing_callees(original, plan))
+            .next()
     {
-        verdict = ControlVerdict::CouldNotApply(format!("the edited code calls `{callee}`, which is declared nowhere"));
+        verdict = ControlVerdict::CouldNotApply(format!(
+            "the edited code calls `{callee}`, which is declared nowhere"
+        ));
     }
-    ControlResult { title: control.title.clone(), edits: plan.edits.clone(), failed_checks, evidence, verdict }
+    ControlResult {
+        title: control.title.clone(),
+        edits: plan.edits.clone(),
+        failed_checks,
+        evidence,
+        verdict,
+    }
 }
 
 fn missing_callees(analysis: &Analysis<'_>, plan: &Plan) -> BTreeSet<interlock_source::Name> {
-    let functions = plan.edits.iter().flat_map(|edit| analysis.workspace.find_functions(&edit.place.item));
-    functions.flat_map(|function| analysis.prover().missing_callees(function)).collect()
+    let functions = plan
+        .edits
+        .iter()
+        .flat_map(|edit| analysis.workspace.find_functions(&edit.place.item));
+    functions
+        .flat_map(|function| analysis.prover().missing_callees(function))
+        .collect()
 }
 
-fn judge(control: &Control, failed: &[usize], unnoticed: &[(usize, Status)], checks: &[CheckResult]) -> ControlVerdict {
-    let missing: Vec<usize> = control.checks.iter().copied().filter(|check| !failed.contains(check)).collect();
+fn judge(
+    control: &Control,
+    failed: &[usize],
+    unnoticed: &[(usize, Status)],
+    checks: &[CheckResult],
+) -> ControlVerdict {
+    let missing: Vec<usize> = control
+        .checks
+        .iter()
+        .copied()
+        .filter(|check| !failed.contains(check))
+        .collect();
     match (control.checks.as_slice(), missing.as_slice()) {
         ([], _) if !failed.is_empty() => ControlVerdict::MadeFail,
         ([], _) => ControlVerdict::DidNotFail(all_unnoticed(unnoticed)),
@@ -114,7 +153,9 @@ fn judge(control: &Control, failed: &[usize], unnoticed: &[(usize, Status)], che
 }
 
 fn all_unnoticed(unnoticed: &[(usize, Status)]) -> String {
-    let statuses = unnoticed.iter().map(|(idx, status)| with_control(*idx, status));
+    let statuses = unnoticed
+        .iter()
+        .map(|(idx, status)| with_control(*idx, status));
     match statuses.collect::<Vec<_>>() {
         statuses if statuses.is_empty() => "no check passes without it".to_owned(),
         statuses => statuses.join("; "),
@@ -124,11 +165,17 @@ fn all_unnoticed(unnoticed: &[(usize, Status)]) -> String {
 fn still(check: usize, unnoticed: &[(usize, Status)], checks: &[CheckResult]) -> String {
     match unnoticed.iter().find(|(idx, _)| *idx == check) {
         Some((idx, status)) => with_control(*idx, status),
-        None => format!("check {} is {} without it already", check + 1, checks[check].outcome.status.word()),
+        None => format!(
+            "check {} is {} without it already",
+            check + 1,
+            checks[check].outcome.status.word()
+        ),
     }
 }
 
 fn with_control(idx: usize, status: &Status) -> String {
-    let why = status.reason().map_or(String::new(), |why| format!(" ({why})"));
+    let why = status
+        .reason()
+        .map_or(String::new(), |why| format!(" ({why})"));
     format!("check {} is {} with it{why}", idx + 1, status.word())
 }

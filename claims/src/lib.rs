@@ -23,12 +23,13 @@ mod traversal;
 mod verdict;
 
 pub use audit::{
-    Activity, Audit, CheckResult, ClaimResult, ControlMode, NotRunPolicy, Progress, TargetInfo, run, run_builds,
+    Activity, Audit, CheckResult, ClaimResult, ControlMode, NotRunPolicy, Progress, TargetInfo,
+    run, run_builds,
 };
 pub use control::{AppliedEdit, ControlResult, ControlVerdict};
 pub use manifest::{
-    Assume, Assumed, Build, Change, Check, CheckKind, Claim, Control, ControlEdit, Manifest, ManifestError, Problem,
-    Symbol, Target, TargetSource,
+    Assume, Assumed, Build, Change, Check, CheckKind, Claim, Control, ControlEdit, Manifest,
+    ManifestError, Problem, Symbol, Target, TargetSource,
 };
 pub use outcome::{Evidence, EvidenceStep, Outcome, Status};
 pub use place::{Excerpt, Place, Site};

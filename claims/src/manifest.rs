@@ -51,9 +51,17 @@ pub struct Build {
 
 impl fmt::Display for Build {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(if self.no_default_features { "no default features" } else { "default features" })?;
-        self.features.iter().try_for_each(|feature| write!(f, ", feature `{feature}`"))?;
-        self.cfgs.iter().try_for_each(|cfg| write!(f, ", cfg `{cfg}`"))
+        f.write_str(if self.no_default_features {
+            "no default features"
+        } else {
+            "default features"
+        })?;
+        self.features
+            .iter()
+            .try_for_each(|feature| write!(f, ", feature `{feature}`"))?;
+        self.cfgs
+            .iter()
+            .try_for_each(|cfg| write!(f, ", cfg `{cfg}`"))
     }
 }
 
@@ -221,14 +229,19 @@ impl CheckKind {
             CheckKind::LockNotAcquiredWhile { lock, .. }
             | CheckKind::LockNotReachable { lock, .. }
             | CheckKind::CallAbsentUnderLock { lock, .. } => Some(lock),
-            CheckKind::LintAbsent { .. } | CheckKind::CallPresent { .. } | CheckKind::Unsupported(_) => None,
+            CheckKind::LintAbsent { .. }
+            | CheckKind::CallPresent { .. }
+            | CheckKind::Unsupported(_) => None,
         }
     }
 
     /// Whether it passes by finding nothing, so that only a control shows that it would find something.
     #[must_use]
     pub fn proves_absence(&self) -> bool {
-        !matches!(self, CheckKind::CallPresent { .. } | CheckKind::Unsupported(_))
+        !matches!(
+            self,
+            CheckKind::CallPresent { .. } | CheckKind::Unsupported(_)
+        )
     }
 }
 
@@ -239,13 +252,21 @@ impl fmt::Display for CheckKind {
                 write!(f, "no finding of `{lint}` within `{}`", within.pattern)
             }
             CheckKind::LockNotAcquiredWhile { lock, within } => {
-                write!(f, "`{}` does not acquire `{lock}` while it holds it", within.pattern)
+                write!(
+                    f,
+                    "`{}` does not acquire `{lock}` while it holds it",
+                    within.pattern
+                )
             }
             CheckKind::LockNotReachable { lock, from } => {
                 write!(f, "no call chain from `{}` acquires `{lock}`", from.pattern)
             }
             CheckKind::CallAbsentUnderLock { call, lock, within } => {
-                write!(f, "`{}` does not run `{call}` while it holds `{lock}`", within.pattern)
+                write!(
+                    f,
+                    "`{}` does not run `{call}` while it holds `{lock}`",
+                    within.pattern
+                )
             }
             CheckKind::CallPresent { call, within } => {
                 write!(f, "`{}` calls `{call}`", within.pattern)
@@ -343,7 +364,11 @@ impl fmt::Display for ManifestError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (idx, problem) in self.problems.iter().enumerate() {
             let newline = if idx == 0 { "" } else { "\n" };
-            write!(f, "{newline}{}:{}: {}", self.file, problem.line, problem.message)?;
+            write!(
+                f,
+                "{newline}{}:{}: {}",
+                self.file, problem.line, problem.message
+            )?;
         }
         Ok(())
     }
@@ -351,5 +376,8 @@ impl fmt::Display for ManifestError {
 
 /// SHA-256 of a text, in hexadecimal.
 pub(crate) fn sha256(text: &str) -> String {
-    Sha256::digest(text.as_bytes()).iter().map(|byte| format!("{byte:02x}")).collect()
+    Sha256::digest(text.as_bytes())
+        .iter()
+        .map(|byte| format!("{byte:02x}"))
+        .collect()
 }

@@ -14,16 +14,21 @@ use crate::{Change, CheckKind, Claim, subject};
 pub(crate) fn for_names(analysis: &Analysis<'_>, claim: &Claim) -> BTreeSet<String> {
     let kinds = || claim.checks.iter().map(|check| &check.kind);
     let functions = kinds().filter_map(|kind| for_function(analysis, claim, kind));
-    functions.chain(kinds().filter_map(|kind| for_lock(analysis, kind))).collect()
+    functions
+        .chain(kinds().filter_map(|kind| for_lock(analysis, kind)))
+        .collect()
 }
 
 /// A function is known again by the text that a control edits in it, or by being the one of its type that holds the lock.
 fn for_function(analysis: &Analysis<'_>, claim: &Claim, kind: &CheckKind) -> Option<String> {
     let (workspace, old) = (analysis.workspace, &kind.symbol()?.pattern);
-    let lock = kind.lock().and_then(|name| subject::lock(analysis, name).ok());
+    let lock = kind
+        .lock()
+        .and_then(|name| subject::lock(analysis, name).ok());
     let holds = |function: &&Function| {
         lock.is_some_and(|lock| {
-            points(workspace, &[function]).any(|(_, point)| held_of(point, &lock.lock.class).is_some())
+            points(workspace, &[function])
+                .any(|(_, point)| held_of(point, &lock.lock.class).is_some())
         })
     };
     let is_from = matches!(kind, CheckKind::LockNotReachable { .. });
@@ -31,26 +36,51 @@ fn for_function(analysis: &Analysis<'_>, claim: &Claim, kind: &CheckKind) -> Opt
     if !named.is_empty() && (lock.is_none() || is_from || named.iter().any(holds)) {
         return None;
     }
-    let edits = claim.controls.iter().flat_map(|control| &control.edits).filter(|edit| edit.symbol == *old);
+    let edits = claim
+        .controls
+        .iter()
+        .flat_map(|control| &control.edits)
+        .filter(|edit| edit.symbol == *old);
     let mut patterns = edits.filter_map(|edit| Some(edit.change.anchor()?.1));
-    let (owner, name) = last_two_segments(old).split_once("::").unwrap_or(("*", old));
+    let (owner, name) = last_two_segments(old)
+        .split_once("::")
+        .unwrap_or(("*", old));
     let siblings = workspace.find_functions(&format!("{owner}::*"));
     let found = patterns
         .find_map(|pattern| {
             let is_like = |function: &&Function| renamed_in(workspace, function, pattern).is_some();
-            only(with_text(workspace, pattern)).or_else(|| only(siblings.iter().copied().filter(is_like).collect()))
+            only(with_text(workspace, pattern))
+                .or_else(|| only(siblings.iter().copied().filter(is_like).collect()))
         })
         .or_else(|| only(workspace.find_functions(name)))
-        .or_else(|| only(siblings.iter().copied().filter(holds).filter(|_| !is_from).collect()))
+        .or_else(|| {
+            only(
+                siblings
+                    .iter()
+                    .copied()
+                    .filter(holds)
+                    .filter(|_| !is_from)
+                    .collect(),
+            )
+        })
         .filter(|found| !named.contains(found))?;
-    let (new, key) = (symbol_of(workspace, found), if is_from { "from" } else { "within" });
-    Some(format!("the code of `{old}` is in `{new}` now: write `{key} = \"{new}\"` and `edit = \"{new}\"`"))
+    let (new, key) = (
+        symbol_of(workspace, found),
+        if is_from { "from" } else { "within" },
+    );
+    Some(format!(
+        "the code of `{old}` is in `{new}` now: write `{key} = \"{new}\"` and `edit = \"{new}\"`"
+    ))
 }
 
 /// A lock is known again by the field on the way to it, or by being the only one of its type or function.
 fn for_lock(analysis: &Analysis<'_>, kind: &CheckKind) -> Option<String> {
-    let old = kind.lock().filter(|old| subject::locks(analysis, old).is_empty())?;
-    let (owner, field) = last_two_segments(old).split_once("::").unwrap_or(("*", old));
+    let old = kind
+        .lock()
+        .filter(|old| subject::locks(analysis, old).is_empty())?;
+    let (owner, field) = last_two_segments(old)
+        .split_once("::")
+        .unwrap_or(("*", old));
     let workspace = analysis.workspace;
     let all = workspace
         .bodies()
@@ -58,15 +88,25 @@ fn for_lock(analysis: &Analysis<'_>, kind: &CheckKind) -> Option<String> {
         .flat_map(|body| &body.points)
         .flat_map(|point| &point.held)
         .map(|held| &held.acquisition.lock);
-    let behind =
-        all.filter(|lock| lock.path.as_ref().is_some_and(|path| path.to_string().split('.').any(|step| step == field)));
+    let behind = all.filter(|lock| {
+        lock.path
+            .as_ref()
+            .is_some_and(|path| path.to_string().split('.').any(|step| step == field))
+    });
     let behind: BTreeSet<&LockClass> = behind.map(|lock| &lock.class).collect();
     if let Some(class) = only(behind.into_iter().collect()) {
-        return Some(format!("the lock behind `{field}` is `{class}` now: write `lock = \"{class}\"`"));
+        return Some(format!(
+            "the lock behind `{field}` is `{class}` now: write `lock = \"{class}\"`"
+        ));
     }
-    let used = locks_of(workspace, &workspace.find_functions(&kind.symbol()?.pattern));
-    let siblings: Vec<String> =
-        subject::locks(analysis, &format!("{owner}::*")).iter().map(|lock| lock.lock.class.to_string()).collect();
+    let used = locks_of(
+        workspace,
+        &workspace.find_functions(&kind.symbol()?.pattern),
+    );
+    let siblings: Vec<String> = subject::locks(analysis, &format!("{owner}::*"))
+        .iter()
+        .map(|lock| lock.lock.class.to_string())
+        .collect();
     let new = only(siblings.iter().collect())
         .or_else(|| only(siblings.iter().filter(|own| used.contains(*own)).collect()))?;
     let (new, new_field) = (last_two_segments(new), new.rsplit("::").next()?);
@@ -76,11 +116,17 @@ fn for_lock(analysis: &Analysis<'_>, kind: &CheckKind) -> Option<String> {
 }
 
 /// The advice for a pattern that a function lacks.
-pub(crate) fn for_pattern(workspace: &Workspace, function: &Function, change: &Change) -> Option<String> {
+pub(crate) fn for_pattern(
+    workspace: &Workspace,
+    function: &Function,
+    change: &Change,
+) -> Option<String> {
     let (key, pattern, _) = change.anchor()?;
     if let Some(other) = only(with_text(workspace, pattern)) {
         let other = symbol_of(workspace, other);
-        return Some(format!("it stands in `{other}` now: write `edit = \"{other}\"`"));
+        return Some(format!(
+            "it stands in `{other}` now: write `edit = \"{other}\"`"
+        ));
     }
     let (old, new) = renamed_in(workspace, function, pattern)?;
     let is_word = |c: char| c == '_' || c.is_alphanumeric();
@@ -94,17 +140,29 @@ pub(crate) fn for_pattern(workspace: &Workspace, function: &Function, change: &C
             }
         })
         .collect();
-    Some(format!("`{old}` seems to be `{new}` now: write `{key} = {mended:?}`"))
+    Some(format!(
+        "`{old}` seems to be `{new}` now: write `{key} = {mended:?}`"
+    ))
 }
 
 /// The one word that a function has in the place of a word of a pattern, if all else is the same.
-pub(crate) fn renamed_in(workspace: &Workspace, function: &Function, pattern: &str) -> Option<(String, String)> {
+pub(crate) fn renamed_in(
+    workspace: &Workspace,
+    function: &Function,
+    pattern: &str,
+) -> Option<(String, String)> {
     let (wanted, text) = (tokens(pattern), workspace.digest_text(function.span));
-    let (wanted, text): (Vec<&str>, Vec<&str>) = (wanted.split(' ').collect(), text.split(' ').collect());
+    let (wanted, text): (Vec<&str>, Vec<&str>) =
+        (wanted.split(' ').collect(), text.split(' ').collect());
     let is_name = |word: &str| word.starts_with(|c: char| c == '_' || c.is_alphabetic());
     let renamed = text.windows(wanted.len()).filter_map(|window| {
-        let differing: BTreeSet<_> = wanted.iter().zip(window).filter(|(old, new)| old != new).collect();
-        only(differing.into_iter().collect()).filter(|(old, new)| is_name(old) && is_name(new) && !text.contains(old))
+        let differing: BTreeSet<_> = wanted
+            .iter()
+            .zip(window)
+            .filter(|(old, new)| old != new)
+            .collect();
+        only(differing.into_iter().collect())
+            .filter(|(old, new)| is_name(old) && is_name(new) && !text.contains(old))
     });
     let (old, new) = only(renamed.collect::<BTreeSet<_>>().into_iter().collect())?;
     Some(((*old).to_owned(), (*new).to_owned()))
@@ -113,8 +171,15 @@ pub(crate) fn renamed_in(workspace: &Workspace, function: &Function, pattern: &s
 /// The functions that have the tokens of a pattern.
 pub(crate) fn with_text<'w>(workspace: &'w Workspace, pattern: &str) -> Vec<&'w Function> {
     let wanted = format!(" {} ", tokens(pattern));
-    let longest = wanted.split(' ').max_by_key(|word| word.len()).unwrap_or_default();
-    let may_have: Vec<bool> = workspace.files().iter().map(|file| file.text().contains(longest)).collect();
+    let longest = wanted
+        .split(' ')
+        .max_by_key(|word| word.len())
+        .unwrap_or_default();
+    let may_have: Vec<bool> = workspace
+        .files()
+        .iter()
+        .map(|file| file.text().contains(longest))
+        .collect();
     let has = |function: &&Function| {
         may_have[function.span.file.0 as usize]
             && format!(" {} ", workspace.digest_text(function.span)).contains(&wanted)
@@ -126,14 +191,24 @@ pub(crate) fn with_text<'w>(workspace: &'w Workspace, pattern: &str) -> Vec<&'w 
 pub(crate) fn tokens(text: &str) -> String {
     normalised_tokens(
         text,
-        TextRange { start: LineCol { line: 1, column: 1 }, end: LineCol { line: u32::MAX, column: 1 } },
+        TextRange {
+            start: LineCol { line: 1, column: 1 },
+            end: LineCol {
+                line: u32::MAX,
+                column: 1,
+            },
+        },
     )
 }
 
 /// The short name of a function if it is the only one with it, else its path.
 fn symbol_of<'f>(workspace: &Workspace, function: &'f Function) -> &'f str {
     let short = last_two_segments(&function.path);
-    if workspace.find_functions(short).len() == 1 { short } else { &function.path }
+    if workspace.find_functions(short).len() == 1 {
+        short
+    } else {
+        &function.path
+    }
 }
 
 fn only<T>(mut candidates: Vec<T>) -> Option<T> {

@@ -4,7 +4,9 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 
 use interlock_lints::{Certainty, Level};
-use interlock_source::{BodyId, CfgExpr, Function, Goal, Held, LockClass, Point, PointKind, Question, SymbolPattern};
+use interlock_source::{
+    BodyId, CfgExpr, Function, Goal, Held, LockClass, Point, PointKind, Question, SymbolPattern,
+};
 
 use crate::checks::call_absent_under_lock::may_be;
 use crate::checks::lint_absent::{REENTRIES, locks_of, touches};
@@ -27,7 +29,9 @@ pub(crate) struct Neighbours {
 
 impl Neighbours {
     pub(crate) fn add(&mut self, inquiry: &Inquiry<'_, '_>, claim: &Claim, kind: &CheckKind) {
-        let Some(Ok(functions)) = kind.symbol().map(|symbol| subject::functions(inquiry.analysis.workspace, symbol))
+        let Some(Ok(functions)) = kind
+            .symbol()
+            .map(|symbol| subject::functions(inquiry.analysis.workspace, symbol))
         else {
             return;
         };
@@ -35,46 +39,101 @@ impl Neighbours {
         self.add_callees_guards(inquiry, kind, &functions);
         self.add_callers_guards(inquiry, kind, &functions);
         self.add_rings(inquiry, kind, &functions);
-        let scope = claim.scope.iter().flat_map(|symbol| inquiry.analysis.workspace.find_functions(&symbol.pattern));
-        self.add_findings(inquiry, kind, &functions.iter().copied().chain(scope).collect::<Vec<_>>());
+        let scope = claim
+            .scope
+            .iter()
+            .flat_map(|symbol| inquiry.analysis.workspace.find_functions(&symbol.pattern));
+        self.add_findings(
+            inquiry,
+            kind,
+            &functions.iter().copied().chain(scope).collect::<Vec<_>>(),
+        );
     }
 
     /// Looks for the call of `call-absent-under-lock` under a guard that a callee acquires.
-    fn add_callees_guards(&mut self, inquiry: &Inquiry<'_, '_>, kind: &CheckKind, functions: &[&Function]) {
-        let CheckKind::CallAbsentUnderLock { call, lock, .. } = kind else { return };
-        let Ok(lock) = subject::lock(inquiry.analysis, lock) else { return };
-        let doubts = inquiry.doubts(functions, Some(lock), Goal::Call(&|subject| may_be(subject, call)));
-        self.doubts.extend(doubts.first().map(|Evidence { primary, message, .. }| {
-            format!("under a callee's guard at {}:{}: {message}", primary.file, primary.range.start.line)
-        }));
+    fn add_callees_guards(
+        &mut self,
+        inquiry: &Inquiry<'_, '_>,
+        kind: &CheckKind,
+        functions: &[&Function],
+    ) {
+        let CheckKind::CallAbsentUnderLock { call, lock, .. } = kind else {
+            return;
+        };
+        let Ok(lock) = subject::lock(inquiry.analysis, lock) else {
+            return;
+        };
+        let doubts = inquiry.doubts(
+            functions,
+            Some(lock),
+            Goal::Call(&|subject| may_be(subject, call)),
+        );
+        self.doubts.extend(doubts.first().map(
+            |Evidence {
+                 primary, message, ..
+             }| {
+                format!(
+                    "under a callee's guard at {}:{}: {message}",
+                    primary.file, primary.range.start.line
+                )
+            },
+        ));
     }
 
     /// Looks for a lock that the functions wait for and a caller holds, where the check is about no guard of their own.
-    fn add_callers_guards(&mut self, inquiry: &Inquiry<'_, '_>, kind: &CheckKind, functions: &[&Function]) {
-        if !matches!(kind, CheckKind::LockNotReachable { .. } | CheckKind::CallPresent { .. }) {
+    fn add_callers_guards(
+        &mut self,
+        inquiry: &Inquiry<'_, '_>,
+        kind: &CheckKind,
+        functions: &[&Function],
+    ) {
+        if !matches!(
+            kind,
+            CheckKind::LockNotReachable { .. } | CheckKind::CallPresent { .. }
+        ) {
             return;
         }
         let workspace = inquiry.analysis.workspace;
-        let is_named = |target: &BodyId| functions.iter().any(|function| function.bodies.first() == Some(target));
-        let calls = |point: &&Point| {
-            !point.held.is_empty() && matches!(&point.kind, PointKind::Call(call) if call.targets.iter().any(is_named))
+        let is_named = |target: &BodyId| {
+            functions
+                .iter()
+                .any(|function| function.bodies.first() == Some(target))
         };
-        for (body, point) in
-            workspace.bodies().iter().flat_map(|body| body.points.iter().filter(calls).map(move |point| (body, point)))
-        {
+        let calls = |point: &&Point| {
+            !point.held.is_empty()
+                && matches!(&point.kind, PointKind::Call(call) if call.targets.iter().any(is_named))
+        };
+        for (body, point) in workspace.bodies().iter().flat_map(|body| {
+            body.points
+                .iter()
+                .filter(calls)
+                .map(move |point| (body, point))
+        }) {
             let is_wanted = |held: &&Held| {
-                let question =
-                    Question { functions, under: None, goal: Goal::Lock(&held.acquisition), is_assumed: &|_| false };
+                let question = Question {
+                    functions,
+                    under: None,
+                    goal: Goal::Lock(&held.acquisition),
+                    is_assumed: &|_| false,
+                };
                 inquiry.analysis.prover().answer(question).reaches_lock
             };
-            let wanted = point.held.iter().find(is_wanted).map(|held| &held.acquisition.lock.class);
-            self.doubts.extend(wanted.filter(|_| !inquiry.vouches_for(&body.item)).map(|class| {
-                format!(
-                    "the function may wait for `{class}`, which its caller `{}` holds{}",
-                    body.item,
-                    advice(&body.item)
-                )
-            }));
+            let wanted = point
+                .held
+                .iter()
+                .find(is_wanted)
+                .map(|held| &held.acquisition.lock.class);
+            self.doubts.extend(
+                wanted
+                    .filter(|_| !inquiry.vouches_for(&body.item))
+                    .map(|class| {
+                        format!(
+                            "the function may wait for `{class}`, which its caller `{}` holds{}",
+                            body.item,
+                            advice(&body.item)
+                        )
+                    }),
+            );
         }
     }
 
@@ -83,7 +142,13 @@ impl Neighbours {
         let (analysis, trail) = (inquiry.analysis, inquiry.trail.borrow());
         let mut named: Vec<String> = trail.followed.iter().map(ToString::to_string).collect();
         for kind in claim.checks.iter().map(|check| &check.kind) {
-            named.extend(kind.to_string().split('`').skip(1).step_by(2).map(str::to_owned));
+            named.extend(
+                kind.to_string()
+                    .split('`')
+                    .skip(1)
+                    .step_by(2)
+                    .map(str::to_owned),
+            );
             named.extend(
                 kind.lock()
                     .iter()
@@ -91,7 +156,10 @@ impl Neighbours {
                     .map(|lock| lock.lock.class.to_string()),
             );
             if let CheckKind::LintAbsent { within, .. } = kind {
-                named.extend(locks_of(analysis.workspace, &analysis.workspace.find_functions(&within.pattern)));
+                named.extend(locks_of(
+                    analysis.workspace,
+                    &analysis.workspace.find_functions(&within.pattern),
+                ));
             }
         }
         let words = claim
@@ -99,33 +167,56 @@ impl Neighbours {
             .split(|c: char| !(c.is_alphanumeric() || c == '_' || c == ':'))
             .map(|word| word.trim_matches(':'));
         for word in words.filter(|word| word.contains("::") || word.contains('_')) {
-            let exists =
-                !analysis.workspace.find_functions(word).is_empty() || !subject::locks(analysis, word).is_empty();
-            let is_named =
-                |path: &String| SymbolPattern::new(word).matches(path) || SymbolPattern::new(path).matches(word);
+            let exists = !analysis.workspace.find_functions(word).is_empty()
+                || !subject::locks(analysis, word).is_empty();
+            let is_named = |path: &String| {
+                SymbolPattern::new(word).matches(path) || SymbolPattern::new(path).matches(word)
+            };
             if exists && !named.iter().any(is_named) {
-                self.doubts.insert(format!("the title names `{word}`, and no check looks at it"));
+                self.doubts.insert(format!(
+                    "the title names `{word}`, and no check looks at it"
+                ));
             }
         }
     }
 
     /// Looks for a lock that the title or the root cause names in words ("the raft node"), where they name none of the checks'.
     pub(crate) fn add_described_lock(&mut self, inquiry: &Inquiry<'_, '_>, claim: &Claim) {
-        let text = format!("{} {}", claim.title, claim.root_cause.as_deref().unwrap_or_default()).to_lowercase();
-        let words: Vec<&str> = text.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty()).collect();
-        let phrases: BTreeSet<String> =
-            (1..=MAX_WORDS).flat_map(|n| words.windows(n)).map(|some| some.join("_")).collect();
+        let text = format!(
+            "{} {}",
+            claim.title,
+            claim.root_cause.as_deref().unwrap_or_default()
+        )
+        .to_lowercase();
+        let words: Vec<&str> = text
+            .split(|c: char| !c.is_alphanumeric())
+            .filter(|word| !word.is_empty())
+            .collect();
+        let phrases: BTreeSet<String> = (1..=MAX_WORDS)
+            .flat_map(|n| words.windows(n))
+            .map(|some| some.join("_"))
+            .collect();
         let last = |path: &str| path.rsplit("::").next().unwrap_or_default().to_lowercase();
-        let checked: Vec<String> = claim.checks.iter().filter_map(|check| check.kind.lock()).map(last).collect();
+        let checked: Vec<String> = claim
+            .checks
+            .iter()
+            .filter_map(|check| check.kind.lock())
+            .map(last)
+            .collect();
         if checked.is_empty() || checked.iter().any(|name| phrases.contains(name)) {
             return;
         }
         let described = inquiry.analysis.locks().keys().find(|class| match class {
-            LockClass::Field { field, .. } => field.contains('_') && phrases.contains(field.as_str()),
+            LockClass::Field { field, .. } => {
+                field.contains('_') && phrases.contains(field.as_str())
+            }
             _ => false,
         });
         let doubt = |class| {
-            format!("the claim speaks of `{class}`, and its checks of `{}`: name that lock in the title", checked[0])
+            format!(
+                "the claim speaks of `{class}`, and its checks of `{}`: name that lock in the title",
+                checked[0]
+            )
         };
         self.doubts.extend(described.map(doubt));
     }
@@ -134,8 +225,12 @@ impl Neighbours {
     pub(crate) fn add_default_features(&mut self, inquiry: &Inquiry<'_, '_>) {
         for off @ (package, feature) in inquiry.builds[0].default_features_off() {
             let predicate = CfgExpr::KeyValue("feature".to_owned(), feature.to_owned());
-            let is_unread =
-                || inquiry.builds.iter().all(|build| build.default_features_off().any(|other| other == off));
+            let is_unread = || {
+                inquiry
+                    .builds
+                    .iter()
+                    .all(|build| build.default_features_off().any(|other| other == off))
+            };
             if inquiry.assumes_off(&predicate) && is_unread() {
                 self.doubts.insert(format!(
                     "`{feature}` is assumed to be off, but is a default feature of `{package}`: add a `[[target.build]]` that has it"
@@ -147,13 +242,19 @@ impl Neighbours {
     /// Looks for a ring of lock orders through the check's lock and its functions: waiting for another lock is waiting for
     /// whoever holds that.
     fn add_rings(&mut self, inquiry: &Inquiry<'_, '_>, kind: &CheckKind, functions: &[&Function]) {
-        let CheckKind::LockNotAcquiredWhile { lock, .. } = kind else { return };
-        let Ok(lock) = subject::lock(inquiry.analysis, lock) else { return };
+        let CheckKind::LockNotAcquiredWhile { lock, .. } = kind else {
+            return;
+        };
+        let Ok(lock) = subject::lock(inquiry.analysis, lock) else {
+            return;
+        };
         let lock = lock.lock.class.to_string();
         let findings = inquiry.analysis.findings().map(|(finding, _)| finding);
-        let rings =
-            findings.filter(|finding| finding.lint.id == "lock-order-inversion" && finding.locks.contains(&lock));
-        let mut open = rings.filter(|ring| touches(ring, functions) && !inquiry.vouches_for(&ring.primary.item));
+        let rings = findings.filter(|finding| {
+            finding.lint.id == "lock-order-inversion" && finding.locks.contains(&lock)
+        });
+        let mut open = rings
+            .filter(|ring| touches(ring, functions) && !inquiry.vouches_for(&ring.primary.item));
         self.doubts.extend(open.next().map(|ring| {
             format!(
                 "the holder may wait for a task that waits for its lock: {}{}",
@@ -166,37 +267,60 @@ impl Neighbours {
     /// Runs the check on functions and locks whose type and name are the same.
     fn add_twins(&mut self, inquiry: &Inquiry<'_, '_>, kind: &CheckKind, functions: &[&Function]) {
         let analysis = inquiry.analysis;
-        let own = kind.lock().and_then(|name| subject::lock(analysis, name).ok());
+        let own = kind
+            .lock()
+            .and_then(|name| subject::lock(analysis, name).ok());
         let locks: Vec<_> = match own {
-            Some(own) => {
-                subject::locks(analysis, last_two_segments(&own.lock.class.to_string())).into_iter().map(Some).collect()
-            }
+            Some(own) => subject::locks(analysis, last_two_segments(&own.lock.class.to_string()))
+                .into_iter()
+                .map(Some)
+                .collect(),
             None => vec![None],
         };
-        let aside = Inquiry { trail: &RefCell::default(), ..*inquiry };
-        for twin in
-            functions.iter().flat_map(|function| analysis.workspace.find_functions(twin_pattern(&function.path)))
-        {
-            for lock in locks.iter().filter(|lock| !functions.contains(&twin) || **lock != own) {
+        let aside = Inquiry {
+            trail: &RefCell::default(),
+            ..*inquiry
+        };
+        for twin in functions.iter().flat_map(|function| {
+            analysis
+                .workspace
+                .find_functions(twin_pattern(&function.path))
+        }) {
+            for lock in locks
+                .iter()
+                .filter(|lock| !functions.contains(&twin) || **lock != own)
+            {
                 let name = match lock {
                     Some(lock) if functions.contains(&twin) => lock.lock.class.to_string(),
                     _ => twin.path.to_string(),
                 };
-                if !inquiry.vouches_for(&name) && check::run_on(&aside, kind, &[twin], *lock).status == Status::Fail {
-                    self.doubts
-                        .insert(format!("the check fails for `{name}`, which has the same name{}", advice(&name)));
+                if !inquiry.vouches_for(&name)
+                    && check::run_on(&aside, kind, &[twin], *lock).status == Status::Fail
+                {
+                    self.doubts.insert(format!(
+                        "the check fails for `{name}`, which has the same name{}",
+                        advice(&name)
+                    ));
                 }
-                self.twins
-                    .insert(format!("`{name}` has the same name as what a check names, and is no part of the claim"));
+                self.twins.insert(format!(
+                    "`{name}` has the same name as what a check names, and is no part of the claim"
+                ));
             }
         }
     }
 
     /// Looks for a certain hang on the check's locks, and for one of any lock within its functions.
-    fn add_findings(&mut self, inquiry: &Inquiry<'_, '_>, kind: &CheckKind, functions: &[&Function]) {
+    fn add_findings(
+        &mut self,
+        inquiry: &Inquiry<'_, '_>,
+        kind: &CheckKind,
+        functions: &[&Function],
+    ) {
         let analysis = inquiry.analysis;
         let (lint, locks) = match kind {
-            CheckKind::LintAbsent { lint, .. } => (Some(lint.as_str()), locks_of(analysis.workspace, functions)),
+            CheckKind::LintAbsent { lint, .. } => {
+                (Some(lint.as_str()), locks_of(analysis.workspace, functions))
+            }
             _ => (
                 None,
                 kind.lock()
@@ -206,14 +330,17 @@ impl Neighbours {
                     .collect(),
             ),
         };
-        for (finding, _) in analysis
-            .findings()
-            .filter(|(finding, _)| finding.certainty == Certainty::Derived && finding.level > Level::Note)
-        {
+        for (finding, _) in analysis.findings().filter(|(finding, _)| {
+            finding.certainty == Certainty::Derived && finding.level > Level::Note
+        }) {
             let is_hang = REENTRIES.contains(&finding.lint.id);
             let is_same_bug = lint.is_none_or(|lint| REENTRIES.contains(&lint)) && is_hang;
             let is_same_lock = finding.locks.iter().any(|lock| locks.contains(lock));
-            let holder = &finding.steps.first().map_or(&finding.primary, |step| &step.place).item;
+            let holder = &finding
+                .steps
+                .first()
+                .map_or(&finding.primary, |step| &step.place)
+                .item;
             if ((is_same_bug && is_same_lock) || (is_hang && touches(finding, functions)))
                 && !inquiry.vouches_for(holder)
             {
@@ -231,21 +358,36 @@ impl Neighbours {
 /// The doubt about a claim that says something else than another with the same checks and controls: one was pasted.
 pub(crate) fn pasted(claim: &Claim, all: &[Claim]) -> Option<String> {
     fn edits(claim: &Claim) -> impl Iterator<Item = (&String, &Change)> {
-        claim.controls.iter().flat_map(|control| &control.edits).map(|edit| (&edit.symbol, &edit.change))
+        claim
+            .controls
+            .iter()
+            .flat_map(|control| &control.edits)
+            .map(|edit| (&edit.symbol, &edit.change))
     }
     let words = |claim: &Claim| claim.title.replace(|c: char| !c.is_alphabetic(), "");
     let other = all.iter().find(|other| {
-        other.checks.iter().map(|check| &check.kind).eq(claim.checks.iter().map(|check| &check.kind))
+        other
+            .checks
+            .iter()
+            .map(|check| &check.kind)
+            .eq(claim.checks.iter().map(|check| &check.kind))
             && edits(other).eq(edits(claim))
             && words(other) != words(claim)
     })?;
-    Some(format!("`{}` has the same checks and controls under another title: adapt them, or join the claims", other.id))
+    Some(format!(
+        "`{}` has the same checks and controls under another title: adapt them, or join the claims",
+        other.id
+    ))
 }
 
 /// A method by its type and name, a function by its name.
 fn twin_pattern(path: &str) -> &str {
     let two = last_two_segments(path);
-    if two.starts_with(char::is_uppercase) { two } else { two.rsplit("::").next().unwrap_or(two) }
+    if two.starts_with(char::is_uppercase) {
+        two
+    } else {
+        two.rsplit("::").next().unwrap_or(two)
+    }
 }
 
 fn advice(name: &str) -> String {

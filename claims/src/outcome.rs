@@ -59,10 +59,23 @@ pub struct Outcome {
 impl Outcome {
     /// The outcome of a check that must hold in two places: the worse one, with the sites of both.
     pub(crate) fn and(self, other: Outcome) -> Outcome {
-        let rank = |outcome: &Outcome| (outcome.status == Status::Fail, outcome.status != Status::Pass);
-        let (mut worse, better) = if rank(&other) > rank(&self) { (other, self) } else { (self, other) };
+        let rank = |outcome: &Outcome| {
+            (
+                outcome.status == Status::Fail,
+                outcome.status != Status::Pass,
+            )
+        };
+        let (mut worse, better) = if rank(&other) > rank(&self) {
+            (other, self)
+        } else {
+            (self, other)
+        };
         if rank(&worse) == rank(&better) {
-            let new: Vec<Evidence> = better.evidence.into_iter().filter(|own| !worse.evidence.contains(own)).collect();
+            let new: Vec<Evidence> = better
+                .evidence
+                .into_iter()
+                .filter(|own| !worse.evidence.contains(own))
+                .collect();
             worse.evidence.extend(new);
         }
         worse.sites.extend(better.sites);
@@ -73,7 +86,11 @@ impl Outcome {
 
     /// A check that neither passed nor failed.
     pub(crate) fn without_sites(status: Status) -> Outcome {
-        Outcome { status, sites: Vec::new(), evidence: Vec::new() }
+        Outcome {
+            status,
+            sites: Vec::new(),
+            evidence: Vec::new(),
+        }
     }
 }
 
@@ -100,8 +117,17 @@ pub struct EvidenceStep {
 }
 
 impl Evidence {
-    pub(crate) fn new(certainty: Certainty, primary: Place, message: impl Into<String>) -> Evidence {
-        Evidence { certainty, primary, message: message.into(), steps: Vec::new() }
+    pub(crate) fn new(
+        certainty: Certainty,
+        primary: Place,
+        message: impl Into<String>,
+    ) -> Evidence {
+        Evidence {
+            certainty,
+            primary,
+            message: message.into(),
+            steps: Vec::new(),
+        }
     }
 
     pub(crate) fn of_finding(workspace: &Workspace, finding: &Finding) -> Evidence {
@@ -109,12 +135,21 @@ impl Evidence {
         let primary = place(&finding.primary);
         let evidence = Evidence::new(finding.certainty.clone(), primary, finding.message.clone());
         let steps = finding.steps.iter();
-        let steps = steps.map(|step| EvidenceStep { place: place(&step.place), message: step.message.clone() });
-        Evidence { steps: steps.collect(), ..evidence }
+        let steps = steps.map(|step| EvidenceStep {
+            place: place(&step.place),
+            message: step.message.clone(),
+        });
+        Evidence {
+            steps: steps.collect(),
+            ..evidence
+        }
     }
 
     pub(crate) fn because(mut self, place: Place, message: impl Into<String>) -> Evidence {
-        self.steps.push(EvidenceStep { place, message: message.into() });
+        self.steps.push(EvidenceStep {
+            place,
+            message: message.into(),
+        });
         self
     }
 
@@ -144,7 +179,10 @@ impl Search {
     /// Drops the counterexamples that rest on an assumption and go through a function that somebody vouches for.
     pub(crate) fn vouched(mut self, is_vouched: impl Fn(&str) -> bool) -> Search {
         self.counterexamples.retain(|found| {
-            let mut callees = found.steps.iter().filter(|step| step.place.item != found.steps[0].place.item);
+            let mut callees = found
+                .steps
+                .iter()
+                .filter(|step| step.place.item != found.steps[0].place.item);
             !found.is_assumed() || !callees.any(|step| is_vouched(&step.place.item))
         });
         self
@@ -155,34 +193,58 @@ impl Search {
     /// A counterexample that rests on no assumption fails the check; one that does leaves it unresolved, as a
     /// doubt does. `vacuous` is the reason why nothing could have been found, where there is one.
     pub(crate) fn absence(self, vacuous: Option<String>) -> Outcome {
-        let Search { mut sites, mut counterexamples, mut doubts } = self;
+        let Search {
+            mut sites,
+            mut counterexamples,
+            mut doubts,
+        } = self;
         let mut seen = BTreeSet::new();
         doubts.retain(|doubt| seen.insert((doubt.primary.clone(), doubt.message.clone())));
         sites.sort();
         sites.dedup();
-        let is_refuted = counterexamples.iter().any(|evidence| !evidence.is_assumed());
+        let is_refuted = counterexamples
+            .iter()
+            .any(|evidence| !evidence.is_assumed());
         let n_assumed = counterexamples.len() + doubts.len();
         let status = match vacuous {
             _ if is_refuted => Status::Fail,
             Some(why) => Status::Vacuous(why),
-            None if n_assumed > 0 => Status::Unresolved(unresolved_reason(&counterexamples, &doubts)),
+            None if n_assumed > 0 => {
+                Status::Unresolved(unresolved_reason(&counterexamples, &doubts))
+            }
             None => Status::Pass,
         };
         if !is_refuted {
             counterexamples.extend(doubts);
         }
-        Outcome { status, sites, evidence: counterexamples }
+        Outcome {
+            status,
+            sites,
+            evidence: counterexamples,
+        }
     }
 }
 
 fn unresolved_reason(assumed: &[Evidence], doubts: &[Evidence]) -> String {
     match (assumed.len(), doubts) {
         (0, [first, others @ ..]) => {
-            let more =
-                if others.is_empty() { String::new() } else { format!("{} doubts, the first at ", doubts.len()) };
-            format!("{more}{}:{}: {}", first.primary.file, first.primary.range.start.line, first.message)
+            let more = if others.is_empty() {
+                String::new()
+            } else {
+                format!("{} doubts, the first at ", doubts.len())
+            };
+            format!(
+                "{more}{}:{}: {}",
+                first.primary.file, first.primary.range.start.line, first.message
+            )
         }
-        (1, _) => format!("a counterexample rests on an assumption: {}", assumed[0].message),
-        (n, _) => format!("{n} counterexamples rest on assumptions, the first: {}", assumed[0].message),
+        (1, _) => format!(
+            "a counterexample rests on an assumption: {}",
+            assumed[0].message
+        ),
+        (n, _) => format!(
+            "{n} counterexamples rest on assumptions, the first: {}",
+            assumed[0].message
+        ),
     }
 }

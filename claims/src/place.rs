@@ -33,9 +33,23 @@ impl Place {
 }
 
 fn line_text(text: &str, start: LineCol) -> String {
-    let line_start = LineCol { line: start.line, column: 1 };
-    let bytes = byte_range(text, TextRange { start: line_start, end: line_start });
-    text[bytes.start..].lines().next().unwrap_or_default().trim().to_owned()
+    let line_start = LineCol {
+        line: start.line,
+        column: 1,
+    };
+    let bytes = byte_range(
+        text,
+        TextRange {
+            start: line_start,
+            end: line_start,
+        },
+    );
+    text[bytes.start..]
+        .lines()
+        .next()
+        .unwrap_or_default()
+        .trim()
+        .to_owned()
 }
 
 /// A point that a check looked at.
@@ -48,8 +62,16 @@ pub struct Site {
 }
 
 impl Site {
-    pub(crate) fn new(workspace: &Workspace, span: Span, item: &Name, what: impl Into<String>) -> Site {
-        Site { place: Place::new(workspace, span, item), what: what.into() }
+    pub(crate) fn new(
+        workspace: &Workspace,
+        span: Span,
+        item: &Name,
+        what: impl Into<String>,
+    ) -> Site {
+        Site {
+            place: Place::new(workspace, span, item),
+            what: what.into(),
+        }
     }
 }
 
@@ -68,9 +90,21 @@ impl Excerpt {
     /// The lines that a span touches.
     pub(crate) fn of(workspace: &Workspace, span: Span) -> Excerpt {
         let file = workspace.file(span.file);
-        let first = LineCol { line: span.range.start.line, column: 1 };
-        let last = LineCol { line: span.range.end.line, column: u32::MAX };
-        let bytes = byte_range(file.text(), TextRange { start: first, end: last });
+        let first = LineCol {
+            line: span.range.start.line,
+            column: 1,
+        };
+        let last = LineCol {
+            line: span.range.end.line,
+            column: u32::MAX,
+        };
+        let bytes = byte_range(
+            file.text(),
+            TextRange {
+                start: first,
+                end: last,
+            },
+        );
         Excerpt {
             file: file.path.clone(),
             first_line: first.line,
@@ -85,7 +119,13 @@ pub(crate) fn changed_lines(before: &Excerpt, after: &Excerpt) -> (Excerpt, Exce
     let new: Vec<&str> = after.text.lines().collect();
     let n_same_first = old.iter().zip(&new).take_while(|(a, b)| a == b).count();
     let n_rest = old.len().min(new.len()) - n_same_first;
-    let n_same_last = old.iter().rev().zip(new.iter().rev()).take(n_rest).take_while(|(a, b)| a == b).count();
+    let n_same_last = old
+        .iter()
+        .rev()
+        .zip(new.iter().rev())
+        .take(n_rest)
+        .take_while(|(a, b)| a == b)
+        .count();
     let cut = |excerpt: &Excerpt, lines: &[&str]| Excerpt {
         file: excerpt.file.clone(),
         first_line: excerpt.first_line + u32::try_from(n_same_first).unwrap_or(u32::MAX),
@@ -99,7 +139,11 @@ mod tests {
     use super::*;
 
     fn excerpt(text: &str) -> Excerpt {
-        Excerpt { file: "a.rs".to_owned(), first_line: 10, text: text.to_owned() }
+        Excerpt {
+            file: "a.rs".to_owned(),
+            first_line: 10,
+            text: text.to_owned(),
+        }
     }
 
     #[test]

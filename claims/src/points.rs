@@ -9,20 +9,29 @@ pub(crate) fn points<'w>(
     workspace: &'w Workspace,
     functions: &[&'w Function],
 ) -> impl Iterator<Item = (&'w Body, &'w Point)> {
-    let bodies = functions.iter().flat_map(|function| &function.bodies).map(|id| workspace.body(*id));
+    let bodies = functions
+        .iter()
+        .flat_map(|function| &function.bodies)
+        .map(|id| workspace.body(*id));
     bodies.flat_map(|body| body.points.iter().map(move |point| (body, point)))
 }
 
 /// The guards of a lock class that are held at a point.
 pub(crate) fn held_of<'p>(point: &'p Point, class: &LockClass) -> Option<&'p Held> {
-    point.held.iter().find(|held| held.acquisition.lock.class == *class)
+    point
+        .held
+        .iter()
+        .find(|held| held.acquisition.lock.class == *class)
 }
 
 /// What happens at a point, for people.
 pub(crate) fn what_happens(point: &Point) -> String {
     match &point.kind {
         PointKind::Acquire(acquisition) => {
-            format!("acquires `{}` by `{}`", acquisition.lock.class, acquisition.operation)
+            format!(
+                "acquires `{}` by `{}`",
+                acquisition.lock.class, acquisition.operation
+            )
         }
         PointKind::Call(_) => {
             let callee = Callee::at(point);
@@ -30,8 +39,12 @@ pub(crate) fn what_happens(point: &Point) -> String {
         }
         PointKind::Await { .. } => "awaits".to_owned(),
         PointKind::Spawn(spawn) => format!("starts a task by `{}`", spawn.function),
-        PointKind::GuardDiscarded(guard) => format!("discards the guard of `{}`", guard.acquisition.lock.class),
+        PointKind::GuardDiscarded(guard) => {
+            format!("discards the guard of `{}`", guard.acquisition.lock.class)
+        }
         PointKind::FutureDropped { callee, .. } => format!("drops the future of `{callee}`"),
-        PointKind::HandleDropped { spawn, .. } => format!("drops the handle of `{}`", spawn.function),
+        PointKind::HandleDropped { spawn, .. } => {
+            format!("drops the handle of `{}`", spawn.function)
+        }
     }
 }

@@ -27,19 +27,33 @@ impl Reading {
     pub(crate) fn of(builds: &[Build], workspaces: &[&Workspace]) -> Reading {
         let first = workspaces[0];
         let files = workspaces.iter().flat_map(|workspace| workspace.files());
-        let mut digests: BTreeMap<String, String> =
-            files.map(|file| (file.path.clone(), sha256(file.text()))).collect();
-        let folders: BTreeSet<String> =
-            first.packages().into_iter().map(|(_, folder)| folder).chain([String::new()]).collect();
-        let members: BTreeSet<PathBuf> =
-            folders.iter().filter_map(|folder| first.root().join(folder).canonicalize().ok()).collect();
+        let mut digests: BTreeMap<String, String> = files
+            .map(|file| (file.path.clone(), sha256(file.text())))
+            .collect();
+        let folders: BTreeSet<String> = first
+            .packages()
+            .into_iter()
+            .map(|(_, folder)| folder)
+            .chain([String::new()])
+            .collect();
+        let members: BTreeSet<PathBuf> = folders
+            .iter()
+            .filter_map(|folder| first.root().join(folder).canonicalize().ok())
+            .collect();
         let mut unread = BTreeSet::new();
         for name in &folders {
             let folder = first.root().join(name);
             // A workspace that was made of text in memory has none.
-            let Ok(text) = std::fs::read_to_string(folder.join("Cargo.toml")) else { continue };
+            let Ok(text) = std::fs::read_to_string(folder.join("Cargo.toml")) else {
+                continue;
+            };
             digests.insert(format!("{name}/Cargo.toml"), sha256(&text));
-            let is_member = |path: &Path| folder.join(path).canonicalize().is_ok_and(|path| members.contains(&path));
+            let is_member = |path: &Path| {
+                folder
+                    .join(path)
+                    .canonicalize()
+                    .is_ok_and(|path| members.contains(&path))
+            };
             add_path_dependencies(&text.parse().unwrap_or_default(), &is_member, &mut unread);
         }
         let mut models = Vec::new();
@@ -54,21 +68,45 @@ impl Reading {
             digests.insert(place.clone(), sha256(&model.text));
             models.push(place);
         }
-        let lines: Vec<String> = digests.iter().map(|(name, digest)| format!("{digest}  {name}\n")).collect();
-        let (builds, unread_dependencies) =
-            (builds.iter().take(workspaces.len()).cloned().collect(), unread.into_iter().collect());
-        Reading { digest: sha256(&lines.concat()), builds, models, unread_dependencies, differences: Vec::new() }
+        let lines: Vec<String> = digests
+            .iter()
+            .map(|(name, digest)| format!("{digest}  {name}\n"))
+            .collect();
+        let (builds, unread_dependencies) = (
+            builds.iter().take(workspaces.len()).cloned().collect(),
+            unread.into_iter().collect(),
+        );
+        Reading {
+            digest: sha256(&lines.concat()),
+            builds,
+            models,
+            unread_dependencies,
+            differences: Vec::new(),
+        }
     }
 }
 
 /// Searches `[dependencies]`, also below `[workspace]` and `[target]`.
-fn add_path_dependencies(table: &toml::Table, is_member: &dyn Fn(&Path) -> bool, into: &mut BTreeSet<String>) {
-    for (key, inner) in table.iter().filter_map(|(key, value)| Some((key, value.as_table()?))) {
+fn add_path_dependencies(
+    table: &toml::Table,
+    is_member: &dyn Fn(&Path) -> bool,
+    into: &mut BTreeSet<String>,
+) {
+    for (key, inner) in table
+        .iter()
+        .filter_map(|(key, value)| Some((key, value.as_table()?)))
+    {
         if key != "dependencies" {
             add_path_dependencies(inner, is_member, into);
             continue;
         }
-        let paths = inner.iter().filter_map(|(name, entry)| Some((name, entry.get("path")?.as_str()?)));
-        into.extend(paths.filter(|(_, path)| !is_member(Path::new(path))).map(|(name, _)| name.clone()));
+        let paths = inner
+            .iter()
+            .filter_map(|(name, entry)| Some((name, entry.get("path")?.as_str()?)));
+        into.extend(
+            paths
+                .filter(|(_, path)| !is_member(Path::new(path)))
+                .map(|(name, _)| name.clone()),
+        );
     }
 }

@@ -7,20 +7,31 @@ use crate::analysis::Analysis;
 use crate::nearest::{did_you_mean, nearest_paths};
 
 /// The functions that a symbol names; their number must be the one that the manifest states.
-pub(crate) fn functions<'w>(workspace: &'w Workspace, symbol: &Symbol) -> Result<Vec<&'w Function>, String> {
+pub(crate) fn functions<'w>(
+    workspace: &'w Workspace,
+    symbol: &Symbol,
+) -> Result<Vec<&'w Function>, String> {
     let found = workspace.find_functions(&symbol.pattern);
     if found.is_empty() {
         return Err(no_function(workspace, &symbol.pattern));
     }
     if found.len() != symbol.matches {
-        let paths: Vec<&str> = found.iter().take(5).map(|function| function.path.as_str()).collect();
+        let paths: Vec<&str> = found
+            .iter()
+            .take(5)
+            .map(|function| function.path.as_str())
+            .collect();
         return Err(format!(
             "`{}` must match {}, it matches {}: `{}`{}",
             symbol.pattern,
             counted(symbol.matches, "function"),
             found.len(),
             paths.join("`, `"),
-            if found.len() > paths.len() { ", ..." } else { "" },
+            if found.len() > paths.len() {
+                ", ..."
+            } else {
+                ""
+            },
         ));
     }
     match unread_part(workspace, &found) {
@@ -31,7 +42,13 @@ pub(crate) fn functions<'w>(workspace: &'w Workspace, symbol: &Symbol) -> Result
 
 /// Why a symbol names no function.
 pub(crate) fn no_function(workspace: &Workspace, pattern: &str) -> String {
-    let near = nearest_paths(pattern, workspace.functions().iter().map(|function| function.path.as_str()));
+    let near = nearest_paths(
+        pattern,
+        workspace
+            .functions()
+            .iter()
+            .map(|function| function.path.as_str()),
+    );
     format!("no function is called `{pattern}`{}", did_you_mean(&near))
 }
 
@@ -39,15 +56,25 @@ pub(crate) fn no_function(workspace: &Workspace, pattern: &str) -> String {
 fn unread_part(workspace: &Workspace, functions: &[&Function]) -> Option<String> {
     functions.iter().find_map(|function| {
         let file = workspace.file(function.span.file);
-        let gap = file.outline.gaps.iter().find(|gap| function.span.range.contains(gap.range))?;
-        Some(format!("a part of `{}` was not read: {}", function.path, gap.reason))
+        let gap = file
+            .outline
+            .gaps
+            .iter()
+            .find(|gap| function.span.range.contains(gap.range))?;
+        Some(format!(
+            "a part of `{}` was not read: {}",
+            function.path, gap.reason
+        ))
     })
 }
 
 /// An acquisition of each lock class that a name fits.
 pub(crate) fn locks<'w>(analysis: &Analysis<'w>, name: &str) -> Vec<&'w Acquisition> {
     let pattern = SymbolPattern::new(name);
-    let found = analysis.locks().iter().filter(|(class, _)| analysis.workspace.has_name(class, &pattern));
+    let found = analysis
+        .locks()
+        .iter()
+        .filter(|(class, _)| analysis.workspace.has_name(class, &pattern));
     found.map(|(_, acquisition)| &***acquisition).collect()
 }
 
@@ -59,11 +86,21 @@ pub(crate) fn lock<'w>(analysis: &Analysis<'w>, name: &str) -> Result<&'w Acquis
         0 => {
             let classes: Vec<String> = analysis.locks().keys().map(ToString::to_string).collect();
             let near = nearest_paths(name, classes.iter().map(String::as_str));
-            Err(format!("nothing in the workspace acquires `{name}`, so the check cannot fail{}", did_you_mean(&near)))
+            Err(format!(
+                "nothing in the workspace acquires `{name}`, so the check cannot fail{}",
+                did_you_mean(&near)
+            ))
         }
         n => {
-            let names: Vec<String> = found.iter().take(5).map(|lock| lock.lock.class.to_string()).collect();
-            Err(format!("`{name}` names {n} lock classes: `{}`", names.join("`, `")))
+            let names: Vec<String> = found
+                .iter()
+                .take(5)
+                .map(|lock| lock.lock.class.to_string())
+                .collect();
+            Err(format!(
+                "`{name}` names {n} lock classes: `{}`",
+                names.join("`, `")
+            ))
         }
     }
 }

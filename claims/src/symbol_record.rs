@@ -31,8 +31,16 @@ pub struct SymbolDigest {
 
 /// The functions that the checks, controls and scope of a claim name, each once, in this order.
 pub(crate) fn named_symbols(workspace: &Workspace, claim: &Claim) -> Vec<SymbolRecord> {
-    let checked = claim.checks.iter().filter_map(|check| check.kind.symbol()).map(|symbol| &symbol.pattern);
-    let edited = claim.controls.iter().flat_map(|control| &control.edits).map(|edit| &edit.symbol);
+    let checked = claim
+        .checks
+        .iter()
+        .filter_map(|check| check.kind.symbol())
+        .map(|symbol| &symbol.pattern);
+    let edited = claim
+        .controls
+        .iter()
+        .flat_map(|control| &control.edits)
+        .map(|edit| &edit.symbol);
     let shown = claim.scope.iter().map(|symbol| &symbol.pattern);
     let mut records: Vec<SymbolRecord> = Vec::new();
     for symbol in checked.chain(edited).chain(shown) {
@@ -63,18 +71,39 @@ pub(crate) fn rests_on(
     followed: &BTreeSet<Name>,
 ) -> Vec<SymbolDigest> {
     let named = symbols.iter().map(|symbol| symbol.place.item.as_str());
-    let looked_into = checks.iter().flat_map(|check| &check.outcome.sites).map(|site| site.place.item.as_str());
-    let paths: BTreeSet<&str> = named.chain(looked_into).chain(followed.iter().map(|path| &**path)).collect();
+    let looked_into = checks
+        .iter()
+        .flat_map(|check| &check.outcome.sites)
+        .map(|site| site.place.item.as_str());
+    let paths: BTreeSet<&str> = named
+        .chain(looked_into)
+        .chain(followed.iter().map(|path| &**path))
+        .collect();
     let digest = |path: &str| {
-        let has =
-            |build: &&&Workspace| build.functions().binary_search_by(|function| (*function.path).cmp(path)).is_ok();
+        let has = |build: &&&Workspace| {
+            build
+                .functions()
+                .binary_search_by(|function| (*function.path).cmp(path))
+                .is_ok()
+        };
         let workspace = builds.iter().find(has).unwrap_or(&builds[0]);
         let all = workspace.functions();
         // Twins of one path, such as two targets that share a file, count in order.
         let twins = all[all.partition_point(|function| *function.path < *path)..]
             .iter()
             .take_while(|function| *function.path == *path);
-        sha256(&twins.map(|function| workspace.digest_text(function.span)).collect::<Vec<_>>().join("\n"))
+        sha256(
+            &twins
+                .map(|function| workspace.digest_text(function.span))
+                .collect::<Vec<_>>()
+                .join("\n"),
+        )
     };
-    paths.into_iter().map(|path| SymbolDigest { path: path.to_owned(), digest: digest(path) }).collect()
+    paths
+        .into_iter()
+        .map(|path| SymbolDigest {
+            path: path.to_owned(),
+            digest: digest(path),
+        })
+        .collect()
 }

@@ -13,7 +13,10 @@ pub(crate) struct Reached<'w> {
 }
 
 /// Every body that the calls at the given points may run, breadth first.
-pub(crate) fn bodies_within<'w>(workspace: &'w Workspace, starts: &[(&'w Body, &'w Point)]) -> Vec<Reached<'w>> {
+pub(crate) fn bodies_within<'w>(
+    workspace: &'w Workspace,
+    starts: &[(&'w Body, &'w Point)],
+) -> Vec<Reached<'w>> {
     let mut open: VecDeque<Reached<'w>> = VecDeque::new();
     let mut seen: BTreeSet<BodyId> = BTreeSet::new();
     for (body, point) in starts {
@@ -23,9 +26,10 @@ pub(crate) fn bodies_within<'w>(workspace: &'w Workspace, starts: &[(&'w Body, &
     while let Some(next) = open.pop_front() {
         for point in &next.body.points {
             let inner = targets(workspace, next.body, point, &next.chain, &mut seen);
-            open.extend(
-                inner.into_iter().map(|inner| Reached { is_assumed: inner.is_assumed || next.is_assumed, ..inner }),
-            );
+            open.extend(inner.into_iter().map(|inner| Reached {
+                is_assumed: inner.is_assumed || next.is_assumed,
+                ..inner
+            }));
         }
         reached.push(next);
     }
@@ -44,17 +48,36 @@ fn targets<'w>(
     };
     let fresh = call.targets.iter().filter(|target| seen.insert(**target));
     let bodies = fresh.filter_map(|target| body_of(workspace, *target));
-    bodies.map(|target| reached(target, body, point, call, chain)).collect()
+    bodies
+        .map(|target| reached(target, body, point, call, chain))
+        .collect()
 }
 
 /// A body by its id, where it was analysed.
 fn body_of(workspace: &Workspace, id: BodyId) -> Option<&Body> {
-    let position = workspace.bodies().binary_search_by_key(&id, |body| body.id).ok()?;
+    let position = workspace
+        .bodies()
+        .binary_search_by_key(&id, |body| body.id)
+        .ok()?;
     Some(&workspace.bodies()[position])
 }
 
-fn reached<'w>(target: &'w Body, body: &Body, point: &Point, call: &Call, chain: &[ChainStep]) -> Reached<'w> {
-    let step = ChainStep { span: point.span, item: body.item, callee: target.item };
+fn reached<'w>(
+    target: &'w Body,
+    body: &Body,
+    point: &Point,
+    call: &Call,
+    chain: &[ChainStep],
+) -> Reached<'w> {
+    let step = ChainStep {
+        span: point.span,
+        item: body.item,
+        callee: target.item,
+    };
     let chain = chain.iter().cloned().chain([step]).collect();
-    Reached { body: target, chain, is_assumed: call.targets.len() > 1 }
+    Reached {
+        body: target,
+        chain,
+        is_assumed: call.targets.len() > 1,
+    }
 }

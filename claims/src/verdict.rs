@@ -105,8 +105,12 @@ impl Grounds {
     #[must_use]
     pub fn of(checks: &[CheckResult], controls: &[ControlResult]) -> Grounds {
         Grounds {
-            static_proof: checks.iter().any(|check| check.outcome.status == Status::Pass),
-            failing_control: controls.iter().any(|control| control.verdict == ControlVerdict::MadeFail),
+            static_proof: checks
+                .iter()
+                .any(|check| check.outcome.status == Status::Pass),
+            failing_control: controls
+                .iter()
+                .any(|control| control.verdict == ControlVerdict::MadeFail),
             execution: false,
         }
     }
@@ -119,18 +123,29 @@ impl Grounds {
             (self.failing_control, "failing control"),
             (self.execution, "executed model or test"),
         ];
-        named.into_iter().filter(|(is_given, _)| *is_given).map(|(_, name)| name).collect()
+        named
+            .into_iter()
+            .filter(|(is_given, _)| *is_given)
+            .map(|(_, name)| name)
+            .collect()
     }
 }
 
 /// The confidence in a verdict. Only a VERIFIED has one: a REFUTED shows its evidence, which has a certainty.
 pub(crate) fn confidence(verdict: &Verdict, grounds: Grounds) -> Option<Confidence> {
-    if *verdict == Verdict::Verified { Confidence::of(grounds) } else { None }
+    if *verdict == Verdict::Verified {
+        Confidence::of(grounds)
+    } else {
+        None
+    }
 }
 
 /// The verdict on a claim.
 pub(crate) fn verdict(checks: &[CheckResult], controls: &[ControlResult]) -> Verdict {
-    if checks.iter().any(|check| check.outcome.status == Status::Fail) {
+    if checks
+        .iter()
+        .any(|check| check.outcome.status == Status::Fail)
+    {
         return Verdict::Refuted;
     }
     let mut doubts = check_doubts(checks);
@@ -140,11 +155,17 @@ pub(crate) fn verdict(checks: &[CheckResult], controls: &[ControlResult]) -> Ver
         return Verdict::Inconclusive(doubts.join("; "));
     }
     let not_run = reasons(checks, |status| matches!(status, Status::NotRun(_)));
-    if not_run.is_empty() { Verdict::Verified } else { Verdict::NotRun(not_run.join("; ")) }
+    if not_run.is_empty() {
+        Verdict::Verified
+    } else {
+        Verdict::NotRun(not_run.join("; "))
+    }
 }
 
 fn check_doubts(checks: &[CheckResult]) -> Vec<String> {
-    let mut doubts = reasons(checks, |status| matches!(status, Status::Vacuous(_) | Status::Unresolved(_)));
+    let mut doubts = reasons(checks, |status| {
+        matches!(status, Status::Vacuous(_) | Status::Unresolved(_))
+    });
     for (idx, check) in checks.iter().enumerate() {
         if check.outcome.status == Status::Pass && check.outcome.sites.is_empty() {
             doubts.push(format!("check {}: it looked at nothing", idx + 1));
@@ -154,9 +175,18 @@ fn check_doubts(checks: &[CheckResult]) -> Vec<String> {
 }
 
 fn reasons(checks: &[CheckResult], wanted: impl Fn(&Status) -> bool) -> Vec<String> {
-    let numbered = checks.iter().enumerate().filter(|(_, check)| wanted(&check.outcome.status));
+    let numbered = checks
+        .iter()
+        .enumerate()
+        .filter(|(_, check)| wanted(&check.outcome.status));
     numbered
-        .filter_map(|(idx, check)| check.outcome.status.reason().map(|why| format!("check {}: {why}", idx + 1)))
+        .filter_map(|(idx, check)| {
+            check
+                .outcome
+                .status
+                .reason()
+                .map(|why| format!("check {}: {why}", idx + 1))
+        })
         .collect()
 }
 
@@ -167,8 +197,12 @@ fn control_doubts(controls: &[ControlResult]) -> Vec<String> {
             let n = idx + 1;
             match &control.verdict {
                 ControlVerdict::MadeFail => None,
-                ControlVerdict::DidNotFail(why) => Some(format!("control {n} did not make the check fail: {why}")),
-                ControlVerdict::CouldNotApply(why) => Some(format!("control {n} could not be applied: {why}")),
+                ControlVerdict::DidNotFail(why) => {
+                    Some(format!("control {n} did not make the check fail: {why}"))
+                }
+                ControlVerdict::CouldNotApply(why) => {
+                    Some(format!("control {n} could not be applied: {why}"))
+                }
                 ControlVerdict::NotRun(why) => Some(format!("control {n} was not run: {why}")),
             }
         })
@@ -177,22 +211,41 @@ fn control_doubts(controls: &[ControlResult]) -> Vec<String> {
 
 /// Passed proofs of absence that no control made fail. Controls that were not run say so themselves.
 fn unchallenged(checks: &[CheckResult], controls: &[ControlResult]) -> Vec<String> {
-    if controls.iter().any(|control| matches!(control.verdict, ControlVerdict::NotRun(_))) {
+    if controls
+        .iter()
+        .any(|control| matches!(control.verdict, ControlVerdict::NotRun(_)))
+    {
         return Vec::new();
     }
-    let is_challenged = |idx: &usize| controls.iter().any(|control| control.failed_checks.contains(idx));
+    let is_challenged = |idx: &usize| {
+        controls
+            .iter()
+            .any(|control| control.failed_checks.contains(idx))
+    };
     let numbered = checks.iter().enumerate();
     let proofs = numbered
-        .filter(|(_, check)| check.outcome.status == Status::Pass && check.check.kind.proves_absence())
+        .filter(|(_, check)| {
+            check.outcome.status == Status::Pass && check.check.kind.proves_absence()
+        })
         .map(|(idx, _)| idx);
     let unchallenged = proofs.filter(|idx| !is_challenged(idx));
-    unchallenged.map(|idx| format!("no control made check {} fail", idx + 1)).collect()
+    unchallenged
+        .map(|idx| format!("no control made check {} fail", idx + 1))
+        .collect()
 }
 
 /// A recorded verdict against the symbols as they are: STALE where one of them changed, came or went.
 #[must_use]
-pub fn recorded_verdict(recorded: &Verdict, then: &[SymbolDigest], today: &[SymbolDigest]) -> Verdict {
-    if then == today { recorded.clone() } else { Verdict::Stale }
+pub fn recorded_verdict(
+    recorded: &Verdict,
+    then: &[SymbolDigest],
+    today: &[SymbolDigest],
+) -> Verdict {
+    if then == today {
+        recorded.clone()
+    } else {
+        Verdict::Stale
+    }
 }
 
 #[cfg(test)]
@@ -202,7 +255,10 @@ mod tests {
     use crate::{Check, CheckKind, Place, Site, Symbol};
 
     fn symbol() -> Symbol {
-        Symbol { pattern: "f".to_owned(), matches: 1 }
+        Symbol {
+            pattern: "f".to_owned(),
+            matches: 1,
+        }
     }
 
     /// A proof of absence that looked at one site.
@@ -213,13 +269,29 @@ mod tests {
             item: "f".to_owned(),
             line_text: String::new(),
         };
-        let sites = vec![Site { place, what: "awaits".to_owned() }];
-        let kind = CheckKind::LockNotReachable { lock: "l".to_owned(), from: symbol() };
-        CheckResult { check: Check { line: 1, kind }, outcome: Outcome { status, sites, evidence: Vec::new() } }
+        let sites = vec![Site {
+            place,
+            what: "awaits".to_owned(),
+        }];
+        let kind = CheckKind::LockNotReachable {
+            lock: "l".to_owned(),
+            from: symbol(),
+        };
+        CheckResult {
+            check: Check { line: 1, kind },
+            outcome: Outcome {
+                status,
+                sites,
+                evidence: Vec::new(),
+            },
+        }
     }
 
     fn presence(status: Status) -> CheckResult {
-        let kind = CheckKind::CallPresent { call: "c".to_owned(), within: symbol() };
+        let kind = CheckKind::CallPresent {
+            call: "c".to_owned(),
+            within: symbol(),
+        };
         let mut result = absence(status);
         result.check.kind = kind;
         result
@@ -227,7 +299,13 @@ mod tests {
 
     fn control(failed_checks: &[usize], verdict: ControlVerdict) -> ControlResult {
         let failed_checks = failed_checks.to_vec();
-        ControlResult { title: None, edits: Vec::new(), failed_checks, evidence: Vec::new(), verdict }
+        ControlResult {
+            title: None,
+            edits: Vec::new(),
+            failed_checks,
+            evidence: Vec::new(),
+            verdict,
+        }
     }
 
     fn made_fail(failed_checks: &[usize]) -> ControlResult {
@@ -241,7 +319,9 @@ mod tests {
     #[track_caller]
     fn assert_verdict(checks: &[CheckResult], controls: &[ControlResult], expected: &str) {
         let verdict = verdict(checks, controls);
-        let reason = verdict.reason().map_or(String::new(), |reason| format!(": {reason}"));
+        let reason = verdict
+            .reason()
+            .map_or(String::new(), |reason| format!(": {reason}"));
         assert_eq!(format!("{verdict}{reason}"), expected);
     }
 
@@ -260,15 +340,27 @@ mod tests {
     fn a_failed_check_refutes_whatever_else_is_unknown() {
         let unknown = absence(Status::Unresolved(why()));
         assert_verdict(&[unknown, absence(Status::Fail)], &[], "REFUTED");
-        assert_verdict(&[absence(Status::NotRun(why())), absence(Status::Fail)], &[], "REFUTED");
+        assert_verdict(
+            &[absence(Status::NotRun(why())), absence(Status::Fail)],
+            &[],
+            "REFUTED",
+        );
     }
 
     #[test]
     fn a_vacuous_or_unresolved_check_is_inconclusive() {
         let controls = [made_fail(&[1])];
         let with = |status| [absence(status), absence(Status::Pass)];
-        assert_verdict(&with(Status::Vacuous(why())), &controls, "INCONCLUSIVE: check 1: why");
-        assert_verdict(&with(Status::Unresolved(why())), &controls, "INCONCLUSIVE: check 1: why");
+        assert_verdict(
+            &with(Status::Vacuous(why())),
+            &controls,
+            "INCONCLUSIVE: check 1: why",
+        );
+        assert_verdict(
+            &with(Status::Unresolved(why())),
+            &controls,
+            "INCONCLUSIVE: check 1: why",
+        );
     }
 
     #[test]
@@ -280,7 +372,11 @@ mod tests {
 
     #[test]
     fn a_proof_of_absence_that_no_control_challenged_is_inconclusive() {
-        assert_verdict(&[absence(Status::Pass)], &[], "INCONCLUSIVE: no control made check 1 fail");
+        assert_verdict(
+            &[absence(Status::Pass)],
+            &[],
+            "INCONCLUSIVE: no control made check 1 fail",
+        );
         assert_verdict(
             &[absence(Status::Pass), absence(Status::Pass)],
             &[made_fail(&[0])],
@@ -302,14 +398,25 @@ mod tests {
             &with(ControlVerdict::CouldNotApply(why())),
             "INCONCLUSIVE: control 1 could not be applied: why",
         );
-        assert_verdict(&check, &with(ControlVerdict::NotRun(why())), "INCONCLUSIVE: control 1 was not run: why");
+        assert_verdict(
+            &check,
+            &with(ControlVerdict::NotRun(why())),
+            "INCONCLUSIVE: control 1 was not run: why",
+        );
     }
 
     #[test]
     fn a_check_that_was_not_run_is_not_run_unless_something_is_inconclusive() {
-        assert_verdict(&[absence(Status::NotRun(why()))], &[], "NOT RUN: check 1: why");
         assert_verdict(
-            &[absence(Status::NotRun(why())), absence(Status::Vacuous(why()))],
+            &[absence(Status::NotRun(why()))],
+            &[],
+            "NOT RUN: check 1: why",
+        );
+        assert_verdict(
+            &[
+                absence(Status::NotRun(why())),
+                absence(Status::Vacuous(why())),
+            ],
             &[],
             "INCONCLUSIVE: check 2: why",
         );
@@ -317,8 +424,14 @@ mod tests {
 
     #[test]
     fn a_recorded_verdict_is_stale_once_a_symbol_changed() {
-        let digest = |digest: &str| [SymbolDigest { path: "f".to_owned(), digest: digest.to_owned() }];
-        let recorded = |today: &[SymbolDigest]| recorded_verdict(&Verdict::Verified, &digest("a"), today);
+        let digest = |digest: &str| {
+            [SymbolDigest {
+                path: "f".to_owned(),
+                digest: digest.to_owned(),
+            }]
+        };
+        let recorded =
+            |today: &[SymbolDigest]| recorded_verdict(&Verdict::Verified, &digest("a"), today);
         assert_eq!(recorded(&digest("a")), Verdict::Verified);
         assert_eq!(recorded(&digest("b")), Verdict::Stale);
         assert_eq!(recorded(&[]), Verdict::Stale);
@@ -327,13 +440,24 @@ mod tests {
     #[test]
     fn confidence_counts_grounds() {
         let of = |static_proof, failing_control, execution| {
-            confidence(&Verdict::Verified, Grounds { static_proof, failing_control, execution })
+            confidence(
+                &Verdict::Verified,
+                Grounds {
+                    static_proof,
+                    failing_control,
+                    execution,
+                },
+            )
         };
         assert_eq!(of(true, true, true), Some(Confidence::High));
         assert_eq!(of(true, true, false), Some(Confidence::Medium));
         assert_eq!(of(true, false, false), Some(Confidence::Low));
         assert_eq!(of(false, false, false), None);
-        let all = Grounds { static_proof: true, failing_control: true, execution: true };
+        let all = Grounds {
+            static_proof: true,
+            failing_control: true,
+            execution: true,
+        };
         assert_eq!(confidence(&Verdict::Refuted, all), None);
     }
 }

@@ -31,7 +31,9 @@ struct Local {
 impl PeerNetwork for Local {
     fn try_send(&self, to: ServerId, frame: PeerFrame) -> bool {
         let server = self.servers.get().and_then(|servers| servers.get(&to));
-        server.inspect(|server| server.deliver(self.me, frame)).is_some()
+        server
+            .inspect(|server| server.deliver(self.me, frame))
+            .is_some()
     }
 }
 
@@ -48,15 +50,27 @@ async fn main() -> Result<(), Box<dyn Error>> {
 /// Makes streams, one replica on each of so many servers, and says what one replica costs.
 async fn weigh(folder: &Path, n_servers: u8, n_streams: u64) -> Result<(), Box<dyn Error>> {
     let servers = start(folder, u64::from(n_servers)).await?;
-    let all: Vec<&Arc<Server>> = servers.get().into_iter().flat_map(BTreeMap::values).collect();
+    let all: Vec<&Arc<Server>> = servers
+        .get()
+        .into_iter()
+        .flat_map(BTreeMap::values)
+        .collect();
     let first = all.first().ok_or("no server was started")?;
     let before = Usage::now()?;
     for n in 0..n_streams {
         let name = format!("idle-{n}");
-        let config = StreamConfig { name: name.clone(), replicas: n_servers, ..StreamConfig::default() };
+        let config = StreamConfig {
+            name: name.clone(),
+            replicas: n_servers,
+            ..StreamConfig::default()
+        };
         until_done(first, Request::StreamCreate(config)).await?;
         for _ in 0..N_MESSAGES {
-            let message = Publish { subject: name.clone(), payload: vec![0; 128], ..Publish::default() };
+            let message = Publish {
+                subject: name.clone(),
+                payload: vec![0; 128],
+                ..Publish::default()
+            };
             until_done(first, Request::Publish(message)).await?;
         }
     }
@@ -79,14 +93,25 @@ async fn weigh(folder: &Path, n_servers: u8, n_streams: u64) -> Result<(), Box<d
 }
 
 async fn start(folder: &Path, n_servers: u64) -> Result<Arc<Servers>, Box<dyn Error>> {
-    let (servers, ids) = (Arc::new(Servers::new()), (1..=n_servers).map(ServerId).collect::<Vec<_>>());
+    let (servers, ids) = (
+        Arc::new(Servers::new()),
+        (1..=n_servers).map(ServerId).collect::<Vec<_>>(),
+    );
     let mut started = BTreeMap::new();
     for id in &ids {
         let settings = Settings::new(*id, ids.clone(), folder.join(id.to_string()));
-        let network = Arc::new(Local { me: *id, servers: servers.clone() });
-        started.insert(*id, Server::start(settings, Disk::standard(), network).await?);
+        let network = Arc::new(Local {
+            me: *id,
+            servers: servers.clone(),
+        });
+        started.insert(
+            *id,
+            Server::start(settings, Disk::standard(), network).await?,
+        );
     }
-    servers.set(started).map_err(|_| "they were started before")?;
+    servers
+        .set(started)
+        .map_err(|_| "they were started before")?;
     Ok(servers)
 }
 
@@ -96,7 +121,9 @@ async fn until_done(server: &Server, request: Request) -> Result<(), Box<dyn Err
     for _ in 0..100 {
         answer = server.handle(request.clone()).await;
         match answer {
-            Response::Error(_) | Response::Silence => tokio::time::sleep(Duration::from_millis(100)).await,
+            Response::Error(_) | Response::Silence => {
+                tokio::time::sleep(Duration::from_millis(100)).await
+            }
             _ => return Ok(()),
         }
     }
@@ -119,6 +146,10 @@ impl Usage {
             text.split(' ').next()?.parse::<u64>().ok()
         });
         let n_files = std::fs::read_dir("/proc/self/fd")?.count() as u64;
-        Ok(Self { resident_bytes: pages * 4096, n_files, processor: Duration::from_nanos(schedstat.sum()) })
+        Ok(Self {
+            resident_bytes: pages * 4096,
+            n_files,
+            processor: Duration::from_nanos(schedstat.sum()),
+        })
     }
 }

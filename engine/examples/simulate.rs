@@ -30,11 +30,20 @@ fn seeds(from: u64, count: u64) -> ExitCode {
             }
         }
         if (seed - from + 1).is_multiple_of(100) {
-            say(&format!("{} seeds, {n_broken} violations, {total:?}", seed - from + 1));
+            say(&format!(
+                "{} seeds, {n_broken} violations, {total:?}",
+                seed - from + 1
+            ));
         }
     }
-    say(&format!("{count} seeds from {from}, {n_broken} violations: {total:?}"));
-    if n_broken == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+    say(&format!(
+        "{count} seeds from {from}, {n_broken} violations: {total:?}"
+    ));
+    if n_broken == 0 {
+        ExitCode::SUCCESS
+    } else {
+        ExitCode::FAILURE
+    }
 }
 
 fn replay(seed: u64, bug: Option<Mutation>) -> ExitCode {
@@ -55,12 +64,19 @@ fn find(count: u64, bugs: &[Mutation]) -> ExitCode {
     let mut n_found = 0;
     for bug in bugs {
         // A seed that is broken without the bug shows nothing.
-        let shows = |seed| run(seed, Some(*bug)).err().filter(|_| run(seed, None).is_ok());
+        let shows = |seed| {
+            run(seed, Some(*bug))
+                .err()
+                .filter(|_| run(seed, None).is_ok())
+        };
         let found = (0..count).find_map(|seed| Some((seed, shows(seed)?.0)));
         match found {
             Some((seed, what)) => {
                 n_found += 1;
-                say(&format!("| {bug} | {seed} | {} |", what.lines().next().unwrap_or_default()));
+                say(&format!(
+                    "| {bug} | {seed} | {} |",
+                    what.lines().next().unwrap_or_default()
+                ));
             }
             None => say(&format!("| {bug} | none of {count} | |")),
         }
@@ -71,7 +87,11 @@ fn find(count: u64, bugs: &[Mutation]) -> ExitCode {
 
 fn print_logs() {
     if let Ok(filter) = std::env::var("INTERLOCK_LOG") {
-        tracing_subscriber::fmt().without_time().with_env_filter(filter).with_writer(std::io::stderr).init();
+        tracing_subscriber::fmt()
+            .without_time()
+            .with_env_filter(filter)
+            .with_writer(std::io::stderr)
+            .init();
     }
 }
 
@@ -79,8 +99,13 @@ fn main() -> ExitCode {
     print_logs();
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let number = |at: usize| arguments.get(at).and_then(|text| text.parse::<u64>().ok());
-    let bugs =
-        |from: usize| -> Vec<Mutation> { arguments.iter().skip(from).filter_map(|id| id.parse().ok()).collect() };
+    let bugs = |from: usize| -> Vec<Mutation> {
+        arguments
+            .iter()
+            .skip(from)
+            .filter_map(|id| id.parse().ok())
+            .collect()
+    };
     match (arguments.first().map(String::as_str), number(1)) {
         (Some("seeds"), Some(from)) => seeds(from, number(2).unwrap_or(100)),
         (Some("replay"), Some(seed)) => replay(seed, bugs(2).first().copied()),

@@ -15,25 +15,41 @@ const PAYLOAD_BYTES: usize = 128;
 fn main() -> Result<(), Box<dyn Error>> {
     let mut arguments = std::env::args().skip(1);
     let folder = arguments.next().ok_or("a folder is needed")?;
-    let n_messages = arguments.next().map_or(Ok(1_000_000), |text| text.parse())?;
+    let n_messages = arguments
+        .next()
+        .map_or(Ok(1_000_000), |text| text.parse())?;
     let n_streams = arguments.next().map_or(Ok(10_000), |text| text.parse())?;
     // First, so that no memory of the large ones is there to be used again.
     idle(&Path::new(&folder).join("idle"), n_streams)?;
-    for (name, n_subjects) in [("one-subject", 1), ("thousand-subjects", 1000), ("own-subjects", n_messages)] {
+    for (name, n_subjects) in [
+        ("one-subject", 1),
+        ("thousand-subjects", 1000),
+        ("own-subjects", n_messages),
+    ] {
         large(&Path::new(&folder).join(name), n_messages, n_subjects)?;
     }
     Ok(())
 }
 
 fn open(folder: &Path) -> Result<Arc<Store>, Box<dyn Error>> {
-    let options = StoreOptions { idle_after: Duration::ZERO, ..StoreOptions::new(folder, Disk::standard()) };
+    let options = StoreOptions {
+        idle_after: Duration::ZERO,
+        ..StoreOptions::new(folder, Disk::standard())
+    };
     Ok(Store::open(options, None)?)
 }
 
 fn append(store: &Store, seq: u64, n_subjects: u64) -> Result<(), Box<dyn Error>> {
     let subject = format!("orders.{}", seq % n_subjects);
     let payload = [seq as u8; PAYLOAD_BYTES];
-    let message = NewMessage { seq, index: seq, time_ns: seq, subject: &subject, headers: b"", payload: &payload };
+    let message = NewMessage {
+        seq,
+        index: seq,
+        time_ns: seq,
+        subject: &subject,
+        headers: b"",
+        payload: &payload,
+    };
     Ok(store.append(&message)?)
 }
 
@@ -91,7 +107,10 @@ fn idle(folder: &Path, n_streams: u64) -> Result<(), Box<dyn Error>> {
         }
         let resident = resident_bytes()?.saturating_sub(before);
         let n_open: usize = stores.iter().map(|store| store.usage().n_open_files).sum();
-        println!("{n_streams} idle streams, {what}: {} B each, {n_open} open files", resident / n_streams.max(1));
+        println!(
+            "{n_streams} idle streams, {what}: {} B each, {n_open} open files",
+            resident / n_streams.max(1)
+        );
     }
     std::fs::remove_dir_all(folder)?;
     Ok(())

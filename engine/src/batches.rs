@@ -101,11 +101,25 @@ impl Batches {
     ///
     /// # Errors
     /// The disk's.
-    pub async fn open(disk: Disk, folder: PathBuf, places: Places, tell: Tell) -> Result<Self, WriteError> {
+    pub async fn open(
+        disk: Disk,
+        folder: PathBuf,
+        places: Places,
+        tell: Tell,
+    ) -> Result<Self, WriteError> {
         let place = folder.clone();
-        disk.run(&folder, move |vfs| make_empty(vfs, &place)).await?;
+        disk.run(&folder, move |vfs| make_empty(vfs, &place))
+            .await?;
         let (state, has_timer, error) = (Mutex::default(), Notify::new(), Sticky::default());
-        Ok(Self { folder, disk, places, tell, state, has_timer, error })
+        Ok(Self {
+            folder,
+            disk,
+            places,
+            tell,
+            state,
+            has_timer,
+            error,
+        })
     }
 
     /// The first write error.
@@ -125,14 +139,19 @@ impl Batches {
 
     /// Takes a message of a batch.
     pub async fn message(&self, publish: Publish) -> Outcome {
-        let Some(part) = publish.batch.clone() else { return Outcome::Refused(ApiError::BATCH_SEQUENCE_MISSING) };
+        let Some(part) = publish.batch.clone() else {
+            return Outcome::Refused(ApiError::BATCH_SEQUENCE_MISSING);
+        };
         let batch = match self.find_or_open(&part) {
             Ok(batch) => batch,
             Err(error) => return Outcome::Refused(error),
         };
         crate::failpoint!("batch_found");
         let mut bytes = batch.bytes.lock().await;
-        let step = batch.staging.lock().message(part.seq, publish.stored_bytes(), part.commit);
+        let step = batch
+            .staging
+            .lock()
+            .message(part.seq, publish.stored_bytes(), part.commit);
         match step {
             Staged::Wait => {
                 self.append(&batch, &mut bytes, publish).await;
@@ -210,7 +229,9 @@ impl Batches {
             error: Sticky::default(),
         });
         state.open.insert(id.to_owned(), batch.clone());
-        state.timers.push_back((Instant::now() + TIMEOUT, batch.clone()));
+        state
+            .timers
+            .push_back((Instant::now() + TIMEOUT, batch.clone()));
         Ok((batch, true))
     }
 
@@ -224,8 +245,15 @@ impl Batches {
 
     fn next_due(&self) -> Option<Arc<Batch>> {
         let mut state = self.state.lock();
-        let is_due = state.timers.front().is_some_and(|(due, _)| *due <= Instant::now());
-        if is_due { state.timers.pop_front().map(|(_, batch)| batch) } else { None }
+        let is_due = state
+            .timers
+            .front()
+            .is_some_and(|(due, _)| *due <= Instant::now());
+        if is_due {
+            state.timers.pop_front().map(|(_, batch)| batch)
+        } else {
+            None
+        }
     }
 
     // ---- the file ----
@@ -237,7 +265,9 @@ impl Batches {
         frame.extend_from_slice(&entry);
         let (path, position, n_bytes) = (batch.path.clone(), *bytes, frame.len() as u64);
         let write = move |vfs: &dyn Vfs| {
-            let written = vfs.open(&path, Open::Create).and_then(|file| file.write_all_at(&frame, position));
+            let written = vfs
+                .open(&path, Open::Create)
+                .and_then(|file| file.write_all_at(&frame, position));
             written.map_err(|error| WriteError::io("write", &path, &error))
         };
         match self.disk.run(&batch.path, write).await {
@@ -252,12 +282,18 @@ impl Batches {
             return Err(error);
         }
         let path = batch.path.clone();
-        self.disk.run(&batch.path, move |vfs| sync_and_read(vfs, &path)).await
+        self.disk
+            .run(&batch.path, move |vfs| sync_and_read(vfs, &path))
+            .await
     }
 
     // ---- the end ----
 
-    async fn commit(&self, batch: &Arc<Batch>, flushed: Result<Vec<Publish>, WriteError>) -> Outcome {
+    async fn commit(
+        &self,
+        batch: &Arc<Batch>,
+        flushed: Result<Vec<Publish>, WriteError>,
+    ) -> Outcome {
         let step = batch.staging.lock().flushed(flushed.as_ref().map(|_| ()));
         match (step, flushed) {
             (Staged::Commit, Ok(parts)) => {
@@ -283,7 +319,11 @@ impl Batches {
             tracing::error!(batch = batch.id, %reason, %error, "batch abandoned");
             self.error.set(error.clone());
         }
-        (self.tell)(Abandoned { id: batch.id.clone(), reason, cause });
+        (self.tell)(Abandoned {
+            id: batch.id.clone(),
+            reason,
+            cause,
+        });
         self.clean(batch).await;
     }
 
@@ -291,7 +331,10 @@ impl Batches {
     async fn clean(&self, batch: &Arc<Batch>) {
         let writing = batch.bytes.lock().await;
         let path = batch.path.clone();
-        let removed = self.disk.run(&batch.path, move |vfs| remove(vfs, &path)).await;
+        let removed = self
+            .disk
+            .run(&batch.path, move |vfs| remove(vfs, &path))
+            .await;
         drop(writing);
         if let Err(error) = removed {
             tracing::error!(batch = batch.id, %error, "staged messages stay until the next leadership");
@@ -301,19 +344,33 @@ impl Batches {
         let mut state = self.state.lock();
         state.n_cleaned += 1;
         // The id may be another batch's by now.
-        if state.open.get(&batch.id).is_some_and(|open| Arc::ptr_eq(open, batch)) {
+        if state
+            .open
+            .get(&batch.id)
+            .is_some_and(|open| Arc::ptr_eq(open, batch))
+        {
             state.open.remove(&batch.id);
         }
     }
 }
 
 fn make_empty(vfs: &dyn Vfs, folder: &Path) -> Result<(), WriteError> {
-    let emptied = if vfs.exists(folder) { vfs.remove_folder(folder) } else { Ok(()) };
-    emptied.and_then(|()| vfs.create_folders(folder)).map_err(|error| WriteError::io("empty", folder, &error))
+    let emptied = if vfs.exists(folder) {
+        vfs.remove_folder(folder)
+    } else {
+        Ok(())
+    };
+    emptied
+        .and_then(|()| vfs.create_folders(folder))
+        .map_err(|error| WriteError::io("empty", folder, &error))
 }
 
 fn remove(vfs: &dyn Vfs, path: &Path) -> Result<(), WriteError> {
-    let removed = if vfs.exists(path) { vfs.remove_file(path) } else { Ok(()) };
+    let removed = if vfs.exists(path) {
+        vfs.remove_file(path)
+    } else {
+        Ok(())
+    };
     removed.map_err(|error| WriteError::io("remove", path, &error))
 }
 
@@ -330,8 +387,11 @@ fn sync_and_read(vfs: &dyn Vfs, path: &Path) -> Result<Vec<Publish>, WriteError>
 fn parse(mut bytes: &[u8]) -> Result<Vec<Publish>, String> {
     let mut parts = Vec::new();
     while let Some((length, rest)) = bytes.split_first_chunk() {
-        let length = usize::try_from(u64::from_le_bytes(*length)).map_err(|error| error.to_string())?;
-        let (entry, behind) = rest.split_at_checked(length).ok_or("a message is cut off")?;
+        let length =
+            usize::try_from(u64::from_le_bytes(*length)).map_err(|error| error.to_string())?;
+        let (entry, behind) = rest
+            .split_at_checked(length)
+            .ok_or("a message is cut off")?;
         match StreamEntry::decode(entry) {
             Ok(StreamEntry::Publish(publish)) => parts.push(publish),
             Ok(_) => return Err("an entry is no message".to_owned()),

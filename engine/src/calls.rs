@@ -92,7 +92,12 @@ impl<T> Calls<T> {
     /// Calls whose numbers begin behind the time: those of an earlier life are not used again. What that one has sent or
     /// proposed may be answered at any time, and must not answer a call of this one.
     pub fn numbered_from(now_ns: u64) -> Self {
-        Self { waiting: Mutex::new(Waiting { last_number: now_ns, senders: BTreeMap::new() }) }
+        Self {
+            waiting: Mutex::new(Waiting {
+                last_number: now_ns,
+                senders: BTreeMap::new(),
+            }),
+        }
     }
 
     /// Begins a call: first the number, then the request, so that no answer comes too early.
@@ -111,7 +116,11 @@ impl<T> Calls<T> {
         waiting.last_number += 1;
         let number = waiting.last_number;
         waiting.senders.insert(number, Waiter { asked, sender });
-        Call { calls: self, number, receiver }
+        Call {
+            calls: self,
+            number,
+            receiver,
+        }
     }
 
     /// Gives a call its answer. `false` where nobody waits for it any more.
@@ -124,7 +133,10 @@ impl<T> Calls<T> {
     pub fn abandon_calls_to(&self, server: ServerId) {
         let abandoned: Vec<_> = {
             let mut waiting = self.waiting.lock();
-            waiting.senders.extract_if(.., |_, waiter| waiter.asked == Some(server)).collect()
+            waiting
+                .senders
+                .extract_if(.., |_, waiter| waiter.asked == Some(server))
+                .collect()
         };
         drop(abandoned);
     }
@@ -192,7 +204,11 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn calls_to_a_server_that_is_gone_end_and_others_wait() {
         let calls: Calls<()> = Calls::numbered_from(0);
-        let (gone, other, own) = (calls.begin_to(ServerId(1)), calls.begin_to(ServerId(2)), calls.begin());
+        let (gone, other, own) = (
+            calls.begin_to(ServerId(1)),
+            calls.begin_to(ServerId(2)),
+            calls.begin(),
+        );
         calls.abandon_calls_to(ServerId(1));
         assert_eq!(gone.wait(Duration::from_secs(3600)).await, None);
         assert!(calls.answer(other.number(), ()) && calls.answer(own.number(), ()));
@@ -203,8 +219,14 @@ mod tests {
         let calls: Calls<()> = Calls::numbered_from(0);
         let (late, ended) = (calls.begin(), calls.begin_to(ServerId(1)));
         calls.abandon_calls_to(ServerId(1));
-        assert_eq!(ended.outcome(Duration::from_secs(5)).await, Err(Unanswered::Ended));
-        assert_eq!(late.outcome(Duration::from_secs(5)).await, Err(Unanswered::Late));
+        assert_eq!(
+            ended.outcome(Duration::from_secs(5)).await,
+            Err(Unanswered::Ended)
+        );
+        assert_eq!(
+            late.outcome(Duration::from_secs(5)).await,
+            Err(Unanswered::Late)
+        );
     }
 
     #[test]

@@ -19,7 +19,8 @@ use crate::core::api_error::ApiError;
 use crate::core::names::ServerId;
 use crate::net::{ConnectionError, FrameSource, open_connection, write_within};
 use crate::wire::{
-    Greeting, HEADER_BYTES, Hello, Limit, Role, WireError, greeting_of, put_greeting, put_request, response_of,
+    Greeting, HEADER_BYTES, Hello, Limit, Role, WireError, greeting_of, put_greeting, put_request,
+    response_of,
 };
 
 mod calls;
@@ -46,7 +47,11 @@ pub struct ClientOptions {
 impl ClientOptions {
     /// A client of these servers that waits ten seconds.
     pub fn new(addresses: Vec<String>) -> Self {
-        Self { addresses, cluster: String::new(), timeout: Duration::from_secs(10) }
+        Self {
+            addresses,
+            cluster: String::new(),
+            timeout: Duration::from_secs(10),
+        }
     }
 }
 
@@ -130,9 +135,10 @@ impl Answer {
         match timeout(self.limit, self.receiver).await {
             Ok(Ok(answered)) => answered,
             Ok(Err(_)) => Err(ClientError::Closed),
-            Err(_) => {
-                Err(ClientError::Timeout { limit: self.limit, reason: self.state.link.lock().last_error.clone() })
-            }
+            Err(_) => Err(ClientError::Timeout {
+                limit: self.limit,
+                reason: self.state.link.lock().last_error.clone(),
+            }),
         }
     }
 }
@@ -143,10 +149,20 @@ impl Client {
         let (sender, receiver) = mpsc::channel(BATCH_REQUESTS);
         let state = Arc::new(State::default());
         let timeout = options.timeout;
-        let connector = Connector { options, receiver, state: state.clone(), last_number: 0, next_address: 0 };
+        let connector = Connector {
+            options,
+            receiver,
+            state: state.clone(),
+            last_number: 0,
+            next_address: 0,
+        };
         // Ends when the last clone of the client is dropped: its channel closes.
         drop(task::spawn(connector.run()));
-        Self { sender, state, timeout }
+        Self {
+            sender,
+            state,
+            timeout,
+        }
     }
 
     /// Begins a request behind those begun before.
@@ -154,13 +170,34 @@ impl Client {
     /// # Errors
     /// The client ends.
     pub async fn begin(&self, request: Request) -> Result<Answer, ClientError> {
-        let own_wait = if let Request::Fetch { fetch, .. } = &request { fetch.expires } else { Duration::ZERO };
+        let own_wait = if let Request::Fetch { fetch, .. } = &request {
+            fetch.expires
+        } else {
+            Duration::ZERO
+        };
         let (answer, receiver) = oneshot::channel();
         let limit = self.timeout.saturating_add(own_wait);
-        let queued = timeout(limit, self.sender.send(Begun { request, answer, n_refusals: 0 })).await;
-        let timed_out = |_| ClientError::Timeout { limit, reason: self.state.link.lock().last_error.clone() };
-        queued.map_err(timed_out)?.map_err(|_| ClientError::Closed)?;
-        Ok(Answer { receiver, state: self.state.clone(), limit })
+        let queued = timeout(
+            limit,
+            self.sender.send(Begun {
+                request,
+                answer,
+                n_refusals: 0,
+            }),
+        )
+        .await;
+        let timed_out = |_| ClientError::Timeout {
+            limit,
+            reason: self.state.link.lock().last_error.clone(),
+        };
+        queued
+            .map_err(timed_out)?
+            .map_err(|_| ClientError::Closed)?;
+        Ok(Answer {
+            receiver,
+            state: self.state.clone(),
+            limit,
+        })
     }
 
     /// Sends a request and waits for its answer.
@@ -208,7 +245,11 @@ impl Connector {
             // Every server gets its attempt before there is a pause.
             let was_up = begun.elapsed() > RECONNECT_MAX;
             wait = if was_up { RECONNECT_START } else { wait };
-            if was_up || self.next_address.is_multiple_of(self.options.addresses.len().max(1)) {
+            if was_up
+                || self
+                    .next_address
+                    .is_multiple_of(self.options.addresses.len().max(1))
+            {
                 sleep(wait).await;
                 wait = (wait * 2).min(RECONNECT_MAX);
             }
@@ -216,7 +257,10 @@ impl Connector {
     }
 
     fn lose_all(&self, error: &str) {
-        *self.state.link.lock() = Link { server: None, last_error: Some(error.to_owned()) };
+        *self.state.link.lock() = Link {
+            server: None,
+            last_error: Some(error.to_owned()),
+        };
         let lost = std::mem::take(&mut *self.state.waiting.lock());
         for begun in lost.into_values() {
             // Nobody may wait any more.
@@ -226,7 +270,12 @@ impl Connector {
 
     async fn connect_and_talk(&mut self) -> Ended {
         let n_addresses = self.options.addresses.len();
-        let Some(address) = self.options.addresses.get(self.next_address % n_addresses.max(1)).cloned() else {
+        let Some(address) = self
+            .options
+            .addresses
+            .get(self.next_address % n_addresses.max(1))
+            .cloned()
+        else {
             return Ended::NobodyAsks;
         };
         self.next_address += 1;
@@ -234,7 +283,10 @@ impl Connector {
         let (source, write_half) = match open_connection(&address, &hello, RECONNECT_MAX).await {
             Ok((greeting, source, write_half)) => {
                 if let Greeting::Welcome { server, .. } = greeting {
-                    *self.state.link.lock() = Link { server: Some(server), last_error: None };
+                    *self.state.link.lock() = Link {
+                        server: Some(server),
+                        last_error: None,
+                    };
                 }
                 (source, write_half)
             }
@@ -261,11 +313,17 @@ async fn read(mut source: FrameSource, state: Arc<State>, n_servers: usize) -> C
         };
         match response_of(&frame) {
             Ok(Some(response)) => {
-                let Some(mut begun) = state.waiting.lock().remove(&frame.number) else { continue };
+                let Some(mut begun) = state.waiting.lock().remove(&frame.number) else {
+                    continue;
+                };
                 begun.n_refusals += 1;
-                if response == Response::Error(ApiError::NOT_ENABLED) && begun.n_refusals < n_servers {
+                if response == Response::Error(ApiError::NOT_ENABLED)
+                    && begun.n_refusals < n_servers
+                {
                     *state.refused.lock() = Some(begun);
-                    return ConnectionError::Refused("the engine of the server is shut down".to_owned());
+                    return ConnectionError::Refused(
+                        "the engine of the server is shut down".to_owned(),
+                    );
                 }
                 // Nobody may wait any more.
                 let _unwanted = begun.answer.send(Ok(response));

@@ -83,7 +83,11 @@ impl Context {
 
     /// What parts share that no server has: nobody deals with classes of errors.
     #[cfg(feature = "mutation")]
-    pub fn without_server(settings: Settings, disk: Disk, network: Arc<dyn PeerNetwork>) -> Arc<Self> {
+    pub fn without_server(
+        settings: Settings,
+        disk: Disk,
+        network: Arc<dyn PeerNetwork>,
+    ) -> Arc<Self> {
         Self::new(settings, disk, network, WallClock::system()).0
     }
 
@@ -95,7 +99,10 @@ impl Context {
             _ => false,
         };
         if concerns_all {
-            let class_error = ClassError { source: source.to_owned(), error: error.clone() };
+            let class_error = ClassError {
+                source: source.to_owned(),
+                error: error.clone(),
+            };
             // A receiver that is gone means that the server has ended.
             let _ended = self.class_errors.send(class_error);
         }
@@ -108,7 +115,10 @@ impl Context {
 
     /// What says that this server does not lead the only replica of a group any more.
     pub fn alone_tombstone(&self, group: &GroupName) -> PathBuf {
-        self.settings.folder.join("ended").join(format!("{group}.alone"))
+        self.settings
+            .folder
+            .join("ended")
+            .join(format!("{group}.alone"))
     }
 
     /// Notes durably that something has ended on this server, before anything of it goes.
@@ -117,8 +127,12 @@ impl Context {
     /// The disk's.
     pub async fn note_ended(&self, tombstone: PathBuf) -> Result<(), WriteError> {
         let made = tombstone.clone();
-        let noted = self.disk.run(&tombstone, move |vfs| make_durably(vfs, &made));
-        noted.await.map_err(|error| WriteError::io("create", &tombstone, &error))
+        let noted = self
+            .disk
+            .run(&tombstone, move |vfs| make_durably(vfs, &made));
+        noted
+            .await
+            .map_err(|error| WriteError::io("create", &tombstone, &error))
     }
 
     /// The log of a group that this server is the last of; `None` where there is none, or where it has ended: then what
@@ -156,7 +170,10 @@ impl Context {
         self.note_ended(self.group_tombstone(group)).await?;
         let folder = self.group_folder(group);
         let removed = folder.clone();
-        let outcome = self.disk.run(&folder, move |vfs| vfs.remove_folder(&removed)).await;
+        let outcome = self
+            .disk
+            .run(&folder, move |vfs| vfs.remove_folder(&removed))
+            .await;
         outcome.map_err(|error| WriteError::io("remove", &folder, &error))
     }
 
@@ -168,14 +185,23 @@ impl Context {
 
 impl Reactions for Context {
     fn on_write_error(&self, group: &GroupName, error: &WriteError) {
-        self.events.tell(Event::WriteError { source: format!("group {group}"), error: error.to_string() });
+        self.events.tell(Event::WriteError {
+            source: format!("group {group}"),
+            error: error.to_string(),
+        });
         self.react(group.as_str(), error);
     }
 }
 
 impl Network for Context {
     fn send(&self, to: ServerId, group: &GroupName, message: raft::eraftpb::Message) {
-        self.network.send(to, PeerFrame::Raft { group: group.clone(), message: Box::new(message) });
+        self.network.send(
+            to,
+            PeerFrame::Raft {
+                group: group.clone(),
+                message: Box::new(message),
+            },
+        );
     }
 }
 
@@ -185,5 +211,7 @@ impl Network for Context {
 /// The disk's.
 pub(crate) fn make_durably(vfs: &dyn Vfs, folder: &Path) -> std::io::Result<()> {
     vfs.create_folders(folder)?;
-    folder.parent().map_or(Ok(()), |parent| sync_folder(vfs, parent))
+    folder
+        .parent()
+        .map_or(Ok(()), |parent| sync_folder(vfs, parent))
 }

@@ -130,36 +130,94 @@ pub enum Event {
 impl fmt::Display for Event {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::OutOfSpace { source } => write!(f, "out of space at {source}: the engine goes down"),
-            Self::PermissionDenied { source } => write!(f, "no permission to write {source}: the engine goes down"),
+            Self::OutOfSpace { source } => {
+                write!(f, "out of space at {source}: the engine goes down")
+            }
+            Self::PermissionDenied { source } => {
+                write!(f, "no permission to write {source}: the engine goes down")
+            }
             Self::WriteError { source, error } => write!(f, "write error of {source}: {error}"),
             Self::StreamDeleted { stream } => write!(f, "stream {stream} was deleted"),
             Self::ConsumerDeleted { consumer } => write!(f, "consumer {consumer} was deleted"),
-            Self::RemovalProposed { consumer, n_earlier: 0 } => {
-                write!(f, "consumer {consumer} is inactive: its removal is proposed")
+            Self::RemovalProposed {
+                consumer,
+                n_earlier: 0,
+            } => {
+                write!(
+                    f,
+                    "consumer {consumer} is inactive: its removal is proposed"
+                )
             }
-            Self::RemovalProposed { consumer, n_earlier } => {
-                write!(f, "consumer {consumer} is not cleaned up after {n_earlier} proposals: proposed again")
+            Self::RemovalProposed {
+                consumer,
+                n_earlier,
+            } => {
+                write!(
+                    f,
+                    "consumer {consumer} is not cleaned up after {n_earlier} proposals: proposed again"
+                )
             }
-            Self::RemovalWaits { consumer, reason } => write!(f, "inactive consumer {consumer} stays: {reason}"),
-            Self::DeliveriesExhausted { consumer, seq, n_deliveries } => {
-                write!(f, "consumer {consumer}: message {seq} was delivered {n_deliveries} times, and is not again")
+            Self::RemovalWaits { consumer, reason } => {
+                write!(f, "inactive consumer {consumer} stays: {reason}")
             }
-            Self::MessageGivenUp { consumer, seq } => write!(f, "consumer {consumer}: message {seq} was given up"),
-            Self::Unhealthy { problem, n_others: 0 } => write!(f, "not healthy: {problem}"),
-            Self::Unhealthy { problem, n_others } => write!(f, "not healthy: {problem}, and {n_others} others"),
-            Self::BatchAbandoned { stream, batch, reason, cause } => {
-                write!(f, "batch {batch} of stream {stream} was abandoned: {reason} {cause}")
+            Self::DeliveriesExhausted {
+                consumer,
+                seq,
+                n_deliveries,
+            } => {
+                write!(
+                    f,
+                    "consumer {consumer}: message {seq} was delivered {n_deliveries} times, and is not again"
+                )
+            }
+            Self::MessageGivenUp { consumer, seq } => {
+                write!(f, "consumer {consumer}: message {seq} was given up")
+            }
+            Self::Unhealthy {
+                problem,
+                n_others: 0,
+            } => write!(f, "not healthy: {problem}"),
+            Self::Unhealthy { problem, n_others } => {
+                write!(f, "not healthy: {problem}, and {n_others} others")
+            }
+            Self::BatchAbandoned {
+                stream,
+                batch,
+                reason,
+                cause,
+            } => {
+                write!(
+                    f,
+                    "batch {batch} of stream {stream} was abandoned: {reason} {cause}"
+                )
             }
             Self::Reset { stream, reason } => write!(f, "stream {stream} is reset: {reason}"),
-            Self::OpenedAgain { stream, reason } => write!(f, "stream {stream} is opened again: {reason}"),
-            Self::CatchupEnded { stream, with, reason } => {
-                write!(f, "a catch-up of stream {stream} with {with} ended: {reason}")
+            Self::OpenedAgain { stream, reason } => {
+                write!(f, "stream {stream} is opened again: {reason}")
             }
-            Self::FoundingFailed { asset, error, n_earlier } => {
-                write!(f, "the group of {asset} is not founded after {n_earlier} attempts before: {error}")
+            Self::CatchupEnded {
+                stream,
+                with,
+                reason,
+            } => {
+                write!(
+                    f,
+                    "a catch-up of stream {stream} with {with} ended: {reason}"
+                )
             }
-            Self::DriverTurnedAway { asset } => write!(f, "{asset} is driven already: the second driver leaves"),
+            Self::FoundingFailed {
+                asset,
+                error,
+                n_earlier,
+            } => {
+                write!(
+                    f,
+                    "the group of {asset} is not founded after {n_earlier} attempts before: {error}"
+                )
+            }
+            Self::DriverTurnedAway { asset } => {
+                write!(f, "{asset} is driven already: the second driver leaves")
+            }
         }
     }
 }

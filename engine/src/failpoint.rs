@@ -51,7 +51,10 @@ mod points {
 
     impl Default for Point {
         fn default() -> Self {
-            Self { held: watch::Sender::new(false), arrived: watch::Sender::new(0) }
+            Self {
+                held: watch::Sender::new(false),
+                arrived: watch::Sender::new(0),
+            }
         }
     }
 
@@ -86,7 +89,9 @@ mod points {
     fn pause() -> Option<Duration> {
         LINGER.with_borrow_mut(|linger| {
             let (random, longest) = linger.as_mut()?;
-            let pause = Duration::from_millis(random.below(u64::try_from(longest.as_millis()).unwrap_or(0)));
+            let pause = Duration::from_millis(
+                random.below(u64::try_from(longest.as_millis()).unwrap_or(0)),
+            );
             random.chance(50).then_some(pause)
         })
     }

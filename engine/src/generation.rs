@@ -73,7 +73,9 @@ impl Generation {
         // Armed too early, a monitor that is turned away stops the node under the one that runs (O-6).
         let armed = crate::mutant!(M14).then(|| node.clone());
         if !presence.enter() {
-            engine.context().events.tell(Event::DriverTurnedAway { asset: asset.to_string() });
+            engine.context().events.tell(Event::DriverTurnedAway {
+                asset: asset.to_string(),
+            });
             if let Some(armed_node) = armed {
                 armed_node.stop().await;
             }
@@ -158,7 +160,11 @@ impl Generation {
     /// Whether a monitor that was told to leave takes a last snapshot: the engine shuts down, with the server or without
     /// it (G-20).
     pub(crate) fn shuts_down(&self) -> bool {
-        if crate::mutant!(M18) { self.engine.context().quit.is_cancelled() } else { self.engine.is_stopping() }
+        if crate::mutant!(M18) {
+            self.engine.context().quit.is_cancelled()
+        } else {
+            self.engine.is_stopping()
+        }
     }
 
     /// Ends: nobody takes entries from here on, so the node must not collect them for ever.

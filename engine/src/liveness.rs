@@ -13,7 +13,9 @@ use interlock_sync::time::{Duration, Instant, MissedTickBehavior, interval};
 use crate::context::Context;
 use crate::core::names::{GroupName, ServerId};
 use crate::engine::{Engine, meta};
-use crate::heartbeat::{Connection, ElectionFailed, Elector, Partition, Receiver, ReceiverStatus, Timing};
+use crate::heartbeat::{
+    Connection, ElectionFailed, Elector, Partition, Receiver, ReceiverStatus, Timing,
+};
 use crate::member::Member;
 use crate::peer::PeerFrame;
 use crate::raft::eraftpb::MessageType;
@@ -51,31 +53,59 @@ impl Liveness {
     /// Begins to watch, and to say what is led here, until the server quits.
     pub(crate) fn start(server: Weak<Server>, context: &Arc<Context>) -> Self {
         let (settings, timing) = (&context.settings, context.settings.heartbeats);
-        let receiver = Receiver::start(Arc::new(GroupElector { server: server.clone() }), timing, &context.quit);
+        let receiver = Receiver::start(
+            Arc::new(GroupElector {
+                server: server.clone(),
+            }),
+            timing,
+            &context.quit,
+        );
         let others = settings.servers.iter().filter(|id| **id != settings.id);
-        let peer = |id: &ServerId| (*id, Mutex::new(Peer { connection: receiver.connect(), heard: None, n_led: 0 }));
+        let peer = |id: &ServerId| {
+            (
+                *id,
+                Mutex::new(Peer {
+                    connection: receiver.connect(),
+                    heard: None,
+                    n_led: 0,
+                }),
+            )
+        };
         let peers = others.map(peer).collect();
         // A server that quits says nothing.
-        let _started = context.tasks.spawn(say_what_is_led(server, context.clone()));
-        Self { timing, receiver, peers }
+        let _started = context
+            .tasks
+            .spawn(say_what_is_led(server, context.clone()));
+        Self {
+            timing,
+            receiver,
+            peers,
+        }
     }
 
     /// A frame of another server has come.
     pub(crate) fn heard(&self, from: ServerId, frame: &PeerFrame) {
-        let Some(peer) = self.peers.get(&from) else { return };
+        let Some(peer) = self.peers.get(&from) else {
+            return;
+        };
         let now = Instant::now();
         let mut peer = peer.lock();
         peer.heard = Some(now);
         match frame {
             PeerFrame::Heartbeat { partitions } => {
-                let led: BTreeSet<Partition> =
-                    partitions.iter().map(|(topic, number)| Partition::new(topic, *number)).collect();
+                let led: BTreeSet<Partition> = partitions
+                    .iter()
+                    .map(|(topic, number)| Partition::new(topic, *number))
+                    .collect();
                 peer.n_led = led.len();
                 peer.connection.carries(led, now);
                 peer.connection.heartbeat_frame(now);
             }
             PeerFrame::Raft { group, message }
-                if matches!(message.get_msg_type(), MessageType::MsgAppend | MessageType::MsgSnapshot) =>
+                if matches!(
+                    message.get_msg_type(),
+                    MessageType::MsgAppend | MessageType::MsgSnapshot
+                ) =>
             {
                 peer.connection.data_frame(&partition_of(group), now);
             }
@@ -90,7 +120,12 @@ impl Liveness {
             let peer = peer.lock();
             let silent_for = peer.heard.map(|heard| now.saturating_duration_since(heard));
             let is_alive = silent_for.is_some_and(|silence| silence < self.timing.silence);
-            PeerLiveness { server: *server, silent_for, is_alive, n_led: peer.n_led }
+            PeerLiveness {
+                server: *server,
+                silent_for,
+                is_alive,
+                n_led: peer.n_led,
+            }
         };
         self.peers.iter().map(seen).collect()
     }
@@ -124,10 +159,20 @@ async fn say_what_is_led(server: Weak<Server>, context: Arc<Context>) {
             () = context.quit.cancelled() => return,
             _ = beats.tick() => {}
         }
-        let Some(server) = server.upgrade() else { return };
+        let Some(server) = server.upgrade() else {
+            return;
+        };
         for (to, groups) in led_here(&context, server.engine().as_deref()) {
-            let partitions = groups.iter().map(partition_of).map(|partition| (partition.topic.to_string(), 0));
-            context.network.send(to, PeerFrame::Heartbeat { partitions: partitions.collect() });
+            let partitions = groups
+                .iter()
+                .map(partition_of)
+                .map(|partition| (partition.topic.to_string(), 0));
+            context.network.send(
+                to,
+                PeerFrame::Heartbeat {
+                    partitions: partitions.collect(),
+                },
+            );
         }
     }
 }
@@ -139,18 +184,24 @@ fn led_here(context: &Context, engine: Option<&Engine>) -> BTreeMap<ServerId, Ve
     let mut led: BTreeMap<ServerId, Vec<GroupName>> = others.map(|id| (*id, Vec::new())).collect();
     let Some(engine) = engine else { return led };
     if engine.meta().is_some_and(|meta| meta.status().is_leader()) {
-        led.values_mut().for_each(|groups| groups.push(GroupName::new(meta::GROUP)));
+        led.values_mut()
+            .for_each(|groups| groups.push(GroupName::new(meta::GROUP)));
     }
     for stream in engine.streams() {
         add_led(&mut led, stream.member());
-        stream.consumers().iter().for_each(|consumer| add_led(&mut led, consumer.member()));
+        stream
+            .consumers()
+            .iter()
+            .for_each(|consumer| add_led(&mut led, consumer.member()));
     }
     led
 }
 
 /// A leadership is the monitor's: a node that leads for nobody who applies is not said to lead.
 fn add_led(led: &mut BTreeMap<ServerId, Vec<GroupName>>, member: &Member) {
-    let Some(node) = member.node().filter(|node| node.status().is_leader()) else { return };
+    let Some(node) = member.node().filter(|node| node.status().is_leader()) else {
+        return;
+    };
     if member.leadership().is_none() {
         return;
     }
@@ -185,7 +236,9 @@ impl Elector for GroupElector {
 /// for votes once more; who hears a living leader does not give one.
 async fn elect(engine: &Engine, group: &GroupName) -> Result<(), ElectionFailed> {
     // A group that has gone from here, or goes on under another name, is another one's business.
-    let Some(node) = engine.node(group) else { return Ok(()) };
+    let Some(node) = engine.node(group) else {
+        return Ok(());
+    };
     let closed = |_| ElectionFailed("its member here is closed".to_owned());
     let mut status = node.watch();
     let (leader, is_observer) = {
@@ -194,10 +247,22 @@ async fn elect(engine: &Engine, group: &GroupName) -> Result<(), ElectionFailed>
     };
     match leader {
         Some(leader) if leader == engine.me() => return Ok(()),
-        Some(leader) => return Err(ElectionFailed(format!("server {leader} leads it and serves nobody"))),
-        None if is_observer => return Err(ElectionFailed("its member here only observes".to_owned())),
+        Some(leader) => {
+            return Err(ElectionFailed(format!(
+                "server {leader} leads it and serves nobody"
+            )));
+        }
+        None if is_observer => {
+            return Err(ElectionFailed("its member here only observes".to_owned()));
+        }
         None => {}
     }
-    node.campaign().await.map_err(|error| ElectionFailed(error.to_string()))?;
-    status.wait_for(|status| status.leader.is_some()).await.map(|_| ()).map_err(closed)
+    node.campaign()
+        .await
+        .map_err(|error| ElectionFailed(error.to_string()))?;
+    status
+        .wait_for(|status| status.leader.is_some())
+        .await
+        .map(|_| ())
+        .map_err(closed)
 }

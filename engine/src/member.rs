@@ -55,7 +55,12 @@ impl Member {
         Self {
             slot: Slot::default(),
             write_error: Sticky::default(),
-            link: Mutex::new(Link { group, node: None, leads_alone: false, leadership: None }),
+            link: Mutex::new(Link {
+                group,
+                node: None,
+                leads_alone: false,
+                leadership: None,
+            }),
             updates: watch::Sender::new(0),
             whole: Mutex::default(),
         }
@@ -102,14 +107,23 @@ impl Member {
 
     /// Notes what another member has said.
     pub(crate) fn note_whole(&self, from: ServerId, group: GroupName, applied: u64) {
-        self.whole.lock().insert(from, Whole { group, applied, said: Instant::now() });
+        self.whole.lock().insert(
+            from,
+            Whole {
+                group,
+                applied,
+                said: Instant::now(),
+            },
+        );
     }
 
     /// Whether another member has said lately that it lacks nothing up to an entry, which no snapshot will take away from
     /// it: what it was sent of the log begins behind it.
     pub(crate) fn is_whole(&self, server: ServerId, group: &GroupName, index: u64) -> bool {
         let whole = self.whole.lock();
-        let said = whole.get(&server).filter(|said| said.group == *group && said.said.elapsed() < TOLD_LATELY);
+        let said = whole
+            .get(&server)
+            .filter(|said| said.group == *group && said.said.elapsed() < TOLD_LATELY);
         said.is_some_and(|said| said.applied >= index)
     }
 
@@ -192,10 +206,21 @@ impl Member {
         match self.node() {
             Some(node) => {
                 let status = node.status();
-                let replicas = status.peers.iter().map(|peer| (peer.server, peer.heard)).collect();
-                ClusterInfo { group: node.group().to_string(), leader: status.leader, replicas }
+                let replicas = status
+                    .peers
+                    .iter()
+                    .map(|peer| (peer.server, peer.heard))
+                    .collect();
+                ClusterInfo {
+                    group: node.group().to_string(),
+                    leader: status.leader,
+                    replicas,
+                }
             }
-            None => ClusterInfo { leader: self.leader(me), ..ClusterInfo::default() },
+            None => ClusterInfo {
+                leader: self.leader(me),
+                ..ClusterInfo::default()
+            },
         }
     }
 }

@@ -44,7 +44,11 @@ impl Server {
     ///
     /// # Errors
     /// The disk's.
-    pub async fn start(settings: Settings, disk: Disk, network: Arc<dyn PeerNetwork>) -> Result<Arc<Self>, WriteError> {
+    pub async fn start(
+        settings: Settings,
+        disk: Disk,
+        network: Arc<dyn PeerNetwork>,
+    ) -> Result<Arc<Self>, WriteError> {
         Self::start_at(settings, disk, network, WallClock::system()).await
     }
 
@@ -60,7 +64,10 @@ impl Server {
     ) -> Result<Arc<Self>, WriteError> {
         let (context, received) = Context::new(settings, disk, network, clock);
         let server = Arc::new_cyclic(|server| Self {
-            liveness: context.settings.is_clustered().then(|| Liveness::start(server.clone(), &context)),
+            liveness: context
+                .settings
+                .is_clustered()
+                .then(|| Liveness::start(server.clone(), &context)),
             context: context.clone(),
             engine: RwLock::new(None),
             stopped_by: Sticky::default(),
@@ -69,7 +76,9 @@ impl Server {
         *server.engine.write() = Some(engine);
         // Now, and not before: an error of the start has been kept, and there is an engine to be shut down for it. The
         // tasks are refused only once the server has shut down.
-        let _started = context.tasks.spawn(deal_with_classes(server.clone(), received));
+        let _started = context
+            .tasks
+            .spawn(deal_with_classes(server.clone(), received));
         Ok(server)
     }
 
@@ -98,11 +107,21 @@ impl Server {
             PeerFrame::Response { id, response } => {
                 let _awaited = self.context.requests.answer(id, *response);
             }
-            PeerFrame::CatchupMessages { id, messages, next_seq } => {
-                let _awaited = self.context.catchups.answer(id, CatchupAnswer::Messages { messages, next_seq });
+            PeerFrame::CatchupMessages {
+                id,
+                messages,
+                next_seq,
+            } => {
+                let _awaited = self
+                    .context
+                    .catchups
+                    .answer(id, CatchupAnswer::Messages { messages, next_seq });
             }
             PeerFrame::CatchupRefused { id, reason } => {
-                let _awaited = self.context.catchups.answer(id, CatchupAnswer::Refused(reason));
+                let _awaited = self
+                    .context
+                    .catchups
+                    .answer(id, CatchupAnswer::Refused(reason));
             }
             asked => self.deliver_to_engine(from, asked),
         }
@@ -119,15 +138,28 @@ impl Server {
     fn deliver_to_engine(&self, from: ServerId, frame: PeerFrame) {
         match (self.engine(), frame) {
             (Some(engine), PeerFrame::Raft { group, message }) => engine.step(&group, *message),
-            (Some(engine), PeerFrame::Proposal { group, data }) => engine.take_proposal(&group, data),
-            (Some(engine), PeerFrame::Request { id, request }) => engine.answer_peer(from, id, *request),
-            (Some(engine), frame @ PeerFrame::CatchupRequest { .. }) => engine.serve_catchup(from, frame),
-            (Some(engine), PeerFrame::Whole { stream, group, applied }) => {
-                engine.note_whole(from, &stream, &group, applied)
+            (Some(engine), PeerFrame::Proposal { group, data }) => {
+                engine.take_proposal(&group, data)
             }
+            (Some(engine), PeerFrame::Request { id, request }) => {
+                engine.answer_peer(from, id, *request)
+            }
+            (Some(engine), frame @ PeerFrame::CatchupRequest { .. }) => {
+                engine.serve_catchup(from, frame)
+            }
+            (
+                Some(engine),
+                PeerFrame::Whole {
+                    stream,
+                    group,
+                    applied,
+                },
+            ) => engine.note_whole(from, &stream, &group, applied),
             (None, PeerFrame::Request { id, .. }) => {
                 let response = Box::new(Response::Error(ApiError::NOT_ENABLED));
-                self.context.network.send(from, PeerFrame::Response { id, response });
+                self.context
+                    .network
+                    .send(from, PeerFrame::Response { id, response });
             }
             (_, _) => {}
         }
@@ -152,16 +184,31 @@ impl Server {
             Some(engine) => engine.health_facts(),
             None => EngineFacts::Disabled(self.stopped_by()),
         };
-        health::evaluate(&ServerFacts { is_ready: !self.context.quit.is_cancelled(), engine }, options)
+        health::evaluate(
+            &ServerFacts {
+                is_ready: !self.context.quit.is_cancelled(),
+                engine,
+            },
+            options,
+        )
     }
 
     /// Tells of its health where it is not well.
     fn check_itself(&self) {
         let problems = self.health(&Options::default()).problems;
         if let Some((first, others)) = problems.split_first() {
-            let owner = [first.stream.as_deref(), first.consumer.as_deref()].into_iter().flatten().collect::<Vec<_>>();
-            let problem = [owner.join(" > "), first.error.clone()].join(" ").trim_start().to_owned();
-            self.context.events.tell(Event::Unhealthy { problem, n_others: others.len() });
+            let owner = [first.stream.as_deref(), first.consumer.as_deref()]
+                .into_iter()
+                .flatten()
+                .collect::<Vec<_>>();
+            let problem = [owner.join(" > "), first.error.clone()]
+                .join(" ")
+                .trim_start()
+                .to_owned();
+            self.context.events.tell(Event::Unhealthy {
+                problem,
+                n_others: others.len(),
+            });
         }
     }
 
@@ -189,7 +236,10 @@ impl Server {
             self.context.tasks.wait().await;
         };
         if timeout(SHUTDOWN_LIMIT, orderly).await.is_err() {
-            tracing::warn!("shutdown: {} tasks are left behind", self.context.tasks.n_running());
+            tracing::warn!(
+                "shutdown: {} tasks are left behind",
+                self.context.tasks.n_running()
+            );
         }
     }
 }
@@ -210,7 +260,9 @@ async fn deal_with_classes(server: Arc<Server>, mut received: mpsc::UnboundedRec
                 continue;
             }
         };
-        let Some(ClassError { source, error }) = error else { return };
+        let Some(ClassError { source, error }) = error else {
+            return;
+        };
         let class = error.class();
         let is_first = match class {
             ErrorClass::Space => !std::mem::replace(&mut out_of_space, true) || crate::mutant!(M68),
@@ -219,7 +271,9 @@ async fn deal_with_classes(server: Arc<Server>, mut received: mpsc::UnboundedRec
         if !is_first {
             continue;
         }
-        server.stopped_by.set(format!("{source}: {}", error.report()));
+        server
+            .stopped_by
+            .set(format!("{source}: {}", error.report()));
         context.events.tell(match class {
             ErrorClass::Space => Event::OutOfSpace { source },
             _ => Event::PermissionDenied { source },
@@ -227,7 +281,10 @@ async fn deal_with_classes(server: Arc<Server>, mut received: mpsc::UnboundedRec
         server.stop_engine().await;
         if class == ErrorClass::Permission && crate::mutant!(M69) {
             let folder = context.settings.folder.clone();
-            let _wiped = context.disk.run(&folder.clone(), move |vfs| vfs.remove_folder(&folder)).await;
+            let _wiped = context
+                .disk
+                .run(&folder.clone(), move |vfs| vfs.remove_folder(&folder))
+                .await;
         }
     }
 }

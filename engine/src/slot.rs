@@ -67,7 +67,9 @@ impl Default for Slot {
             state: Mutex::new(State::default()),
             n_present: watch::Sender::new(0),
         };
-        Self { shared: Arc::new(shared) }
+        Self {
+            shared: Arc::new(shared),
+        }
     }
 }
 
@@ -75,7 +77,11 @@ impl Slot {
     /// Registers a generation: makes its token, unless the entity is closed, and counts it. Waits while another is being
     /// stopped.
     pub async fn register(&self) -> Presence {
-        let exclusion = if crate::mutant!(M13) { None } else { Some(self.shared.handover.lock().await) };
+        let exclusion = if crate::mutant!(M13) {
+            None
+        } else {
+            Some(self.shared.handover.lock().await)
+        };
         let mut state = self.shared.state.lock();
         if (!state.is_closed || crate::mutant!(M12)) && state.token.is_none() {
             state.token = Some(Token::new());
@@ -84,7 +90,10 @@ impl Slot {
         drop(state);
         self.shared.n_present.send_modify(|count| *count += 1);
         drop(exclusion);
-        Presence { slot: self.clone(), entered: false }
+        Presence {
+            slot: self.clone(),
+            entered: false,
+        }
     }
 
     /// The token of the current generation, or one that was cancelled already where there is none. Never makes one.
@@ -108,11 +117,19 @@ impl Slot {
 
     /// Stops, and looks while nobody can register.
     async fn stop_then<T>(&self, look: impl FnOnce(&Self) -> T) -> T {
-        let exclusion = if crate::mutant!(M13) { None } else { Some(self.shared.handover.lock().await) };
+        let exclusion = if crate::mutant!(M13) {
+            None
+        } else {
+            Some(self.shared.handover.lock().await)
+        };
         let token = {
             let mut state = self.shared.state.lock();
             // One signal for all generations: it was given to the first one.
-            if crate::mutant!(M15) && state.generation > 1 { None } else { state.token.take() }
+            if crate::mutant!(M15) && state.generation > 1 {
+                None
+            } else {
+                state.token.take()
+            }
         };
         if let Some(token) = token {
             token.cancel();
@@ -128,7 +145,10 @@ impl Slot {
         let mut n_present = self.shared.n_present.subscribe();
         // The sender lives as long as this slot.
         let _empty = if crate::mutant!(M02) {
-            n_present.wait_for(|_| !self.shared.state.lock().is_running).await.map(|_| ())
+            n_present
+                .wait_for(|_| !self.shared.state.lock().is_running)
+                .await
+                .map(|_| ())
         } else {
             n_present.wait_for(|count| *count == 0).await.map(|_| ())
         };
@@ -155,7 +175,11 @@ impl Slot {
     pub fn status(&self) -> SlotStatus {
         let state = self.shared.state.lock();
         let count = *self.shared.n_present.borrow();
-        SlotStatus { running: state.is_running, generation: state.generation, count }
+        SlotStatus {
+            running: state.is_running,
+            generation: state.generation,
+            count,
+        }
     }
 
     /// Stops, and says how many were registered before anyone could come in between.
@@ -168,7 +192,10 @@ impl Slot {
     #[cfg(feature = "mutation")]
     pub fn hold(&self) -> Presence {
         self.shared.n_present.send_modify(|count| *count += 1);
-        Presence { slot: self.clone(), entered: false }
+        Presence {
+            slot: self.clone(),
+            entered: false,
+        }
     }
 }
 

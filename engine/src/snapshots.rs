@@ -66,7 +66,10 @@ impl Schedule {
         let longest = self.every.unwrap_or(TIMER_JITTER);
         let bound = u64::try_from(longest.as_millis()).unwrap_or(u64::MAX);
         let jitter = Duration::from_millis(self.random.below(bound));
-        self.due = Instant::now() + self.every.map_or_else(|| self.decisions.timer(jitter), |every| every + jitter);
+        self.due = Instant::now()
+            + self
+                .every
+                .map_or_else(|| self.decisions.timer(jitter), |every| every + jitter);
     }
 
     /// When the timer fires.

@@ -17,7 +17,11 @@ pub(crate) struct Throttle {
 
 impl Default for Throttle {
     fn default() -> Self {
-        Self { begun: Instant::now(), due_ms: AtomicU64::new(0), n_unsaid: AtomicU64::new(0) }
+        Self {
+            begun: Instant::now(),
+            due_ms: AtomicU64::new(0),
+            n_unsaid: AtomicU64::new(0),
+        }
     }
 }
 
@@ -30,7 +34,10 @@ impl Throttle {
         let next_ms = now_ms + millis(PAUSE);
         // Of several that come at once, one says it.
         let is_said = now_ms >= due_ms
-            && self.due_ms.compare_exchange(due_ms, next_ms, Ordering::Relaxed, Ordering::Relaxed).is_ok();
+            && self
+                .due_ms
+                .compare_exchange(due_ms, next_ms, Ordering::Relaxed, Ordering::Relaxed)
+                .is_ok();
         if !is_said {
             self.n_unsaid.fetch_add(1, Ordering::Relaxed);
             return None;
@@ -47,7 +54,10 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_warning_is_said_once_in_a_while_and_counted_meanwhile() {
         let throttle = Throttle::default();
-        assert_eq!([throttle.admit(), throttle.admit(), throttle.admit()], [Some(0), None, None]);
+        assert_eq!(
+            [throttle.admit(), throttle.admit(), throttle.admit()],
+            [Some(0), None, None]
+        );
         sleep(Duration::from_secs(9)).await;
         assert_eq!(throttle.admit(), None);
         sleep(Duration::from_secs(1)).await;

@@ -30,14 +30,32 @@ impl Cluster {
         }
         let port = free_ports();
         let mut command = Command::new(ENGINE);
-        command.args(["--log", "warn", "cluster", "--quick", "--restart", "--port", &port.to_string(), "--dir"]);
-        command.arg(&folder).stdout(Stdio::piped()).stderr(Stdio::null());
+        command.args([
+            "--log",
+            "warn",
+            "cluster",
+            "--quick",
+            "--restart",
+            "--port",
+            &port.to_string(),
+            "--dir",
+        ]);
+        command
+            .arg(&folder)
+            .stdout(Stdio::piped())
+            .stderr(Stdio::null());
         if let Some(mutation) = mutation {
             command.env("INTERLOCK_MUTATION", mutation);
         }
         let mut child = command.spawn().unwrap();
         let printed = lines_of(child.stdout.take().unwrap());
-        Self { child, printed, seen: Vec::new(), folder, port }
+        Self {
+            child,
+            printed,
+            seen: Vec::new(),
+            folder,
+            port,
+        }
     }
 
     /// Waits for a line that contains this text.
@@ -65,14 +83,21 @@ impl Cluster {
     /// A client's command, which must succeed: what it prints.
     #[track_caller]
     fn client(&self, args: &[&str]) -> String {
-        let servers: Vec<String> = (0..3).map(|node| format!("127.0.0.1:{}", self.port + node)).collect();
+        let servers: Vec<String> = (0..3)
+            .map(|node| format!("127.0.0.1:{}", self.port + node))
+            .collect();
         client(args, &servers.join(","))
     }
 
     /// The process of a server that leads a stream, and the server.
     fn leader_of(&mut self, stream: &str) -> (String, String) {
         let info = self.client(&["stream", "info", stream]);
-        let leader = info.lines().find_map(|line| line.strip_prefix("leader")).unwrap().trim().to_owned();
+        let leader = info
+            .lines()
+            .find_map(|line| line.strip_prefix("leader"))
+            .unwrap()
+            .trim()
+            .to_owned();
         let started = self.expect_line(&format!("{leader} runs as process "));
         (leader, started.rsplit(' ').next().unwrap().to_owned())
     }
@@ -91,10 +116,18 @@ impl Drop for Cluster {
 #[track_caller]
 fn client(args: &[&str], servers: &str) -> String {
     let mut command = Command::new(ENGINE);
-    command.args(["--log", "error"]).args(args).args(["--servers", servers]);
+    command
+        .args(["--log", "error"])
+        .args(args)
+        .args(["--servers", servers]);
     let output = command.output().unwrap();
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-    assert!(output.status.success(), "{args:?}: {}{}", text(&output.stdout), text(&output.stderr));
+    assert!(
+        output.status.success(),
+        "{args:?}: {}{}",
+        text(&output.stdout),
+        text(&output.stderr)
+    );
     text(&output.stdout)
 }
 
@@ -118,11 +151,23 @@ fn free_ports() -> u16 {
     let is_free = |port: u16| std::net::TcpListener::bind(("127.0.0.1", port)).is_ok();
     let spread = u16::try_from(std::process::id() % 40).unwrap() * 300 + call * 10;
     let mut candidates = (0..5_u16).map(|step| 20_000 + spread + step * 2);
-    candidates.find(|port| [0, 100, 200].iter().all(|above| (0..3).all(|node| is_free(port + above + node)))).unwrap()
+    candidates
+        .find(|port| {
+            [0, 100, 200]
+                .iter()
+                .all(|above| (0..3).all(|node| is_free(port + above + node)))
+        })
+        .unwrap()
 }
 
 fn kill(signal: &str, process: &str) {
-    assert!(Command::new("kill").args([signal, process]).status().unwrap().success());
+    assert!(
+        Command::new("kill")
+            .args([signal, process])
+            .status()
+            .unwrap()
+            .success()
+    );
 }
 
 #[test]
@@ -137,10 +182,17 @@ fn nothing_acknowledged_is_lost_when_the_leader_is_killed() {
     cluster.expect_line(&format!("{leader} was killed (signal 9)"));
     cluster.client(&["publish", "ORDERS", "--stream", "ORDERS", "--count", "1"]);
     let verified = cluster.client(&["get", "ORDERS", "--verify", "2000"]);
-    assert!(verified.starts_with("2000 messages are there, in order, each once"), "{verified}");
+    assert!(
+        verified.starts_with("2000 messages are there, in order, each once"),
+        "{verified}"
+    );
     assert!(verified.contains("1 more in the stream"), "{verified}");
-    let is_restart = |line: &str| line.starts_with(&format!("{leader} runs as")) && !line.ends_with(&process);
-    assert!(cluster.line_where(is_restart, LIMIT).is_some(), "{leader} is not started again");
+    let is_restart =
+        |line: &str| line.starts_with(&format!("{leader} runs as")) && !line.ends_with(&process);
+    assert!(
+        cluster.line_where(is_restart, LIMIT).is_some(),
+        "{leader} is not started again"
+    );
     let interrupt = cluster.child.id().to_string();
     kill("-INT", &interrupt);
     for server in ["s1", "s2", "s3"] {
@@ -153,7 +205,10 @@ fn nothing_acknowledged_is_lost_when_the_leader_is_killed() {
 #[test]
 fn s_106_a_cluster_gets_no_leader_when_listeners_wait_for_one() {
     let mut cluster = Cluster::start("listeners-wait", Some("M-117"));
-    assert_eq!(cluster.line_with("ready after", Duration::from_secs(5)), None);
+    assert_eq!(
+        cluster.line_with("ready after", Duration::from_secs(5)),
+        None
+    );
 }
 
 /// A server that stands alone, as a process.
@@ -166,12 +221,25 @@ impl Alone {
     fn start(folder: &Path, port: u16) -> Self {
         let clients = format!("127.0.0.1:{port}");
         let file = folder.join("engine.toml");
-        let listen =
-            format!("clients = '{clients}'\npeers = '127.0.0.1:{}'\nhttp = '127.0.0.1:{}'", port + 100, port + 200);
-        std::fs::write(&file, format!("server = 1\ndata = 'data'\n[listen]\n{listen}\n")).unwrap();
+        let listen = format!(
+            "clients = '{clients}'\npeers = '127.0.0.1:{}'\nhttp = '127.0.0.1:{}'",
+            port + 100,
+            port + 200
+        );
+        std::fs::write(
+            &file,
+            format!("server = 1\ndata = 'data'\n[listen]\n{listen}\n"),
+        )
+        .unwrap();
         let mut command = Command::new(ENGINE);
-        command.args(["--log", "warn", "serve", "--config"]).arg(&file).stderr(Stdio::null());
-        Self { child: command.spawn().unwrap(), clients }
+        command
+            .args(["--log", "warn", "serve", "--config"])
+            .arg(&file)
+            .stderr(Stdio::null());
+        Self {
+            child: command.spawn().unwrap(),
+            clients,
+        }
     }
 
     #[track_caller]
@@ -198,7 +266,10 @@ fn a_server_that_is_asked_to_end_ends_well_and_has_everything_after() {
     assert_eq!(first.terminate().code(), Some(0));
     let second = Alone::start(&folder, port);
     let verified = second.client(&["consume", "ORDERS", "--consumer", "C", "--verify", "500"]);
-    assert!(verified.starts_with("500 messages came, in order, each once"), "{verified}");
+    assert!(
+        verified.starts_with("500 messages came, in order, each once"),
+        "{verified}"
+    );
     assert_eq!(second.client(&["stream", "ls"]), "ORDERS\n");
     assert_eq!(second.terminate().code(), Some(0));
 }
@@ -208,10 +279,20 @@ fn a_configuration_error_names_the_file_and_the_key() {
     let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR"));
     let file = folder.join("bad-engine.toml");
     std::fs::write(&file, "server = 1\ndata = 'd'\nclutser = 'x'\n").unwrap();
-    let output = Command::new(ENGINE).arg("serve").arg("--config").arg(&file).output().unwrap();
+    let output = Command::new(ENGINE)
+        .arg("serve")
+        .arg("--config")
+        .arg(&file)
+        .output()
+        .unwrap();
     let error = String::from_utf8(output.stderr).unwrap();
     assert_eq!(output.status.code(), Some(1));
-    for part in ["error: ", "bad-engine.toml", "line 3", "did you mean `cluster`?"] {
+    for part in [
+        "error: ",
+        "bad-engine.toml",
+        "line 3",
+        "did you mean `cluster`?",
+    ] {
         assert!(error.contains(part), "{part:?} is missing in: {error}");
     }
 }

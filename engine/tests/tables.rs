@@ -12,7 +12,12 @@ use interlock_engine::mutation::{MISSED, Mutation};
 /// Set, it has the pages written.
 const BLESS: &str = "INTERLOCK_BLESS";
 /// Pages whose last column says where the source cites the row.
-const CITED: &[&str] = &["orderings.md", "gaps.md", "invariants.md", "write-errors.md"];
+const CITED: &[&str] = &[
+    "orderings.md",
+    "gaps.md",
+    "invariants.md",
+    "write-errors.md",
+];
 /// Files whose own tests make ids up.
 const OF_TABLES: &[&str] = &[
     "engine/src/mutation/catalogue.rs",
@@ -22,7 +27,10 @@ const OF_TABLES: &[&str] = &[
 ];
 
 fn root() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().to_owned()
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+        .parent()
+        .unwrap()
+        .to_owned()
 }
 
 fn docs() -> PathBuf {
@@ -43,7 +51,11 @@ fn sources(folder: &str) -> BTreeMap<String, String> {
             if path.is_dir() {
                 folders.push(path);
             } else if path.extension().is_some_and(|extension| extension == "rs") {
-                let name = path.strip_prefix(root()).unwrap().to_string_lossy().into_owned();
+                let name = path
+                    .strip_prefix(root())
+                    .unwrap()
+                    .to_string_lossy()
+                    .into_owned();
                 files.insert(name, std::fs::read_to_string(path).unwrap());
             }
         }
@@ -54,23 +66,34 @@ fn sources(folder: &str) -> BTreeMap<String, String> {
 /// Whether a text has this id, and not only a longer one.
 fn cites(text: &str, id: &str) -> bool {
     let is_part = |c: Option<char>| c.is_some_and(|c| c.is_alphanumeric() || c == '-');
-    text.match_indices(id)
-        .any(|(at, _)| !is_part(text[..at].chars().next_back()) && !is_part(text[at + id.len()..].chars().next()))
+    text.match_indices(id).any(|(at, _)| {
+        !is_part(text[..at].chars().next_back()) && !is_part(text[at + id.len()..].chars().next())
+    })
 }
 
 /// `a, b` with each in backticks; a dash where there is none.
 fn listed<'a>(names: impl IntoIterator<Item = &'a str>) -> String {
     let names: Vec<String> = names.into_iter().map(|name| format!("`{name}`")).collect();
-    if names.is_empty() { "–".to_owned() } else { names.join(", ") }
+    if names.is_empty() {
+        "–".to_owned()
+    } else {
+        names.join(", ")
+    }
 }
 
 /// Files that have something.
 fn files_with(sources: &BTreeMap<String, String>, has: impl Fn(&str) -> bool) -> Vec<&str> {
-    sources.iter().filter(|(_, text)| has(text)).map(|(name, _)| name.as_str()).collect()
+    sources
+        .iter()
+        .filter(|(_, text)| has(text))
+        .map(|(name, _)| name.as_str())
+        .collect()
 }
 
 fn cells(line: &str) -> Vec<&str> {
-    let inner = line.strip_prefix("| ").and_then(|line| line.strip_suffix(" |"));
+    let inner = line
+        .strip_prefix("| ")
+        .and_then(|line| line.strip_suffix(" |"));
     inner.map_or_else(Vec::new, |inner| inner.split(" | ").collect())
 }
 
@@ -81,10 +104,16 @@ fn row(cells: &[&str]) -> String {
 /// Whether a word is an id of a kind that has tables: `S-45b`, `O-14`, `G-2`, `M-101`, `I-S21`, `W7`.
 fn is_id(word: &str) -> bool {
     let numbered = |kind: &&str| word.strip_prefix(*kind);
-    let Some(number) = ["I-S", "I-L", "S-", "O-", "G-", "M-", "W"].iter().find_map(numbered) else { return false };
+    let Some(number) = ["I-S", "I-L", "S-", "O-", "G-", "M-", "W"]
+        .iter()
+        .find_map(numbered)
+    else {
+        return false;
+    };
     let digits = number.trim_end_matches(|c: char| c.is_ascii_lowercase());
     let is_scenario = word.starts_with("S-");
-    let is_number = digits.len() > usize::from(is_scenario) && digits.chars().all(|c| c.is_ascii_digit());
+    let is_number =
+        digits.len() > usize::from(is_scenario) && digits.chars().all(|c| c.is_ascii_digit());
     is_number && number.len() - digits.len() <= usize::from(is_scenario)
 }
 
@@ -93,7 +122,10 @@ fn rows() -> BTreeSet<String> {
     let mut ids = BTreeSet::new();
     for entry in std::fs::read_dir(docs()).unwrap() {
         let text = std::fs::read_to_string(entry.unwrap().path()).unwrap();
-        let firsts = text.lines().filter_map(|line| cells(line).first().copied()).filter(|cell| is_id(cell));
+        let firsts = text
+            .lines()
+            .filter_map(|line| cells(line).first().copied())
+            .filter(|cell| is_id(cell));
         ids.extend(firsts.map(str::to_owned));
     }
     ids
@@ -101,17 +133,26 @@ fn rows() -> BTreeSet<String> {
 
 fn ids_in(text: &str) -> BTreeSet<String> {
     let words = text.split(|c: char| !(c.is_alphanumeric() || c == '-'));
-    words.filter(|word| is_id(word)).map(str::to_owned).collect()
+    words
+        .filter(|word| is_id(word))
+        .map(str::to_owned)
+        .collect()
 }
 
 /// A page with its columns and tables written from the source.
 fn current(name: &str) -> String {
     let text = page(name);
     match name {
-        "mutations.md" => with_table(&with_table(&text, "| id |", &mutations()), "| named |", &missed()),
+        "mutations.md" => with_table(
+            &with_table(&text, "| id |", &mutations()),
+            "| named |",
+            &missed(),
+        ),
         "hooks.md" => with_table(&text, "| point |", &points()),
         "constants.md" => with_rows(&text, |cells| {
-            let [constant, file, _, bounds] = cells else { return None };
+            let [constant, file, _, bounds] = cells else {
+                return None;
+            };
             let value = constant_of(file.trim_matches('`'), constant.trim_matches('`'))?;
             Some(row(&[constant, file, &format!("`{value}`"), bounds]))
         }),
@@ -135,14 +176,20 @@ fn current(name: &str) -> String {
 
 /// Invariants are looked at by tests too.
 fn sources_of_tests(name: &str) -> BTreeMap<String, String> {
-    let mut tests = if name == "invariants.md" { sources("engine/tests") } else { BTreeMap::new() };
+    let mut tests = if name == "invariants.md" {
+        sources("engine/tests")
+    } else {
+        BTreeMap::new()
+    };
     tests.retain(|name, _| !OF_TABLES.contains(&name.as_str()));
     tests
 }
 
 /// A page with each row replaced for which there is another one.
 fn with_rows(text: &str, other: impl Fn(&[&str]) -> Option<String>) -> String {
-    let lines = text.lines().map(|line| other(&cells(line)).unwrap_or_else(|| line.to_owned()));
+    let lines = text
+        .lines()
+        .map(|line| other(&cells(line)).unwrap_or_else(|| line.to_owned()));
     lines.collect::<Vec<_>>().join("\n") + "\n"
 }
 
@@ -150,7 +197,11 @@ fn with_rows(text: &str, other: impl Fn(&[&str]) -> Option<String>) -> String {
 fn with_table(text: &str, head: &str, rows: &[String]) -> String {
     let (mut lines, mut is_inside) = (Vec::new(), false);
     for line in text.lines() {
-        is_inside = if is_inside { line.starts_with('|') } else { line.starts_with(head) };
+        is_inside = if is_inside {
+            line.starts_with('|')
+        } else {
+            line.starts_with(head)
+        };
         let is_head = line.starts_with(head) || line.starts_with("| ---");
         if !is_inside || is_head {
             lines.push(line);
@@ -174,7 +225,10 @@ fn mutations() -> Vec<String> {
 }
 
 fn missed() -> Vec<String> {
-    MISSED.iter().map(|(bug, scenario, why)| row(&[scenario, bug.id(), why])).collect()
+    MISSED
+        .iter()
+        .map(|(bug, scenario, why)| row(&[scenario, bug.id(), why]))
+        .collect()
 }
 
 /// The named points, with the tests that know of them.
@@ -185,7 +239,11 @@ fn points() -> Vec<String> {
     let mut names = BTreeSet::new();
     for text in sources.values() {
         for call in ["failpoint!(\"", "reach!(self, \""] {
-            names.extend(text.split(call).skip(1).filter_map(|rest| rest.split('"').next()));
+            names.extend(
+                text.split(call)
+                    .skip(1)
+                    .filter_map(|rest| rest.split('"').next()),
+            );
         }
     }
     let of = |name: &&str| {
@@ -207,11 +265,17 @@ fn constant_of(file: &str, constant: &str) -> Option<String> {
 /// What this server, 1, does about a change.
 fn steps_of(change: &str) -> Option<String> {
     let group = |name: &str, peers: &[u64]| {
-        RaftGroup::fresh(GroupName::new(name), peers.iter().copied().map(ServerId).collect())
+        RaftGroup::fresh(
+            GroupName::new(name),
+            peers.iter().copied().map(ServerId).collect(),
+        )
     };
     let (one, three) = (group("a", &[1]), group("a", &[1, 2, 3]));
     let (next_one, next_three) = (group("b", &[1]), group("b", &[1, 2, 3]));
-    let founded = RaftGroup { founders: vec![ServerId(1)], ..three.clone() };
+    let founded = RaftGroup {
+        founders: vec![ServerId(1)],
+        ..three.clone()
+    };
     let elsewhere = group("a", &[2, 3, 4]);
     let at = |group, created_ns| Some(Placement { group, created_ns });
     let (old, new, exists) = match change {
@@ -230,7 +294,11 @@ fn steps_of(change: &str) -> Option<String> {
     };
     let steps = plan(ServerId(1), old, new, exists);
     let words: Vec<String> = steps.iter().map(|step| format!("{step:?}")).collect();
-    Some(if words.is_empty() { "none".to_owned() } else { words.join(" → ") })
+    Some(if words.is_empty() {
+        "none".to_owned()
+    } else {
+        words.join(" → ")
+    })
 }
 
 #[test]
@@ -243,7 +311,10 @@ fn the_pages_are_those_of_the_source() {
             continue;
         }
         let n_lines = (text.lines().count(), current.lines().count());
-        let stale = text.lines().zip(current.lines()).find(|(old, new)| old != new);
+        let stale = text
+            .lines()
+            .zip(current.lines())
+            .find(|(old, new)| old != new);
         let how = "run `INTERLOCK_BLESS=1 cargo test -p interlock-engine --test tables` and read what changes";
         assert_eq!(stale, None, "{name}: {how}");
         assert_eq!(n_lines.0, n_lines.1, "{name}: {how}");
@@ -258,10 +329,17 @@ fn no_column_from_the_source_is_empty() {
             let cells = cells(line);
             cells.first().is_some_and(|id| is_id(id)) && cells.last() == Some(&"–")
         };
-        text.lines().filter(is_empty).map(|line| cells(line)[0].to_owned()).collect::<Vec<_>>()
+        text.lines()
+            .filter(is_empty)
+            .map(|line| cells(line)[0].to_owned())
+            .collect::<Vec<_>>()
     };
     for name in ["orderings.md", "gaps.md", "write-errors.md"] {
-        assert_eq!(with_dash(name), Vec::<String>::new(), "{name}: rows that no source file cites");
+        assert_eq!(
+            with_dash(name),
+            Vec::<String>::new(),
+            "{name}: rows that no source file cites"
+        );
     }
 }
 
@@ -275,10 +353,21 @@ fn an_id_that_is_cited_has_a_row() {
     files.append(&mut sources("engine/tests"));
     for entry in std::fs::read_dir(docs()).unwrap() {
         let path = entry.unwrap().path();
-        files.insert(path.to_string_lossy().into_owned(), std::fs::read_to_string(&path).unwrap());
+        files.insert(
+            path.to_string_lossy().into_owned(),
+            std::fs::read_to_string(&path).unwrap(),
+        );
     }
-    for (name, text) in files.iter().filter(|(name, _)| !OF_TABLES.contains(&name.as_str())) {
-        dangling.extend(ids_in(text).into_iter().filter(|id| !rows.contains(id)).map(|id| format!("{name}: {id}")));
+    for (name, text) in files
+        .iter()
+        .filter(|(name, _)| !OF_TABLES.contains(&name.as_str()))
+    {
+        dangling.extend(
+            ids_in(text)
+                .into_iter()
+                .filter(|id| !rows.contains(id))
+                .map(|id| format!("{name}: {id}")),
+        );
     }
     assert_eq!(dangling, Vec::<String>::new());
 }
@@ -289,14 +378,21 @@ fn a_file_that_a_page_names_is_there() {
     for entry in std::fs::read_dir(docs()).unwrap() {
         let path = entry.unwrap().path();
         let text = std::fs::read_to_string(&path).unwrap();
-        let named = text.split('`').skip(1).step_by(2).filter(|code| is_path(code));
+        let named = text
+            .split('`')
+            .skip(1)
+            .step_by(2)
+            .filter(|code| is_path(code));
         let missing: Vec<&str> = named.filter(|code| !root.join(code).exists()).collect();
         assert_eq!(missing, Vec::<&str>::new(), "{}", path.display());
     }
 }
 
 fn is_path(code: &str) -> bool {
-    ["engine/", "tests/", "sync/"].iter().any(|folder| code.starts_with(folder)) && !code.contains([' ', '*', '<'])
+    ["engine/", "tests/", "sync/"]
+        .iter()
+        .any(|folder| code.starts_with(folder))
+        && !code.contains([' ', '*', '<'])
 }
 
 #[test]

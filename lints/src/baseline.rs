@@ -47,13 +47,17 @@ pub struct BaselineEntry {
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BaselineError {
     /// A merge was left unfinished, at this line.
-    #[error("line {0} is a mark of a merge conflict: remove the marks and keep the lines of both sides")]
+    #[error(
+        "line {0} is a mark of a merge conflict: remove the marks and keep the lines of both sides"
+    )]
     Conflict(usize),
     /// The header is missing.
     #[error("it lacks the line `{HEADER}{FORMAT}`, so it is no baseline")]
     NoHeader,
     /// Another version of the tool wrote it in another form.
-    #[error("it has format {0}, and this version reads format {FORMAT}: install the version that wrote it")]
+    #[error(
+        "it has format {0}, and this version reads format {FORMAT}: install the version that wrote it"
+    )]
     Format(String),
     /// This line is no entry.
     #[error("line {0} is not `FINGERPRINT LINT LEVEL FUNCTIONS SUBJECTS`")]
@@ -67,15 +71,24 @@ impl Baseline {
     /// An entry for each finding of [`crate::run_by_place`], in their order.
     #[must_use]
     pub fn of(workspace: &Workspace, findings: &[Finding]) -> Baseline {
-        let by_path: BTreeMap<&str, &Function> =
-            workspace.functions().iter().map(|own| (own.path.as_str(), own)).collect();
+        let by_path: BTreeMap<&str, &Function> = workspace
+            .functions()
+            .iter()
+            .map(|own| (own.path.as_str(), own))
+            .collect();
         let digest = |item: &str| {
             let function = by_path.get(item)?;
-            let tokens = workspace.digest_text(Span { range: function.body_range?, ..function.span });
+            let tokens = workspace.digest_text(Span {
+                range: function.body_range?,
+                ..function.span
+            });
             Some(fingerprint(&mut BTreeMap::new(), &tokens))
         };
         let all: BTreeSet<&str> = findings.iter().flat_map(functions).collect();
-        let bodies: BTreeMap<&str, String> = all.into_iter().filter_map(|item| Some((item, digest(item)?))).collect();
+        let bodies: BTreeMap<&str, String> = all
+            .into_iter()
+            .filter_map(|item| Some((item, digest(item)?)))
+            .collect();
         let mut seen = BTreeMap::new();
         let entry = |finding: &Finding| BaselineEntry {
             fingerprint: fingerprint(&mut seen, &identity(workspace, finding)),
@@ -83,15 +96,26 @@ impl Baseline {
             level: finding.level,
             functions: functions(finding).into_iter().map(as_word).collect(),
             subjects: match finding.locks.as_slice() {
-                [] => {
-                    finding.message.split('`').nth(1).map(as_word).into_iter().filter(|name| !name.is_empty()).collect()
-                }
+                [] => finding
+                    .message
+                    .split('`')
+                    .nth(1)
+                    .map(as_word)
+                    .into_iter()
+                    .filter(|name| !name.is_empty())
+                    .collect(),
                 locks => locks.iter().map(|lock| as_word(lock)).collect(),
             },
             line: line_of(workspace, finding.primary.span).trim().to_owned(),
-            bodies: functions(finding).into_iter().filter_map(|item| bodies.get(item).cloned()).collect(),
+            bodies: functions(finding)
+                .into_iter()
+                .filter_map(|item| bodies.get(item).cloned())
+                .collect(),
         };
-        let locks = workspace.lock_classes().into_iter().map(|class| as_word(&class.to_string()));
+        let locks = workspace
+            .lock_classes()
+            .into_iter()
+            .map(|class| as_word(&class.to_string()));
         let declared = by_path.keys().copied().map(as_word).chain(locks).collect();
         Baseline {
             version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -105,22 +129,37 @@ impl Baseline {
     /// # Errors
     /// At the first line that is wrong.
     pub fn parse(text: &str) -> Result<Baseline, BaselineError> {
-        let lines = || (1..).zip(text.lines().map(str::trim)).filter(|(_, line)| !line.is_empty());
-        let is_mark =
-            |line: &str| ["<<<<<<<", "=======", ">>>>>>>", "|||||||"].iter().any(|mark| line.starts_with(mark));
+        let lines = || {
+            (1..)
+                .zip(text.lines().map(str::trim))
+                .filter(|(_, line)| !line.is_empty())
+        };
+        let is_mark = |line: &str| {
+            ["<<<<<<<", "=======", ">>>>>>>", "|||||||"]
+                .iter()
+                .any(|mark| line.starts_with(mark))
+        };
         if let Some((number, _)) = lines().find(|(_, line)| is_mark(line)) {
             return Err(BaselineError::Conflict(number));
         }
-        let header = lines().find_map(|(_, line)| Some(line.to_lowercase().strip_prefix(HEADER)?.to_owned()));
+        let header = lines()
+            .find_map(|(_, line)| Some(line.to_lowercase().strip_prefix(HEADER)?.to_owned()));
         let header = header.ok_or(BaselineError::NoHeader)?;
-        let (format, version) = header.split_once(", written by ").unwrap_or((&header, "an unknown version"));
+        let (format, version) = header
+            .split_once(", written by ")
+            .unwrap_or((&header, "an unknown version"));
         if format != FORMAT {
             return Err(BaselineError::Format(format.to_owned()));
         }
         let entries = lines().filter(|(_, line)| !line.starts_with('#'));
-        let entries = entries.map(|(number, line)| BaselineEntry::parse(line).ok_or(BaselineError::Entry(number)));
+        let entries = entries
+            .map(|(number, line)| BaselineEntry::parse(line).ok_or(BaselineError::Entry(number)));
         let entries: BTreeSet<BaselineEntry> = entries.collect::<Result<_, _>>()?;
-        Ok(Baseline { version: version.to_owned(), entries: entries.into_iter().collect(), declared: BTreeSet::new() })
+        Ok(Baseline {
+            version: version.to_owned(),
+            entries: entries.into_iter().collect(),
+            declared: BTreeSet::new(),
+        })
     }
 
     /// For each entry of a later run, the position of the entry that it was here.
@@ -131,8 +170,9 @@ impl Baseline {
     #[must_use]
     pub fn positions_of(&self, later: &Baseline) -> Vec<Option<usize>> {
         let is_gone = |old: &str| !later.declared.contains(old);
-        let is_same =
-            |old: &str, new: &str| old == new || (without_modules(old) == without_modules(new) && is_gone(old));
+        let is_same = |old: &str, new: &str| {
+            old == new || (without_modules(old) == without_modules(new) && is_gone(old))
+        };
         let has_names = |old: &BaselineEntry, new: &BaselineEntry| {
             old.covers(&old.functions, &new.functions, &is_same)
                 && old.covers(&old.subjects, &new.subjects, &|old, new| {
@@ -141,7 +181,9 @@ impl Baseline {
         };
         let tests: [&Likeness<'_>; 4] = [
             &|old, new| old.line == new.line && has_names(old, new),
-            &|old, new| old.fingerprint == new.fingerprint && old.functions.len() >= new.functions.len(),
+            &|old, new| {
+                old.fingerprint == new.fingerprint && old.functions.len() >= new.functions.len()
+            },
             &|old, new| !old.functions.is_empty() && has_names(old, new),
             &|old, new| {
                 old.functions.iter().any(|own| is_gone(own))
@@ -149,13 +191,20 @@ impl Baseline {
                     && old.covers(&old.bodies, &new.bodies, &str::eq)
             },
         ];
-        let (mut free, mut found) = (BTreeSet::from_iter(0..self.entries.len()), vec![None; later.entries.len()]);
+        let (mut free, mut found) = (
+            BTreeSet::from_iter(0..self.entries.len()),
+            vec![None; later.entries.len()],
+        );
         for is_like in tests {
-            for (entry, position) in later.entries.iter().zip(&mut found).filter(|(_, position)| position.is_none()) {
-                *position = free
-                    .iter()
-                    .copied()
-                    .find(|at| is_like(&self.entries[*at], entry) && self.entries[*at].lint == entry.lint);
+            for (entry, position) in later
+                .entries
+                .iter()
+                .zip(&mut found)
+                .filter(|(_, position)| position.is_none())
+            {
+                *position = free.iter().copied().find(|at| {
+                    is_like(&self.entries[*at], entry) && self.entries[*at].lint == entry.lint
+                });
                 if let Some(at) = position.filter(|_| !entry.is_ring()) {
                     free.remove(&at);
                 }
@@ -167,46 +216,76 @@ impl Baseline {
     /// True if the workspace that it was made of has all functions of an entry.
     #[must_use]
     pub fn has_functions_of(&self, entry: &BaselineEntry) -> bool {
-        entry.functions.iter().all(|function| self.declared.contains(function))
+        entry
+            .functions
+            .iter()
+            .all(|function| self.declared.contains(function))
     }
 
     /// True if an earlier ring is part of one here.
     #[must_use]
     pub fn has_ring(&self, ring: &BaselineEntry) -> bool {
         ring.is_ring()
-            && self.entries.iter().any(|own| own.is_ring() && own.covers(&own.subjects, &ring.subjects, &str::eq))
+            && self
+                .entries
+                .iter()
+                .any(|own| own.is_ring() && own.covers(&own.subjects, &ring.subjects, &str::eq))
     }
 
     /// Moves a finding about a ring that has grown to the first function that is new in it, and names these.
     pub fn point_to_new_places(&self, finding: &mut Finding) {
         let is_part = |own: &&BaselineEntry| {
-            own.is_ring() && finding.locks.iter().any(|lock| own.subjects.contains(&as_word(lock)))
+            own.is_ring()
+                && finding
+                    .locks
+                    .iter()
+                    .any(|lock| own.subjects.contains(&as_word(lock)))
         };
-        let known: Vec<&String> = self.entries.iter().filter(is_part).flat_map(|own| &own.functions).collect();
-        let new: Vec<&Step> = holders(finding).filter(|step| !known.contains(&&as_word(step.item()))).collect();
-        let Some(first) = new.first().filter(|_| !known.is_empty()) else { return };
+        let known: Vec<&String> = self
+            .entries
+            .iter()
+            .filter(is_part)
+            .flat_map(|own| &own.functions)
+            .collect();
+        let new: Vec<&Step> = holders(finding)
+            .filter(|step| !known.contains(&&as_word(step.item())))
+            .collect();
+        let Some(first) = new.first().filter(|_| !known.is_empty()) else {
+            return;
+        };
         let names: BTreeSet<&str> = new.iter().map(|step| step.item()).collect();
-        let message =
-            format!("{}; new in this ring or one beside it: `{}`", finding.message, Vec::from_iter(names).join("`, `"));
+        let message = format!(
+            "{}; new in this ring or one beside it: `{}`",
+            finding.message,
+            Vec::from_iter(names).join("`, `")
+        );
         (finding.primary, finding.message) = (first.place.clone(), message);
     }
 }
 
 impl BaselineEntry {
     fn parse(line: &str) -> Option<BaselineEntry> {
-        let [fingerprint, lint, level, functions, subjects] = line.split_whitespace().collect::<Vec<_>>()[..] else {
+        let [fingerprint, lint, level, functions, subjects] =
+            line.split_whitespace().collect::<Vec<_>>()[..]
+        else {
             return None;
         };
-        let names = |list: &str| list.split(',').filter(|name| !matches!(*name, "" | "-")).map(str::to_owned).collect();
-        (fingerprint.len() == 32 && fingerprint.bytes().all(|byte| byte.is_ascii_hexdigit())).then_some(BaselineEntry {
-            fingerprint: fingerprint.to_lowercase(),
-            lint: normalised_id(lint),
-            level: Level::of_name(level)?,
-            functions: names(functions),
-            subjects: names(subjects),
-            bodies: Vec::new(),
-            line: String::new(),
-        })
+        let names = |list: &str| {
+            list.split(',')
+                .filter(|name| !matches!(*name, "" | "-"))
+                .map(str::to_owned)
+                .collect()
+        };
+        (fingerprint.len() == 32 && fingerprint.bytes().all(|byte| byte.is_ascii_hexdigit()))
+            .then_some(BaselineEntry {
+                fingerprint: fingerprint.to_lowercase(),
+                lint: normalised_id(lint),
+                level: Level::of_name(level)?,
+                functions: names(functions),
+                subjects: names(subjects),
+                bodies: Vec::new(),
+                line: String::new(),
+            })
     }
 
     fn is_ring(&self) -> bool {
@@ -217,8 +296,10 @@ impl BaselineEntry {
     fn covers(&self, old: &[String], new: &[String], is_same: &dyn Fn(&str, &str) -> bool) -> bool {
         let mut left: Vec<&String> = old.iter().collect();
         let take = |name: &String| {
-            let at =
-                left.iter().position(|own| *own == name).or_else(|| left.iter().position(|own| is_same(own, name)));
+            let at = left
+                .iter()
+                .position(|own| *own == name)
+                .or_else(|| left.iter().position(|own| is_same(own, name)));
             at.map(|at| left.swap_remove(at)).is_some()
         };
         (self.is_ring() || old.len() == new.len()) && new.iter().all(take)
@@ -228,11 +309,28 @@ impl BaselineEntry {
 impl fmt::Display for Baseline {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{HEADER}{FORMAT}, written by {}", self.version)?;
-        let list = |names: &[String]| if names.is_empty() { "-".to_owned() } else { names.join(",") };
-        for BaselineEntry { fingerprint, lint, level, functions, subjects, .. } in
-            self.entries.iter().collect::<BTreeSet<_>>()
+        let list = |names: &[String]| {
+            if names.is_empty() {
+                "-".to_owned()
+            } else {
+                names.join(",")
+            }
+        };
+        for BaselineEntry {
+            fingerprint,
+            lint,
+            level,
+            functions,
+            subjects,
+            ..
+        } in self.entries.iter().collect::<BTreeSet<_>>()
         {
-            writeln!(f, "{fingerprint} {lint} {level} {} {}", list(functions), list(subjects))?;
+            writeln!(
+                f,
+                "{fingerprint} {lint} {level} {} {}",
+                list(functions),
+                list(subjects)
+            )?;
         }
         Ok(())
     }
@@ -242,7 +340,14 @@ impl fmt::Display for Baseline {
 fn functions(finding: &Finding) -> Vec<&str> {
     let mut items: Vec<&str> = holders(finding).map(Step::item).collect();
     if items.is_empty() {
-        items.extend(finding.steps.first().map(Step::item).into_iter().chain([finding.primary.item.as_str()]));
+        items.extend(
+            finding
+                .steps
+                .first()
+                .map(Step::item)
+                .into_iter()
+                .chain([finding.primary.item.as_str()]),
+        );
         items.dedup();
     }
     items.retain(|item| !item.is_empty());
@@ -250,11 +355,19 @@ fn functions(finding: &Finding) -> Vec<&str> {
 }
 
 fn holders(finding: &Finding) -> impl Iterator<Item = &Step> {
-    finding.steps.iter().filter(|step| step.holds() || step.is_further_holder())
+    finding
+        .steps
+        .iter()
+        .filter(|step| step.holds() || step.is_further_holder())
 }
 
 fn line_of(workspace: &Workspace, span: Span) -> &str {
-    workspace.file(span.file).text().lines().nth(span.range.start.line.saturating_sub(1) as usize).unwrap_or_default()
+    workspace
+        .file(span.file)
+        .text()
+        .lines()
+        .nth(span.range.start.line.saturating_sub(1) as usize)
+        .unwrap_or_default()
 }
 
 /// A path from its first type on, or its last segment.
@@ -267,7 +380,10 @@ fn without_modules(path: &str) -> &str {
 
 /// A name without the blanks and commas that separate the parts of a line.
 fn as_word(name: &str) -> String {
-    name.replace(|c: char| !c.is_alphanumeric() && !"_:[]()<>#".contains(c), "_")
+    name.replace(
+        |c: char| !c.is_alphanumeric() && !"_:[]()<>#".contains(c),
+        "_",
+    )
 }
 
 #[cfg(test)]
@@ -288,7 +404,18 @@ mod tests {
         let (mut random, mut n_read) = (SmallRng::seed_from_u64(1), 0);
         for _ in 0..2000 {
             let (mut text, at) = (whole.clone(), random.gen_range(0..whole.len() - 2));
-            let piece = ["", " ", "\n", "\r\n", ",", "#", "é", "F", "-", "\n=======\n"][random.gen_range(0..10)];
+            let piece = [
+                "",
+                " ",
+                "\n",
+                "\r\n",
+                ",",
+                "#",
+                "é",
+                "F",
+                "-",
+                "\n=======\n",
+            ][random.gen_range(0..10)];
             text.replace_range(at..at + random.gen_range(0..3), piece);
             if let Ok(read) = Baseline::parse(&text) {
                 assert_eq!(Baseline::parse(&read.to_string()), Ok(read), "{text}");

@@ -21,14 +21,24 @@ pub(crate) fn cut(findings: Vec<Finding>) -> (Vec<Finding>, Vec<String>) {
     let is_assumed = |finding: &&Finding| matches!(finding.certainty, Certainty::Assumed(_));
     let certain = findings.iter().filter(|finding| !is_assumed(finding));
     for finding in certain.chain(findings.iter().filter(is_assumed)) {
-        holders.entry(key(finding)).or_default().add(holder(finding));
+        holders
+            .entry(key(finding))
+            .or_default()
+            .add(holder(finding));
     }
-    let is_told = |finding: &Finding| finding.locks.is_empty() || holders[&key(finding)].told.contains(holder(finding));
+    let is_told = |finding: &Finding| {
+        finding.locks.is_empty() || holders[&key(finding)].told.contains(holder(finding))
+    };
     let kept = findings.into_iter().filter(is_told).collect();
-    let cut = holders.iter().filter(|((_, locks), holders)| !locks.is_empty() && !holders.others.is_empty());
+    let cut = holders
+        .iter()
+        .filter(|((_, locks), holders)| !locks.is_empty() && !holders.others.is_empty());
     let notes = cut.map(|((lint, locks), holders)| {
         let (n_told, n_others) = (holders.told.len(), holders.others.len());
-        format!("`{lint}` tells of {n_told} functions that hold `{}`, and not of {n_others} others", locks.join("`, `"))
+        format!(
+            "`{lint}` tells of {n_told} functions that hold `{}`, and not of {n_others} others",
+            locks.join("`, `")
+        )
     });
     (kept, notes.collect())
 }
@@ -36,7 +46,11 @@ pub(crate) fn cut(findings: Vec<Finding>) -> (Vec<Finding>, Vec<String>) {
 impl Holders {
     fn add(&mut self, function: &str) {
         let is_told = self.told.len() < MAX_FUNCTIONS || self.told.contains(function);
-        let functions = if is_told { &mut self.told } else { &mut self.others };
+        let functions = if is_told {
+            &mut self.told
+        } else {
+            &mut self.others
+        };
         functions.insert(function.to_owned());
     }
 }
@@ -47,5 +61,8 @@ fn key(finding: &Finding) -> (&'static str, Vec<String>) {
 
 /// The function that holds the locks.
 fn holder(finding: &Finding) -> &str {
-    finding.steps.first().map_or(&finding.primary.item, |step| &step.place.item)
+    finding
+        .steps
+        .first()
+        .map_or(&finding.primary.item, |step| &step.place.item)
 }

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use interlock_source::{
-    Acquisition, Beside, Body, BodyKind, Effect, Held, Keys, LockClass, LockFamily, LockRef, Mode, Point, PointKind,
-    Root, Span, Wait,
+    Acquisition, Beside, Body, BodyKind, Effect, Held, Keys, LockClass, LockFamily, LockRef, Mode,
+    Point, PointKind, Root, Span, Wait,
 };
 
 use crate::finding::place;
@@ -17,13 +17,29 @@ const ASSUMED: &str = "two callers give keys that both have, in different orders
 pub(crate) fn findings(context: &LintContext<'_>) -> Vec<Finding> {
     let mut found = Vec::new();
     let mut seen: BTreeSet<(Span, Span)> = BTreeSet::new();
-    for (body, point) in context.points().filter(|(body, point)| point.in_loop && !body.is_test) {
-        let kept = point.held.iter().filter(|held| may_wait(&held.acquisition) && !is_gated(point, held));
+    for (body, point) in context
+        .points()
+        .filter(|(body, point)| point.in_loop && !body.is_test)
+    {
+        let kept = point
+            .held
+            .iter()
+            .filter(|held| may_wait(&held.acquisition) && !is_gated(point, held));
         for held in kept {
-            let again = context.workspace.effects(body, point).into_iter().find(|effect| is_same_place(held, effect));
-            let Some(effect) = again.filter(|_| seen.insert((point.span, held.acquisition.span))) else { continue };
+            let again = context
+                .workspace
+                .effects(body, point)
+                .into_iter()
+                .find(|effect| is_same_place(held, effect));
+            let Some(effect) = again.filter(|_| seen.insert((point.span, held.acquisition.span)))
+            else {
+                continue;
+            };
             if context.workspace.runs_beside(body.id, body.id) == Beside::Never
-                || context.workspace.exclusive(body.id, &held.acquisition.lock).is_some_and(|own| own.is_part)
+                || context
+                    .workspace
+                    .exclusive(body.id, &held.acquisition.lock)
+                    .is_some_and(|own| own.is_part)
             {
                 continue;
             }
@@ -39,18 +55,28 @@ pub(crate) fn findings(context: &LintContext<'_>) -> Vec<Finding> {
 /// The same where an iterator collects the guards.
 fn collected(context: &LintContext<'_>) -> Vec<Finding> {
     let mut found = Vec::new();
-    for (body, point) in context.points().filter(|(body, _)| body.kind == BodyKind::Closure && !body.is_test) {
-        let PointKind::Acquire(acquisition) = &point.kind else { continue };
+    for (body, point) in context
+        .points()
+        .filter(|(body, _)| body.kind == BodyKind::Closure && !body.is_test)
+    {
+        let PointKind::Acquire(acquisition) = &point.kind else {
+            continue;
+        };
         if !may_wait(acquisition)
             || !point.held.is_empty()
             || context.workspace.runs_beside(body.id, body.id) == Beside::Never
         {
             continue;
         }
-        let keys = context.workspace.collected_in_callers_order(body.id, point.span);
+        let keys = context
+            .workspace
+            .collected_in_callers_order(body.id, point.span);
         let keys = keys.filter(|keys| !is_among(&acquisition.lock, keys));
         let effects = context.workspace.effects(body, point);
-        found.extend(keys.zip(effects.first()).map(|(keys, effect)| finding(body, point, effect, &keys)));
+        found.extend(
+            keys.zip(effects.first())
+                .map(|(keys, effect)| finding(body, point, effect, &keys)),
+        );
     }
     found
 }
@@ -65,7 +91,9 @@ fn may_wait(held: &Acquisition) -> bool {
 
 fn is_one_of_several(lock: &LockRef) -> bool {
     let is_shared = |root: &Root| !matches!(root, Root::Local { .. });
-    lock.path.as_ref().is_some_and(|path| !path.is_exact() && is_shared(&path.root))
+    lock.path
+        .as_ref()
+        .is_some_and(|path| !path.is_exact() && is_shared(&path.root))
 }
 
 /// Whether the locks themselves are what the loop goes over.
@@ -91,14 +119,26 @@ fn finding(body: &Body, point: &Point, effect: &Effect, keys: &Keys) -> Finding 
     let class: &LockClass = &effect.acquisition.lock.class;
     let primary = place(point.span, &body.item);
     let name = keys.name;
-    let message = format!("locks of `{class}` are acquired in the order of `{name}`, which each caller chooses");
-    Finding::new(&LINT, Certainty::Assumed(ASSUMED.to_owned()), primary, message)
-        .because(place(keys.head, &body.item), format!("`{name}` comes in the caller's order"))
-        .through(&effect.chain)
-        .because(
-            place(effect.acquisition.span, &effect.item),
-            "waits here with the guards of earlier turns: two callers can wait for each other for ever",
-        )
-        .about([class])
-        .with_help(format!("sort `{name}` before the loop, or collect it into a `BTreeSet`"))
+    let message = format!(
+        "locks of `{class}` are acquired in the order of `{name}`, which each caller chooses"
+    );
+    Finding::new(
+        &LINT,
+        Certainty::Assumed(ASSUMED.to_owned()),
+        primary,
+        message,
+    )
+    .because(
+        place(keys.head, &body.item),
+        format!("`{name}` comes in the caller's order"),
+    )
+    .through(&effect.chain)
+    .because(
+        place(effect.acquisition.span, &effect.item),
+        "waits here with the guards of earlier turns: two callers can wait for each other for ever",
+    )
+    .about([class])
+    .with_help(format!(
+        "sort `{name}` before the loop, or collect it into a `BTreeSet`"
+    ))
 }

@@ -50,9 +50,11 @@ pub(crate) fn join_suppressed(suppressed: Vec<(Finding, String)>) -> Vec<(Findin
     for (finding, reason) in suppressed {
         by_reason.entry(reason).or_default().push(finding);
     }
-    let all = by_reason
-        .into_iter()
-        .flat_map(|(reason, findings)| join(findings).into_iter().map(move |finding| (finding, reason.clone())));
+    let all = by_reason.into_iter().flat_map(|(reason, findings)| {
+        join(findings)
+            .into_iter()
+            .map(move |finding| (finding, reason.clone()))
+    });
     let mut all: Vec<_> = all.collect();
     all.sort_by(|a, b| (a.0.primary.span, a.0.lint.id).cmp(&(b.0.primary.span, b.0.lint.id)));
     all
@@ -70,7 +72,9 @@ fn causes(findings: &[Finding]) -> Vec<usize> {
         }
     }
     join_rings(findings, &mut causes);
-    (0..findings.len()).map(|at| root(&mut causes, at)).collect()
+    (0..findings.len())
+        .map(|at| root(&mut causes, at))
+        .collect()
 }
 
 /// A call under a guard: the lock, where it is acquired, and the call. Releasing the lock before it mends all that it does.
@@ -79,16 +83,34 @@ type Scope<'a> = (&'a str, Span, Span);
 /// A call that comes back to the lock held around it closes the rings of that lock, too, unless other places do as well.
 fn join_rings(findings: &[Finding], causes: &mut [usize]) {
     let mut alone: BTreeMap<Scope<'_>, usize> = BTreeMap::new();
-    for (at, finding) in findings.iter().enumerate().filter(|(_, finding)| REENTRIES.contains(&finding.lint.id)) {
-        let [lock] = finding.locks.as_slice() else { continue };
+    for (at, finding) in findings
+        .iter()
+        .enumerate()
+        .filter(|(_, finding)| REENTRIES.contains(&finding.lint.id))
+    {
+        let [lock] = finding.locks.as_slice() else {
+            continue;
+        };
         let held = finding.steps.iter().position(|step| !step.calls());
         if let Some(scope) = held.and_then(|held| scope(lock, &finding.steps[held..])) {
             alone.entry(scope).or_insert(at);
         }
     }
-    for (at, finding) in findings.iter().enumerate().filter(|(_, finding)| finding.locks.len() > 1) {
-        for (held, _) in finding.steps.iter().enumerate().filter(|(_, step)| step.holds()) {
-            let only_here = finding.locks.iter().filter(|lock| !finding.steps.iter().any(|step| step.also_holds(lock)));
+    for (at, finding) in findings
+        .iter()
+        .enumerate()
+        .filter(|(_, finding)| finding.locks.len() > 1)
+    {
+        for (held, _) in finding
+            .steps
+            .iter()
+            .enumerate()
+            .filter(|(_, step)| step.holds())
+        {
+            let only_here = finding
+                .locks
+                .iter()
+                .filter(|lock| !finding.steps.iter().any(|step| step.also_holds(lock)));
             let scopes = only_here.filter_map(|lock| scope(lock, &finding.steps[held..]));
             for other in scopes.filter_map(|scope| alone.get(&scope)) {
                 let (one, other) = (root(causes, at), root(causes, *other));
@@ -101,7 +123,10 @@ fn join_rings(findings: &[Finding], causes: &mut [usize]) {
 /// The first call after a step, in the function that holds the lock there.
 fn scope<'a>(lock: &'a str, steps: &[Step]) -> Option<Scope<'a>> {
     let (held, after) = steps.split_first()?;
-    let call = after.iter().take_while(|step| !step.holds()).find(|step| step.calls())?;
+    let call = after
+        .iter()
+        .take_while(|step| !step.holds())
+        .find(|step| step.calls())?;
     (call.item() == held.item()).then_some((lock, held.place.span, call.place.span))
 }
 
@@ -114,33 +139,70 @@ fn root(causes: &mut [usize], mut at: usize) -> usize {
 }
 
 fn links(finding: &Finding) -> Vec<Link<'_>> {
-    let (Some(first), false) = (finding.steps.first(), finding.locks.is_empty()) else { return Vec::new() };
+    let (Some(first), false) = (finding.steps.first(), finding.locks.is_empty()) else {
+        return Vec::new();
+    };
     let locks = finding.locks.as_slice();
     if locks.len() > 1 {
-        let holders: BTreeSet<&str> = finding.steps.iter().filter(|step| step.holds()).map(Step::item).collect();
-        let pairs = |holder| locks.iter().take(MAX_LOCKS).map(move |lock| Link::Holder(holder, lock));
-        return holders.into_iter().take(MAX_LOCKS).flat_map(pairs).collect();
+        let holders: BTreeSet<&str> = finding
+            .steps
+            .iter()
+            .filter(|step| step.holds())
+            .map(Step::item)
+            .collect();
+        let pairs = |holder| {
+            locks
+                .iter()
+                .take(MAX_LOCKS)
+                .map(move |lock| Link::Holder(holder, lock))
+        };
+        return holders
+            .into_iter()
+            .take(MAX_LOCKS)
+            .flat_map(pairs)
+            .collect();
     }
-    let in_macro =
-        finding.steps.windows(3).find(|steps| steps[1].is_in_macro() && steps[0].place.span == steps[2].place.span);
-    let calls: Vec<&Place> = finding.steps.iter().filter(|step| step.calls()).map(|step| &step.place).collect();
+    let in_macro = finding
+        .steps
+        .windows(3)
+        .find(|steps| steps[1].is_in_macro() && steps[0].place.span == steps[2].place.span);
+    let calls: Vec<&Place> = finding
+        .steps
+        .iter()
+        .filter(|step| step.calls())
+        .map(|step| &step.place)
+        .collect();
     let mut links = vec![Link::Functions(locks, first.item(), &finding.primary.item)];
     links.extend((finding.lint.id == RECURSIVE_READ).then_some(Link::Reads(locks)));
     links.extend(in_macro.map(|steps| Link::Macro(steps[1].place.span)));
     if let Some(last) = calls.last() {
-        let own = calls.iter().filter(|call| call.item == first.item()).map(|call| call.span).collect();
+        let own = calls
+            .iter()
+            .filter(|call| call.item == first.item())
+            .map(|call| call.span)
+            .collect();
         links.push(Link::Calls(locks, &first.place, own));
         links.push(Link::Route(locks, last, &finding.primary));
-        let is_one_call = calls.len() == 1 && !first.calls() && REENTRIES.contains(&finding.lint.id);
+        let is_one_call =
+            calls.len() == 1 && !first.calls() && REENTRIES.contains(&finding.lint.id);
         links.extend(is_one_call.then_some(Link::Call(last, &finding.primary.item)));
     }
     links
 }
 
 fn joined(mut members: Vec<Finding>) -> Finding {
-    let best = |finding: &Finding| (Reverse(finding.level), finding.certainty.clone(), finding.steps.len());
-    let order = |a: &Finding, b: &Finding| (best(a), &a.fingerprint).cmp(&(best(b), &b.fingerprint));
-    let told = (0..members.len()).min_by(|a, b| order(&members[*a], &members[*b])).unwrap_or_default();
+    let best = |finding: &Finding| {
+        (
+            Reverse(finding.level),
+            finding.certainty.clone(),
+            finding.steps.len(),
+        )
+    };
+    let order =
+        |a: &Finding, b: &Finding| (best(a), &a.fingerprint).cmp(&(best(b), &b.fingerprint));
+    let told = (0..members.len())
+        .min_by(|a, b| order(&members[*a], &members[*b]))
+        .unwrap_or_default();
     let mut finding = members.remove(told);
     if members.is_empty() {
         return finding;

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_lockgraph::LockGraph;
 use interlock_source::{
-    Acquisition, Assumption, Body, BodyId, ChainStep, Effect, Held, LockClass, LockRef, Meeting, Mode, Point, Span,
-    TextRange, Workspace,
+    Acquisition, Assumption, Body, BodyId, ChainStep, Effect, Held, LockClass, LockRef, Meeting,
+    Mode, Point, Span, TextRange, Workspace,
 };
 
 use crate::{Certainty, Config, Level};
@@ -43,12 +43,18 @@ pub(crate) struct Reentry<'a> {
 impl LintContext<'_> {
     /// Every point of the workspace, with its body.
     pub(crate) fn points(&self) -> impl Iterator<Item = (&Body, &Point)> {
-        self.workspace.bodies().iter().flat_map(|body| body.points.iter().map(move |point| (body, point)))
+        self.workspace
+            .bodies()
+            .iter()
+            .flat_map(|body| body.points.iter().map(move |point| (body, point)))
     }
 
     /// Every acquisition of one lock while that same lock is held, of the kinds that `wanted` accepts: once for each
     /// pair of places in a body.
-    pub(crate) fn reentries(&self, wanted: impl Fn(&Acquisition, &Acquisition) -> bool) -> Vec<Reentry<'_>> {
+    pub(crate) fn reentries(
+        &self,
+        wanted: impl Fn(&Acquisition, &Acquisition) -> bool,
+    ) -> Vec<Reentry<'_>> {
         let mut found = Vec::new();
         let mut seen = BTreeSet::new();
         let mut n_pairs: BTreeMap<(BodyId, Span, bool), usize> = BTreeMap::new();
@@ -59,20 +65,51 @@ impl LintContext<'_> {
                     if !wanted(&held.acquisition, &effect.acquisition) || !effect.is_under(held) {
                         continue;
                     }
-                    let places = (body.id, held.acquisition.span, point.span, effect.acquisition.span);
-                    let same = self.same_lock(held, effect).filter(|_| !self.are_two_elements(body, held, effect));
+                    let places = (
+                        body.id,
+                        held.acquisition.span,
+                        point.span,
+                        effect.acquisition.span,
+                    );
+                    let same = self
+                        .same_lock(held, effect)
+                        .filter(|_| !self.are_two_elements(body, held, effect));
                     if let Some(mut doubts) = same.filter(|_| seen.insert(places)) {
-                        let ends = [(body.id, held.acquisition.span, true), (body.id, effect.acquisition.span, false)];
-                        if ends.iter().all(|end| n_pairs.get(end).is_some_and(|n| *n >= MAX_PAIRS)) {
+                        let ends = [
+                            (body.id, held.acquisition.span, true),
+                            (body.id, effect.acquisition.span, false),
+                        ];
+                        if ends
+                            .iter()
+                            .all(|end| n_pairs.get(end).is_some_and(|n| *n >= MAX_PAIRS))
+                        {
                             continue;
                         }
-                        ends.iter().for_each(|end| *n_pairs.entry(*end).or_default() += 1);
-                        doubts.extend(self.workspace.assumed_branch(body, effect).map(ToOwned::to_owned));
+                        ends.iter()
+                            .for_each(|end| *n_pairs.entry(*end).or_default() += 1);
+                        doubts.extend(
+                            self.workspace
+                                .assumed_branch(body, effect)
+                                .map(ToOwned::to_owned),
+                        );
                         let n_doubts = doubts.len();
-                        let certainty = doubts.into_iter().next().map_or(Certainty::Derived, Certainty::Assumed);
-                        let reads_first = effects.iter().any(|other| returns_after_read(self.workspace, other, effect));
+                        let certainty = doubts
+                            .into_iter()
+                            .next()
+                            .map_or(Certainty::Derived, Certainty::Assumed);
+                        let reads_first = effects
+                            .iter()
+                            .any(|other| returns_after_read(self.workspace, other, effect));
                         let (around, effect) = (&point.held[..], effect.clone());
-                        found.push(Reentry { body, held, around, effect, certainty, n_doubts, reads_first });
+                        found.push(Reentry {
+                            body,
+                            held,
+                            around,
+                            effect,
+                            certainty,
+                            n_doubts,
+                            reads_first,
+                        });
                     }
                 }
             }
@@ -87,7 +124,9 @@ impl LintContext<'_> {
         is_element(&first.lock)
             && held.chain.is_empty()
             && effect.chain.is_empty()
-            && self.workspace.compares_keys(body.id, first.span, second.span)
+            && self
+                .workspace
+                .compares_keys(body.id, first.span, second.span)
     }
 
     /// The assumptions on which two acquisitions mean one object; `None` where they do not.
@@ -103,12 +142,20 @@ impl LintContext<'_> {
         {
             return Some(vec![Assumption::Dropped.text().to_owned()]);
         }
-        let (Some(path), Some(other)) = (&first.path, &second.path) else { return None };
-        let meeting = if path == other { Meeting::Certain } else { self.workspace.meeting(first, second)? };
+        let (Some(path), Some(other)) = (&first.path, &second.path) else {
+            return None;
+        };
+        let meeting = if path == other {
+            Meeting::Certain
+        } else {
+            self.workspace.meeting(first, second)?
+        };
         // One place that locks in a loop and keeps the guards: each turn has another element.
-        let start =
-            |chain: &[ChainStep], acquisition: &Acquisition| chain.first().map_or(acquisition.span, |call| call.span);
-        let is_same_place = start(&held.chain, &held.acquisition) == start(&effect.chain, &effect.acquisition);
+        let start = |chain: &[ChainStep], acquisition: &Acquisition| {
+            chain.first().map_or(acquisition.span, |call| call.span)
+        };
+        let is_same_place =
+            start(&held.chain, &held.acquisition) == start(&effect.chain, &effect.acquisition);
         if !path.is_exact() && is_same_place {
             return None;
         }
@@ -119,7 +166,11 @@ impl LintContext<'_> {
         if !held.must {
             doubts.push("the guard is held on some of the paths to here".to_owned());
         }
-        doubts.extend(effect.assumed.map(|assumption| assumption.text().to_owned()));
+        doubts.extend(
+            effect
+                .assumed
+                .map(|assumption| assumption.text().to_owned()),
+        );
         if let Meeting::Assumed(assumption) = meeting {
             doubts.push(assumption);
         }
@@ -130,17 +181,29 @@ impl LintContext<'_> {
 /// True if a function reads a lock, and may return before it acquires that lock again.
 fn returns_after_read(workspace: &Workspace, read: &Effect, later: &Effect) -> bool {
     let (first, second) = (&read.acquisition, &later.acquisition);
-    let between = Span { range: TextRange { end: second.span.range.start, ..first.span.range }, ..first.span };
+    let between = Span {
+        range: TextRange {
+            end: second.span.range.start,
+            ..first.span.range
+        },
+        ..first.span
+    };
     first.mode == Mode::Shared
         && first.lock == second.lock
         && read.item == later.item
-        && workspace.digest_text(between).split(' ').any(|word| word == "return")
+        && workspace
+            .digest_text(between)
+            .split(' ')
+            .any(|word| word == "return")
 }
 
 /// True if a `Drop` acquires the lock, and it runs within a callee: the holder's own code does not show that the value goes.
 pub(crate) fn is_dropped_by_callee(effect: &Effect) -> bool {
     effect.assumed == Some(Assumption::Dropped)
-        && effect.chain.first().is_some_and(|call| !call.callee.ends_with("::drop"))
+        && effect
+            .chain
+            .first()
+            .is_some_and(|call| !call.callee.ends_with("::drop"))
 }
 
 /// Whether one of two acquisitions excludes the other.
@@ -156,7 +219,11 @@ impl Reentry<'_> {
         let is_open = path.is_some_and(|path| !path.is_exact());
         let are_calls = !self.held.chain.is_empty() && !self.effect.chain.is_empty();
         let is_far = self.effect.assumed.is_some() && self.effect.chain.len() > MAX_CALLS;
-        if is_far || is_dropped_by_callee(&self.effect) || self.n_doubts > 1 || (is_open && are_calls) {
+        if is_far
+            || is_dropped_by_callee(&self.effect)
+            || self.n_doubts > 1
+            || (is_open && are_calls)
+        {
             Level::Note
         } else {
             Level::Deny
@@ -180,7 +247,10 @@ impl Reentry<'_> {
     pub(crate) fn help(&self) -> String {
         match &self.held.variable {
             Some(variable) => format!("use the guard already held, `{variable}`, or drop it first"),
-            None => "the first guard is a temporary: bind what it yields, so that it is dropped earlier".to_owned(),
+            None => {
+                "the first guard is a temporary: bind what it yields, so that it is dropped earlier"
+                    .to_owned()
+            }
         }
     }
 }

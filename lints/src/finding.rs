@@ -35,7 +35,8 @@ impl Level {
     #[must_use]
     pub fn of_name(name: &str) -> Option<Level> {
         let all = [Level::Allow, Level::Note, Level::Warn, Level::Deny];
-        all.into_iter().find(|level| level.to_string().eq_ignore_ascii_case(name.trim()))
+        all.into_iter()
+            .find(|level| level.to_string().eq_ignore_ascii_case(name.trim()))
     }
 
     /// The next louder level of what is not off.
@@ -124,7 +125,8 @@ impl Step {
 
     /// True for a further place of a ring that holds this lock.
     pub(crate) fn also_holds(&self, lock: &str) -> bool {
-        self.message.starts_with(&format!("{FURTHER} {HOLDS}`{lock}`"))
+        self.message
+            .starts_with(&format!("{FURTHER} {HOLDS}`{lock}`"))
     }
 
     /// Whether it shows the definition of a macro whose call the step before it names.
@@ -134,7 +136,14 @@ impl Step {
 
     /// The step as a place of another finding with the same cause.
     pub(crate) fn further(self) -> Step {
-        if self.is_further() { self } else { Step { message: format!("{FURTHER}: {}", self.message), ..self } }
+        if self.is_further() {
+            self
+        } else {
+            Step {
+                message: format!("{FURTHER}: {}", self.message),
+                ..self
+            }
+        }
     }
 }
 
@@ -167,7 +176,12 @@ pub struct Finding {
 impl Finding {
     /// A finding at its primary place. Steps, help and locks are added by the methods below.
     #[must_use]
-    pub fn new(lint: &'static Lint, certainty: Certainty, primary: Place, message: impl Into<String>) -> Finding {
+    pub fn new(
+        lint: &'static Lint,
+        certainty: Certainty,
+        primary: Place,
+        message: impl Into<String>,
+    ) -> Finding {
         Finding {
             lint,
             level: Level::Deny,
@@ -185,7 +199,10 @@ impl Finding {
     /// Adds a step of the argument.
     #[must_use]
     pub fn because(mut self, place: Place, message: impl Into<String>) -> Finding {
-        self.steps.push(Step { place, message: message.into() });
+        self.steps.push(Step {
+            place,
+            message: message.into(),
+        });
         self
     }
 
@@ -193,7 +210,10 @@ impl Finding {
     #[must_use]
     pub fn through(mut self, chain: &[ChainStep]) -> Finding {
         for step in chain {
-            let place = Place { span: step.span, item: step.item.to_string() };
+            let place = Place {
+                span: step.span,
+                item: step.item.to_string(),
+            };
             self = self.because(place, format!("{CALLS}{}`", step.callee));
         }
         self
@@ -243,18 +263,34 @@ impl Finding {
     #[must_use]
     pub fn threads(&self) -> Vec<Vec<&Step>> {
         let ends_party = |step: &Step| step.message.starts_with(".. and waits");
-        let is_opponent =
-            |step: &&Step| self.raised_by.as_ref() == Some(*step) || step.message.ends_with("queue behind it");
-        let (opponents, steps): (Vec<&Step>, Vec<&Step>) = self.story().0.into_iter().partition(is_opponent);
-        steps.split_inclusive(|step| ends_party(step)).chain(opponents.chunks(1)).map(<[_]>::to_vec).collect()
+        let is_opponent = |step: &&Step| {
+            self.raised_by.as_ref() == Some(*step) || step.message.ends_with("queue behind it")
+        };
+        let (opponents, steps): (Vec<&Step>, Vec<&Step>) =
+            self.story().0.into_iter().partition(is_opponent);
+        steps
+            .split_inclusive(|step| ends_party(step))
+            .chain(opponents.chunks(1))
+            .map(<[_]>::to_vec)
+            .collect()
     }
 
     /// Makes the primary place a step where the argument has others and does not name it.
     pub(crate) fn with_primary_step(mut self) -> Finding {
-        let is_told = self.steps.is_empty() || self.steps.iter().any(|step| step.place.span == self.primary.span);
+        let is_told = self.steps.is_empty()
+            || self
+                .steps
+                .iter()
+                .any(|step| step.place.span == self.primary.span);
         if !is_told {
             let at = self.steps.len() - usize::from(self.raised_by.is_some());
-            self.steps.insert(at, Step { place: self.primary.clone(), message: "reported here".to_owned() });
+            self.steps.insert(
+                at,
+                Step {
+                    place: self.primary.clone(),
+                    message: "reported here".to_owned(),
+                },
+            );
         }
         self
     }
@@ -266,7 +302,10 @@ impl Finding {
             let call = at.checked_sub(1).map(|before| steps[before].place.span);
             steps.get(at + 1).map(|after| after.place.span) != call
         };
-        let kept = steps.iter().enumerate().filter(|(at, step)| !step.is_in_macro() || !says_enough(*at));
+        let kept = steps
+            .iter()
+            .enumerate()
+            .filter(|(at, step)| !step.is_in_macro() || !says_enough(*at));
         self.steps = kept.map(|(_, step)| step.clone()).collect();
         self
     }
@@ -274,16 +313,25 @@ impl Finding {
     /// Adds what keeps a held guard to the step that acquires it, and the calls that it came out of.
     pub(crate) fn through_held(mut self, held: &Held) -> Finding {
         if let (Some(step), Some(by)) = (self.steps.last_mut(), held.kept_by) {
-            let (text, end) = step.message.split_once(" ..").map_or((&*step.message, ""), |(text, _)| (text, " .."));
+            let (text, end) = step
+                .message
+                .split_once(" ..")
+                .map_or((&*step.message, ""), |(text, _)| (text, " .."));
             step.message = format!("{text}, {}{end}", kept(by, step.place.span));
         }
         // The calls lead to the acquisition, so they come before it.
         let acquisition = self.steps.pop();
         self = self.through(&held.chain);
-        let item = acquisition.as_ref().map(|step| step.place.item.clone()).unwrap_or_default();
+        let item = acquisition
+            .as_ref()
+            .map(|step| step.place.item.clone())
+            .unwrap_or_default();
         self.steps.extend(acquisition);
         match held.acquisition.in_macro {
-            Some(at) => self.because(place(at, &item), format!("{IN_MACRO}`{}` here", held.acquisition.operation)),
+            Some(at) => self.because(
+                place(at, &item),
+                format!("{IN_MACRO}`{}` here", held.acquisition.operation),
+            ),
             None => self,
         }
     }
@@ -291,11 +339,20 @@ impl Finding {
 
 /// The place that acquires a guard, and the calls from there to an acquisition. A call that leads to both is told
 /// once, and the guard is its callee's.
-pub(crate) fn from_guard<'a>(held: &Held, item: &str, chain: &'a [ChainStep]) -> (Place, &'a [ChainStep]) {
-    let is_same =
-        |(first, second): &(&ChainStep, &ChainStep)| first.span == second.span && first.callee == second.callee;
+pub(crate) fn from_guard<'a>(
+    held: &Held,
+    item: &str,
+    chain: &'a [ChainStep],
+) -> (Place, &'a [ChainStep]) {
+    let is_same = |(first, second): &(&ChainStep, &ChainStep)| {
+        first.span == second.span && first.callee == second.callee
+    };
     let n_common = held.chain.iter().zip(chain).take_while(is_same).count();
-    let holder = held.chain.last().filter(|_| n_common > 0).map_or(item, |last| last.callee.as_str());
+    let holder = held
+        .chain
+        .last()
+        .filter(|_| n_common > 0)
+        .map_or(item, |last| last.callee.as_str());
     (place(held.acquisition.span, holder), &chain[n_common..])
 }
 
@@ -306,14 +363,23 @@ fn kept(by: Kept, acquired: Span) -> String {
         Construct::IfLet | Construct::Else => "kept by this `if let`",
         Construct::WhileLet => "kept in each turn of this `while let`",
         Construct::For => "kept by this `for`",
-        Construct::Argument | Construct::Receiver => return "kept to the end of this statement".to_owned(),
+        Construct::Argument | Construct::Receiver => {
+            return "kept to the end of this statement".to_owned();
+        }
         Construct::Tail => return "kept to the end of this block".to_owned(),
     };
     let is_one_line = by.until_line <= acquired.range.end.line;
-    if is_one_line { format!("{what} to its end") } else { format!("{what} until line {}", by.until_line) }
+    if is_one_line {
+        format!("{what} to its end")
+    } else {
+        format!("{what} until line {}", by.until_line)
+    }
 }
 
 /// A place by its span and item.
 pub(crate) fn place(span: Span, item: &str) -> Place {
-    Place { span, item: item.to_owned() }
+    Place {
+        span,
+        item: item.to_owned(),
+    }
 }

@@ -10,11 +10,18 @@ pub(crate) struct Guarded<'a> {
 }
 
 /// The gate of two places: a lock held at both, at one exclusively, that is one object if a lock that both come to is.
-pub(crate) fn gate_between(workspace: &Workspace, first: &Guarded<'_>, second: &Guarded<'_>) -> Option<Meeting> {
+pub(crate) fn gate_between(
+    workspace: &Workspace,
+    first: &Guarded<'_>,
+    second: &Guarded<'_>,
+) -> Option<Meeting> {
     let mut found = None;
     let others = second.gates(workspace);
     for gate in first.gates(workspace) {
-        for other in others.iter().filter(|other| gate.mode == Mode::Exclusive || other.mode == Mode::Exclusive) {
+        for other in others
+            .iter()
+            .filter(|other| gate.mode == Mode::Exclusive || other.mode == Mode::Exclusive)
+        {
             for (lock, wanted) in first.shared_with(second) {
                 match workspace.are_one_gate((&gate, lock), (other, wanted)) {
                     Some(Meeting::Certain) => return Some(Meeting::Certain),
@@ -36,9 +43,16 @@ impl Guarded<'_> {
             .collect()
     }
 
-    fn shared_with<'a>(&'a self, other: &'a Guarded<'_>) -> impl Iterator<Item = (&'a LockRef, &'a LockRef)> {
+    fn shared_with<'a>(
+        &'a self,
+        other: &'a Guarded<'_>,
+    ) -> impl Iterator<Item = (&'a LockRef, &'a LockRef)> {
         self.locks.iter().flat_map(move |lock| {
-            other.locks.iter().filter(|wanted| wanted.class == lock.class).map(move |wanted| (*lock, *wanted))
+            other
+                .locks
+                .iter()
+                .filter(|wanted| wanted.class == lock.class)
+                .map(move |wanted| (*lock, *wanted))
         })
     }
 }

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use interlock_source::{
-    AccessPath, Acquisition, Beside, Body, BodyId, Held, LockClass, LockFamily, Name, Point, PointKind, Root, Span,
-    Wait,
+    AccessPath, Acquisition, Beside, Body, BodyId, Held, LockClass, LockFamily, Name, Point,
+    PointKind, Root, Span, Wait,
 };
 
 use crate::context::exclusive_on_either_side;
@@ -28,14 +28,27 @@ pub(crate) fn findings(context: &LintContext<'_>) -> Vec<Finding> {
     let mut seen: BTreeSet<Span> = BTreeSet::new();
     let mut given = None;
     let mut found = Vec::new();
-    for (body, point) in context.points().filter(|(body, point)| !body.is_test && !point.held.is_empty()) {
-        let PointKind::Acquire(wanted) = &point.kind else { continue };
-        for held in point.held.iter().filter(|held| is_other_object(&held.acquisition, wanted)) {
+    for (body, point) in context
+        .points()
+        .filter(|(body, point)| !body.is_test && !point.held.is_empty())
+    {
+        let PointKind::Acquire(wanted) = &point.kind else {
+            continue;
+        };
+        for held in point
+            .held
+            .iter()
+            .filter(|held| is_other_object(&held.acquisition, wanted))
+        {
             if !is_open(context, body, &held.acquisition, wanted) {
                 continue;
             }
             if seen.insert(wanted.span) {
-                let level = given_both_ways(context, body, given.get_or_insert_with(|| all_given(context)));
+                let level = given_both_ways(
+                    context,
+                    body,
+                    given.get_or_insert_with(|| all_given(context)),
+                );
                 found.extend(level.map(|level| finding(body, held, wanted).at_most(level)));
             }
         }
@@ -45,30 +58,46 @@ pub(crate) fn findings(context: &LintContext<'_>) -> Vec<Finding> {
 
 /// True for two locks of two parameters, which have them at the same place.
 fn is_other_object(held: &Acquisition, wanted: &Acquisition) -> bool {
-    let is_lock = matches!(wanted.family, LockFamily::Mutex | LockFamily::RwLock) && wanted.wait != Wait::Never;
+    let is_lock = matches!(wanted.family, LockFamily::Mutex | LockFamily::RwLock)
+        && wanted.wait != Wait::Never;
     let paths = held.lock.path.as_ref().zip(wanted.lock.path.as_ref());
     is_lock
         && held.lock.class == wanted.lock.class
         && exclusive_on_either_side(held, wanted)
         && paths.is_some_and(|(first, second)| {
-            are_two_parameters(first, second) && first.is_exact() && first.projections == second.projections
+            are_two_parameters(first, second)
+                && first.is_exact()
+                && first.projections == second.projections
         })
 }
 
 fn are_two_parameters(first: &AccessPath, second: &AccessPath) -> bool {
     match (&first.root, &second.root) {
-        (Root::Param { body, index, .. }, Root::Param { body: of, index: other, .. }) => body == of && index != other,
+        (
+            Root::Param { body, index, .. },
+            Root::Param {
+                body: of,
+                index: other,
+                ..
+            },
+        ) => body == of && index != other,
         _ => false,
     }
 }
 
 /// Whether others can be there at the same time, and nothing in the function says which object comes first.
-fn is_open(context: &LintContext<'_>, body: &Body, held: &Acquisition, wanted: &Acquisition) -> bool {
+fn is_open(
+    context: &LintContext<'_>,
+    body: &Body,
+    held: &Acquisition,
+    wanted: &Acquisition,
+) -> bool {
     let name = |acquisition: &Acquisition| match &acquisition.lock.path.as_ref()?.root {
         Root::Param { name, .. } => Some(*name),
         _ => None,
     };
-    let is_exclusive = |own: &Acquisition| context.workspace.exclusive(body.id, &own.lock).is_some();
+    let is_exclusive =
+        |own: &Acquisition| context.workspace.exclusive(body.id, &own.lock).is_some();
     context.workspace.runs_beside(body.id, body.id) != Beside::Never
         && !is_exclusive(held)
         && !is_exclusive(wanted)
@@ -80,35 +109,49 @@ fn is_open(context: &LintContext<'_>, body: &Body, held: &Acquisition, wanted: &
 /// The level of an order that callers can turn round: a warning where two of them do, or one takes the objects out of a
 /// collection by keys. Callers outside the workspace are a guess, and no more than a note.
 fn given_both_ways(context: &LintContext<'_>, body: &Body, given: &[Given<'_>]) -> Option<Level> {
-    let own: Vec<&Given<'_>> = given.iter().filter(|given| given.callee == body.item).collect();
+    let own: Vec<&Given<'_>> = given
+        .iter()
+        .filter(|given| given.callee == body.item)
+        .collect();
     let is_swapped = |one: &Given<'_>| {
         own.iter().any(|other| {
-            one.class == other.class && is_same(one.first, &other.second) && is_same(&one.second, other.first)
+            one.class == other.class
+                && is_same(one.first, &other.second)
+                && is_same(&one.second, other.first)
         })
     };
     let is_seen = |given: &&Given<'_>| {
         let is_equal = *given.first == given.second;
         let is_by_key = is_equal && !given.first.is_exact();
-        (is_by_key || (!is_equal && is_swapped(given))) && !context.workspace.compares_anything(given.by)
+        (is_by_key || (!is_equal && is_swapped(given)))
+            && !context.workspace.compares_anything(given.by)
     };
     if own.iter().any(is_seen) {
         return Some(Level::Warn);
     }
     // A call with objects of its own tells their order; where a caller only hands them on, it may be any.
     let hands_on = |by: BodyId| {
-        let is_it = |given: &&Given<'_>| given.by == by && are_two_parameters(given.first, &given.second);
-        own.iter().any(is_it) && !context.workspace.is_called(by) && !context.workspace.compares_anything(by)
+        let is_it =
+            |given: &&Given<'_>| given.by == by && are_two_parameters(given.first, &given.second);
+        own.iter().any(is_it)
+            && !context.workspace.is_called(by)
+            && !context.workspace.compares_anything(by)
     };
     let calls = |point: &Point| matches!(&point.kind, PointKind::Call(call) if call.targets.contains(&body.id));
-    let mut callers =
-        context.points().filter(|(by, point)| !by.is_test && calls(point)).map(|(by, _)| by.id).peekable();
+    let mut callers = context
+        .points()
+        .filter(|(by, point)| !by.is_test && calls(point))
+        .map(|(by, _)| by.id)
+        .peekable();
     (callers.peek().is_none() || callers.any(hands_on)).then_some(Level::Note)
 }
 
 /// Whether two functions mean the same object: by the same way from `self`, or from the same variable.
 fn is_same(one: &AccessPath, other: &AccessPath) -> bool {
-    let is_self = |path: &AccessPath| matches!(&path.root, Root::Param { name, .. } if *name == "self");
-    one.projections == other.projections && (one.root == other.root || (is_self(one) && is_self(other)))
+    let is_self =
+        |path: &AccessPath| matches!(&path.root, Root::Param { name, .. } if *name == "self");
+    one.projections == other.projections
+        && (one.root == other.root || (is_self(one) && is_self(other)))
 }
 
 /// What every call gives whose callee acquires one of its parameters' locks under another's.
@@ -117,11 +160,19 @@ fn all_given<'a>(context: &'a LintContext<'_>) -> Vec<Given<'a>> {
     for (body, point) in context.points().filter(|(body, _)| !body.is_test) {
         for held in point.held.iter().filter(|held| is_of_call(held, point)) {
             let class = &held.acquisition.lock.class;
-            let Some(first) = &held.acquisition.lock.path else { continue };
+            let Some(first) = &held.acquisition.lock.path else {
+                continue;
+            };
             for effect in context.workspace.effects(body, point) {
                 let lock = &effect.acquisition.lock;
                 if let (true, Some(second)) = (lock.class == *class, &lock.path) {
-                    all.push(Given { callee: held.chain[0].callee, class, by: body.id, first, second: second.clone() });
+                    all.push(Given {
+                        callee: held.chain[0].callee,
+                        class,
+                        by: body.id,
+                        first,
+                        second: second.clone(),
+                    });
                 }
             }
         }
@@ -142,7 +193,8 @@ fn finding(body: &Body, held: &Held, wanted: &Acquisition) -> Finding {
     };
     let (first, second) = (shown(&held.acquisition), shown(wanted));
     let primary = place(wanted.span, &body.item);
-    let message = format!("`{class}` of two objects is locked in the order in which each caller names them");
+    let message =
+        format!("`{class}` of two objects is locked in the order in which each caller names them");
     Finding::new(&LINT, Certainty::Assumed(ASSUMED.to_owned()), primary.clone(), message)
         .because(place(held.acquisition.span, &body.item), format!("holds `{first}` .."))
         .because(

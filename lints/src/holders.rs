@@ -4,7 +4,9 @@ use std::cell::{OnceCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use interlock_source::{AccessPath, Beside, BodyId, LockClass, LockRef, Name, PointKind, Projection, Root, Workspace};
+use interlock_source::{
+    AccessPath, Beside, BodyId, LockClass, LockRef, Name, PointKind, Projection, Root, Workspace,
+};
 
 /// Callers of callers are followed this far.
 const MAX_LEVELS: usize = 8;
@@ -49,7 +51,12 @@ struct Level {
 
 impl<'a> Holders<'a> {
     pub(crate) fn of(workspace: &'a Workspace) -> Holders<'a> {
-        Holders { workspace, calls: OnceCell::new(), ways: RefCell::default(), forks: RefCell::default() }
+        Holders {
+            workspace,
+            calls: OnceCell::new(),
+            ways: RefCell::default(),
+            forks: RefCell::default(),
+        }
     }
 
     /// Whether two parties can have one object at the same time, if its type is made in several places. `all` are those
@@ -64,10 +71,17 @@ impl<'a> Holders<'a> {
             return Beside::Surely;
         }
         let (ways, others) = (self.ways(body, lock), self.ways(other, wanted));
-        let (Some(ways), Some(others)) = (&*ways, &*others) else { return Beside::Surely };
+        let (Some(ways), Some(others)) = (&*ways, &*others) else {
+            return Beside::Surely;
+        };
         let fork = self.fork(&lock.class, all);
-        let pairs = ways.iter().flat_map(|way| others.iter().map(move |other| (way, other)));
-        pairs.map(|(way, other)| self.pair(way, other, fork)).max().unwrap_or(Beside::Surely)
+        let pairs = ways
+            .iter()
+            .flat_map(|way| others.iter().map(move |other| (way, other)));
+        pairs
+            .map(|(way, other)| self.pair(way, other, fork))
+            .max()
+            .unwrap_or(Beside::Surely)
     }
 
     fn pair(&self, way: &Way, other: &Way, fork: Option<usize>) -> Beside {
@@ -78,7 +92,9 @@ impl<'a> Holders<'a> {
             (Some((_, steps)), Some((_, others))) if steps[0] != others[0] => Beside::Surely,
             (Some((first, steps)), Some((second, others))) => {
                 match self.class_of(first, fork).zip(self.class_of(second, fork)) {
-                    Some((first, second)) if self.workspace.share_object(&first, &second) => Beside::Surely,
+                    Some((first, second)) if self.workspace.share_object(&first, &second) => {
+                        Beside::Surely
+                    }
                     Some(_) => Beside::Perhaps,
                     None if steps == others => Beside::Surely,
                     None => Beside::Perhaps,
@@ -92,52 +108,79 @@ impl<'a> Holders<'a> {
 
     /// The field that holds the object so many steps above the lock.
     fn class_of(&self, level: &Level, n_steps: usize) -> Option<LockClass> {
-        let Root::Param { body, name, .. } = &level.path.root else { return None };
-        let Some(Projection::Field(field)) = level.path.projections.first() else { return None };
+        let Root::Param { body, name, .. } = &level.path.root else {
+            return None;
+        };
+        let Some(Projection::Field(field)) = level.path.projections.first() else {
+            return None;
+        };
         if steps(&level.path).len() != n_steps {
             return None;
         }
         let item = self.workspace.body(*body).item;
         let (owner, _) = item.rsplit_once("::").filter(|_| name.as_str() == "self")?;
-        Some(LockClass::Field { owner: owner.into(), field: *field })
+        Some(LockClass::Field {
+            owner: owner.into(),
+            field: *field,
+        })
     }
 
     /// Whether one run of a function comes to both, one after the other.
     fn in_one_task(&self, way: &Way, other: &Way) -> Beside {
         let is_apart = |way: &Way, at: usize| way.levels[..=at].iter().any(|level| level.is_apart);
         let common = way.levels.iter().enumerate().find_map(|(at, level)| {
-            let is_it = |known: &Level| known.body.function == level.body.function && known.path == level.path;
+            let is_it = |known: &Level| {
+                known.body.function == level.body.function && known.path == level.path
+            };
             Some((at, other.levels.iter().position(is_it)?))
         });
-        let Some((at, other_at)) = common else { return Beside::Surely };
-        let is_joined = || self.workspace.are_joined(way.levels[0].body, other.levels[0].body);
+        let Some((at, other_at)) = common else {
+            return Beside::Surely;
+        };
+        let is_joined = || {
+            self.workspace
+                .are_joined(way.levels[0].body, other.levels[0].body)
+        };
         if is_apart(way, at) || is_apart(other, other_at) || is_joined() {
             return Beside::Surely;
         }
         let above = &way.levels[at..];
         let body = above[0].body;
         let is_new = |root: &Root| match root {
-            Root::Local { body, binding, .. } => self.workspace.is_made_new(body.function, *binding),
+            Root::Local { body, binding, .. } => {
+                self.workspace.is_made_new(body.function, *binding)
+            }
             _ => false,
         };
         // What a new object points to may still be an old one.
-        if above[1..].iter().all(|level| !level.is_apart) && above.last().is_some_and(|top| is_new(&top.path.root)) {
+        if above[1..].iter().all(|level| !level.is_apart)
+            && above.last().is_some_and(|top| is_new(&top.path.root))
+        {
             return Beside::Perhaps;
         }
         self.workspace.runs_beside(body, body).max(Beside::Perhaps)
     }
 
     /// How many steps from the lock the ways to its class part.
-    fn fork<'b>(&self, class: &LockClass, all: impl Iterator<Item = (BodyId, &'b LockRef)>) -> Option<usize> {
+    fn fork<'b>(
+        &self,
+        class: &LockClass,
+        all: impl Iterator<Item = (BodyId, &'b LockRef)>,
+    ) -> Option<usize> {
         if let Some(fork) = self.forks.borrow().get(class) {
             return *fork;
         }
-        let ways: Vec<Ways> = all.take(64).map(|(body, lock)| self.ways(body, lock)).collect();
+        let ways: Vec<Ways> = all
+            .take(64)
+            .map(|(body, lock)| self.ways(body, lock))
+            .collect();
         let ways: Vec<&Way> = ways.iter().flat_map(|ways| ways.iter().flatten()).collect();
         let fork = (2..=MAX_LEVELS).find(|n| {
             let holders = || ways.iter().filter_map(|way| way.holder(*n));
             let steps: BTreeSet<Vec<Projection>> = holders().map(|(_, steps)| steps).collect();
-            let fields: BTreeSet<LockClass> = holders().filter_map(|(level, _)| self.class_of(level, *n)).collect();
+            let fields: BTreeSet<LockClass> = holders()
+                .filter_map(|(level, _)| self.class_of(level, *n))
+                .collect();
             steps.len() > 1 || fields.len() > 1
         });
         self.forks.borrow_mut().insert(class.clone(), fork);
@@ -145,38 +188,78 @@ impl<'a> Holders<'a> {
     }
 
     fn ways(&self, body: BodyId, lock: &LockRef) -> Ways {
-        let Some(path) = &lock.path else { return Rc::new(None) };
+        let Some(path) = &lock.path else {
+            return Rc::new(None);
+        };
         let key = (body, path.clone());
         if let Some(known) = self.ways.borrow().get(&key) {
             return Rc::clone(known);
         }
         let mut found = Vec::new();
-        self.climb(Way { levels: Vec::new() }, body, path.clone(), false, &mut found);
+        self.climb(
+            Way { levels: Vec::new() },
+            body,
+            path.clone(),
+            false,
+            &mut found,
+        );
         let found = Rc::new((found.len() < MAX_WAYS).then_some(found));
         self.ways.borrow_mut().insert(key, Rc::clone(&found));
         found
     }
 
     /// Adds every way that goes on from here.
-    fn climb(&self, mut way: Way, body: BodyId, path: AccessPath, is_apart: bool, found: &mut Vec<Way>) {
+    fn climb(
+        &self,
+        mut way: Way,
+        body: BodyId,
+        path: AccessPath,
+        is_apart: bool,
+        found: &mut Vec<Way>,
+    ) {
         if found.len() >= MAX_WAYS {
             return;
         }
         let calls = self.calls.get_or_init(|| Calls::of(self.workspace));
         let is_apart = is_apart || self.is_spawned(calls, body);
-        way.levels.push(Level { body, path: path.clone(), is_apart });
-        let Root::Param { body: declares, index, .. } = &path.root else { return found.push(way) };
-        let callers = calls.callers.get(&declares.function).filter(|_| declares.part == 0);
-        let Some(callers) = callers.filter(|_| way.levels.len() < MAX_LEVELS) else { return found.push(way) };
+        way.levels.push(Level {
+            body,
+            path: path.clone(),
+            is_apart,
+        });
+        let Root::Param {
+            body: declares,
+            index,
+            ..
+        } = &path.root
+        else {
+            return found.push(way);
+        };
+        let callers = calls
+            .callers
+            .get(&declares.function)
+            .filter(|_| declares.part == 0);
+        let Some(callers) = callers.filter(|_| way.levels.len() < MAX_LEVELS) else {
+            return found.push(way);
+        };
         let n_before = found.len();
         let mut is_open = false;
         for (caller, point) in callers {
-            if way.levels.iter().any(|level| level.body.function == caller.function) {
+            if way
+                .levels
+                .iter()
+                .any(|level| level.body.function == caller.function)
+            {
                 continue;
             }
             let given = match point {
-                Some(point) => self.workspace.handed(self.workspace.body(*caller), *point, *index).cloned(),
-                None => self.own_receiver(*declares, *caller).filter(|_| *index == 0),
+                Some(point) => self
+                    .workspace
+                    .handed(self.workspace.body(*caller), *point, *index)
+                    .cloned(),
+                None => self
+                    .own_receiver(*declares, *caller)
+                    .filter(|_| *index == 0),
             };
             match given.and_then(|given| joined(given, &path.projections)) {
                 Some(given) => self.climb(way.clone(), *caller, given, point.is_none(), found),
@@ -190,10 +273,23 @@ impl<'a> Holders<'a> {
 
     /// What a method that starts another one of its type hands over: its own receiver.
     fn own_receiver(&self, started: BodyId, by: BodyId) -> Option<AccessPath> {
-        let owner = |body| self.workspace.body(body).item.rsplit_once("::").map(|(owner, _)| owner.to_owned());
+        let owner = |body| {
+            self.workspace
+                .body(body)
+                .item
+                .rsplit_once("::")
+                .map(|(owner, _)| owner.to_owned())
+        };
         let body = BodyId { part: 0, ..by };
-        let root = Root::Param { body, index: 0, name: Name::from("self") };
-        (owner(started) == owner(by)).then(|| AccessPath { root, projections: Vec::new() })
+        let root = Root::Param {
+            body,
+            index: 0,
+            name: Name::from("self"),
+        };
+        (owner(started) == owner(by)).then(|| AccessPath {
+            root,
+            projections: Vec::new(),
+        })
     }
 
     /// Whether a closure or block runs in a task or thread that its function starts.
@@ -222,8 +318,15 @@ impl Calls {
                 if at.is_none() {
                     calls.spawned.extend(targets);
                 }
-                for target in targets.iter().filter(|target| target.function != body.id.function) {
-                    calls.callers.entry(target.function).or_default().push((body.id, at));
+                for target in targets
+                    .iter()
+                    .filter(|target| target.function != body.id.function)
+                {
+                    calls
+                        .callers
+                        .entry(target.function)
+                        .or_default()
+                        .push((body.id, at));
                 }
             }
         }
@@ -233,7 +336,12 @@ impl Calls {
 
 /// The steps of a path from the lock upwards; a static is the last one.
 fn steps(path: &AccessPath) -> Vec<Projection> {
-    let own = path.projections.iter().rev().filter(|step| **step != Projection::Guarded).cloned();
+    let own = path
+        .projections
+        .iter()
+        .rev()
+        .filter(|step| **step != Projection::Guarded)
+        .cloned();
     let root = match &path.root {
         Root::Static(name) => Some(Projection::Field(*name)),
         _ => None,

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use interlock_source::{
-    Acquisition, Beside, Body, BodyId, BodyKind, Condition, Held, LockClass, LockRef, Meeting, Mode, Name, Point,
-    PointKind, Root, Span, Wait, Workspace,
+    Acquisition, Beside, Body, BodyId, BodyKind, Condition, Held, LockClass, LockRef, Meeting,
+    Mode, Name, Point, PointKind, Root, Span, Wait, Workspace,
 };
 
 use crate::finding::place;
@@ -66,8 +66,19 @@ struct Waiter<'a> {
 }
 
 impl<'a> Waiter<'a> {
-    fn of((body, point): (&'a Body, &'a Point), acquisition: Arc<Acquisition>, item: Name) -> Waiter<'a> {
-        Waiter { body, around: &point.held, at: point.span, acquisition, item, is_alone: OnceCell::new() }
+    fn of(
+        (body, point): (&'a Body, &'a Point),
+        acquisition: Arc<Acquisition>,
+        item: Name,
+    ) -> Waiter<'a> {
+        Waiter {
+            body,
+            around: &point.held,
+            at: point.span,
+            acquisition,
+            item,
+            is_alone: OnceCell::new(),
+        }
     }
 }
 
@@ -80,7 +91,11 @@ struct Waiters<'a> {
 
 impl<'a> Opponents<'a> {
     pub(crate) fn of(workspace: &'a Workspace) -> Opponents<'a> {
-        Opponents { workspace, waiters: OnceCell::new(), holders: Holders::of(workspace) }
+        Opponents {
+            workspace,
+            waiters: OnceCell::new(),
+            holders: Holders::of(workspace),
+        }
     }
 
     /// Who waits for a lock that `body` holds at a place, `around` it all guards that it has, among the acquisitions that
@@ -109,16 +124,29 @@ impl<'a> Opponents<'a> {
             return Opponent::Nobody;
         }
         let waiters = self.waiters.get_or_init(|| Waiters::of(self.workspace));
-        let same = waiters.by_class.get(&held.lock.class).map(Vec::as_slice).unwrap_or_default();
-        let all = || same.iter().map(|waiter| (waiter.body.id, &waiter.acquisition.lock));
+        let same = waiters
+            .by_class
+            .get(&held.lock.class)
+            .map(Vec::as_slice)
+            .unwrap_or_default();
+        let all = || {
+            same.iter()
+                .map(|waiter| (waiter.body.id, &waiter.acquisition.lock))
+        };
         let mut best: Option<(Beside, &Waiter<'_>)> = None;
         let mut is_elsewhere = false;
-        for waiter in same.iter().filter(|waiter| blocks(waiter.body, &waiter.acquisition)) {
+        for waiter in same
+            .iter()
+            .filter(|waiter| blocks(waiter.body, &waiter.acquisition))
+        {
             let beside = self.meets((body, around), held, waiter);
             if beside == Beside::Never {
                 continue;
             }
-            let (own, other) = ((body.id, &held.lock), (waiter.body.id, &waiter.acquisition.lock));
+            let (own, other) = (
+                (body.id, &held.lock),
+                (waiter.body.id, &waiter.acquisition.lock),
+            );
             let meets = self.holders.meet(own, other, all()).min(beside);
             // Who is kept from it by nothing else tells more than who may not even run at that time.
             let is_apart = meets < beside;
@@ -151,11 +179,20 @@ impl<'a> Opponents<'a> {
     /// True if anybody writes a lock under its name, or one of its type that is known only as a variable.
     pub(crate) fn may_write(&self, held: &Acquisition) -> bool {
         let waiters = self.waiters.get_or_init(|| Waiters::of(self.workspace));
-        waiters.by_class.values().flatten().map(|waiter| &waiter.acquisition).any(|other| {
-            let is_variable = matches!(other.lock.class, LockClass::Local { .. } | LockClass::Param { .. });
-            let is_alike = is_variable && (other.lock_type, other.guarded) == (held.lock_type, held.guarded);
-            other.mode == Mode::Exclusive && (other.lock.class == held.lock.class || is_alike)
-        })
+        waiters
+            .by_class
+            .values()
+            .flatten()
+            .map(|waiter| &waiter.acquisition)
+            .any(|other| {
+                let is_variable = matches!(
+                    other.lock.class,
+                    LockClass::Local { .. } | LockClass::Param { .. }
+                );
+                let is_alike = is_variable
+                    && (other.lock_type, other.guarded) == (held.lock_type, held.guarded);
+                other.mode == Mode::Exclusive && (other.lock.class == held.lock.class || is_alike)
+            })
     }
 
     /// Whether the lock belongs to one of many objects: that two parties have the same one would have to be seen.
@@ -164,7 +201,12 @@ impl<'a> Opponents<'a> {
     }
 
     /// Whether a waiter can wait for this very lock while `body` holds it.
-    fn meets(&self, (body, around): (&Body, &[Held]), held: &Acquisition, waiter: &Waiter<'_>) -> Beside {
+    fn meets(
+        &self,
+        (body, around): (&Body, &[Held]),
+        held: &Acquisition,
+        waiter: &Waiter<'_>,
+    ) -> Beside {
         let (lock, wanted) = (&held.lock, &waiter.acquisition.lock);
         if !self.workspace.may_be_one_lock(lock, wanted) {
             return Beside::Never;
@@ -172,21 +214,39 @@ impl<'a> Opponents<'a> {
         if self.take_turns((body.id, lock), (waiter.body.id, wanted)) {
             return Beside::Never;
         }
-        let own = Guarded { body: body.id, held: around, locks: &[lock] };
-        let other = Guarded { body: waiter.body.id, held: waiter.around, locks: &[wanted] };
+        let own = Guarded {
+            body: body.id,
+            held: around,
+            locks: &[lock],
+        };
+        let other = Guarded {
+            body: waiter.body.id,
+            held: waiter.around,
+            locks: &[wanted],
+        };
         let gate = gate_between(self.workspace, &own, &other);
         if gate == Some(Meeting::Certain) {
             return Beside::Never;
         }
         let beside = self.workspace.runs_beside(body.id, waiter.body.id);
-        if beside == Beside::Never || *waiter.is_alone.get_or_init(|| self.is_alone(waiter.body, wanted, waiter.at)) {
+        if beside == Beside::Never
+            || *waiter
+                .is_alone
+                .get_or_init(|| self.is_alone(waiter.body, wanted, waiter.at))
+        {
             return Beside::Never;
         }
         let is_shared = !self.workspace.is_pointed_to(&lock.class)
             || self.is_started(body, waiter.body)
-            || (is_one_variable(lock, wanted) && self.workspace.are_joined(body.id, waiter.body.id))
-            || (self.workspace.is_given(body.id, lock) && self.workspace.is_given(waiter.body.id, wanted));
-        if is_shared && gate.is_none() && !is_made_here(wanted) { beside } else { beside.min(Beside::Perhaps) }
+            || (is_one_variable(lock, wanted)
+                && self.workspace.are_joined(body.id, waiter.body.id))
+            || (self.workspace.is_given(body.id, lock)
+                && self.workspace.is_given(waiter.body.id, wanted));
+        if is_shared && gate.is_none() && !is_made_here(wanted) {
+            beside
+        } else {
+            beside.min(Beside::Perhaps)
+        }
     }
 
     /// Whether nobody else has a lock when a body is at a place.
@@ -195,23 +255,36 @@ impl<'a> Opponents<'a> {
     }
 
     /// Whether both borrow the object that has the lock exclusively: by itself, or with what it is a part of.
-    fn take_turns(&self, (body, lock): (BodyId, &LockRef), (other, wanted): (BodyId, &LockRef)) -> bool {
+    fn take_turns(
+        &self,
+        (body, lock): (BodyId, &LockRef),
+        (other, wanted): (BodyId, &LockRef),
+    ) -> bool {
         let receiver = |body, lock| self.workspace.exclusive(body, lock).map(|own| own.of);
-        let Some((own, other)) = receiver(body, lock).zip(receiver(other, wanted)) else { return false };
+        let Some((own, other)) = receiver(body, lock).zip(receiver(other, wanted)) else {
+            return false;
+        };
         let is_within = || self.workspace.can_own(own, other) || self.workspace.can_own(other, own);
-        (own == other && same_steps(lock, wanted)) || (self.workspace.has_own_lock(&lock.class) && is_within())
+        (own == other && same_steps(lock, wanted))
+            || (self.workspace.has_own_lock(&lock.class) && is_within())
     }
 
     /// Whether one of two bodies runs in a task or thread that the other is no part of.
     fn is_started(&self, first: &Body, second: &Body) -> bool {
-        let (first, second) = (self.workspace.started_in(first.id), self.workspace.started_in(second.id));
+        let (first, second) = (
+            self.workspace.started_in(first.id),
+            self.workspace.started_in(second.id),
+        );
         first != second
     }
 
     /// The distance of a waiter: in another task or thread, and in another function. One that is in neither may only come after
     /// the holder.
     fn distance(&self, body: &Body, waiter: &Waiter<'_>) -> (bool, bool) {
-        (self.is_started(body, waiter.body), waiter.body.id.function != body.id.function)
+        (
+            self.is_started(body, waiter.body),
+            waiter.body.id.function != body.id.function,
+        )
     }
 
     /// Who waits where nobody uses the lock's own name.
@@ -222,7 +295,10 @@ impl<'a> Opponents<'a> {
         held: &Acquisition,
         blocks: impl Fn(&Body, &Acquisition) -> bool,
     ) -> Opponent {
-        let alike = type_of(held).and_then(|key| waiters.by_type.get(&key)).map(Vec::as_slice).unwrap_or_default();
+        let alike = type_of(held)
+            .and_then(|key| waiters.by_type.get(&key))
+            .map(Vec::as_slice)
+            .unwrap_or_default();
         let has_own = |class: &LockClass| self.workspace.has_own_lock(class);
         let is_beside = |waiter: &&Waiter<'_>| {
             let wanted = &waiter.acquisition.lock;
@@ -231,17 +307,25 @@ impl<'a> Opponents<'a> {
                 && !self.take_turns((body.id, &held.lock), (waiter.body.id, wanted))
                 && self.workspace.runs_beside(body.id, waiter.body.id) > Beside::Never
         };
-        let alike = alike.iter().filter(|waiter| blocks(waiter.body, &waiter.acquisition)).find(is_beside);
+        let alike = alike
+            .iter()
+            .filter(|waiter| blocks(waiter.body, &waiter.acquisition))
+            .find(is_beside);
         if alike.is_some() {
             return Opponent::Perhaps(alike.map(|waiter| self.party(body, waiter)));
         }
-        let is_known = matches!(held.lock.class, LockClass::Field { .. } | LockClass::Static(_))
-            && !self.workspace.is_pointed_to(&held.lock.class)
+        let is_known = matches!(
+            held.lock.class,
+            LockClass::Field { .. } | LockClass::Static(_)
+        ) && !self.workspace.is_pointed_to(&held.lock.class)
             && !self.workspace.is_reader(&held.lock_type);
         match is_known {
             _ if body.is_test => Opponent::InTest,
             true => Opponent::Nobody,
-            false if has_own(&held.lock.class) && self.workspace.exclusive(body.id, &held.lock).is_some() => {
+            false
+                if has_own(&held.lock.class)
+                    && self.workspace.exclusive(body.id, &held.lock).is_some() =>
+            {
                 Opponent::InTurn
             }
             false => Opponent::Perhaps(None),
@@ -249,13 +333,19 @@ impl<'a> Opponents<'a> {
     }
 
     fn party(&self, body: &Body, waiter: &Waiter<'_>) -> Party {
-        let started = self.workspace.started_in(waiter.body.id).map(|body| self.workspace.body(body).item);
+        let started = self
+            .workspace
+            .started_in(waiter.body.id)
+            .map(|body| self.workspace.body(body).item);
         Party {
             place: place(waiter.acquisition.span, &waiter.item),
             operation: waiter.acquisition.operation,
             started_in: started,
             is_apart: self.is_started(body, waiter.body),
-            is_task: matches!(waiter.body.kind, BodyKind::AsyncFunction | BodyKind::AsyncBlock),
+            is_task: matches!(
+                waiter.body.kind,
+                BodyKind::AsyncFunction | BodyKind::AsyncBlock
+            ),
         }
     }
 }
@@ -263,7 +353,10 @@ impl<'a> Opponents<'a> {
 impl Opponent {
     /// Whether it is known who it is.
     pub(crate) fn is_named(&self) -> bool {
-        matches!(self, Opponent::Perhaps(Some(_)) | Opponent::Elsewhere(_) | Opponent::Surely(Some(_)))
+        matches!(
+            self,
+            Opponent::Perhaps(Some(_)) | Opponent::Elsewhere(_) | Opponent::Surely(Some(_))
+        )
     }
 }
 
@@ -271,7 +364,10 @@ impl Party {
     /// The acquisition, with its task or thread.
     fn subject(&self) -> String {
         match &self.started_in {
-            Some(item) => format!("in the task or thread that `{item}` starts, `{}`", self.operation),
+            Some(item) => format!(
+                "in the task or thread that `{item}` starts, `{}`",
+                self.operation
+            ),
             None => format!("`{}`", self.operation),
         }
     }
@@ -308,7 +404,11 @@ impl<'a> Waiters<'a> {
             for point in &body.points {
                 if let PointKind::Acquire(acquisition) = &point.kind {
                     let is_handed = matches!(acquisition.lock.class, LockClass::Param { .. });
-                    waiters.add(Waiter::of((body, point), Arc::clone(acquisition), body.item));
+                    waiters.add(Waiter::of(
+                        (body, point),
+                        Arc::clone(acquisition),
+                        body.item,
+                    ));
                     if is_handed {
                         by_param.insert(body.id);
                     }
@@ -323,18 +423,28 @@ impl<'a> Waiters<'a> {
             by_param = found;
         }
         // Of several, the first is named: one that a program runs rather than one that nobody calls.
-        for alike in waiters.by_class.values_mut().chain(waiters.by_type.values_mut()) {
+        for alike in waiters
+            .by_class
+            .values_mut()
+            .chain(waiters.by_type.values_mut())
+        {
             alike.sort_by_key(|waiter| !workspace.is_seen_to_run(waiter.body.id));
         }
         waiters
     }
 
     /// Adds what callers hand over; yields those that hand on what they were given.
-    fn add_callers(&mut self, workspace: &'a Workspace, by_param: &BTreeSet<BodyId>) -> BTreeSet<BodyId> {
+    fn add_callers(
+        &mut self,
+        workspace: &'a Workspace,
+        by_param: &BTreeSet<BodyId>,
+    ) -> BTreeSet<BodyId> {
         let mut handed_on = BTreeSet::new();
         for body in workspace.bodies().iter().filter(|body| !body.is_test) {
             for point in &body.points {
-                let PointKind::Call(call) = &point.kind else { continue };
+                let PointKind::Call(call) = &point.kind else {
+                    continue;
+                };
                 if !call.targets.iter().any(|target| by_param.contains(target)) {
                     continue;
                 }
@@ -356,7 +466,10 @@ impl<'a> Waiters<'a> {
         if let Some(key) = type_of(&waiter.acquisition) {
             self.by_type.entry(key).or_default().push(waiter.clone());
         }
-        self.by_class.entry(waiter.acquisition.lock.class.clone()).or_default().push(waiter);
+        self.by_class
+            .entry(waiter.acquisition.lock.class.clone())
+            .or_default()
+            .push(waiter);
     }
 }
 
@@ -378,5 +491,8 @@ fn is_one_variable(first: &LockRef, second: &LockRef) -> bool {
 /// Whether the lock is a part of what a function has just built.
 fn is_made_here(lock: &LockRef) -> bool {
     matches!(lock.class, LockClass::Field { .. })
-        && lock.path.as_ref().is_some_and(|path| matches!(path.root, Root::Local { .. }))
+        && lock
+            .path
+            .as_ref()
+            .is_some_and(|path| matches!(path.root, Root::Local { .. }))
 }

@@ -29,7 +29,11 @@ const RELEASES: [((u32, u32), &[&str]); 1] = [(
 
 /// The lints that a release, by its major and minor number, did not have yet.
 pub fn lints_after(release: (u32, u32)) -> impl Iterator<Item = &'static Lint> {
-    lints().filter(move |lint| !RELEASES.iter().any(|(added, ids)| *added <= release && ids.contains(&lint.id)))
+    lints().filter(move |lint| {
+        !RELEASES
+            .iter()
+            .any(|(added, ids)| *added <= release && ids.contains(&lint.id))
+    })
 }
 
 /// An id as the lints spell it: people also write capitals, and underscores as for clippy.
@@ -66,8 +70,13 @@ impl std::error::Error for UnknownLint {}
 pub fn find(id: &str) -> Result<&'static Lint, UnknownLint> {
     lints().find(|lint| lint.id == id).ok_or_else(|| {
         let scored = lints().map(|lint| (strsim::jaro_winkler(lint.id, id), lint.id));
-        let best = scored.max_by(|a, b| a.0.total_cmp(&b.0)).filter(|(score, _)| *score > 0.8);
-        UnknownLint { id: id.to_owned(), suggestion: best.map(|(_, id)| id) }
+        let best = scored
+            .max_by(|a, b| a.0.total_cmp(&b.0))
+            .filter(|(score, _)| *score > 0.8);
+        UnknownLint {
+            id: id.to_owned(),
+            suggestion: best.map(|(_, id)| id),
+        }
     })
 }
 
@@ -75,7 +84,10 @@ pub fn find(id: &str) -> Result<&'static Lint, UnknownLint> {
 mod tests {
     #[test]
     fn a_misspelt_id_is_suggested() {
-        assert_eq!(super::find("reentrant-locks").unwrap_err().suggestion, Some("reentrant-lock"));
+        assert_eq!(
+            super::find("reentrant-locks").unwrap_err().suggestion,
+            Some("reentrant-lock")
+        );
         assert_eq!(super::find("zzz").unwrap_err().suggestion, None);
     }
 }

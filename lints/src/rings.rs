@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_lockgraph::{Witness, Witnesses};
 use interlock_source::{
-    AccessPath, Acquisition, Assumption, Beside, Held, LockClass, LockFamily, LockRef, Meeting, Mode, Name, PointKind,
-    Projection, Root, Span, Wait, Workspace,
+    AccessPath, Acquisition, Assumption, Beside, Held, LockClass, LockFamily, LockRef, Meeting,
+    Mode, Name, PointKind, Projection, Root, Span, Wait, Workspace,
 };
 
 use crate::context::is_dropped_by_callee;
@@ -73,7 +73,9 @@ pub(crate) fn rings(context: &LintContext<'_>, without: &BTreeSet<Span>) -> Vec<
     let (workspace, graph) = (context.workspace, context.graph);
     let nodes = graph.rings();
     let steps = |ring: &[usize]| -> Vec<(usize, usize)> {
-        (0..ring.len()).map(|at| (ring[at], ring[(at + 1) % ring.len()])).collect()
+        (0..ring.len())
+            .map(|at| (ring[at], ring[(at + 1) % ring.len()]))
+            .collect()
     };
     let pairs: BTreeSet<(usize, usize)> = nodes.iter().flat_map(|ring| steps(ring)).collect();
     if pairs.is_empty() {
@@ -81,27 +83,56 @@ pub(crate) fn rings(context: &LintContext<'_>, without: &BTreeSet<Span>) -> Vec<
     }
     let mut witnesses = graph.witnesses(workspace, &pairs);
     for witnesses in witnesses.values_mut().filter(|_| !without.is_empty()) {
-        witnesses.kept.retain(|witness| !without.contains(&witness.acquired.acquisition.span));
+        witnesses
+            .kept
+            .retain(|witness| !without.contains(&witness.acquired.acquisition.span));
     }
-    witnesses.values_mut().for_each(|witnesses| witnesses.kept.retain(|witness| !is_alone(workspace, witness)));
-    let classes = pairs.iter().map(|(from, _)| &graph.nodes[*from].class).collect();
-    let search = Search { workspace, holders: Holders::of(workspace), writers: writers(workspace, &classes) };
+    witnesses.values_mut().for_each(|witnesses| {
+        witnesses
+            .kept
+            .retain(|witness| !is_alone(workspace, witness))
+    });
+    let classes = pairs
+        .iter()
+        .map(|(from, _)| &graph.nodes[*from].class)
+        .collect();
+    let search = Search {
+        workspace,
+        holders: Holders::of(workspace),
+        writers: writers(workspace, &classes),
+    };
     let none = Witnesses::default();
     let links = |ring: &[usize]| -> Vec<&Witnesses> {
-        steps(ring).iter().map(|pair| witnesses.get(pair).unwrap_or(&none)).collect()
+        steps(ring)
+            .iter()
+            .map(|pair| witnesses.get(pair).unwrap_or(&none))
+            .collect()
     };
-    nodes.iter().filter_map(|ring| search.ring(&links(ring))).collect()
+    nodes
+        .iter()
+        .filter_map(|ring| search.ring(&links(ring)))
+        .collect()
 }
 
 /// Whether nobody else can reach one of the locks at a place: no other thread holds it, or wants it.
 fn is_alone(workspace: &Workspace, witness: &Witness) -> bool {
-    let (locks, at) =
-        ([&witness.held.acquisition.lock, &witness.acquired.acquisition.lock], witness.acquired.begins_at());
-    locks.into_iter().any(|lock| workspace.is_alone(lock, at) || workspace.is_in_making(witness.body, at, &lock.class))
+    let (locks, at) = (
+        [
+            &witness.held.acquisition.lock,
+            &witness.acquired.acquisition.lock,
+        ],
+        witness.acquired.begins_at(),
+    );
+    locks.into_iter().any(|lock| {
+        workspace.is_alone(lock, at) || workspace.is_in_making(witness.body, at, &lock.class)
+    })
 }
 
 /// The first place that waits to write each of some locks.
-fn writers<'a>(workspace: &'a Workspace, classes: &BTreeSet<&LockClass>) -> BTreeMap<&'a LockClass, Writer> {
+fn writers<'a>(
+    workspace: &'a Workspace,
+    classes: &BTreeSet<&LockClass>,
+) -> BTreeMap<&'a LockClass, Writer> {
     let mut writers = BTreeMap::new();
     for body in workspace.bodies().iter().filter(|body| !body.is_test) {
         for point in &body.points {
@@ -113,7 +144,10 @@ fn writers<'a>(workspace: &'a Workspace, classes: &BTreeSet<&LockClass>) -> BTre
                 && !workspace.is_alone(&write.lock, point.span)
                 && !workspace.is_in_making(body.id, point.span, &write.lock.class)
             {
-                let writer = Writer { place: place(write.span, &body.item), operation: write.operation };
+                let writer = Writer {
+                    place: place(write.span, &body.item),
+                    operation: write.operation,
+                };
                 writers.insert(&write.lock.class, writer);
             }
         }
@@ -132,26 +166,50 @@ impl Search<'_> {
     /// need, so nothing else may be in doubt there.
     fn ring(&self, links: &[&Witnesses]) -> Option<Ring> {
         let excludes = |fit: Fit| matches!(fit, Fit::Perhaps(_) | Fit::Surely);
-        if let Some(chosen) = self.choose(links, |fit| fit == Fit::Surely).or_else(|| self.choose(links, excludes)) {
+        if let Some(chosen) = self
+            .choose(links, |fit| fit == Fit::Surely)
+            .or_else(|| self.choose(links, excludes))
+        {
             return Some(self.told(links, &chosen, excludes));
         }
         let chosen = self.choose(links, |fit| fit >= Fit::Behind)?;
         let ring = self.told(links, &chosen, |fit| fit >= Fit::Behind);
-        let n_writers = ring.links.iter().filter(|link| link.writer.is_some()).count();
+        let n_writers = ring
+            .links
+            .iter()
+            .filter(|link| link.writer.is_some())
+            .count();
         (n_writers == 1 && ring.certainty == Certainty::Derived).then_some(ring)
     }
 
-    fn told(&self, links: &[&Witnesses], chosen: &[&Witness], is_good: impl Fn(Fit) -> bool) -> Ring {
+    fn told(
+        &self,
+        links: &[&Witnesses],
+        chosen: &[&Witness],
+        is_good: impl Fn(Fit) -> bool,
+    ) -> Ring {
         let link = |at: usize| {
             let (before, witness) = (chosen[(at + chosen.len() - 1) % chosen.len()], chosen[at]);
-            let others = links[at].kept.iter().filter(|other| !std::ptr::eq(*other, witness));
-            let others = others.filter(|other| self.fits(chosen, at, other, &is_good)).cloned().collect();
-            Link { witness: witness.clone(), writer: self.writer(before, witness), others, n_more: links[at].n_more }
+            let others = links[at]
+                .kept
+                .iter()
+                .filter(|other| !std::ptr::eq(*other, witness));
+            let others = others
+                .filter(|other| self.fits(chosen, at, other, &is_good))
+                .cloned()
+                .collect();
+            Link {
+                witness: witness.clone(),
+                writer: self.writer(before, witness),
+                others,
+                n_more: links[at].n_more,
+            }
         };
         let certainty = self.certainty(chosen);
         let is_long = chosen.len() > 2 && certainty != Certainty::Derived;
         let is_crossed = matches!(chosen, [first, second] if !have_one_holder(first, second));
-        let is_apart = (0..chosen.len()).any(|at| self.are_apart(chosen[at], chosen[(at + 1) % chosen.len()]));
+        let is_apart =
+            (0..chosen.len()).any(|at| self.are_apart(chosen[at], chosen[(at + 1) % chosen.len()]));
         // What outside code is given may run on any thread, and is often given for that.
         let is_given = |witness: &Witness| self.workspace.is_given_away(witness.body);
         let run_together = |one: &Witness, other: &Witness| match self.beside(one, other) {
@@ -160,40 +218,71 @@ impl Search<'_> {
             Fit::Perhaps(AT_ONE_TIME) => is_given(one) || is_given(other),
             _ => false,
         };
-        let are_beside = (0..chosen.len()).all(|at| chosen[..at].iter().all(|other| run_together(other, chosen[at])));
-        let is_unlikely =
-            is_long || is_crossed || is_apart || !are_beside || chosen.iter().any(|witness| self.is_unlikely(witness));
-        Ring { links: (0..chosen.len()).map(link).collect(), certainty, is_unlikely }
+        let are_beside = (0..chosen.len()).all(|at| {
+            chosen[..at]
+                .iter()
+                .all(|other| run_together(other, chosen[at]))
+        });
+        let is_unlikely = is_long
+            || is_crossed
+            || is_apart
+            || !are_beside
+            || chosen.iter().any(|witness| self.is_unlikely(witness));
+        Ring {
+            links: (0..chosen.len()).map(link).collect(),
+            certainty,
+            is_unlikely,
+        }
     }
 
     /// True if the ways to what one thread wants and the next one holds lead to two objects, as far as they show.
     fn are_apart(&self, wants: &Witness, holds: &Witness) -> bool {
-        let (wanted, held) = (&wants.acquired.acquisition.lock, &holds.held.acquisition.lock);
-        let all = self.workspace.bodies().iter().filter(|body| !body.is_test).flat_map(|body| {
-            body.points.iter().filter_map(|point| match &point.kind {
-                PointKind::Acquire(own) if own.lock.class == held.class => Some((body.id, &own.lock)),
-                _ => None,
-            })
-        });
-        self.holders.meet((holds.body, held), (wants.body, wanted), all) < Beside::Surely
+        let (wanted, held) = (
+            &wants.acquired.acquisition.lock,
+            &holds.held.acquisition.lock,
+        );
+        let all = self
+            .workspace
+            .bodies()
+            .iter()
+            .filter(|body| !body.is_test)
+            .flat_map(|body| {
+                body.points.iter().filter_map(|point| match &point.kind {
+                    PointKind::Acquire(own) if own.lock.class == held.class => {
+                        Some((body.id, &own.lock))
+                    }
+                    _ => None,
+                })
+            });
+        self.holders
+            .meet((holds.body, held), (wants.body, wanted), all)
+            < Beside::Surely
     }
 
     /// True for a thread that waits for what others rarely have: the lock of an object that its function has just made, or one that
     /// a last owner's drop comes to. Or for what it may never come to: one of several implementations would have to run.
     fn is_unlikely(&self, witness: &Witness) -> bool {
         let is_new = |lock: &LockRef| match lock.path.as_ref().map(|path| &path.root) {
-            Some(Root::Local { body, binding, .. }) => self.workspace.is_made_new(body.function, *binding),
+            Some(Root::Local { body, binding, .. }) => {
+                self.workspace.is_made_new(body.function, *binding)
+            }
             _ => false,
         };
         match witness.acquired.assumed {
             Some(Assumption::TraitDispatch) => true,
-            Some(Assumption::Dropped) => !has_one_owner(witness) || is_dropped_by_callee(&witness.acquired),
+            Some(Assumption::Dropped) => {
+                !has_one_owner(witness) || is_dropped_by_callee(&witness.acquired)
+            }
             _ => !has_one_owner(witness) && is_new(&witness.acquired.acquisition.lock),
         }
     }
 
     /// The first combination of witnesses that fit together as well as is asked for.
-    fn choose<'a>(&self, links: &[&'a Witnesses], is_good: impl Fn(Fit) -> bool) -> Option<Vec<&'a Witness>> {
+    fn choose<'a>(
+        &self,
+        links: &[&'a Witnesses],
+        is_good: impl Fn(Fit) -> bool,
+    ) -> Option<Vec<&'a Witness>> {
         let mut chosen: Vec<&'a Witness> = Vec::with_capacity(links.len());
         let mut next = vec![0];
         for _ in 0..MAX_TRIES.max(links.len() * 2) {
@@ -205,9 +294,21 @@ impl Search<'_> {
             };
             next[depth] += 1;
             let is_last = depth + 1 == links.len();
-            let closes = || !is_last || is_good(self.blocks(witness, chosen.first().copied().unwrap_or(witness)));
-            let follows = || chosen.last().is_none_or(|before| is_good(self.blocks(before, witness)));
-            if follows() && chosen.iter().all(|other| is_good(self.beside(other, witness))) && closes() {
+            let closes = || {
+                !is_last
+                    || is_good(self.blocks(witness, chosen.first().copied().unwrap_or(witness)))
+            };
+            let follows = || {
+                chosen
+                    .last()
+                    .is_none_or(|before| is_good(self.blocks(before, witness)))
+            };
+            if follows()
+                && chosen
+                    .iter()
+                    .all(|other| is_good(self.beside(other, witness)))
+                && closes()
+            {
                 chosen.push(witness);
                 if !is_last {
                     next.push(0);
@@ -222,19 +323,29 @@ impl Search<'_> {
     }
 
     /// Whether the ring still closes with another witness in one place.
-    fn fits(&self, chosen: &[&Witness], at: usize, other: &Witness, is_good: &impl Fn(Fit) -> bool) -> bool {
+    fn fits(
+        &self,
+        chosen: &[&Witness],
+        at: usize,
+        other: &Witness,
+        is_good: &impl Fn(Fit) -> bool,
+    ) -> bool {
         let n = chosen.len();
         let before = chosen[(at + n - 1) % n];
         let after = chosen[(at + 1) % n];
         is_good(self.blocks(before, other))
             && is_good(self.blocks(other, after))
-            && (0..n).filter(|place| *place != at).all(|place| is_good(self.beside(chosen[place], other)))
+            && (0..n)
+                .filter(|place| *place != at)
+                .all(|place| is_good(self.beside(chosen[place], other)))
     }
 
     /// Whether one thread waits for what the next one holds.
     fn blocks(&self, wants: &Witness, holds: &Witness) -> Fit {
         let (wanted, held) = (&wants.acquired.acquisition, &holds.held.acquisition);
-        if !self.workspace.may_be_one_lock(&wanted.lock, &held.lock) || is_one_activation(wants, holds) {
+        if !self.workspace.may_be_one_lock(&wanted.lock, &held.lock)
+            || is_one_activation(wants, holds)
+        {
             return Fit::Never;
         }
         if self.workspace.is_own_of_threads(&held.lock.class) {
@@ -247,7 +358,11 @@ impl Search<'_> {
         if wanted.mode == Mode::Exclusive || held.mode == Mode::Exclusive {
             return fit;
         }
-        if fit == Fit::Surely && self.writer(wants, holds).is_some() { Fit::Behind } else { Fit::Never }
+        if fit == Fit::Surely && self.writer(wants, holds).is_some() {
+            Fit::Behind
+        } else {
+            Fit::Never
+        }
     }
 
     /// Who makes a reader wait for the lock that another reader holds.
@@ -255,7 +370,11 @@ impl Search<'_> {
         let (wanted, held) = (&wants.acquired.acquisition, &holds.held.acquisition);
         let is_read = wanted.mode == Mode::Shared && held.mode == Mode::Shared && !wanted.reentrant;
         // The readers of a concurrent map's shard pass a writer that waits.
-        if is_read && wanted.family != LockFamily::Map { self.writers.get(&held.lock.class).cloned() } else { None }
+        if is_read && wanted.family != LockFamily::Map {
+            self.writers.get(&held.lock.class).cloned()
+        } else {
+            None
+        }
     }
 
     /// Whether two threads can be at their places at the same time: both run, and no gate keeps one of them out. Two
@@ -269,26 +388,60 @@ impl Search<'_> {
         if receivers.0 == Receiver::Alone || receivers.1 == Receiver::Alone {
             return Fit::Never;
         }
-        let gate = |gate: &Held| second.gates.iter().map(|other| gates(first, gate, second, other)).max();
-        match first.gates.iter().filter_map(gate).max().max(self.gate_around(first, second)) {
+        let gate = |gate: &Held| {
+            second
+                .gates
+                .iter()
+                .map(|other| gates(first, gate, second, other))
+                .max()
+        };
+        match first
+            .gates
+            .iter()
+            .filter_map(gate)
+            .max()
+            .max(self.gate_around(first, second))
+        {
             Some(Fit::Surely) => Fit::Never,
-            Some(Fit::Perhaps(_)) => Fit::Perhaps("the lock that both places hold besides is two objects"),
-            _ if self.borrows_against(&receivers.0, second) || self.borrows_against(&receivers.1, first) => {
+            Some(Fit::Perhaps(_)) => {
+                Fit::Perhaps("the lock that both places hold besides is two objects")
+            }
+            _ if self.borrows_against(&receivers.0, second)
+                || self.borrows_against(&receivers.1, first) =>
+            {
                 Fit::Perhaps("two objects of one type share these locks")
             }
             _ if beside == Beside::Perhaps => Fit::Perhaps(AT_ONE_TIME),
-            _ if self.workspace.have_common_dominator(first.body, second.body) => Fit::Perhaps(TWO_RUNS),
+            _ if self
+                .workspace
+                .have_common_dominator(first.body, second.body) =>
+            {
+                Fit::Perhaps(TWO_RUNS)
+            }
             _ => Fit::Surely,
         }
     }
 
     /// Whether a lock keeps one of the threads out that its callers hold.
     fn gate_around(&self, first: &Witness, second: &Witness) -> Option<Fit> {
-        let locks = |of: &Witness| [of.held.acquisition.lock.clone(), of.acquired.acquisition.lock.clone()];
+        let locks = |of: &Witness| {
+            [
+                of.held.acquisition.lock.clone(),
+                of.acquired.acquisition.lock.clone(),
+            ]
+        };
         let (own, other) = (locks(first), locks(second));
         let (own, other) = (own.each_ref(), other.each_ref());
-        let first = Guarded { body: first.body, held: &first.gates, locks: &own };
-        let second = Guarded { body: second.body, held: &second.gates, locks: &other };
+        let first = Guarded {
+            body: first.body,
+            held: &first.gates,
+            locks: &own,
+        };
+        let second = Guarded {
+            body: second.body,
+            held: &second.gates,
+            locks: &other,
+        };
         gate_between(self.workspace, &first, &second).map(|meeting| match meeting {
             Meeting::Certain => Fit::Surely,
             Meeting::Assumed(_) => Fit::Perhaps(SAME_OBJECTS),
@@ -297,7 +450,9 @@ impl Search<'_> {
 
     /// True if a thread that waits has borrowed the object that `&mut self` of the other one is.
     fn borrows_against(&self, receiver: &Receiver, other: &Witness) -> bool {
-        let Receiver::Exclusive(of) = receiver else { return false };
+        let Receiver::Exclusive(of) = receiver else {
+            return false;
+        };
         let has_both = match self.receiver(other) {
             Receiver::Exclusive(own) => {
                 own == *of || self.workspace.can_own(own, *of) || self.workspace.can_own(*of, own)
@@ -309,7 +464,10 @@ impl Search<'_> {
 
     /// Who else can be at the locks of a witness.
     fn receiver(&self, witness: &Witness) -> Receiver {
-        let locks = [&witness.held.acquisition.lock, &witness.acquired.acquisition.lock];
+        let locks = [
+            &witness.held.acquisition.lock,
+            &witness.acquired.acquisition.lock,
+        ];
         let [held, acquired] = locks.map(|lock| self.workspace.exclusive(witness.body, lock));
         match (held, acquired) {
             (Some(own), _) | (_, Some(own)) if own.is_part => Receiver::Alone,
@@ -320,7 +478,12 @@ impl Search<'_> {
 
     /// `derived` only when every edge is sure and both locks of it belong to one owner.
     fn certainty(&self, chosen: &[&Witness]) -> Certainty {
-        let assumed = |witness: &&Witness| witness.acquired.assumed.or(witness.held.acquisition.assumption());
+        let assumed = |witness: &&Witness| {
+            witness
+                .acquired
+                .assumed
+                .or(witness.held.acquisition.assumption())
+        };
         if let Some(assumption) = chosen.iter().find_map(assumed) {
             return Certainty::Assumed(assumption.text().to_owned());
         }
@@ -331,17 +494,32 @@ impl Search<'_> {
             return Certainty::Assumed(SAME_OBJECTS.to_owned());
         }
         let pairs = (0..chosen.len()).map(|at| (chosen[at], chosen[(at + 1) % chosen.len()]));
-        let mut fits = pairs.flat_map(|(first, second)| [self.blocks(first, second), self.beside(first, second)]);
-        let doubt = fits.find_map(|fit| if let Fit::Perhaps(doubt) = fit { Some(doubt) } else { None });
-        doubt.map_or(Certainty::Derived, |doubt| Certainty::Assumed(doubt.to_owned()))
+        let mut fits = pairs
+            .flat_map(|(first, second)| [self.blocks(first, second), self.beside(first, second)]);
+        let doubt = fits.find_map(|fit| {
+            if let Fit::Perhaps(doubt) = fit {
+                Some(doubt)
+            } else {
+                None
+            }
+        });
+        doubt.map_or(Certainty::Derived, |doubt| {
+            Certainty::Assumed(doubt.to_owned())
+        })
     }
 }
 
 /// Whether a lock is reached as a field of a type, not by a pointer that was taken out of it before.
 fn is_field_of(lock: &LockRef, of: &Name) -> bool {
-    let LockClass::Field { owner, field } = &lock.class else { return false };
-    let last =
-        lock.path.as_ref().and_then(|path| path.projections.iter().rev().find(|step| **step != Projection::Guarded));
+    let LockClass::Field { owner, field } = &lock.class else {
+        return false;
+    };
+    let last = lock.path.as_ref().and_then(|path| {
+        path.projections
+            .iter()
+            .rev()
+            .find(|step| **step != Projection::Guarded)
+    });
     owner == of && last == Some(&Projection::Field(*field))
 }
 
@@ -364,13 +542,19 @@ fn has_already(wants: &Witness, held: Mode) -> bool {
 
 /// Whether both places are one run of a function that locks its own variable: it cannot wait for itself in a ring.
 fn is_one_activation(wants: &Witness, holds: &Witness) -> bool {
-    let (wanted, held) = (&wants.acquired.acquisition.lock, &holds.held.acquisition.lock);
+    let (wanted, held) = (
+        &wants.acquired.acquisition.lock,
+        &holds.held.acquisition.lock,
+    );
     let own = |lock: &LockRef| match (&lock.class, lock.path.as_ref().map(|path| &path.root)) {
-        (LockClass::Local { .. }, Some(Root::Local { body, binding, .. })) => Some((*body, *binding)),
+        (LockClass::Local { .. }, Some(Root::Local { body, binding, .. })) => {
+            Some((*body, *binding))
+        }
         _ => None,
     };
     wants.body == holds.body
-        && own(wanted).is_some_and(|own_wanted| own_wanted.0 == wants.body && own(held) == Some(own_wanted))
+        && own(wanted)
+            .is_some_and(|own_wanted| own_wanted.0 == wants.body && own(held) == Some(own_wanted))
 }
 
 /// Whether one of several implementations has to run for the place to acquire its lock.
@@ -383,7 +567,9 @@ fn is_dispatched(witness: &Witness) -> bool {
 fn is_descent(chosen: &[&Witness]) -> bool {
     (0..chosen.len()).all(|at| {
         let (wants, holds) = (chosen[at], &chosen[(at + 1) % chosen.len()].held);
-        holds.chain.is_empty() && wants.acquired.acquisition.span == holds.acquisition.span && !has_one_owner(wants)
+        holds.chain.is_empty()
+            && wants.acquired.acquisition.span == holds.acquisition.span
+            && !has_one_owner(wants)
     })
 }
 
@@ -394,13 +580,20 @@ fn gates(first: &Witness, gate: &Held, second: &Witness, other: &Held) -> Fit {
     if !excludes || gate.lock.class != other.lock.class {
         return Fit::Never;
     }
-    if matches!(gate.lock.class, LockClass::Static(_)) || gate.lock.path.is_none() || other.lock.path.is_none() {
+    if matches!(gate.lock.class, LockClass::Static(_))
+        || gate.lock.path.is_none()
+        || other.lock.path.is_none()
+    {
         return Fit::Surely;
     }
     // The ring takes the locks of both places for the same objects; what belongs to their owners is, too.
     let is_owned = is_beside_lock(first, gate) && is_beside_lock(second, other);
     let fit = meeting(first, &gate.lock, second, &other.lock);
-    if is_owned || fit == Fit::Never { fit } else { Fit::Perhaps(SAME_OBJECTS) }
+    if is_owned || fit == Fit::Never {
+        fit
+    } else {
+        Fit::Perhaps(SAME_OBJECTS)
+    }
 }
 
 /// Whether a gate is reached from where one of the ring's locks is reached.
@@ -412,11 +605,23 @@ fn is_beside_lock(witness: &Witness, gate: &Acquisition) -> bool {
 
 /// Whether both locks are reached exactly, from one root; statics are one object each.
 fn has_one_owner(witness: &Witness) -> bool {
-    let exact = |lock: &LockRef| lock.path.clone().filter(AccessPath::is_exact).filter(|_| lock.class.is_declaration());
-    let (held, acquired) = (exact(&witness.held.acquisition.lock), exact(&witness.acquired.acquisition.lock));
-    let (Some(first), Some(second)) = (held, acquired) else { return false };
+    let exact = |lock: &LockRef| {
+        lock.path
+            .clone()
+            .filter(AccessPath::is_exact)
+            .filter(|_| lock.class.is_declaration())
+    };
+    let (held, acquired) = (
+        exact(&witness.held.acquisition.lock),
+        exact(&witness.acquired.acquisition.lock),
+    );
+    let (Some(first), Some(second)) = (held, acquired) else {
+        return false;
+    };
     let is_static = |path: &AccessPath| matches!(path.root, Root::Static(_));
-    first.root == second.root || (is_static(&first) && is_static(&second)) || (is_local(&first) && is_local(&second))
+    first.root == second.root
+        || (is_static(&first) && is_static(&second))
+        || (is_local(&first) && is_local(&second))
 }
 
 /// Whether two threads can mean the same pair of objects. Where one of them names both locks from the object that has them,
@@ -425,16 +630,29 @@ fn has_one_owner(witness: &Witness) -> bool {
 fn have_one_holder(first: &Witness, second: &Witness) -> bool {
     let paths = |witness: &Witness| {
         let path = |lock: &LockRef| lock.path.clone().filter(AccessPath::is_exact);
-        Some((path(&witness.held.acquisition.lock)?, path(&witness.acquired.acquisition.lock)?))
+        Some((
+            path(&witness.held.acquisition.lock)?,
+            path(&witness.acquired.acquisition.lock)?,
+        ))
     };
-    let Some(((held, wanted), (other_held, other_wanted))) = paths(first).zip(paths(second)) else { return true };
-    let way =
-        |far: &AccessPath, near: &AccessPath| Some(far.projections.strip_suffix(near.projections.as_slice())?.to_vec());
+    let Some(((held, wanted), (other_held, other_wanted))) = paths(first).zip(paths(second)) else {
+        return true;
+    };
+    let way = |far: &AccessPath, near: &AccessPath| {
+        Some(
+            far.projections
+                .strip_suffix(near.projections.as_slice())?
+                .to_vec(),
+        )
+    };
     let agree = |far: [&AccessPath; 2], near: [&AccessPath; 2]| {
         let ways = way(far[0], near[0]).zip(way(far[1], near[1]));
-        far[0].root != far[1].root || near[0].root != near[1].root || ways.is_none_or(|(one, other)| one == other)
+        far[0].root != far[1].root
+            || near[0].root != near[1].root
+            || ways.is_none_or(|(one, other)| one == other)
     };
-    agree([&held, &wanted], [&other_wanted, &other_held]) && agree([&other_held, &other_wanted], [&wanted, &held])
+    agree([&held, &wanted], [&other_wanted, &other_held])
+        && agree([&other_held, &other_wanted], [&wanted, &held])
 }
 
 /// Local variables of one function that several closures share.
@@ -445,7 +663,9 @@ fn is_local(path: &AccessPath) -> bool {
 /// Whether the lock at one place is the object at another. Two objects of one class: both are reached exactly, from one
 /// root, by different fields.
 fn meeting(first: &Witness, lock: &LockRef, second: &Witness, other: &LockRef) -> Fit {
-    let (Some(path), Some(known)) = (&lock.path, &other.path) else { return Fit::Perhaps(SAME_OBJECTS) };
+    let (Some(path), Some(known)) = (&lock.path, &other.path) else {
+        return Fit::Perhaps(SAME_OBJECTS);
+    };
     let equal = path.projections == known.projections;
     if path.root == known.root {
         let exact = path.is_exact() && known.is_exact();
@@ -459,7 +679,16 @@ fn meeting(first: &Witness, lock: &LockRef, second: &Witness, other: &LockRef) -
     }
     // From another type the same object is reached by more or fewer steps.
     let owner = |item: &str| item.rsplit_once("::").map(|(owner, _)| owner.to_owned());
-    let nested = path.projections.ends_with(&known.projections) || known.projections.ends_with(&path.projections);
-    let fits = if owner(&first.item) == owner(&second.item) { equal } else { nested };
-    if fits { Fit::Surely } else { Fit::Perhaps(SAME_OBJECTS) }
+    let nested = path.projections.ends_with(&known.projections)
+        || known.projections.ends_with(&path.projections);
+    let fits = if owner(&first.item) == owner(&second.item) {
+        equal
+    } else {
+        nested
+    };
+    if fits {
+        Fit::Surely
+    } else {
+        Fit::Perhaps(SAME_OBJECTS)
+    }
 }

@@ -8,7 +8,9 @@ use rayon::prelude::*;
 use sha2::{Digest, Sha256};
 
 use crate::rules::RULES;
-use crate::{Certainty, Config, Finding, Level, LintContext, Report, Step, bounds, causes, suppressions};
+use crate::{
+    Certainty, Config, Finding, Level, LintContext, Report, Step, bounds, causes, suppressions,
+};
 
 /// Runs every lint that is not off.
 #[must_use]
@@ -22,7 +24,10 @@ pub fn run(workspace: &Workspace, graph: &LockGraph, config: &Config) -> Report 
 pub fn join_places(workspace: &Workspace, mut report: Report) -> Report {
     let (told, notes) = bounds::cut(report.findings);
     report.findings = told;
-    let all = report.findings.iter_mut().chain(report.suppressed.iter_mut().map(|(finding, _)| finding));
+    let all = report
+        .findings
+        .iter_mut()
+        .chain(report.suppressed.iter_mut().map(|(finding, _)| finding));
     all.for_each(|finding| finding.fingerprint = identity(workspace, finding));
     report.findings = causes::join(report.findings);
     report.suppressed = causes::join_suppressed(report.suppressed);
@@ -37,8 +42,14 @@ pub fn join_places(workspace: &Workspace, mut report: Report) -> Report {
 /// Runs every lint that is not off, and reports each place by itself: none is cut off, joined or fingerprinted.
 #[must_use]
 pub fn run_by_place(workspace: &Workspace, graph: &LockGraph, config: &Config) -> Report {
-    let context = LintContext { workspace, graph, config };
-    let rules = RULES.par_iter().filter(|(lint, _)| config.level(lint) > Level::Allow);
+    let context = LintContext {
+        workspace,
+        graph,
+        config,
+    };
+    let rules = RULES
+        .par_iter()
+        .filter(|(lint, _)| config.level(lint) > Level::Allow);
     let found = rules.flat_map_iter(|(_, check)| {
         let mut findings = Vec::new();
         check(&context, &mut findings);
@@ -68,8 +79,12 @@ fn level(finding: &Finding, config: &Config) -> Level {
 }
 
 /// Lints about a thread that needs nobody else to go wrong: it hangs or fails in a test, too.
-const ALONE: &[&str] =
-    &["reentrant-lock", "dashmap-guard-reentry", "dashmap-mutation-in-iteration", "unawaited-future"];
+const ALONE: &[&str] = &[
+    "reentrant-lock",
+    "dashmap-guard-reentry",
+    "dashmap-mutation-in-iteration",
+    "unawaited-future",
+];
 
 /// No program can be hurt by what it does not run, or by a lock that it does not make.
 fn for_programs(workspace: &Workspace, finding: Finding) -> Finding {
@@ -77,16 +92,33 @@ fn for_programs(workspace: &Workspace, finding: Finding) -> Finding {
         return finding;
     }
     let is_alone = ALONE.contains(&finding.lint.id);
-    let holder = finding.steps.first().map_or(finding.primary.item.as_str(), |step| step.item());
+    let holder = finding
+        .steps
+        .first()
+        .map_or(finding.primary.item.as_str(), |step| step.item());
     let has_others = finding.steps.iter().any(Step::is_further_holder);
     // A ring needs all of its parties, unless other places close it too.
-    let parties = finding.steps.iter().filter(|step| step.holds() && !has_others).map(Step::item);
-    let mut owners = finding.locks.iter().filter_map(|lock| Some(lock.trim_end_matches("[]").rsplit_once("::")?.0));
+    let parties = finding
+        .steps
+        .iter()
+        .filter(|step| step.holds() && !has_others)
+        .map(Step::item);
+    let mut owners = finding
+        .locks
+        .iter()
+        .filter_map(|lock| Some(lock.trim_end_matches("[]").rsplit_once("::")?.0));
     let reason = if is_alone {
         let owner = owners.find(|owner| workspace.is_made_by_nobody(owner));
         let unmade = owner.map(|owner| format!("nobody in this workspace makes a `{owner}`"));
-        unmade.or_else(|| workspace.is_run_by_nobody(holder).then(|| "nobody in this workspace runs it".to_owned()))
-    } else if parties.chain([holder]).any(|party| workspace.is_run_by_no_program(party)) {
+        unmade.or_else(|| {
+            workspace
+                .is_run_by_nobody(holder)
+                .then(|| "nobody in this workspace runs it".to_owned())
+        })
+    } else if parties
+        .chain([holder])
+        .any(|party| workspace.is_run_by_no_program(party))
+    {
         Some("no program of this workspace runs it".to_owned())
     } else {
         let owner = owners.find(|owner| workspace.is_made_by_no_program(owner));
@@ -101,21 +133,35 @@ fn for_programs(workspace: &Workspace, finding: Finding) -> Finding {
 /// Total order: file, start, lint, then the argument. Equal findings (of a file that two targets include) fall together.
 fn sort(findings: &mut Vec<Finding>) {
     findings.sort_by(|a, b| {
-        (a.primary.span, a.lint.id, &a.message, &a.steps, &a.certainty, &a.primary.item).cmp(&(
-            b.primary.span,
-            b.lint.id,
-            &b.message,
-            &b.steps,
-            &b.certainty,
-            &b.primary.item,
-        ))
+        (
+            a.primary.span,
+            a.lint.id,
+            &a.message,
+            &a.steps,
+            &a.certainty,
+            &a.primary.item,
+        )
+            .cmp(&(
+                b.primary.span,
+                b.lint.id,
+                &b.message,
+                &b.steps,
+                &b.certainty,
+                &b.primary.item,
+            ))
     });
     findings.dedup_by(|a, b| same_places(a, b));
 }
 
 /// One argument told of two targets that share the files.
 fn same_places(a: &Finding, b: &Finding) -> bool {
-    let spans = |finding: &Finding| finding.steps.iter().map(|step| step.place.span).collect::<Vec<_>>();
+    let spans = |finding: &Finding| {
+        finding
+            .steps
+            .iter()
+            .map(|step| step.place.span)
+            .collect::<Vec<_>>()
+    };
     a.lint == b.lint && a.primary.span == b.primary.span && spans(a) == spans(b)
 }
 
@@ -130,16 +176,29 @@ pub(crate) fn fingerprint(seen: &mut BTreeMap<String, usize>, identity: &str) ->
     let ordinal = seen.entry(identity.to_owned()).or_default();
     *ordinal += 1;
     let digest = Sha256::digest(format!("{identity}\n{ordinal}").as_bytes());
-    digest.iter().take(16).map(|byte| format!("{byte:02x}")).collect()
+    digest
+        .iter()
+        .take(16)
+        .map(|byte| format!("{byte:02x}"))
+        .collect()
 }
 
 /// What stays the same when code around the finding changes: no line, no column, not what raised its level.
 pub(crate) fn identity(workspace: &Workspace, finding: &Finding) -> String {
-    let own = finding.steps.iter().filter(|step| finding.raised_by.as_ref() != Some(*step));
+    let own = finding
+        .steps
+        .iter()
+        .filter(|step| finding.raised_by.as_ref() != Some(*step));
     let mut items: Vec<&str> = own.map(|step| step.place.item.as_str()).collect();
     items.push(&finding.primary.item);
     items.sort_unstable();
     items.dedup();
     let tokens = workspace.digest_text(finding.primary.span);
-    format!("{}\n{}\n{}\n{tokens}{}", finding.lint.id, finding.locks.join(","), items.join(","), finding.fingerprint)
+    format!(
+        "{}\n{}\n{}\n{tokens}{}",
+        finding.lint.id,
+        finding.locks.join(","),
+        items.join(","),
+        finding.fingerprint
+    )
 }

@@ -21,10 +21,15 @@ pub(crate) fn apply(workspace: &Workspace, config: &Config, findings: Vec<Findin
     let mut report = Report::default();
     for finding in findings {
         let at = finding.primary.span;
-        match suppressions.iter_mut().find(|suppression| covers(suppression, finding.lint, at)) {
+        match suppressions
+            .iter_mut()
+            .find(|suppression| covers(suppression, finding.lint, at))
+        {
             Some(suppression) => {
                 suppression.used = true;
-                report.suppressed.push((finding, suppression.reason.clone()));
+                report
+                    .suppressed
+                    .push((finding, suppression.reason.clone()));
             }
             None => report.findings.push(finding),
         }
@@ -41,32 +46,57 @@ pub(crate) fn is_allowed(workspace: &Workspace, lint: &Lint, at: Span) -> bool {
 }
 
 fn all(workspace: &Workspace) -> Vec<Suppression<'_>> {
-    let files = (0..workspace.files().len()).map(|at| FileId(u32::try_from(at).unwrap_or(u32::MAX)));
+    let files =
+        (0..workspace.files().len()).map(|at| FileId(u32::try_from(at).unwrap_or(u32::MAX)));
     files.flat_map(|file| in_file(workspace, file)).collect()
 }
 
 fn in_file(workspace: &Workspace, file: FileId) -> impl Iterator<Item = Suppression<'_>> {
-    workspace.file(file).outline.directives.iter().map(move |directive| {
-        let (ids, reason) = read(&directive.text);
-        Suppression { file, directive, ids, reason, used: false }
-    })
+    workspace
+        .file(file)
+        .outline
+        .directives
+        .iter()
+        .map(move |directive| {
+            let (ids, reason) = read(&directive.text);
+            Suppression {
+                file,
+                directive,
+                ids,
+                reason,
+                used: false,
+            }
+        })
 }
 
 /// `allow(a, b): reason`; no ids when the text has another form.
 fn read(text: &str) -> (Vec<String>, String) {
-    let allowed = text.split_once('(').filter(|(word, _)| word.trim().eq_ignore_ascii_case("allow"));
+    let allowed = text
+        .split_once('(')
+        .filter(|(word, _)| word.trim().eq_ignore_ascii_case("allow"));
     let Some((ids, rest)) = allowed.and_then(|(_, rest)| rest.split_once(')')) else {
         return (Vec::new(), String::new());
     };
-    let ids = ids.split(',').map(crate::normalised_id).filter(|id| !id.is_empty()).collect();
-    let reason = rest.trim_start().strip_prefix(':').map(str::trim).unwrap_or_default();
+    let ids = ids
+        .split(',')
+        .map(crate::normalised_id)
+        .filter(|id| !id.is_empty())
+        .collect();
+    let reason = rest
+        .trim_start()
+        .strip_prefix(':')
+        .map(str::trim)
+        .unwrap_or_default();
     (ids, reason.to_owned())
 }
 
 fn covers(suppression: &Suppression<'_>, lint: &Lint, at: Span) -> bool {
     let names_it = suppression.ids.iter().any(|id| id == lint.id);
     let in_place = suppression.directive.line == at.range.start.line
-        || suppression.directive.item.is_some_and(|item| item.contains(at.range));
+        || suppression
+            .directive
+            .item
+            .is_some_and(|item| item.contains(at.range));
     suppression.file == at.file && names_it && in_place && !suppression.reason.is_empty()
 }
 
@@ -75,7 +105,10 @@ fn judge(suppression: &Suppression<'_>, config: &Config, findings: &mut Vec<Find
         let level = config.level(lint);
         if level > Level::Allow {
             let place = Place {
-                span: Span { file: suppression.file, range: suppression.directive.range },
+                span: Span {
+                    file: suppression.file,
+                    range: suppression.directive.range,
+                },
                 item: String::new(),
             };
             let mut finding = Finding::new(lint, Certainty::Derived, place, message);
@@ -85,7 +118,10 @@ fn judge(suppression: &Suppression<'_>, config: &Config, findings: &mut Vec<Find
     };
     if suppression.ids.is_empty() {
         let said = &suppression.directive.text;
-        push(&unused_suppression::LINT, format!("`{said}` is no suppression: write `allow(lint-id): reason`"));
+        push(
+            &unused_suppression::LINT,
+            format!("`{said}` is no suppression: write `allow(lint-id): reason`"),
+        );
         return;
     }
     for id in &suppression.ids {
@@ -94,11 +130,20 @@ fn judge(suppression: &Suppression<'_>, config: &Config, findings: &mut Vec<Find
         }
     }
     if suppression.reason.is_empty() {
-        push(&suppression_without_reason::LINT, "this suppression gives no reason".to_owned());
+        push(
+            &suppression_without_reason::LINT,
+            "this suppression gives no reason".to_owned(),
+        );
     } else if !suppression.used
-        && suppression.ids.iter().all(|id| crate::find(id).is_ok_and(|lint| config.level(lint) > Level::Allow))
+        && suppression
+            .ids
+            .iter()
+            .all(|id| crate::find(id).is_ok_and(|lint| config.level(lint) > Level::Allow))
     {
-        push(&unused_suppression::LINT, "this suppression suppresses nothing".to_owned());
+        push(
+            &unused_suppression::LINT,
+            "this suppression suppresses nothing".to_owned(),
+        );
     }
 }
 
@@ -109,7 +154,10 @@ mod tests {
     #[test]
     fn ids_and_reason_are_read() {
         let (ids, reason) = read("allow(a, b): because");
-        assert_eq!((ids, reason.as_str()), (vec!["a".to_owned(), "b".to_owned()], "because"));
+        assert_eq!(
+            (ids, reason.as_str()),
+            (vec!["a".to_owned(), "b".to_owned()], "because")
+        );
         assert_eq!(read("allow(a)").1, "");
         assert!(read("deny(a)").0.is_empty());
     }

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use interlock_source::{Body, Effect, Held, LockClass, LockFamily, Mode, Point, PointKind, Wait, Workspace};
+use interlock_source::{
+    Body, Effect, Held, LockClass, LockFamily, Mode, Point, PointKind, Wait, Workspace,
+};
 
 use crate::{Edge, LockGraph, Node};
 
@@ -28,7 +30,9 @@ impl LockGraph {
 }
 
 fn note_node(point: &Point, nodes: &mut BTreeMap<LockClass, Node>) {
-    let PointKind::Acquire(acquisition) = &point.kind else { return };
+    let PointKind::Acquire(acquisition) = &point.kind else {
+        return;
+    };
     if acquisition.family == LockFamily::Cell {
         return;
     }
@@ -42,7 +46,12 @@ fn note_node(point: &Point, nodes: &mut BTreeMap<LockClass, Node>) {
     node.n_acquisitions += 1;
 }
 
-fn note_edges(workspace: &Workspace, body: &Body, point: &Point, edges: &mut BTreeMap<EdgeKey, Edge>) {
+fn note_edges(
+    workspace: &Workspace,
+    body: &Body,
+    point: &Point,
+    edges: &mut BTreeMap<EdgeKey, Edge>,
+) {
     for effect in workspace.effects(body, point).into_iter().filter(waits) {
         for held in &point.held {
             if is_edge(held, &effect) {
@@ -58,7 +67,9 @@ const MAX_CALLS: usize = 16;
 /// A `try_` acquisition never waits: it cannot close a cycle. Nor does a cell.
 pub(crate) fn waits(effect: &Effect) -> bool {
     let wanted = &effect.acquisition;
-    wanted.wait != Wait::Never && wanted.family != LockFamily::Cell && effect.chain.len() <= MAX_CALLS
+    wanted.wait != Wait::Never
+        && wanted.family != LockFamily::Cell
+        && effect.chain.len() <= MAX_CALLS
 }
 
 pub(crate) fn is_edge(held: &Held, effect: &Effect) -> bool {
@@ -67,9 +78,20 @@ pub(crate) fn is_edge(held: &Held, effect: &Effect) -> bool {
         && effect.is_under(held)
 }
 
-fn add_edge(body: &Body, held: &Held, effect: &Effect, all: &[Held], edges: &mut BTreeMap<EdgeKey, Edge>) {
+fn add_edge(
+    body: &Body,
+    held: &Held,
+    effect: &Effect,
+    all: &[Held],
+    edges: &mut BTreeMap<EdgeKey, Edge>,
+) {
     let (from, to) = (&held.acquisition, &effect.acquisition);
-    let key = (from.lock.class.clone(), to.lock.class.clone(), from.mode, to.mode);
+    let key = (
+        from.lock.class.clone(),
+        to.lock.class.clone(),
+        from.mode,
+        to.mode,
+    );
     let gates = all
         .iter()
         .filter(|gate| gate.must && gate.acquisition.mode == Mode::Exclusive)
@@ -101,7 +123,12 @@ fn add_edge(body: &Body, held: &Held, effect: &Effect, all: &[Held], edges: &mut
 
 /// The best witness of an edge: surest, least gated, shortest.
 fn rank(edge: &Edge) -> (bool, bool, usize, usize) {
-    (!edge.held.must, edge.acquired.assumed.is_some(), edge.gates.len(), edge.acquired.chain.len())
+    (
+        !edge.held.must,
+        edge.acquired.assumed.is_some(),
+        edge.gates.len(),
+        edge.acquired.chain.len(),
+    )
 }
 
 fn finish(mut nodes: BTreeMap<LockClass, Node>, edges: BTreeMap<EdgeKey, Edge>) -> LockGraph {
@@ -118,11 +145,17 @@ fn finish(mut nodes: BTreeMap<LockClass, Node>, edges: BTreeMap<EdgeKey, Edge>) 
     }
     let nodes: Vec<Node> = nodes.into_values().collect();
     let index_of = |class: &LockClass| {
-        nodes.binary_search_by(|node| node.class.cmp(class)).expect("every end of an edge is a node")
+        nodes
+            .binary_search_by(|node| node.class.cmp(class))
+            .expect("every end of an edge is a node")
     };
     let edges = edges
         .into_iter()
-        .map(|((from, to, _, _), edge)| Edge { from: index_of(&from), to: index_of(&to), ..edge })
+        .map(|((from, to, _, _), edge)| Edge {
+            from: index_of(&from),
+            to: index_of(&to),
+            ..edge
+        })
         .collect();
     LockGraph { nodes, edges }
 }

@@ -28,7 +28,11 @@ impl LockGraph {
         let component = self.components();
         let mut ahead: Vec<Vec<usize>> = vec![Vec::new(); self.nodes.len()];
         let mut behind: Vec<Vec<usize>> = vec![Vec::new(); self.nodes.len()];
-        for edge in self.edges.iter().filter(|edge| component[edge.from] == component[edge.to]) {
+        for edge in self
+            .edges
+            .iter()
+            .filter(|edge| component[edge.from] == component[edge.to])
+        {
             // Edges are sorted: those of two nodes that differ in their modes stand side by side.
             if ahead[edge.from].last() != Some(&edge.to) {
                 ahead[edge.from].push(edge.to);
@@ -37,7 +41,11 @@ impl LockGraph {
         }
         let mut rings: BTreeSet<Vec<usize>> = BTreeSet::new();
         let mut came_from = vec![usize::MAX; self.nodes.len()];
-        for (start, closing) in behind.iter().enumerate().filter(|(_, closing)| !closing.is_empty()) {
+        for (start, closing) in behind
+            .iter()
+            .enumerate()
+            .filter(|(_, closing)| !closing.is_empty())
+        {
             search(start, closing, &ahead, &mut came_from);
             for end in closing {
                 rings.insert(rotated(path(start, *end, &came_from)));
@@ -66,15 +74,18 @@ impl LockGraph {
 
     /// Chooses an edge for each step of a ring of nodes, such that the threads can block each other.
     fn close(&self, ring: &[usize]) -> Option<Cycle> {
-        let choices: Vec<std::ops::Range<usize>> =
-            (0..ring.len()).map(|at| self.between(ring[at], ring[(at + 1) % ring.len()])).collect();
+        let choices: Vec<std::ops::Range<usize>> = (0..ring.len())
+            .map(|at| self.between(ring[at], ring[(at + 1) % ring.len()]))
+            .collect();
         let mut chosen: Vec<usize> = choices.iter().map(|edges| edges.start).collect();
         for _ in 0..MAX_TRIES {
             if self.can_block(&chosen) {
                 return Some(Cycle { edges: chosen });
             }
             // The next combination, as a number is counted up from its last digit.
-            let at = (0..chosen.len()).rev().find(|at| chosen[*at] + 1 < choices[*at].end)?;
+            let at = (0..chosen.len())
+                .rev()
+                .find(|at| chosen[*at] + 1 < choices[*at].end)?;
             chosen[at] += 1;
             for later in at + 1..chosen.len() {
                 chosen[later] = choices[later].start;
@@ -85,8 +96,12 @@ impl LockGraph {
 
     /// The edges between two nodes: they are sorted by their ends.
     fn between(&self, from: usize, to: usize) -> std::ops::Range<usize> {
-        let start = self.edges.partition_point(|edge| (edge.from, edge.to) < (from, to));
-        let end = self.edges.partition_point(|edge| (edge.from, edge.to) <= (from, to));
+        let start = self
+            .edges
+            .partition_point(|edge| (edge.from, edge.to) < (from, to));
+        let end = self
+            .edges
+            .partition_point(|edge| (edge.from, edge.to) <= (from, to));
         start..end
     }
 
@@ -131,19 +146,28 @@ fn path(start: usize, end: usize, came_from: &[usize]) -> Vec<usize> {
 }
 
 fn excludes(wants: &Edge, holds: &Edge) -> bool {
-    wants.acquired.acquisition.mode == Mode::Exclusive || holds.held.acquisition.mode == Mode::Exclusive
+    wants.acquired.acquisition.mode == Mode::Exclusive
+        || holds.held.acquisition.mode == Mode::Exclusive
 }
 
 /// A lock that every thread of the cycle holds: then only one of them is inside at a time.
 fn common_gate<'a>(mut edges: impl Iterator<Item = &'a Edge>) -> Option<LockClass> {
     let first = edges.next()?;
     let rest: Vec<&Edge> = edges.collect();
-    first.gates.iter().find(|gate| rest.iter().all(|edge| edge.gates.contains(gate))).cloned()
+    first
+        .gates
+        .iter()
+        .find(|gate| rest.iter().all(|edge| edge.gates.contains(gate)))
+        .cloned()
 }
 
 /// The same ring starts at its smallest node.
 fn rotated(mut ring: Vec<usize>) -> Vec<usize> {
-    let smallest = ring.iter().enumerate().min_by_key(|(_, node)| **node).map_or(0, |(at, _)| at);
+    let smallest = ring
+        .iter()
+        .enumerate()
+        .min_by_key(|(_, node)| **node)
+        .map_or(0, |(at, _)| at);
     ring.rotate_left(smallest);
     ring
 }

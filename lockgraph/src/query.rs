@@ -25,7 +25,11 @@ impl LockGraph {
         self.restricted(&ahead.intersection(&behind).copied().collect())
     }
 
-    fn reachable(&self, start: &[usize], step: impl Fn(&crate::Edge) -> (usize, usize)) -> BTreeSet<usize> {
+    fn reachable(
+        &self,
+        start: &[usize],
+        step: impl Fn(&crate::Edge) -> (usize, usize),
+    ) -> BTreeSet<usize> {
         let mut seen: BTreeSet<usize> = start.iter().copied().collect();
         let mut open: Vec<usize> = start.to_vec();
         while let Some(node) = open.pop() {
@@ -42,8 +46,15 @@ impl LockGraph {
         let position = |node: usize| kept.iter().position(|known| *known == node);
         let edges = self.edges.iter().filter_map(|edge| {
             let (from, to) = (position(edge.from)?, position(edge.to)?);
-            Some(crate::Edge { from, to, ..edge.clone() })
+            Some(crate::Edge {
+                from,
+                to,
+                ..edge.clone()
+            })
         });
-        LockGraph { nodes: kept.iter().map(|node| self.nodes[*node].clone()).collect(), edges: edges.collect() }
+        LockGraph {
+            nodes: kept.iter().map(|node| self.nodes[*node].clone()).collect(),
+            edges: edges.collect(),
+        }
     }
 }

@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use interlock_source::{Body, BodyId, Effect, Held, LockClass, Mode, Name, Point, PointKind, Span, Workspace};
+use interlock_source::{
+    Body, BodyId, Effect, Held, LockClass, Mode, Name, Point, PointKind, Span, Workspace,
+};
 
 use crate::LockGraph;
 use crate::build::{is_edge, waits};
@@ -46,7 +48,10 @@ impl LockGraph {
         pairs: &BTreeSet<(usize, usize)>,
     ) -> BTreeMap<(usize, usize), Witnesses> {
         let wanted: BTreeSet<usize> = pairs.iter().map(|(from, _)| *from).collect();
-        let held: BTreeMap<&LockClass, usize> = wanted.iter().map(|node| (&self.nodes[*node].class, *node)).collect();
+        let held: BTreeMap<&LockClass, usize> = wanted
+            .iter()
+            .map(|node| (&self.nodes[*node].class, *node))
+            .collect();
         let mut found: BTreeMap<(usize, usize), Witnesses> = BTreeMap::new();
         let mut seen: BTreeSet<(usize, Places)> = BTreeSet::new();
         for body in workspace.bodies().iter().filter(|body| !body.is_test) {
@@ -56,20 +61,30 @@ impl LockGraph {
                     continue;
                 }
                 for effect in workspace.effects(body, point).into_iter().filter(waits) {
-                    let to = self.nodes.binary_search_by(|node| node.class.cmp(&effect.acquisition.lock.class));
+                    let to = self
+                        .nodes
+                        .binary_search_by(|node| node.class.cmp(&effect.acquisition.lock.class));
                     let Ok(to) = to else { continue };
                     for guard in point.held.iter().filter(|guard| is_edge(guard, &effect)) {
-                        let Some(pair) = from(guard).map(|from| (from, to)).filter(|pair| pairs.contains(pair)) else {
+                        let Some(pair) = from(guard)
+                            .map(|from| (from, to))
+                            .filter(|pair| pairs.contains(pair))
+                        else {
                             continue;
                         };
                         if seen.insert((to, places(body, point, guard, &effect))) {
-                            found.entry(pair).or_default().add(body, point, guard, &effect);
+                            found
+                                .entry(pair)
+                                .or_default()
+                                .add(body, point, guard, &effect);
                         }
                     }
                 }
             }
         }
-        found.values_mut().for_each(|witnesses| witnesses.kept.sort_by_key(Witness::rank));
+        found
+            .values_mut()
+            .for_each(|witnesses| witnesses.kept.sort_by_key(Witness::rank));
         found
     }
 }
@@ -79,7 +94,10 @@ fn is_acquiring(point: &Point) -> bool {
 }
 
 fn places(body: &Body, point: &Point, guard: &Held, effect: &Effect) -> Places {
-    let held = guard.chain.first().map_or(guard.acquisition.span, |step| step.span);
+    let held = guard
+        .chain
+        .first()
+        .map_or(guard.acquisition.span, |step| step.span);
     (body.id, held, point.span, effect.acquisition.span)
 }
 
@@ -87,13 +105,30 @@ impl Witnesses {
     fn add(&mut self, body: &Body, point: &Point, guard: &Held, effect: &Effect) {
         let modes = (guard.acquisition.mode, effect.acquisition.mode);
         // Readers that nobody keeps out do not crowd out those who write.
-        if self.kept.iter().filter(|other| other.modes() == modes).count() == MAX_WITNESSES {
+        if self
+            .kept
+            .iter()
+            .filter(|other| other.modes() == modes)
+            .count()
+            == MAX_WITNESSES
+        {
             self.n_more += 1;
             return;
         }
-        let gates = point.held.iter().filter(|gate| gate.must && *gate != guard).cloned().collect();
+        let gates = point
+            .held
+            .iter()
+            .filter(|gate| gate.must && *gate != guard)
+            .cloned()
+            .collect();
         let (held, acquired) = (guard.clone(), effect.clone());
-        self.kept.push(Witness { body: body.id, item: body.item, held, acquired, gates });
+        self.kept.push(Witness {
+            body: body.id,
+            item: body.item,
+            held,
+            acquired,
+            gates,
+        });
     }
 }
 
@@ -105,6 +140,12 @@ impl Witness {
     /// One that keeps others out is the best, then the surest, least gated and shortest.
     fn rank(&self) -> (bool, bool, bool, usize, usize) {
         let is_reader = self.modes() == (Mode::Shared, Mode::Shared);
-        (is_reader, !self.held.must, self.acquired.assumed.is_some(), self.gates.len(), self.acquired.chain.len())
+        (
+            is_reader,
+            !self.held.must,
+            self.acquired.assumed.is_some(),
+            self.gates.len(),
+            self.acquired.chain.len(),
+        )
     }
 }

@@ -11,26 +11,56 @@ fn graph(methods: &str) -> LockGraph {
         pub struct S {{ gate: Mutex<u8>, a: RwLock<u8>, b: RwLock<u8>, c: RwLock<u8> }}
         impl S {{ {methods} }}"
     );
-    LockGraph::build(&Workspace::analyse(Sources::of_text("example", Edition::E2021, &text)))
+    LockGraph::build(&Workspace::analyse(Sources::of_text(
+        "example",
+        Edition::E2021,
+        &text,
+    )))
 }
 
 /// Compares the edges, as `a>b`, with the expectation.
 fn check_edges(methods: &str, expected: &[&str]) {
     let graph = graph(methods);
-    let field = |node: usize| graph.nodes[node].class.to_string().rsplit("::").next().unwrap().to_owned();
-    let edges: Vec<String> =
-        graph.edges.iter().map(|edge| format!("{}>{}", field(edge.from), field(edge.to))).collect();
+    let field = |node: usize| {
+        graph.nodes[node]
+            .class
+            .to_string()
+            .rsplit("::")
+            .next()
+            .unwrap()
+            .to_owned()
+    };
+    let edges: Vec<String> = graph
+        .edges
+        .iter()
+        .map(|edge| format!("{}>{}", field(edge.from), field(edge.to)))
+        .collect();
     assert_eq!(edges, expected);
 }
 
 /// Compares the cycles, as the locks of their edges in order, with the expectation.
 fn check_cycles(methods: &str, expected: &[&str]) {
     let graph = graph(methods);
-    let field = |node: usize| graph.nodes[node].class.to_string().rsplit("::").next().unwrap().to_owned();
+    let field = |node: usize| {
+        graph.nodes[node]
+            .class
+            .to_string()
+            .rsplit("::")
+            .next()
+            .unwrap()
+            .to_owned()
+    };
     let cycles: Vec<String> = graph
         .cycles()
         .iter()
-        .map(|cycle| cycle.edges.iter().map(|edge| field(graph.edges[*edge].from)).collect::<Vec<_>>().join(">"))
+        .map(|cycle| {
+            cycle
+                .edges
+                .iter()
+                .map(|edge| field(graph.edges[*edge].from))
+                .collect::<Vec<_>>()
+                .join(">")
+        })
         .collect();
     assert_eq!(cycles, expected);
 }
@@ -41,7 +71,10 @@ const BA: &str = "fn ba(&self) { let b = self.b.write(); let a = self.a.write();
 #[test]
 fn an_edge_goes_from_the_held_to_the_acquired_lock() {
     check_edges(AB, &["a>b"]);
-    check_edges("fn f(&self) { let a = self.a.write(); drop(a); let b = self.b.write(); }", &[]);
+    check_edges(
+        "fn f(&self) { let a = self.a.write(); drop(a); let b = self.b.write(); }",
+        &[],
+    );
 }
 
 #[test]
@@ -55,8 +88,14 @@ fn an_edge_through_a_call_keeps_its_chain() {
 
 #[test]
 fn a_try_acquisition_waits_for_nothing() {
-    check_edges("fn f(&self) { let a = self.a.write(); let b = self.b.try_write(); }", &[]);
-    check_edges("fn f(&self) { if let Ok(a) = self.a.try_write() { let b = self.b.write(); } }", &["a>b"]);
+    check_edges(
+        "fn f(&self) { let a = self.a.write(); let b = self.b.try_write(); }",
+        &[],
+    );
+    check_edges(
+        "fn f(&self) { if let Ok(a) = self.a.try_write() { let b = self.b.write(); } }",
+        &["a>b"],
+    );
 }
 
 #[test]
@@ -86,7 +125,11 @@ fn readers_alone_do_not_block_each_other() {
     check_cycles(&[read(AB), read(BA)].concat(), &[]);
     check_cycles(&[read(AB), BA.to_owned()].concat(), &["a>b"]);
     // Both threads write what they hold, and read what they want: each waits for the other's writer.
-    let mixed = [AB.replace("b.write", "b.read"), BA.replace("a.write", "a.read")].concat();
+    let mixed = [
+        AB.replace("b.write", "b.read"),
+        BA.replace("a.write", "a.read"),
+    ]
+    .concat();
     check_cycles(&mixed, &["a>b"]);
 }
 

@@ -16,18 +16,25 @@ use crate::{armed, session, source};
 /// Answers a request. What is wrong with it is a panic: the harness then fails, and prints why.
 pub(crate) fn answer(model: &Model, body: Body, out: &Path, request: &str) {
     let request = Request::read(request).unwrap_or_else(|error| panic!("{error}"));
-    let twin = request
-        .twin
-        .as_deref()
-        .map(|bug| model.twin(bug).unwrap_or_else(|| panic!("the model {} has no twin `{bug}`", model.name)));
+    let twin = request.twin.as_deref().map(|bug| {
+        model
+            .twin(bug)
+            .unwrap_or_else(|| panic!("the model {} has no twin `{bug}`", model.name))
+    });
     let search = request.search(model, twin);
     let engine = engine(search);
     let source = source::digest(Path::new(model.package));
     let origin = Origin::new(engine, model, request.twin.as_deref(), &source);
-    let lines = Lines::open(out, origin.clone()).unwrap_or_else(|error| panic!("{}: {error}", out.display()));
+    let lines = Lines::open(out, origin.clone())
+        .unwrap_or_else(|error| panic!("{}: {error}", out.display()));
     // Who replays a failure wants to see all of it.
     session::open(lines, request.asked == Asked::Run);
-    session::write(&model_value(model, request.search(model, None), engine, &source));
+    session::write(&model_value(
+        model,
+        request.search(model, None),
+        engine,
+        &source,
+    ));
     if request.asked == Asked::Describe {
         return;
     }
@@ -37,10 +44,23 @@ pub(crate) fn answer(model: &Model, body: Body, out: &Path, request: &str) {
             arm(twin.bug);
         }
     }
-    let budget = request.budget.unwrap_or(Duration::from_millis(model.limits.budget_ms));
-    let plan = Plan { name: model.name.to_owned(), search, limits: model.limits, shard: request.shard, budget };
+    let budget = request
+        .budget
+        .unwrap_or(Duration::from_millis(model.limits.budget_ms));
+    let plan = Plan {
+        name: model.name.to_owned(),
+        search,
+        limits: model.limits,
+        shard: request.shard,
+        budget,
+    };
     match request.asked {
-        Asked::Replay => replay(&plan, &origin, request.token.as_deref().unwrap_or_default(), &body),
+        Asked::Replay => replay(
+            &plan,
+            &origin,
+            request.token.as_deref().unwrap_or_default(),
+            &body,
+        ),
         Asked::Run | Asked::Describe => run(&plan, body),
     }
 }
@@ -48,7 +68,9 @@ pub(crate) fn answer(model: &Model, body: Body, out: &Path, request: &str) {
 /// What runs a search.
 pub(crate) fn engine(search: Search) -> Engine {
     match search {
-        Search::Bounded { .. } | Search::Delays { .. } | Search::Portfolio { .. } => Engine::Shuttle,
+        Search::Bounded { .. } | Search::Delays { .. } | Search::Portfolio { .. } => {
+            Engine::Shuttle
+        }
         Search::Loom { .. } => Engine::Loom,
     }
 }
@@ -60,7 +82,11 @@ fn run(plan: &Plan, body: Body) {
 
 fn end(plan: &Plan, outcome: &Outcome) {
     // The hook has written the failure when it came; here it is with its steps.
-    if let Some(failure) = outcome.failure.as_ref().filter(|failure| !failure.steps.is_empty()) {
+    if let Some(failure) = outcome
+        .failure
+        .as_ref()
+        .filter(|failure| !failure.steps.is_empty())
+    {
         session::write_failure(failure);
     }
     session::write(&end_value(outcome, plan.shard));

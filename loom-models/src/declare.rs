@@ -44,6 +44,8 @@ macro_rules! model {
 #[macro_export]
 macro_rules! model {
     ($($model:tt)*) => {
-        compile_error!("a model needs the feature `model-shuttle` or `model-loom` of `interlock-models`");
+        compile_error!(
+            "a model needs the feature `model-shuttle` or `model-loom` of `interlock-models`"
+        );
     };
 }

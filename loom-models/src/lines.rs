@@ -25,7 +25,11 @@ impl Lines {
     pub(crate) fn open(path: &Path, origin: Origin) -> std::io::Result<Lines> {
         let file = OpenOptions::new().create(true).append(true).open(path)?;
         let folder = path.parent().unwrap_or(Path::new(".")).to_owned();
-        Ok(Lines { file, folder, origin })
+        Ok(Lines {
+            file,
+            folder,
+            origin,
+        })
     }
 
     /// Appends a line. One call, so that lines of two processes do not mix. Nobody is there to hear of an error: a
@@ -43,8 +47,7 @@ impl Lines {
 
 /// The first line: what the model is.
 pub(crate) fn model_value(model: &Model, search: Search, engine: Engine, source: &str) -> Value {
-    let twin =
-        |twin: &crate::Twin| json!({"bug": twin.bug, "symptom": twin.symptom, "found_within": twin.found_within});
+    let twin = |twin: &crate::Twin| json!({"bug": twin.bug, "symptom": twin.symptom, "found_within": twin.found_within});
     json!({
         "line": "model",
         "protocol": PROTOCOL,
@@ -98,7 +101,8 @@ fn failure_value(failure: &Failure, token: &str) -> Value {
 
 /// A step. What is not known is left out.
 fn step_value(step: &Step) -> Value {
-    let mut value = json!({"step": step.number, "task": step.task, "what": step.what, "object": step.object});
+    let mut value =
+        json!({"step": step.number, "task": step.task, "what": step.what, "object": step.object});
     if let Some((file, line)) = &step.place {
         value["file"] = json!(file);
         value["line"] = json!(line);
@@ -139,12 +143,21 @@ pub(crate) fn end_value(outcome: &Outcome, shard: Shard) -> Value {
 fn verdict_value(verdict: &Verdict) -> Value {
     let kind = verdict.word();
     match verdict {
-        Verdict::CompleteUpTo { bound: Bound::Preemptions(preemptions), passed_over } => {
+        Verdict::CompleteUpTo {
+            bound: Bound::Preemptions(preemptions),
+            passed_over,
+        } => {
             json!({"kind": kind, "preemptions": preemptions, "passed_over": passed_over})
         }
-        Verdict::CompleteUpTo { bound: Bound::Delays(delays), .. } => json!({"kind": kind, "delays": delays}),
+        Verdict::CompleteUpTo {
+            bound: Bound::Delays(delays),
+            ..
+        } => json!({"kind": kind, "delays": delays}),
         Verdict::Sampled { schedules } => json!({"kind": kind, "schedules": schedules}),
-        Verdict::CutOff { reason, done: Some(Bound::Delays(done)) } => {
+        Verdict::CutOff {
+            reason,
+            done: Some(Bound::Delays(done)),
+        } => {
             json!({"kind": kind, "reason": reason.word(), "delays_done": done})
         }
         Verdict::CutOff { reason, done } => {

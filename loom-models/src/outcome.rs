@@ -150,8 +150,14 @@ impl Verdict {
     pub fn word(&self) -> &'static str {
         match self {
             Verdict::Complete => "complete",
-            Verdict::CompleteUpTo { bound: Bound::Preemptions(_), .. } => "complete-up-to",
-            Verdict::CompleteUpTo { bound: Bound::Delays(_), .. } => "complete-up-to-delays",
+            Verdict::CompleteUpTo {
+                bound: Bound::Preemptions(_),
+                ..
+            } => "complete-up-to",
+            Verdict::CompleteUpTo {
+                bound: Bound::Delays(_),
+                ..
+            } => "complete-up-to-delays",
             Verdict::Sampled { .. } => "sampled",
             Verdict::CutOff { .. } => "cut-off",
             Verdict::Failed => "failed",
@@ -168,12 +174,17 @@ impl fmt::Display for Verdict {
             Verdict::CompleteUpTo { bound, passed_over } => {
                 write!(f, "complete up to {bound}")?;
                 match passed_over {
-                    Some(times) => write!(f, ", no task passed over by yields more than {times} times"),
+                    Some(times) => {
+                        write!(f, ", no task passed over by yields more than {times} times")
+                    }
                     None => Ok(()),
                 }
             }
             Verdict::Sampled { schedules } => write!(f, "sampled {schedules} schedules"),
-            Verdict::CutOff { reason, done: Some(done) } => {
+            Verdict::CutOff {
+                reason,
+                done: Some(done),
+            } => {
                 write!(f, "cut off ({}), complete up to {done}", reason.word())
             }
             Verdict::CutOff { reason, .. } => write!(f, "cut off ({})", reason.word()),

@@ -16,7 +16,11 @@ const SEARCH: Search = Search::Portfolio { schedules: 1_000 };
 const FULL_SEARCH: Search = Search::Portfolio { schedules: 20_000 };
 
 /// Frames of code that was not written to be modelled may be large.
-const LIMITS: Limits = Limits { steps: 100_000, stack_bytes: 0x40_0000, ..Limits::DEFAULT };
+const LIMITS: Limits = Limits {
+    steps: 100_000,
+    stack_bytes: 0x40_0000,
+    ..Limits::DEFAULT
+};
 
 /// Timers of code that was not written to be modelled: one that only waits for time is told so in the end.
 const TIMERS_MAX: usize = 1_000;
@@ -26,14 +30,21 @@ const TIMERS_MAX: usize = 1_000;
 pub fn overlaid(body: impl Fn() + Send + Sync + 'static) {
     let name = test_name().leak();
     let body = move || {
-        configure(Config { time: TimeMode::WhenAlone, max_fired: TIMERS_MAX, ..Config::default() });
+        configure(Config {
+            time: TimeMode::WhenAlone,
+            max_fired: TIMERS_MAX,
+            ..Config::default()
+        });
         body();
     };
     if let (Some(out), Ok(request)) = (std::env::var_os(OUT), std::env::var(REQUEST)) {
         child::answer(&model(name), Arc::new(body), Path::new(&out), &request);
         return;
     }
-    let plan = Plan { limits: LIMITS, ..Plan::new(name, SEARCH) };
+    let plan = Plan {
+        limits: LIMITS,
+        ..Plan::new(name, SEARCH)
+    };
     let outcome = plan.run(body);
     if let Some(failure) = &outcome.failure {
         panic!("{}", failure.message);
@@ -60,7 +71,16 @@ fn model(name: &'static str) -> Model {
 /// What the harness calls the test: it runs it on a thread of that name, or alone and by that argument.
 fn test_name() -> String {
     let thread = std::thread::current();
-    let of_thread = thread.name().filter(|name| *name != "main").map(str::to_owned);
-    let of_argument = || std::env::args().skip_while(|argument| argument != "--exact").nth(1);
-    of_thread.or_else(of_argument).unwrap_or_else(|| "test".to_owned())
+    let of_thread = thread
+        .name()
+        .filter(|name| *name != "main")
+        .map(str::to_owned);
+    let of_argument = || {
+        std::env::args()
+            .skip_while(|argument| argument != "--exact")
+            .nth(1)
+    };
+    of_thread
+        .or_else(of_argument)
+        .unwrap_or_else(|| "test".to_owned())
 }

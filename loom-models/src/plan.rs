@@ -88,7 +88,9 @@ impl Again {
         let verdict = match (&self.failure, self.cut) {
             (Some(_), _) => Verdict::Failed,
             (None, Some(reason)) => Verdict::CutOff { reason, done: None },
-            (None, None) => Verdict::NotDeterministic { cause: self.other.clone().unwrap_or_default() },
+            (None, None) => Verdict::NotDeterministic {
+                cause: self.other.clone().unwrap_or_default(),
+            },
         };
         let mut outcome = Outcome::of(verdict);
         outcome.executions = 1;
@@ -103,9 +105,13 @@ impl Again {
 fn without_engine(search: Search) -> Outcome {
     let feature = match search {
         Search::Loom { .. } => "model-loom",
-        Search::Bounded { .. } | Search::Delays { .. } | Search::Portfolio { .. } => "model-shuttle",
+        Search::Bounded { .. } | Search::Delays { .. } | Search::Portfolio { .. } => {
+            "model-shuttle"
+        }
     };
     let mut outcome = Outcome::of(Verdict::NothingExplored);
-    outcome.notes.push(format!("this search needs the feature `{feature}`"));
+    outcome
+        .notes
+        .push(format!("this search needs the feature `{feature}`"));
     outcome
 }

@@ -35,15 +35,24 @@ pub(crate) struct Request {
 impl Request {
     /// Reads the JSON. What is missing has its default; what is unknown is not looked at.
     pub(crate) fn read(text: &str) -> Result<Request, String> {
-        let value: Value = serde_json::from_str(text).map_err(|error| format!("{REQUEST} is not JSON: {error}"))?;
+        let value: Value = serde_json::from_str(text)
+            .map_err(|error| format!("{REQUEST} is not JSON: {error}"))?;
         if value["protocol"] != PROTOCOL {
-            return Err(format!("protocol {} is asked for, and this model speaks {PROTOCOL}", value["protocol"]));
+            return Err(format!(
+                "protocol {} is asked for, and this model speaks {PROTOCOL}",
+                value["protocol"]
+            ));
         }
         let asked = match value["ask"].as_str() {
             Some("describe") => Asked::Describe,
             Some("run") => Asked::Run,
             Some("replay") => Asked::Replay,
-            _ => return Err(format!("`ask` is {}: it is describe, run or replay", value["ask"])),
+            _ => {
+                return Err(format!(
+                    "`ask` is {}: it is describe, run or replay",
+                    value["ask"]
+                ));
+            }
         };
         let text = |key: &str| value[key].as_str().map(str::to_owned);
         Ok(Request {
@@ -58,13 +67,25 @@ impl Request {
 
     /// How the model is searched for this request. A twin is searched as far as it must be found.
     pub(crate) fn search(&self, model: &Model, twin: Option<&Twin>) -> Search {
-        let search = if self.is_full { model.full.unwrap_or(model.search) } else { model.search };
+        let search = if self.is_full {
+            model.full.unwrap_or(model.search)
+        } else {
+            model.search
+        };
         match (twin, search) {
             (None, search) => search,
-            (Some(twin), Search::Bounded { .. }) => Search::Bounded { preemptions: twin.found_within },
-            (Some(twin), Search::Delays { .. }) => Search::Delays { delays: twin.found_within },
-            (Some(twin), Search::Portfolio { .. }) => Search::Portfolio { schedules: u64::from(twin.found_within) },
-            (Some(twin), Search::Loom { .. }) => Search::Loom { preemptions: Some(twin.found_within) },
+            (Some(twin), Search::Bounded { .. }) => Search::Bounded {
+                preemptions: twin.found_within,
+            },
+            (Some(twin), Search::Delays { .. }) => Search::Delays {
+                delays: twin.found_within,
+            },
+            (Some(twin), Search::Portfolio { .. }) => Search::Portfolio {
+                schedules: u64::from(twin.found_within),
+            },
+            (Some(twin), Search::Loom { .. }) => Search::Loom {
+                preemptions: Some(twin.found_within),
+            },
         }
     }
 }
@@ -86,11 +107,21 @@ mod tests {
     fn a_request_is_read() {
         let text = r#"{"protocol":1,"ask":"run","twin":"M-02","budget_ms":500,"shard":[1,4],"scale":"full","new":[]}"#;
         let request = Request::read(text).expect("it is a request");
-        assert_eq!((request.asked, request.twin.as_deref()), (Asked::Run, Some("M-02")));
-        assert_eq!((request.shard, request.is_full), (Shard { index: 1, count: 4 }, true));
+        assert_eq!(
+            (request.asked, request.twin.as_deref()),
+            (Asked::Run, Some("M-02"))
+        );
+        assert_eq!(
+            (request.shard, request.is_full),
+            (Shard { index: 1, count: 4 }, true)
+        );
         assert_eq!(request.budget, Some(Duration::from_millis(500)));
-        let short = Request::read(r#"{"protocol":1,"ask":"describe"}"#).expect("it is a request too");
-        assert_eq!((short.shard, short.twin, short.budget), (Shard::WHOLE, None, None));
+        let short =
+            Request::read(r#"{"protocol":1,"ask":"describe"}"#).expect("it is a request too");
+        assert_eq!(
+            (short.shard, short.twin, short.budget),
+            (Shard::WHOLE, None, None)
+        );
     }
 
     #[test]
@@ -107,10 +138,24 @@ mod tests {
 
     #[test]
     fn a_twin_is_searched_as_far_as_it_must_be_found() {
-        static TWINS: [Twin; 1] = [Twin { bug: "b", symptom: "s", found_within: 1 }];
+        static TWINS: [Twin; 1] = [Twin {
+            bug: "b",
+            symptom: "s",
+            found_within: 1,
+        }];
         let request = Request::read(r#"{"protocol":1,"ask":"run"}"#).expect("it is a request");
-        let model = Model { search: Search::Bounded { preemptions: 3 }, twins: &TWINS, ..Model::DEFAULT };
-        assert_eq!(request.search(&model, None), Search::Bounded { preemptions: 3 });
-        assert_eq!(request.search(&model, model.twin("b")), Search::Bounded { preemptions: 1 });
+        let model = Model {
+            search: Search::Bounded { preemptions: 3 },
+            twins: &TWINS,
+            ..Model::DEFAULT
+        };
+        assert_eq!(
+            request.search(&model, None),
+            Search::Bounded { preemptions: 3 }
+        );
+        assert_eq!(
+            request.search(&model, model.twin("b")),
+            Search::Bounded { preemptions: 1 }
+        );
     }
 }

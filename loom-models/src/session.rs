@@ -74,12 +74,16 @@ pub(crate) fn write_failure(failure: &Failure) {
 
 /// Milliseconds since the lines were opened.
 pub(crate) fn elapsed_ms() -> u64 {
-    SESSION.with_borrow(|session| u64::try_from(session.since.elapsed().as_millis()).unwrap_or(u64::MAX))
+    SESSION.with_borrow(|session| {
+        u64::try_from(session.since.elapsed().as_millis()).unwrap_or(u64::MAX)
+    })
 }
 
 /// Tells that the search goes on.
 pub(crate) fn progress(bound: Option<u32>, executions: u64) {
-    write(&json!({"line": "progress", "bound": bound, "executions": executions, "elapsed_ms": elapsed_ms()}));
+    write(
+        &json!({"line": "progress", "bound": bound, "executions": executions, "elapsed_ms": elapsed_ms()}),
+    );
 }
 
 /// Tells that a bound is complete, and whether it kept anything out of this part of the search.
@@ -89,7 +93,10 @@ pub(crate) fn bound(bound: Bound, executions: u64, is_bounded: bool) {
 
 /// An execution begins, so what panicked in the one before was caught, and no failure.
 pub(crate) fn begins() {
-    if SESSION.with_borrow_mut(|session| session.failure.take()).is_some() {
+    if SESSION
+        .with_borrow_mut(|session| session.failure.take())
+        .is_some()
+    {
         take_back();
     }
 }
@@ -160,12 +167,18 @@ pub(crate) fn muted<T>(run: impl FnOnce() -> T) -> T {
 fn heard(info: &PanicHookInfo<'_>) -> bool {
     // The hook must not panic: a session that is borrowed right now, or gone, prints as any thread does.
     let is_first = SESSION.try_with(|session| {
-        let Ok(mut session) = session.try_borrow_mut() else { return true };
-        let Some(describe) = &session.describe else { return true };
+        let Ok(mut session) = session.try_borrow_mut() else {
+            return true;
+        };
+        let Some(describe) = &session.describe else {
+            return true;
+        };
         if session.is_unheard || session.failure.is_some() {
             return false;
         }
-        let Some(failure) = describe(text_of(info)) else { return true };
+        let Some(failure) = describe(text_of(info)) else {
+            return true;
+        };
         let is_told = !session.is_muted;
         if let Some(lines) = session.lines.as_mut().filter(|_| is_told) {
             lines.write_failure(&failure);
@@ -183,7 +196,8 @@ fn heard(info: &PanicHookInfo<'_>) -> bool {
 /// The panic's text, and where it is, unless that is within a library.
 fn text_of(info: &PanicHookInfo<'_>) -> String {
     let text = payload_text(info.payload());
-    let is_library = |file: &str| file.contains("/registry/src/") || file.contains("loom-models/overlay/");
+    let is_library =
+        |file: &str| file.contains("/registry/src/") || file.contains("loom-models/overlay/");
     match info.location().filter(|place| !is_library(place.file())) {
         Some(place) => format!("{text} ({}:{})", place.file(), place.line()),
         None => text,
@@ -193,6 +207,10 @@ fn text_of(info: &PanicHookInfo<'_>) -> String {
 /// The text that a panic carries.
 pub(crate) fn payload_text(payload: &(dyn Any + Send)) -> String {
     let text = payload.downcast_ref::<String>().cloned();
-    let text = text.or_else(|| payload.downcast_ref::<&str>().map(|text| (*text).to_owned()));
+    let text = text.or_else(|| {
+        payload
+            .downcast_ref::<&str>()
+            .map(|text| (*text).to_owned())
+    });
     text.unwrap_or_else(|| "a panic without a text".to_owned())
 }

@@ -35,7 +35,9 @@ pub(crate) fn run(plan: &Plan, preemptions: Option<u32>, body: &Body) -> Outcome
     quiet::forget();
     // Loom's reduction is lost where its search is split, so the first part does all of it.
     if plan.shard.index > 0 {
-        outcome.notes.push("loom's searches are not split: the first part does all of this one".to_owned());
+        outcome
+            .notes
+            .push("loom's searches are not split: the first part does all of this one".to_owned());
         return outcome;
     }
     let bounds = match preemptions {
@@ -44,14 +46,29 @@ pub(crate) fn run(plan: &Plan, preemptions: Option<u32>, body: &Body) -> Outcome
     };
     for bound in bounds {
         outcome.verdict = search(plan, bound, body, started, &mut outcome);
-        if !matches!(outcome.verdict, Verdict::Complete | Verdict::CompleteUpTo { .. }) {
+        if !matches!(
+            outcome.verdict,
+            Verdict::Complete | Verdict::CompleteUpTo { .. }
+        ) {
             break;
         }
     }
-    let is_one_order = preemptions != Some(0) && outcome.bounds.last().map_or(outcome.executions, |(_, n)| *n) == 1;
-    if is_one_order && matches!(outcome.verdict, Verdict::Complete | Verdict::CompleteUpTo { .. }) {
+    let is_one_order = preemptions != Some(0)
+        && outcome
+            .bounds
+            .last()
+            .map_or(outcome.executions, |(_, n)| *n)
+            == 1;
+    if is_one_order
+        && matches!(
+            outcome.verdict,
+            Verdict::Complete | Verdict::CompleteUpTo { .. }
+        )
+    {
         outcome.verdict = Verdict::NothingExplored;
-        outcome.notes.push("loom saw one order only: no two threads touched the same thing".to_owned());
+        outcome
+            .notes
+            .push("loom saw one order only: no two threads touched the same thing".to_owned());
     }
     outcome.notes.extend(quiet::note());
     if started.elapsed() < plan.budget / 2 {
@@ -62,7 +79,13 @@ pub(crate) fn run(plan: &Plan, preemptions: Option<u32>, body: &Body) -> Outcome
 }
 
 /// Searches at one bound.
-fn search(plan: &Plan, bound: Option<u32>, body: &Body, started: Instant, outcome: &mut Outcome) -> Verdict {
+fn search(
+    plan: &Plan,
+    bound: Option<u32>,
+    body: &Body,
+    started: Instant,
+    outcome: &mut Outcome,
+) -> Verdict {
     let done = outcome.bounds.last().map(|(bound, _)| *bound);
     let cut = |reason| Verdict::CutOff { reason, done };
     let left = plan.budget.saturating_sub(started.elapsed());
@@ -97,7 +120,10 @@ fn search(plan: &Plan, bound: Option<u32>, body: &Body, started: Instant, outcom
             let bound = Bound::Preemptions(preemptions);
             outcome.bounds.push((bound, executions));
             session::bound(bound, executions, true);
-            Verdict::CompleteUpTo { bound, passed_over: None }
+            Verdict::CompleteUpTo {
+                bound,
+                passed_over: None,
+            }
         }
     }
 }
@@ -105,10 +131,15 @@ fn search(plan: &Plan, bound: Option<u32>, body: &Body, started: Instant, outcom
 /// What a panic means.
 fn verdict_of(message: &str, done: Option<Bound>) -> Verdict {
     if message.contains(TOO_MANY_BRANCHES) {
-        return Verdict::CutOff { reason: Cut::Steps, done };
+        return Verdict::CutOff {
+            reason: Cut::Steps,
+            done,
+        };
     }
     if message.contains(OTHER_PATH) {
-        return Verdict::NotDeterministic { cause: format!("loom could not follow its path again: {message}") };
+        return Verdict::NotDeterministic {
+            cause: format!("loom could not follow its path again: {message}"),
+        };
     }
     Verdict::Failed
 }
@@ -159,7 +190,9 @@ fn check(
     };
     let describe = move |message: String| failure(message, told.load(Ordering::SeqCst), bound);
     let again = describe.clone();
-    let (result, heard) = session::listen(describe, || catch_unwind(AssertUnwindSafe(|| builder.check(each))));
+    let (result, heard) = session::listen(describe, || {
+        catch_unwind(AssertUnwindSafe(|| builder.check(each)))
+    });
     match result {
         Ok(()) => {
             if heard.is_some() {
@@ -169,8 +202,10 @@ fn check(
         }
         Err(payload) if payload.is::<Enough>() => (None, None),
         Err(payload) => {
-            let text =
-                heard.as_ref().map_or_else(|| session::payload_text(&*payload), |failure| failure.message.clone());
+            let text = heard.as_ref().map_or_else(
+                || session::payload_text(&*payload),
+                |failure| failure.message.clone(),
+            );
             (heard.or_else(|| again(text.clone())), Some(text))
         }
     }
@@ -207,16 +242,21 @@ fn failure(message: String, execution: u64, bound: Option<u32>) -> Option<Failur
 
 /// Runs the failing execution again, for its steps.
 fn follow_the_failure(plan: &Plan, body: &Body, outcome: &mut Outcome) {
-    let Some(failure) = &mut outcome.failure else { return };
+    let Some(failure) = &mut outcome.failure else {
+        return;
+    };
     let again = session::muted(|| replay(&failure.way, SCHEDULER, plan, body));
     match again.failure {
         Some(again) => {
-            (failure.steps, failure.n_steps, failure.n_quiet) = (again.steps, again.n_steps, again.n_quiet);
+            (failure.steps, failure.n_steps, failure.n_quiet) =
+                (again.steps, again.n_steps, again.n_quiet);
             failure.classes = again.classes;
         }
         None => {
             let why = again.other.unwrap_or_default();
-            outcome.notes.push(format!("the failing execution was run again in the same process: {why}"));
+            outcome.notes.push(format!(
+                "the failing execution was run again in the same process: {why}"
+            ));
         }
     }
 }
@@ -224,7 +264,11 @@ fn follow_the_failure(plan: &Plan, body: &Body, outcome: &mut Outcome) {
 /// Replays an execution by its number: loom goes there once more, writes its path to a file, and is started from that.
 pub(crate) fn replay(way: &str, scheduler: &str, plan: &Plan, body: &Body) -> Again {
     let Some((bound, execution)) = read(way).filter(|_| scheduler == SCHEDULER) else {
-        return Again { failure: None, other: Some("the token's way cannot be read".to_owned()), cut: None };
+        return Again {
+            failure: None,
+            other: Some("the token's way cannot be read".to_owned()),
+            cut: None,
+        };
     };
     let path = Scratch::new();
     let mut first = builder(plan, bound);
@@ -233,8 +277,13 @@ pub(crate) fn replay(way: &str, scheduler: &str, plan: &Plan, body: &Body) -> Ag
     first.max_duration = Some(plan.budget);
     let (_, message) = check(&first, &Arc::default(), bound, Some(execution), body);
     if message.is_some() || !path.0.exists() {
-        let other = message.unwrap_or_else(|| format!("the search ended before execution {execution}"));
-        return Again { failure: None, other: Some(other), cut: None };
+        let other =
+            message.unwrap_or_else(|| format!("the search ended before execution {execution}"));
+        return Again {
+            failure: None,
+            other: Some(other),
+            cut: None,
+        };
     }
     let mut second = builder(plan, bound);
     second.checkpoint_file = Some(path.0.clone());
@@ -244,15 +293,31 @@ pub(crate) fn replay(way: &str, scheduler: &str, plan: &Plan, body: &Body) -> Ag
     let (failure, _) = check(&second, &Arc::default(), bound, Some(2), body);
     // Where nothing failed, nobody has taken what was recorded.
     drop(recorder::take());
-    let other = failure.is_none().then(|| "the execution did not fail".to_owned());
-    let failure = failure.map(|failure| Failure { way: way.to_owned(), ..failure });
-    Again { failure, other, cut: None }
+    let other = failure
+        .is_none()
+        .then(|| "the execution did not fail".to_owned());
+    let failure = failure.map(|failure| Failure {
+        way: way.to_owned(),
+        ..failure
+    });
+    Again {
+        failure,
+        other,
+        cut: None,
+    }
 }
 
 fn read(way: &str) -> Option<(Option<u32>, u64)> {
     let (bound, execution) = way.split_once('.')?;
-    let bound = if bound == "none" { None } else { Some(bound.parse().ok()?) };
-    Some((bound, execution.parse().ok().filter(|execution| *execution > 0)?))
+    let bound = if bound == "none" {
+        None
+    } else {
+        Some(bound.parse().ok()?)
+    };
+    Some((
+        bound,
+        execution.parse().ok().filter(|execution| *execution > 0)?,
+    ))
 }
 
 /// A file that is gone with its owner.
@@ -261,7 +326,11 @@ struct Scratch(PathBuf);
 impl Scratch {
     fn new() -> Scratch {
         static NUMBER: AtomicU64 = AtomicU64::new(0);
-        let name = format!("interlock-loom-{}-{}.json", std::process::id(), NUMBER.fetch_add(1, Ordering::SeqCst));
+        let name = format!(
+            "interlock-loom-{}-{}.json",
+            std::process::id(),
+            NUMBER.fetch_add(1, Ordering::SeqCst)
+        );
         Scratch(std::env::temp_dir().join(name))
     }
 }

@@ -31,7 +31,12 @@ pub(crate) fn of_switches(switches: &[Switch]) -> Table {
     let mut table = Table::default();
     let mut rest = switches;
     while let Some(first) = rest.first() {
-        let length = rest.iter().skip(1).take_while(|next| next.task == first.task && !next.preempts).count() + 1;
+        let length = rest
+            .iter()
+            .skip(1)
+            .take_while(|next| next.task == first.task && !next.preempts)
+            .count()
+            + 1;
         let what = if first.preempts { "interrupts" } else { "runs" };
         table.n_steps += 1;
         table.steps.push(Step {
@@ -59,7 +64,11 @@ impl Table {
             step.number = number;
         }
         let n_steps = steps.len() as u64;
-        let mut table = Table { steps, n_steps, n_quiet: 0 };
+        let mut table = Table {
+            steps,
+            n_steps,
+            n_quiet: 0,
+        };
         table.shorten();
         table
     }
@@ -85,12 +94,22 @@ fn of_record(record: &Record, max: usize) -> Table {
     let is_kept = kept(&recorded, max);
     // Where a task is stuck, who has the object at the end tells why; it may not be who had it when the waiting began.
     let mut blocked = record.blocked().into_iter();
-    let steps = recorded.into_iter().zip(1..).zip(is_kept).filter_map(|((step, number), is_kept)| {
-        let at_end = if step.is_stuck { blocked.next() } else { None };
-        let held_by = at_end.map_or_else(|| step.held_by.clone(), |blocked| blocked.held_by);
-        is_kept.then(|| of_step(record, number, &recorder::Step { held_by, ..step }))
-    });
-    Table { steps: steps.collect(), n_steps, n_quiet }
+    let steps =
+        recorded
+            .into_iter()
+            .zip(1..)
+            .zip(is_kept)
+            .filter_map(|((step, number), is_kept)| {
+                let at_end = if step.is_stuck { blocked.next() } else { None };
+                let held_by =
+                    at_end.map_or_else(|| step.held_by.clone(), |blocked| blocked.held_by);
+                is_kept.then(|| of_step(record, number, &recorder::Step { held_by, ..step }))
+            });
+    Table {
+        steps: steps.collect(),
+        n_steps,
+        n_quiet,
+    }
 }
 
 /// Which steps are told where there are more than that: those that are stuck, then the last ones; those of a quiet
@@ -106,7 +125,11 @@ fn kept(steps: &[recorder::Step], max: usize) -> Vec<bool> {
 }
 
 fn of_step(record: &Record, number: u64, step: &recorder::Step) -> Step {
-    let recorder::Step { event, is_stuck, held_by } = step;
+    let recorder::Step {
+        event,
+        is_stuck,
+        held_by,
+    } = step;
     let object = record.objects.get(event.object);
     let holders: Vec<Holder> = held_by.iter().map(|holder| held(record, holder)).collect();
     let words: Vec<String> = holders.iter().map(ToString::to_string).collect();
@@ -116,7 +139,11 @@ fn of_step(record: &Record, number: u64, step: &recorder::Step) -> Step {
         task: task(record, event.task),
         place: Some(place(event.place)),
         what: if *is_stuck { "STUCK" } else { word(event.kind) }.to_owned(),
-        object: format!("{} {}", event.operation, object.map(name).unwrap_or_default()),
+        object: format!(
+            "{} {}",
+            event.operation,
+            object.map(name).unwrap_or_default()
+        ),
         made: object.map(|object| place(object.made)),
         held_by: (!words.is_empty()).then(|| words.join(", ")),
         holders,
@@ -133,7 +160,11 @@ fn name(object: &Object) -> String {
 
 fn held(record: &Record, holder: &recorder::Holder) -> Holder {
     let operation = holder.operation.to_owned();
-    Holder { task: task(record, holder.task), operation, place: place(holder.place) }
+    Holder {
+        task: task(record, holder.task),
+        operation,
+        place: place(holder.place),
+    }
 }
 
 fn place(place: Spot) -> (String, u32) {
@@ -159,8 +190,19 @@ mod tests {
 
     fn step(task: usize, is_quiet: bool, is_stuck: bool) -> recorder::Step {
         let place = recorder::Spot::default();
-        let event = recorder::Event { task, kind: Kind::Waits, operation: "recv", object: 0, place, is_quiet };
-        recorder::Step { event, is_stuck, held_by: Vec::new() }
+        let event = recorder::Event {
+            task,
+            kind: Kind::Waits,
+            operation: "recv",
+            object: 0,
+            place,
+            is_quiet,
+        };
+        recorder::Step {
+            event,
+            is_stuck,
+            held_by: Vec::new(),
+        }
     }
 
     #[test]
@@ -173,7 +215,15 @@ mod tests {
             step(4, false, false),
             step(5, true, false),
         ];
-        let kept = |max| -> String { kept(&steps, max).iter().map(|kept| if *kept { 'x' } else { '.' }).collect() };
-        assert_eq!([2, 3, 4, 5, 9].map(kept), ["x..x..", "x..xx.", "x.xxx.", "x.xxxx", "xxxxxx"]);
+        let kept = |max| -> String {
+            kept(&steps, max)
+                .iter()
+                .map(|kept| if *kept { 'x' } else { '.' })
+                .collect()
+        };
+        assert_eq!(
+            [2, 3, 4, 5, 9].map(kept),
+            ["x..x..", "x..xx.", "x.xxx.", "x.xxxx", "xxxxxx"]
+        );
     }
 }

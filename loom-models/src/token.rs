@@ -30,20 +30,40 @@ impl Origin {
     pub(crate) fn new(engine: Engine, model: &Model, twin: Option<&str>, source: &str) -> Origin {
         let engine = format!("{engine}-{}", env!("CARGO_PKG_VERSION"));
         let twin = twin.unwrap_or_default().to_owned();
-        Origin { engine, model: model.name.to_owned(), twin, source: source.to_owned() }
+        Origin {
+            engine,
+            model: model.name.to_owned(),
+            twin,
+            source: source.to_owned(),
+        }
     }
 
     /// The token of a failure. A long way is written beside the lines, and the token names the file.
     pub(crate) fn token(&self, failure: &Failure, folder: &Path) -> String {
-        let Origin { engine, model, twin, source } = self;
-        let way = if failure.way.len() <= WAY_MAX { failure.way.clone() } else { filed(failure, model, folder) };
-        format!("{FORM}:{engine}:{model}:{twin}:{source}:{}:{way}", failure.scheduler)
+        let Origin {
+            engine,
+            model,
+            twin,
+            source,
+        } = self;
+        let way = if failure.way.len() <= WAY_MAX {
+            failure.way.clone()
+        } else {
+            filed(failure, model, folder)
+        };
+        format!(
+            "{FORM}:{engine}:{model}:{twin}:{source}:{}:{way}",
+            failure.scheduler
+        )
     }
 }
 
 /// Writes a way to a file and names it. Where that fails, the way is in the token after all.
 fn filed(failure: &Failure, model: &str, folder: &Path) -> String {
-    let path = folder.join(format!("{model}-{}-{}.way", failure.scheduler, failure.execution));
+    let path = folder.join(format!(
+        "{model}-{}-{}.way",
+        failure.scheduler, failure.execution
+    ));
     match std::fs::write(&path, &failure.way) {
         Ok(()) => format!("@{}", path.display()),
         Err(_) => failure.way.clone(),
@@ -89,7 +109,9 @@ impl Token {
     pub(crate) fn read(text: &str) -> Result<Token, String> {
         let parts: Vec<&str> = text.trim().splitn(7, ':').collect();
         let [FORM, engine, model, twin, source, scheduler, way] = parts[..] else {
-            return Err(format!("`{text}` is not a replay token: one begins with `{FORM}:` and has seven parts"));
+            return Err(format!(
+                "`{text}` is not a replay token: one begins with `{FORM}:` and has seven parts"
+            ));
         };
         let way = match way.strip_prefix('@') {
             None => way.to_owned(),
@@ -97,7 +119,16 @@ impl Token {
                 .map_err(|error| format!("the token's file {path} cannot be read: {error}"))?,
         };
         let [engine, model, twin, source] = [engine, model, twin, source].map(str::to_owned);
-        Ok(Token { origin: Origin { engine, model, twin, source }, scheduler: scheduler.to_owned(), way })
+        Ok(Token {
+            origin: Origin {
+                engine,
+                model,
+                twin,
+                source,
+            },
+            scheduler: scheduler.to_owned(),
+            way,
+        })
     }
 
     /// Why this token cannot be replayed here, if it cannot.
@@ -137,7 +168,10 @@ mod tests {
     }
 
     fn origin() -> Origin {
-        let model = Model { name: "hand_off", ..Model::DEFAULT };
+        let model = Model {
+            name: "hand_off",
+            ..Model::DEFAULT
+        };
         Origin::new(Engine::Shuttle, &model, Some("M-02"), "f00d")
     }
 
@@ -145,7 +179,10 @@ mod tests {
     fn a_token_is_read_as_it_was_written() {
         let text = origin().token(&failure("0.3.1a.2.1".to_owned()), Path::new("."));
         let token = Token::read(&text).expect("it was written so");
-        assert_eq!((token.way.as_str(), token.scheduler.as_str()), ("0.3.1a.2.1", "bounded"));
+        assert_eq!(
+            (token.way.as_str(), token.scheduler.as_str()),
+            ("0.3.1a.2.1", "bounded")
+        );
         assert_eq!(token.refusal(&origin()), None);
     }
 
@@ -163,16 +200,33 @@ mod tests {
 
     #[test]
     fn a_token_of_another_source_is_refused() {
-        let token = Token::read(&origin().token(&failure(String::new()), Path::new("."))).expect("it was written so");
-        let other = Origin { source: "beef".to_owned(), ..origin() };
-        assert!(token.refusal(&other).is_some_and(|text| text.contains("another source: `f00d`")));
-        let other = Origin { engine: "shuttle-0.9.8-0.1.0".to_owned(), ..origin() };
-        assert!(token.refusal(&other).is_some_and(|text| text.contains("another engine and version")));
+        let token = Token::read(&origin().token(&failure(String::new()), Path::new(".")))
+            .expect("it was written so");
+        let other = Origin {
+            source: "beef".to_owned(),
+            ..origin()
+        };
+        assert!(
+            token
+                .refusal(&other)
+                .is_some_and(|text| text.contains("another source: `f00d`"))
+        );
+        let other = Origin {
+            engine: "shuttle-0.9.8-0.1.0".to_owned(),
+            ..origin()
+        };
+        assert!(
+            token
+                .refusal(&other)
+                .is_some_and(|text| text.contains("another engine and version"))
+        );
     }
 
     #[test]
     fn a_broken_token_is_refused() {
-        assert!(Token::read("im1:shuttle").is_err_and(|error| error.contains("is not a replay token")));
+        assert!(
+            Token::read("im1:shuttle").is_err_and(|error| error.contains("is not a replay token"))
+        );
         assert!(Token::read("im2:a:b:c:d:e:f").is_err());
     }
 
@@ -180,7 +234,10 @@ mod tests {
     fn the_versions_are_those_of_the_lock_file() {
         let lock = include_str!("../../Cargo.lock");
         for (name, version) in [("shuttle", SHUTTLE), ("loom", LOOM)] {
-            assert!(lock.contains(&format!("name = \"{name}\"\nversion = \"{version}\"")), "{name} {version}");
+            assert!(
+                lock.contains(&format!("name = \"{name}\"\nversion = \"{version}\"")),
+                "{name} {version}"
+            );
         }
     }
 }

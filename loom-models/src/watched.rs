@@ -41,7 +41,9 @@ fn verb(operation: &str) -> &str {
 
 /// The task that shuttle blames for a deadlock with itself: `deadlock! task NAME(NUMBER) tried to ..`.
 fn blames(failure: &str) -> Option<u32> {
-    let (task, _) = failure.strip_prefix("deadlock! task ")?.split_once(") tried to ")?;
+    let (task, _) = failure
+        .strip_prefix("deadlock! task ")?
+        .split_once(") tried to ")?;
     task.rsplit('(').next()?.parse().ok()
 }
 
@@ -84,7 +86,13 @@ impl Table<'_> {
         let Some(call) = &stretch.call else { return };
         let is_new = !self.is_repeated(stretch.task, call);
         if self.steps.len() == before && is_new {
-            self.step(stretch.task, "does", verb(&call.operation).to_owned(), Some(call), None);
+            self.step(
+                stretch.task,
+                "does",
+                verb(&call.operation).to_owned(),
+                Some(call),
+                None,
+            );
         }
     }
 
@@ -93,7 +101,8 @@ impl Table<'_> {
         let name = self.name(task);
         let last = self.steps.iter().rev().find(|step| step.task == name);
         last.is_some_and(|step| {
-            step.place == call.place() && (step.what == "frees" || step.object.starts_with(verb(&call.operation)))
+            step.place == call.place()
+                && (step.what == "frees" || step.object.starts_with(verb(&call.operation)))
         })
     }
 
@@ -108,14 +117,19 @@ impl Table<'_> {
                 self.waits.insert(task, (self.steps.len(), Some(object)));
                 self.used(task, "waits", object, call);
                 let holders = self.holders(object);
-                self.steps.last_mut().into_iter().for_each(|step| step.held_by = holders.clone());
+                self.steps
+                    .last_mut()
+                    .into_iter()
+                    .for_each(|step| step.held_by = holders.clone());
             }
             Event::Got(object, waiter) => self.got(object, waiter),
             Event::Frees(object) => {
                 self.free(object, task);
                 self.used(task, "frees", object, call);
             }
-            Event::Spawns(new) if new != task => self.step(task, "spawns", self.name(new), call, None),
+            Event::Spawns(new) if new != task => {
+                self.step(task, "spawns", self.name(new), call, None)
+            }
             Event::Spawns(_) => {}
             Event::Ends => {
                 self.ended.insert(task);
@@ -127,8 +141,14 @@ impl Table<'_> {
     fn got(&mut self, object: usize, waiter: u32) {
         let waited = self.waits.remove(&waiter).map(|(step, _)| step);
         let place = waited.and_then(|step| self.steps[step].place.clone());
-        self.holds.push(Hold { object, task: waiter, place: place.clone() });
-        let text = waited.map(|step| self.steps[step].object.clone()).unwrap_or_default();
+        self.holds.push(Hold {
+            object,
+            task: waiter,
+            place: place.clone(),
+        });
+        let text = waited
+            .map(|step| self.steps[step].object.clone())
+            .unwrap_or_default();
         self.steps.push(Step {
             task: self.name(waiter),
             place,
@@ -139,11 +159,19 @@ impl Table<'_> {
     }
 
     fn hold(&mut self, object: usize, task: u32, call: Option<&Call>) {
-        self.holds.push(Hold { object, task, place: call.and_then(Call::place) });
+        self.holds.push(Hold {
+            object,
+            task,
+            place: call.and_then(Call::place),
+        });
     }
 
     fn free(&mut self, object: usize, task: u32) {
-        match self.holds.iter().rposition(|hold| hold.object == object && hold.task == task) {
+        match self
+            .holds
+            .iter()
+            .rposition(|hold| hold.object == object && hold.task == task)
+        {
             Some(at) => drop(self.holds.remove(at)),
             None => drop(self.passed_on.insert(object)),
         }
@@ -155,30 +183,64 @@ impl Table<'_> {
         let number = *self.objects.entry(object).or_insert(next);
         let verb = call.map(|call| verb(&call.operation)).unwrap_or_default();
         // The end of a guard says no more than that it is one.
-        let text = if what == "frees" { format!("#{number}") } else { format!("{verb} #{number}") };
+        let text = if what == "frees" {
+            format!("#{number}")
+        } else {
+            format!("{verb} #{number}")
+        };
         self.step(task, what, text, call, None);
     }
 
-    fn step(&mut self, task: u32, what: &str, object: String, call: Option<&Call>, held_by: Option<String>) {
+    fn step(
+        &mut self,
+        task: u32,
+        what: &str,
+        object: String,
+        call: Option<&Call>,
+        held_by: Option<String>,
+    ) {
         let place = call.and_then(Call::place);
         let task = self.name(task);
-        self.steps.push(Step { task, place, what: what.to_owned(), object, held_by, ..Step::default() });
+        self.steps.push(Step {
+            task,
+            place,
+            what: what.to_owned(),
+            object,
+            held_by,
+            ..Step::default()
+        });
     }
 
     /// What nobody can go on from: a task that did not end waits for something.
     fn end(&mut self, stood: &[Option<Call>], blamed: Option<u32>) {
-        for task in (0..).take(stood.len()).filter(|task| !self.ended.contains(task)).collect::<Vec<u32>>() {
+        for task in (0..)
+            .take(stood.len())
+            .filter(|task| !self.ended.contains(task))
+            .collect::<Vec<u32>>()
+        {
             match self.waits.get(&task).copied() {
                 Some((step, object)) => {
-                    let stuck =
-                        Step { held_by: object.and_then(|object| self.holders(object)), ..self.steps[step].clone() };
-                    self.steps.push(Step { what: "STUCK".to_owned(), ..stuck });
+                    let stuck = Step {
+                        held_by: object.and_then(|object| self.holders(object)),
+                        ..self.steps[step].clone()
+                    };
+                    self.steps.push(Step {
+                        what: "STUCK".to_owned(),
+                        ..stuck
+                    });
                 }
                 None => {
                     let call = stood[task as usize].clone();
-                    let verb = call.as_ref().map(|call| verb(&call.operation)).unwrap_or_default();
+                    let verb = call
+                        .as_ref()
+                        .map(|call| verb(&call.operation))
+                        .unwrap_or_default();
                     // What a task waits for that is no semaphore is not told: it is known where it was last.
-                    let text = if blamed == Some(task) { verb.to_owned() } else { format!("behind {verb}") };
+                    let text = if blamed == Some(task) {
+                        verb.to_owned()
+                    } else {
+                        format!("behind {verb}")
+                    };
                     self.step(task, "STUCK", text, call.as_ref(), None);
                 }
             }
@@ -191,16 +253,31 @@ impl Table<'_> {
             return None;
         }
         let of = |hold: &Hold| {
-            let place = hold.place.as_ref().map(|(file, line)| format!(", since {file}:{line}")).unwrap_or_default();
+            let place = hold
+                .place
+                .as_ref()
+                .map(|(file, line)| format!(", since {file}:{line}"))
+                .unwrap_or_default();
             format!("{}{place}", self.name(hold.task))
         };
-        let holders: Vec<String> = self.holds.iter().filter(|hold| hold.object == object).map(of).collect();
+        let holders: Vec<String> = self
+            .holds
+            .iter()
+            .filter(|hold| hold.object == object)
+            .map(of)
+            .collect();
         (!holders.is_empty()).then(|| holders.join("; "))
     }
 
     fn name(&self, task: u32) -> String {
         let given = self.names.get(&task).cloned();
-        given.unwrap_or_else(|| if task == 0 { "main".to_owned() } else { format!("task {task}") })
+        given.unwrap_or_else(|| {
+            if task == 0 {
+                "main".to_owned()
+            } else {
+                format!("task {task}")
+            }
+        })
     }
 }
 
@@ -210,7 +287,13 @@ mod tests {
 
     #[test]
     fn who_is_blamed_is_read() {
-        assert_eq!(blames("deadlock! task other(1)(12) tried to acquire a RwLock it already holds"), Some(12));
-        assert_eq!(blames("deadlock! blocked tasks: [main-thread (task main-thread(0))]"), None);
+        assert_eq!(
+            blames("deadlock! task other(1)(12) tried to acquire a RwLock it already holds"),
+            Some(12)
+        );
+        assert_eq!(
+            blames("deadlock! blocked tasks: [main-thread (task main-thread(0))]"),
+            None
+        );
     }
 }

@@ -13,12 +13,21 @@ use interlock_sync::task::spawn;
 use interlock_sync::token::Token;
 
 fn put_back(bug: &str) {
-    mutation::set(Some(bug.parse().expect("the bug is in the engine's catalogue")));
+    mutation::set(Some(
+        bug.parse().expect("the bug is in the engine's catalogue"),
+    ));
 }
 
 fn message(seq: u32, commit: bool) -> Publish {
-    let batch = Some(BatchPart { id: "a".to_owned(), seq, commit });
-    Publish { batch, ..Publish::plain(Origin::NOBODY, "orders", seq.to_string(), 1) }
+    let batch = Some(BatchPart {
+        id: "a".to_owned(),
+        seq,
+        commit,
+    });
+    Publish {
+        batch,
+        ..Publish::plain(Origin::NOBODY, "orders", seq.to_string(), 1)
+    }
 }
 
 interlock_models::model! {

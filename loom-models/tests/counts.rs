@@ -10,15 +10,30 @@ fn check(program: &Program, bound: Bound) {
     let outcome = searched(program, bound, Shard::WHOLE);
     assert!(!outcome.bounds.is_empty(), "{program:?}: {outcome:?}");
     for (bound, executions) in &outcome.bounds {
-        assert_eq!(*executions, counted(program, *bound), "{bound} of {program:?}");
+        assert_eq!(
+            *executions,
+            counted(program, *bound),
+            "{bound} of {program:?}"
+        );
     }
-    let last = outcome.bounds.last().map(|(bound, _)| *bound).expect("one is complete");
-    let executions: u64 = outcome.bounds.iter().map(|(_, executions)| executions).sum();
+    let last = outcome
+        .bounds
+        .last()
+        .map(|(bound, _)| *bound)
+        .expect("one is complete");
+    let executions: u64 = outcome
+        .bounds
+        .iter()
+        .map(|(_, executions)| executions)
+        .sum();
     assert_eq!(outcome.executions, executions);
     let all = counted(program, Bound::Preemptions(1_000));
     match outcome.verdict {
         Verdict::Complete => assert_eq!(counted(program, last), all),
-        Verdict::CompleteUpTo { bound, passed_over: None } => {
+        Verdict::CompleteUpTo {
+            bound,
+            passed_over: None,
+        } => {
             assert_eq!(bound, last);
             assert!(counted(program, bound) < all);
         }
@@ -62,8 +77,20 @@ fn three_tasks_of_unlike_length() {
 
 #[test]
 fn yields_hand_over_and_choices_take_each_value() {
-    check_preemptions(&vec![vec![Op::Step, Op::Yield, Op::Step], vec![Op::Yield, Op::Step]], 3);
-    check_preemptions(&vec![vec![Op::Choose(3), Op::Step], vec![Op::Step, Op::Choose(2), Op::Choose(2)]], 2);
+    check_preemptions(
+        &vec![
+            vec![Op::Step, Op::Yield, Op::Step],
+            vec![Op::Yield, Op::Step],
+        ],
+        3,
+    );
+    check_preemptions(
+        &vec![
+            vec![Op::Choose(3), Op::Step],
+            vec![Op::Step, Op::Choose(2), Op::Choose(2)],
+        ],
+        2,
+    );
 }
 
 #[test]
@@ -78,8 +105,20 @@ fn delays_of_tasks_of_unlike_length() {
     for delays in 0..5 {
         check_delays(&steps(&[2, 2]), delays);
         check_delays(&steps(&[1, 2, 1]), delays);
-        check_delays(&vec![vec![Op::Step, Op::Yield, Op::Step], vec![Op::Yield, Op::Step]], delays);
-        check_delays(&vec![vec![Op::Choose(3), Op::Step], vec![Op::Step, Op::Choose(2), Op::Choose(2)]], delays);
+        check_delays(
+            &vec![
+                vec![Op::Step, Op::Yield, Op::Step],
+                vec![Op::Yield, Op::Step],
+            ],
+            delays,
+        );
+        check_delays(
+            &vec![
+                vec![Op::Choose(3), Op::Step],
+                vec![Op::Step, Op::Choose(2), Op::Choose(2)],
+            ],
+            delays,
+        );
     }
 }
 
@@ -103,12 +142,21 @@ fn delays_also_limit_who_follows_a_task_that_ends() {
 #[test]
 fn without_a_bound_delays_are_all_schedules() {
     check_delays(&steps(&[2, 1]), 100);
-    assert_eq!(searched(&steps(&[2, 1]), Bound::Delays(100), Shard::WHOLE).verdict, Verdict::Complete);
+    assert_eq!(
+        searched(&steps(&[2, 1]), Bound::Delays(100), Shard::WHOLE).verdict,
+        Verdict::Complete
+    );
 }
 
 #[test]
 fn shards_add_up() {
-    let programs = [steps(&[3, 3]), steps(&[1, 2, 1]), drawn(3), drawn(11), drawn(17)];
+    let programs = [
+        steps(&[3, 3]),
+        steps(&[1, 2, 1]),
+        drawn(3),
+        drawn(11),
+        drawn(17),
+    ];
     for program in programs {
         for bound in [Bound::Preemptions(3), Bound::Delays(3)] {
             for count in [2, 3, 4, 7] {
@@ -127,20 +175,36 @@ fn what_always_fails_is_the_first_execution_of_each_part() {
     };
     for index in 0..3 {
         let outcome = searched_of(fails, Bound::Delays(2), Shard { index, count: 3 });
-        assert_eq!((outcome.verdict, outcome.failure.map(|failure| failure.execution)), (Verdict::Failed, Some(1)));
+        assert_eq!(
+            (
+                outcome.verdict,
+                outcome.failure.map(|failure| failure.execution)
+            ),
+            (Verdict::Failed, Some(1))
+        );
     }
 }
 
 #[track_caller]
 fn check_shards(program: &Program, bound: Bound, count: u32) {
     let whole = searched(program, bound, Shard::WHOLE);
-    let parts: Vec<_> = (0..count).map(|index| searched(program, bound, Shard { index, count })).collect();
+    let parts: Vec<_> = (0..count)
+        .map(|index| searched(program, bound, Shard { index, count }))
+        .collect();
     for (bound, executions) in &whole.bounds {
         let of = |outcome: &Outcome| {
-            outcome.bounds.iter().find(|(part, _)| part == bound).map(|(_, executions)| *executions)
+            outcome
+                .bounds
+                .iter()
+                .find(|(part, _)| part == bound)
+                .map(|(_, executions)| *executions)
         };
         let sum: Option<u64> = parts.iter().map(of).sum();
-        assert_eq!(sum, Some(*executions), "{bound} of {program:?} in {count} parts");
+        assert_eq!(
+            sum,
+            Some(*executions),
+            "{bound} of {program:?} in {count} parts"
+        );
     }
 }
 
@@ -148,8 +212,14 @@ fn check_shards(program: &Program, bound: Bound, count: u32) {
 #[test]
 fn parts_of_a_search_by_delays_are_alike() {
     let program = steps(&[12, 12]);
-    let executions = |index| searched(&program, Bound::Delays(2), Shard { index, count: 4 }).executions;
+    let executions =
+        |index| searched(&program, Bound::Delays(2), Shard { index, count: 4 }).executions;
     let parts: Vec<u64> = (0..4).map(executions).collect();
     let (least, most) = (parts.iter().min().copied(), parts.iter().max().copied());
-    assert!(least.zip(most).is_some_and(|(least, most)| most < 2 * least), "{parts:?}");
+    assert!(
+        least
+            .zip(most)
+            .is_some_and(|(least, most)| most < 2 * least),
+        "{parts:?}"
+    );
 }

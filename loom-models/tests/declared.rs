@@ -93,7 +93,8 @@ mod deep {
 
 /// A scratch folder of a test.
 fn folder(name: &str) -> PathBuf {
-    let folder = std::env::temp_dir().join(format!("interlock-declared-{}-{name}", std::process::id()));
+    let folder =
+        std::env::temp_dir().join(format!("interlock-declared-{}-{name}", std::process::id()));
     std::fs::create_dir_all(&folder).expect("a folder for the test");
     folder
 }
@@ -105,11 +106,21 @@ fn ask(model: &str, request: &Value) -> (Vec<Value>, Output) {
     let folder = folder(&number.to_string());
     let out = folder.join("lines.jsonl");
     let mut command = Command::new(std::env::current_exe().expect("a test knows its executable"));
-    command.args(["--exact", &format!("{model}::interlock_model"), "--nocapture", "--test-threads=1"]);
-    command.env("INTERLOCK_MODEL_OUT", &out).env("INTERLOCK_MODEL_REQUEST", request.to_string());
+    command.args([
+        "--exact",
+        &format!("{model}::interlock_model"),
+        "--nocapture",
+        "--test-threads=1",
+    ]);
+    command
+        .env("INTERLOCK_MODEL_OUT", &out)
+        .env("INTERLOCK_MODEL_REQUEST", request.to_string());
     let output = command.output().expect("it can be run");
     let text = std::fs::read_to_string(&out).unwrap_or_default();
-    let lines = text.lines().map(|line| serde_json::from_str(line).expect("each line is JSON")).collect();
+    let lines = text
+        .lines()
+        .map(|line| serde_json::from_str(line).expect("each line is JSON"))
+        .collect();
     std::fs::remove_dir_all(&folder).expect("the test made it");
     (lines, output)
 }
@@ -119,7 +130,9 @@ fn request(asked: &str) -> Value {
 }
 
 fn kinds(lines: &[Value]) -> Vec<&str> {
-    let kinds = lines.iter().map(|line| line["line"].as_str().expect("each line says what it is"));
+    let kinds = lines
+        .iter()
+        .map(|line| line["line"].as_str().expect("each line says what it is"));
     kinds.filter(|kind| *kind != "progress").collect()
 }
 
@@ -130,22 +143,50 @@ fn a_description_is_one_line() {
     assert_eq!(kinds(&lines), ["model"]);
     let model = &lines[0];
     assert_eq!(model["name"], "two_updates");
-    assert_eq!(model["question"], "Are all updates of two tasks in the sum?");
-    assert_eq!(model["search"], json!({"kind": "bounded", "preemptions": 2}));
+    assert_eq!(
+        model["question"],
+        "Are all updates of two tasks in the sum?"
+    );
+    assert_eq!(
+        model["search"],
+        json!({"kind": "bounded", "preemptions": 2})
+    );
     let twin = json!({"bug": "read-then-write", "symptom": "an update is lost", "found_within": 1});
-    assert_eq!((&model["twins"][0], model["twins"].as_array().map(Vec::len)), (&twin, Some(2)));
-    assert_eq!((&model["pinned"], &model["engine"]), (&json!(6), &json!("shuttle")));
+    assert_eq!(
+        (&model["twins"][0], model["twins"].as_array().map(Vec::len)),
+        (&twin, Some(2))
+    );
+    assert_eq!(
+        (&model["pinned"], &model["engine"]),
+        (&json!(6), &json!("shuttle"))
+    );
 }
 
 #[test]
 fn a_run_tells_of_each_bound_and_ends() {
     let (lines, _) = ask("two_updates", &request("run"));
-    assert_eq!(kinds(&lines), ["model", "checked", "bound", "bound", "bound", "end"]);
-    let bounded = lines[2..5].iter().map(|bound| (&bound["executions"], &bound["bounded"])).collect::<Vec<_>>();
-    assert_eq!(bounded, [(&json!(1), &json!(true)), (&json!(2), &json!(true)), (&json!(3), &json!(false))]);
+    assert_eq!(
+        kinds(&lines),
+        ["model", "checked", "bound", "bound", "bound", "end"]
+    );
+    let bounded = lines[2..5]
+        .iter()
+        .map(|bound| (&bound["executions"], &bound["bounded"]))
+        .collect::<Vec<_>>();
+    assert_eq!(
+        bounded,
+        [
+            (&json!(1), &json!(true)),
+            (&json!(2), &json!(true)),
+            (&json!(3), &json!(false))
+        ]
+    );
     let end = lines.last().expect("there are six");
     assert_eq!(end["verdict"], json!({"kind": "complete"}));
-    assert_eq!((&end["executions"], &end["shard"]), (&json!(6), &json!([0, 1])));
+    assert_eq!(
+        (&end["executions"], &end["shard"]),
+        (&json!(6), &json!([0, 1]))
+    );
 }
 
 #[test]
@@ -155,7 +196,9 @@ fn shards_of_a_run_add_up() {
         request["shard"] = json!(shard);
         let (lines, _) = ask("two_updates", &request);
         let bounds = lines.iter().filter(|line| line["line"] == "bound");
-        bounds.map(|bound| bound["executions"].as_u64().unwrap_or(0)).collect::<Vec<_>>()
+        bounds
+            .map(|bound| bound["executions"].as_u64().unwrap_or(0))
+            .collect::<Vec<_>>()
     };
     let parts: Vec<_> = (0..3).map(|index| executions([index, 3])).collect();
     let sum = |bound: usize| parts.iter().map(|part| part[bound]).sum::<u64>();
@@ -167,14 +210,24 @@ fn a_twin_fails_and_its_token_fails_again_at_once() {
     let mut run = request("run");
     run["twin"] = json!("read-then-write");
     let (lines, _) = ask("two_updates", &run);
-    let last = lines.iter().rev().find(|line| line["line"] == "failure").expect("the bug is found");
+    let last = lines
+        .iter()
+        .rev()
+        .find(|line| line["line"] == "failure")
+        .expect("the bug is found");
     assert!(
         last["message"]
             .as_str()
             .is_some_and(|text| text.contains("an update is lost") && text.contains("declared.rs:"))
     );
-    assert_eq!((&last["preemptions"], &last["scheduler"]), (&json!(1), &json!("bounded")));
-    assert_eq!(lines.last().map(|end| &end["verdict"]["kind"]), Some(&json!("failed")));
+    assert_eq!(
+        (&last["preemptions"], &last["scheduler"]),
+        (&json!(1), &json!("bounded"))
+    );
+    assert_eq!(
+        lines.last().map(|end| &end["verdict"]["kind"]),
+        Some(&json!("failed"))
+    );
     assert_ne!(last["steps"], json!([]));
 
     let mut again = request("replay");
@@ -183,14 +236,23 @@ fn a_twin_fails_and_its_token_fails_again_at_once() {
     let (lines, _) = ask("two_updates", &again);
     assert_eq!(kinds(&lines), ["model", "failure", "failure", "end"]);
     let failure = &lines[2];
-    assert_eq!((&failure["execution"], &failure["message"]), (&json!(1), &last["message"]));
+    assert_eq!(
+        (&failure["execution"], &failure["message"]),
+        (&json!(1), &last["message"])
+    );
     assert_eq!(failure["steps"], last["steps"]);
 
-    let other = last["token"].as_str().map(|token| token.replacen("two_updates", "another", 1));
+    let other = last["token"]
+        .as_str()
+        .map(|token| token.replacen("two_updates", "another", 1));
     again["token"] = json!(other);
     let (lines, _) = ask("two_updates", &again);
     assert_eq!(kinds(&lines), ["model", "refused"]);
-    assert!(lines[1]["reason"].as_str().is_some_and(|reason| reason.contains("another model")));
+    assert!(
+        lines[1]["reason"]
+            .as_str()
+            .is_some_and(|reason| reason.contains("another model"))
+    );
 }
 
 #[test]
@@ -200,8 +262,16 @@ fn a_process_that_aborts_has_told_its_first_panic() {
     let (lines, output) = ask("two_updates", &run);
     assert!(!output.status.success());
     assert_eq!(kinds(&lines), ["model", "failure"]);
-    assert!(lines[1]["message"].as_str().is_some_and(|text| text.contains("the first of two panics")));
-    assert!(lines[1]["token"].as_str().is_some_and(|token| token.starts_with("im1:shuttle-")));
+    assert!(
+        lines[1]["message"]
+            .as_str()
+            .is_some_and(|text| text.contains("the first of two panics"))
+    );
+    assert!(
+        lines[1]["token"]
+            .as_str()
+            .is_some_and(|token| token.starts_with("im1:shuttle-"))
+    );
 }
 
 #[test]
@@ -211,7 +281,10 @@ fn a_portfolio_draws_the_same_in_each_process_and_its_shards_add_up() {
         request["shard"] = json!(shard);
         let (lines, _) = ask("two_locks", &request);
         let end = lines.last().expect("it ends").clone();
-        (end["verdict"].clone(), end["executions"].as_u64().unwrap_or(0))
+        (
+            end["verdict"].clone(),
+            end["executions"].as_u64().unwrap_or(0),
+        )
     };
     assert_eq!(executions([0, 1]), executions([0, 1]));
     let schedules = |shard| executions(shard).0["schedules"].as_u64().unwrap_or(0);

@@ -18,15 +18,26 @@ use interlock_models::{Limits, quiet};
 use interlock_sync::model::{Config, Shards, block_on, configure};
 
 fn put_back(bug: &str) {
-    mutation::set(Some(bug.parse().expect("the bug is in the engine's catalogue")));
+    mutation::set(Some(
+        bug.parse().expect("the bug is in the engine's catalogue"),
+    ));
 }
 
 /// An engine takes many steps, and its timers fire as long as it lives.
-const LIMITS: Limits =
-    Limits { steps: 2_000_000, checked_twice: 2, stack_bytes: 0x40_0000, budget_ms: 120_000, ..Limits::DEFAULT };
+const LIMITS: Limits = Limits {
+    steps: 2_000_000,
+    checked_twice: 2,
+    stack_bytes: 0x40_0000,
+    budget_ms: 120_000,
+    ..Limits::DEFAULT
+};
 
 fn begin() {
-    configure(Config { max_fired: 1_000_000, shards: Shards::Together, ..Config::default() });
+    configure(Config {
+        max_fired: 1_000_000,
+        shards: Shards::Together,
+        ..Config::default()
+    });
 }
 
 const SOON: Duration = Duration::from_secs(15);
@@ -34,18 +45,33 @@ const SOON: Duration = Duration::from_secs(15);
 /// A cluster of three with a stream of three replicas that has a message.
 async fn with_stream(replicas: u8) -> World {
     let world = World::start(3, 7).await;
-    world.create_stream("T", replicas).await.expect("it is created");
-    world.publish(ServerId(1), "T.a", b"one").await.expect("it is published");
+    world
+        .create_stream("T", replicas)
+        .await
+        .expect("it is created");
+    world
+        .publish(ServerId(1), "T.a", b"one")
+        .await
+        .expect("it is published");
     world
 }
 
 /// Whether one task drives the stream on this server, on the node of its assignment.
 fn is_monitored(world: &World, id: ServerId) -> bool {
-    let (Some(engine), Some(stream)) = (world.engine(id), world.stream(id, "T")) else { return false };
-    let Some(assignment) = engine.stream_assignment("T") else { return false };
-    let Some(node) = stream.member().node() else { return false };
+    let (Some(engine), Some(stream)) = (world.engine(id), world.stream(id, "T")) else {
+        return false;
+    };
+    let Some(assignment) = engine.stream_assignment("T") else {
+        return false;
+    };
+    let Some(node) = stream.member().node() else {
+        return false;
+    };
     let status = stream.member().slot.status();
-    status.running && status.count == 1 && *node.group() == assignment.group.name && !node.is_closed()
+    status.running
+        && status.count == 1
+        && *node.group() == assignment.group.name
+        && !node.is_closed()
 }
 
 async fn end(mut world: World) {
@@ -132,11 +158,16 @@ fn ephemeral() -> ConsumerConfig {
 }
 
 fn key() -> ConsumerKey {
-    ConsumerKey { stream: "T".to_owned(), name: "C".to_owned() }
+    ConsumerKey {
+        stream: "T".to_owned(),
+        name: "C".to_owned(),
+    }
 }
 
 fn is_assigned(world: &World, id: ServerId) -> bool {
-    world.engine(id).is_some_and(|engine| engine.consumer_assignment(&key()).is_some())
+    world
+        .engine(id)
+        .is_some_and(|engine| engine.consumer_assignment(&key()).is_some())
 }
 
 interlock_models::model! {

@@ -4,5 +4,7 @@ mod opposite;
 
 #[test]
 fn the_table_of_a_deadlock_says_who_holds_what() {
-    opposite::check(interlock_models::Search::Loom { preemptions: Some(2) });
+    opposite::check(interlock_models::Search::Loom {
+        preemptions: Some(2),
+    });
 }

@@ -7,7 +7,8 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use interlock_engine::heartbeat::{
-    ElectionFailed, ElectionWorker, Elector, Partition, Table, TimeoutMonitor, Timing, TriggerQueue, triggers,
+    ElectionFailed, ElectionWorker, Elector, Partition, Table, TimeoutMonitor, Timing,
+    TriggerQueue, triggers,
 };
 use interlock_engine::mutation;
 use interlock_sync::lock::AsyncMutex;
@@ -18,7 +19,9 @@ use interlock_sync::time::Instant;
 use interlock_sync::token::Token;
 
 fn put_back(bug: &str) {
-    mutation::set(Some(bug.parse().expect("the bug is in the engine's catalogue")));
+    mutation::set(Some(
+        bug.parse().expect("the bug is in the engine's catalogue"),
+    ));
 }
 
 fn partition(topic: &str) -> Partition {

@@ -21,11 +21,16 @@ use interlock_sync::task::yield_now;
 use interlock_sync::time::{Duration, sleep};
 
 fn put_back(bug: &str) {
-    mutation::set(Some(bug.parse().expect("the bug is in the engine's catalogue")));
+    mutation::set(Some(
+        bug.parse().expect("the bug is in the engine's catalogue"),
+    ));
 }
 
 /// What the setting up needs.
-const LIMITS: Limits = Limits { stack_bytes: 0x10_0000, ..Limits::DEFAULT };
+const LIMITS: Limits = Limits {
+    stack_bytes: 0x10_0000,
+    ..Limits::DEFAULT
+};
 
 /// The creation times of the consumer and of another one of its name.
 const FIRST: u64 = 10;
@@ -33,7 +38,11 @@ const SECOND: u64 = 20;
 
 /// From here on a timer may fire while somebody is at work: once.
 async fn let_a_timer_be_early() {
-    configure(Config { time: TimeMode::DeadlineOrder, max_early: 1, ..Config::default() });
+    configure(Config {
+        time: TimeMode::DeadlineOrder,
+        max_early: 1,
+        ..Config::default()
+    });
     // The clock looks at that when a timer is set.
     sleep(Duration::from_millis(1)).await;
 }
@@ -50,7 +59,10 @@ const NEARLY: Duration = Duration::from_secs(4);
 /// A consumer that goes when nobody uses it for five seconds; the other one of its name stays.
 fn assigned(created_ns: u64) -> MetaChange {
     let name = format!("c{created_ns}");
-    let config = ConsumerConfig { durable: created_ns == SECOND, ..ConsumerConfig::default() };
+    let config = ConsumerConfig {
+        durable: created_ns == SECOND,
+        ..ConsumerConfig::default()
+    };
     MetaChange::AssignConsumer(consumer(config, created_ns, group(&name, &[ME])))
 }
 
@@ -59,7 +71,9 @@ async fn with_consumer() -> (Bare, Arc<Consumer>) {
     let bare = Bare::new();
     bare.follow_meta().await;
     let engine = &bare.engine;
-    engine.decide(MetaChange::AssignStream(stream(group("t", &[ME])))).await;
+    engine
+        .decide(MetaChange::AssignStream(stream(group("t", &[ME]))))
+        .await;
     engine.decide(assigned(FIRST)).await;
     let consumer = engine.consumer(&key()).expect("it runs");
     while consumer.member().leadership().is_none() {
@@ -70,23 +84,48 @@ async fn with_consumer() -> (Bare, Arc<Consumer>) {
 
 /// What drives the stream is not asked about, and its timers would be steps.
 async fn still(bare: &Bare) {
-    bare.engine.stream("T").expect("it runs").member().slot.stop().await;
+    bare.engine
+        .stream("T")
+        .expect("it runs")
+        .member()
+        .slot
+        .stop()
+        .await;
 }
 
 /// Of each removal that was proposed: how many were before.
 fn proposals(bare: &Bare) -> Vec<u64> {
-    let told = bare.engine.context().events.matching(|event| matches!(event, Event::RemovalProposed { .. }));
+    let told = bare
+        .engine
+        .context()
+        .events
+        .matching(|event| matches!(event, Event::RemovalProposed { .. }));
     told.iter()
-        .filter_map(|event| if let Event::RemovalProposed { n_earlier, .. } = event { Some(*n_earlier) } else { None })
+        .filter_map(|event| {
+            if let Event::RemovalProposed { n_earlier, .. } = event {
+                Some(*n_earlier)
+            } else {
+                None
+            }
+        })
         .collect()
 }
 
 fn n_deleted(bare: &Bare) -> usize {
-    bare.engine.context().events.matching(|event| matches!(event, Event::ConsumerDeleted { .. })).len()
+    bare.engine
+        .context()
+        .events
+        .matching(|event| matches!(event, Event::ConsumerDeleted { .. }))
+        .len()
 }
 
 fn identity(bare: &Bare) -> Identity {
-    Identity::of(&bare.engine.consumer_assignment(&key()).expect("it is assigned"))
+    Identity::of(
+        &bare
+            .engine
+            .consumer_assignment(&key())
+            .expect("it is assigned"),
+    )
 }
 
 interlock_models::model! {
@@ -136,9 +175,22 @@ interlock_models::model! {
 async fn deliver(bare: &Bare) {
     let stored = bare.publish().await;
     assert!(matches!(stored, Response::Published(_)), "{stored:?}");
-    let fetch = Fetch { batch: 1, expires: Duration::ZERO };
-    let fetched = bare.engine.handle(Request::Fetch { stream: "T".to_owned(), consumer: "C".to_owned(), fetch }).await;
-    assert!(matches!(&fetched, Response::Fetched(sent, FetchEnd::Full) if sent.len() == 1), "{fetched:?}");
+    let fetch = Fetch {
+        batch: 1,
+        expires: Duration::ZERO,
+    };
+    let fetched = bare
+        .engine
+        .handle(Request::Fetch {
+            stream: "T".to_owned(),
+            consumer: "C".to_owned(),
+            fetch,
+        })
+        .await;
+    assert!(
+        matches!(&fetched, Response::Fetched(sent, FetchEnd::Full) if sent.len() == 1),
+        "{fetched:?}"
+    );
 }
 
 interlock_models::model! {

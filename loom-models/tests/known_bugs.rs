@@ -14,7 +14,10 @@ fn bounded(preemptions: u32, body: fn()) -> Outcome {
 
 #[track_caller]
 fn assert_found(outcome: &Outcome, symptom: &str, preemptions: u32) {
-    let failure = outcome.failure.as_ref().unwrap_or_else(|| panic!("nothing was found: {outcome:?}"));
+    let failure = outcome
+        .failure
+        .as_ref()
+        .unwrap_or_else(|| panic!("nothing was found: {outcome:?}"));
     assert_eq!(outcome.verdict, Verdict::Failed);
     assert!(failure.message.contains(symptom), "{}", failure.message);
     assert_eq!(failure.preemptions, Some(preemptions));
@@ -74,7 +77,10 @@ fn needs_two() {
 fn opposite_orders_deadlock_with_one_preemption() {
     assert_eq!(
         bounded(0, opposite_orders).verdict,
-        Verdict::CompleteUpTo { bound: Bound::Preemptions(0), passed_over: None }
+        Verdict::CompleteUpTo {
+            bound: Bound::Preemptions(0),
+            passed_over: None
+        }
     );
     assert_found(&bounded(2, opposite_orders), "deadlock", 1);
 }
@@ -83,7 +89,10 @@ fn opposite_orders_deadlock_with_one_preemption() {
 fn an_update_is_lost_with_one_preemption() {
     assert_eq!(
         bounded(0, lost_update).verdict,
-        Verdict::CompleteUpTo { bound: Bound::Preemptions(0), passed_over: None }
+        Verdict::CompleteUpTo {
+            bound: Bound::Preemptions(0),
+            passed_over: None
+        }
     );
     assert_found(&bounded(3, lost_update), "an update is lost", 1);
 }
@@ -92,7 +101,10 @@ fn an_update_is_lost_with_one_preemption() {
 fn a_bug_of_two_preemptions_is_not_found_with_one() {
     assert_eq!(
         bounded(1, needs_two).verdict,
-        Verdict::CompleteUpTo { bound: Bound::Preemptions(1), passed_over: None }
+        Verdict::CompleteUpTo {
+            bound: Bound::Preemptions(1),
+            passed_over: None
+        }
     );
     assert_found(&bounded(2, needs_two), "the middle of an update is seen", 2);
 }
@@ -103,17 +115,26 @@ fn delayed(delays: u32, body: fn()) -> Outcome {
 
 #[track_caller]
 fn assert_found_with_delays(outcome: &Outcome, symptom: &str, delays: u32) {
-    let failure = outcome.failure.as_ref().unwrap_or_else(|| panic!("nothing was found: {outcome:?}"));
+    let failure = outcome
+        .failure
+        .as_ref()
+        .unwrap_or_else(|| panic!("nothing was found: {outcome:?}"));
     assert_eq!(outcome.verdict, Verdict::Failed);
     assert!(failure.message.contains(symptom), "{}", failure.message);
-    assert_eq!((failure.delays, failure.scheduler.as_str()), (Some(delays), "delays"));
+    assert_eq!(
+        (failure.delays, failure.scheduler.as_str()),
+        (Some(delays), "delays")
+    );
     assert!(!failure.steps.is_empty());
     assert_eq!(outcome.notes, Vec::<String>::new());
 }
 
 #[test]
 fn bugs_are_found_with_as_many_delays_as_they_take() {
-    let up_to = |delays| Verdict::CompleteUpTo { bound: Bound::Delays(delays), passed_over: None };
+    let up_to = |delays| Verdict::CompleteUpTo {
+        bound: Bound::Delays(delays),
+        passed_over: None,
+    };
     assert_eq!(delayed(0, opposite_orders).verdict, up_to(0));
     assert_found_with_delays(&delayed(2, opposite_orders), "deadlock", 1);
     assert_found_with_delays(&delayed(3, lost_update), "an update is lost", 1);
@@ -123,39 +144,96 @@ fn bugs_are_found_with_as_many_delays_as_they_take() {
 
 #[test]
 fn a_search_by_delays_that_is_cut_off_says_so_in_delays() {
-    let limits = Limits { executions: 12, ..Limits::DEFAULT };
-    let cut = Plan { limits, ..Plan::new("known", Search::Delays { delays: 2 }) }.run(needs_two);
-    assert_eq!(cut.verdict, Verdict::CutOff { reason: Cut::Executions, done: Some(Bound::Delays(1)) });
-    assert_eq!(cut.verdict.to_string(), "cut off (executions), complete up to 1 delay");
+    let limits = Limits {
+        executions: 12,
+        ..Limits::DEFAULT
+    };
+    let cut = Plan {
+        limits,
+        ..Plan::new("known", Search::Delays { delays: 2 })
+    }
+    .run(needs_two);
+    assert_eq!(
+        cut.verdict,
+        Verdict::CutOff {
+            reason: Cut::Executions,
+            done: Some(Bound::Delays(1))
+        }
+    );
+    assert_eq!(
+        cut.verdict.to_string(),
+        "cut off (executions), complete up to 1 delay"
+    );
 }
 
 #[test]
 fn a_search_that_is_cut_off_says_so() {
-    let limits = Limits { executions: 30, ..Limits::DEFAULT };
-    let plan = Plan { limits, ..Plan::new("known", Search::Bounded { preemptions: 4 }) };
+    let limits = Limits {
+        executions: 30,
+        ..Limits::DEFAULT
+    };
+    let plan = Plan {
+        limits,
+        ..Plan::new("known", Search::Bounded { preemptions: 4 })
+    };
     let cut = plan.run(|| {
-        let tasks = (0..3).map(|_| thread::spawn(thread::yield_now)).collect::<Vec<_>>();
-        tasks.into_iter().for_each(|task| task.join().expect("it does not panic"));
+        let tasks = (0..3)
+            .map(|_| thread::spawn(thread::yield_now))
+            .collect::<Vec<_>>();
+        tasks
+            .into_iter()
+            .for_each(|task| task.join().expect("it does not panic"));
     });
-    assert!(matches!(cut.verdict, Verdict::CutOff { reason: Cut::Executions, .. }), "{}", cut.verdict);
+    assert!(
+        matches!(
+            cut.verdict,
+            Verdict::CutOff {
+                reason: Cut::Executions,
+                ..
+            }
+        ),
+        "{}",
+        cut.verdict
+    );
     assert_eq!(cut.executions, 30);
-    let plan = Plan { budget: Duration::ZERO, ..Plan::new("known", Search::Bounded { preemptions: 1 }) };
+    let plan = Plan {
+        budget: Duration::ZERO,
+        ..Plan::new("known", Search::Bounded { preemptions: 1 })
+    };
     let cut = plan.run(lost_update);
-    assert_eq!(cut.verdict, Verdict::CutOff { reason: Cut::Budget, done: None });
+    assert_eq!(
+        cut.verdict,
+        Verdict::CutOff {
+            reason: Cut::Budget,
+            done: None
+        }
+    );
     assert_eq!(cut.executions, 0);
 }
 
 #[test]
 fn an_execution_that_does_not_end_is_cut_off() {
-    let limits = Limits { steps: 200, ..Limits::DEFAULT };
-    let plan = Plan { limits, ..Plan::new("known", Search::Bounded { preemptions: 1 }) };
+    let limits = Limits {
+        steps: 200,
+        ..Limits::DEFAULT
+    };
+    let plan = Plan {
+        limits,
+        ..Plan::new("known", Search::Bounded { preemptions: 1 })
+    };
     let cut = plan.run(|| {
         let never = AtomicU32::new(0);
         while never.load(Ordering::SeqCst) == 0 {
             thread::yield_now();
         }
     });
-    assert_eq!(cut.verdict, Verdict::CutOff { reason: Cut::Steps, done: None });
+    assert_eq!(
+        cut.verdict,
+        Verdict::CutOff {
+            reason: Cut::Steps,
+            done: None
+        }
+    );
 }
 
 #[test]
@@ -163,7 +241,10 @@ fn one_task_alone_explores_nothing() {
     let outcome = bounded(2, || drop(Mutex::new(1).lock()));
     assert_eq!(outcome.verdict, Verdict::NothingExplored);
     let plan = Plan::new("known", Search::Portfolio { schedules: 1_000 });
-    assert_eq!(plan.run(|| drop(Mutex::new(1).lock())).verdict, Verdict::NothingExplored);
+    assert_eq!(
+        plan.run(|| drop(Mutex::new(1).lock())).verdict,
+        Verdict::NothingExplored
+    );
 }
 
 #[test]
@@ -174,7 +255,9 @@ fn a_model_that_depends_on_more_than_its_schedule_is_not_deterministic() {
         let task = thread::spawn(move || (0..n % 3).for_each(|_| thread::yield_now()));
         task.join().expect("it does not panic");
     });
-    assert!(matches!(&outcome.verdict, Verdict::NotDeterministic { cause } if cause.contains("likely causes")));
+    assert!(
+        matches!(&outcome.verdict, Verdict::NotDeterministic { cause } if cause.contains("likely causes"))
+    );
 }
 
 /// Two tasks that wait for a third by yielding could leave it out for ever.
@@ -190,18 +273,37 @@ fn waits_by_yielding() {
     });
     let waiting: Vec<_> = waiting.collect();
     let setting = thread::spawn(move || flag.store(1, Ordering::SeqCst));
-    waiting.into_iter().chain([setting]).for_each(|task| task.join().expect("it does not panic"));
+    waiting
+        .into_iter()
+        .chain([setting])
+        .for_each(|task| task.join().expect("it does not panic"));
 }
 
 #[test]
 fn who_is_left_out_by_yields_runs_after_all() {
     let run = |passed_over| {
-        let limits = Limits { passed_over, ..Limits::DEFAULT };
-        Plan { limits, ..Plan::new("known", Search::Bounded { preemptions: 1 }) }.run(waits_by_yielding)
+        let limits = Limits {
+            passed_over,
+            ..Limits::DEFAULT
+        };
+        Plan {
+            limits,
+            ..Plan::new("known", Search::Bounded { preemptions: 1 })
+        }
+        .run(waits_by_yielding)
     };
     let outcome = run(4);
-    assert_eq!(outcome.verdict, Verdict::CompleteUpTo { bound: Bound::Preemptions(1), passed_over: Some(4) });
-    assert!(run(6).executions > outcome.executions, "a higher limit explores more");
+    assert_eq!(
+        outcome.verdict,
+        Verdict::CompleteUpTo {
+            bound: Bound::Preemptions(1),
+            passed_over: Some(4)
+        }
+    );
+    assert!(
+        run(6).executions > outcome.executions,
+        "a higher limit explores more"
+    );
     let text = "complete up to 1 preemption, no task passed over by yields more than 4 times";
     assert_eq!(outcome.verdict.to_string(), text);
 }
@@ -209,9 +311,22 @@ fn who_is_left_out_by_yields_runs_after_all() {
 /// Each has its turn, so that no limit keeps anything out.
 #[test]
 fn delays_leave_nobody_out() {
-    let limits = Limits { passed_over: 0, ..Limits::DEFAULT };
-    let outcome = Plan { limits, ..Plan::new("known", Search::Delays { delays: 2 }) }.run(waits_by_yielding);
-    assert_eq!(outcome.verdict, Verdict::CompleteUpTo { bound: Bound::Delays(2), passed_over: None });
+    let limits = Limits {
+        passed_over: 0,
+        ..Limits::DEFAULT
+    };
+    let outcome = Plan {
+        limits,
+        ..Plan::new("known", Search::Delays { delays: 2 })
+    }
+    .run(waits_by_yielding);
+    assert_eq!(
+        outcome.verdict,
+        Verdict::CompleteUpTo {
+            bound: Bound::Delays(2),
+            passed_over: None
+        }
+    );
     assert_eq!(outcome.verdict.to_string(), "complete up to 2 delays");
 }
 
@@ -231,9 +346,17 @@ fn who_parks_does_not_yield() {
             thread::park();
             other.thread().unpark();
         }
-        [other, third].into_iter().for_each(|task| task.join().expect("it does not panic"));
+        [other, third]
+            .into_iter()
+            .for_each(|task| task.join().expect("it does not panic"));
     });
-    assert_eq!(outcome.verdict, Verdict::CompleteUpTo { bound: Bound::Preemptions(0), passed_over: None });
+    assert_eq!(
+        outcome.verdict,
+        Verdict::CompleteUpTo {
+            bound: Bound::Preemptions(0),
+            passed_over: None
+        }
+    );
     assert!(outcome.executions > 20, "{}", outcome.executions);
 }
 
@@ -243,9 +366,19 @@ fn a_choice_is_replayed_whoever_made_it() {
     let outcome = Plan::new("known", Search::Bounded { preemptions: 0 }).run(body);
     assert_found(&outcome, "five was chosen", 0);
     assert_eq!(outcome.failure.map(|failure| failure.execution), Some(6));
-    let limits = Limits { checked_twice: 0, ..Limits::DEFAULT };
-    let outcome = Plan { limits, ..Plan::new("known", Search::Portfolio { schedules: 600 }) }.run(body);
-    assert_eq!(outcome.failure.map(|failure| failure.scheduler), Some("random".to_owned()));
+    let limits = Limits {
+        checked_twice: 0,
+        ..Limits::DEFAULT
+    };
+    let outcome = Plan {
+        limits,
+        ..Plan::new("known", Search::Portfolio { schedules: 600 })
+    }
+    .run(body);
+    assert_eq!(
+        outcome.failure.map(|failure| failure.scheduler),
+        Some("random".to_owned())
+    );
     assert_eq!(outcome.notes, Vec::<String>::new());
 }
 
@@ -259,11 +392,24 @@ fn a_draw_without_a_range_is_one_stream_and_makes_no_search_complete() {
         assert_ne!(mine, other.join().expect("it does not panic"));
     });
     assert!(
-        matches!(outcome.verdict, Verdict::CompleteUpTo { bound: Bound::Preemptions(5), .. }),
+        matches!(
+            outcome.verdict,
+            Verdict::CompleteUpTo {
+                bound: Bound::Preemptions(5),
+                ..
+            }
+        ),
         "{}",
         outcome.verdict
     );
-    assert!(outcome.notes.iter().any(|note| note.contains("one fixed stream")), "{:?}", outcome.notes);
+    assert!(
+        outcome
+            .notes
+            .iter()
+            .any(|note| note.contains("one fixed stream")),
+        "{:?}",
+        outcome.notes
+    );
 }
 
 /// Three tasks in one order of many: a bug of depth three.
@@ -282,7 +428,9 @@ fn a_portfolio_finds_an_order() {
             })
         };
         let tasks = [step(2), step(1), step(0)];
-        tasks.into_iter().for_each(|task| task.join().expect("it does not panic"));
+        tasks
+            .into_iter()
+            .for_each(|task| task.join().expect("it does not panic"));
         assert_ne!(seen.load(Ordering::SeqCst), 3, "the rare order");
     });
     let failure = outcome.failure.expect("it is found");
@@ -297,10 +445,19 @@ fn a_failure_that_does_not_come_again_is_said_to_be_one() {
     let outcome = bounded(1, || {
         let task = thread::spawn(thread::yield_now);
         task.join().expect("it does not panic");
-        assert!(FAILED.swap(true, std::sync::atomic::Ordering::SeqCst), "only once");
+        assert!(
+            FAILED.swap(true, std::sync::atomic::Ordering::SeqCst),
+            "only once"
+        );
     });
     assert_ne!(outcome.verdict, Verdict::Complete);
-    assert!(outcome.notes.iter().any(|note| note.contains("did not fail")), "{outcome:?}");
+    assert!(
+        outcome
+            .notes
+            .iter()
+            .any(|note| note.contains("did not fail")),
+        "{outcome:?}"
+    );
 }
 
 #[test]
@@ -319,14 +476,27 @@ fn what_is_quiet_has_one_order_and_the_verdict_says_so() {
                 ends.fetch_add(1, Ordering::SeqCst);
             })
         });
-        waiting.collect::<Vec<_>>().into_iter().for_each(|task| task.join().expect("it does not panic"));
+        waiting
+            .collect::<Vec<_>>()
+            .into_iter()
+            .for_each(|task| task.join().expect("it does not panic"));
         drop(begins);
         let other = thread::spawn(|| AtomicU32::new(0).store(1, Ordering::SeqCst));
         AtomicU32::new(0).store(1, Ordering::SeqCst);
         other.join().expect("it does not panic");
     });
-    assert_eq!(outcome.verdict, Verdict::CompleteUpTo { bound: Bound::Preemptions(2), passed_over: None });
-    assert!(outcome.notes.iter().any(|note| note.contains("one order")), "{:?}", outcome.notes);
+    assert_eq!(
+        outcome.verdict,
+        Verdict::CompleteUpTo {
+            bound: Bound::Preemptions(2),
+            passed_over: None
+        }
+    );
+    assert!(
+        outcome.notes.iter().any(|note| note.contains("one order")),
+        "{:?}",
+        outcome.notes
+    );
     assert!(outcome.executions < 20, "{}", outcome.executions);
     assert_found(&bounded(2, lost_update), "an update is lost", 1);
 }

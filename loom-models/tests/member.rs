@@ -12,7 +12,9 @@ use interlock_sync::task::spawn;
 use interlock_sync::token::Token;
 
 fn put_back(bug: &str) {
-    mutation::set(Some(bug.parse().expect("the bug is in the engine's catalogue")));
+    mutation::set(Some(
+        bug.parse().expect("the bug is in the engine's catalogue"),
+    ));
 }
 
 fn group(name: &str) -> RaftGroup {

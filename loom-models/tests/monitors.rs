@@ -17,11 +17,16 @@ use interlock_sync::task::spawn;
 use interlock_sync::time::{Duration, sleep};
 
 fn put_back(bug: &str) {
-    mutation::set(Some(bug.parse().expect("the bug is in the engine's catalogue")));
+    mutation::set(Some(
+        bug.parse().expect("the bug is in the engine's catalogue"),
+    ));
 }
 
 /// What the setting up needs.
-const LIMITS: Limits = Limits { stack_bytes: 0x10_0000, ..Limits::DEFAULT };
+const LIMITS: Limits = Limits {
+    stack_bytes: 0x10_0000,
+    ..Limits::DEFAULT
+};
 /// Passes when nobody can go on.
 const AT_REST: Duration = Duration::from_millis(1);
 

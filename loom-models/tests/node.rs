@@ -9,7 +9,9 @@ use interlock_engine::core::names::{GroupName, ServerId};
 use interlock_engine::core::write_error::WriteError;
 use interlock_engine::disk::{Disk, SimulatedDisk};
 use interlock_engine::mutation;
-use interlock_engine::raft::eraftpb::{ConfChangeSingle, ConfChangeType, ConfChangeV2, Entry, Message, MessageType};
+use interlock_engine::raft::eraftpb::{
+    ConfChangeSingle, ConfChangeType, ConfChangeV2, Entry, Message, MessageType,
+};
 use interlock_engine::raft::{
     Apply, ApplyQueue, GroupOptions, Network, Node, NodeContext, NodeHost, Reactions, Role, Timing,
 };
@@ -19,7 +21,9 @@ use interlock_sync::task::spawn;
 use interlock_sync::time::{Duration, timeout};
 
 fn put_back(bug: &str) {
-    mutation::set(Some(bug.parse().expect("the bug is in the engine's catalogue")));
+    mutation::set(Some(
+        bug.parse().expect("the bug is in the engine's catalogue"),
+    ));
 }
 
 /// A group of one sends nothing, and nobody reacts.
@@ -36,13 +40,30 @@ impl Reactions for Nobody {
 /// A group of this server alone, which leads it.
 async fn leader(host: NodeHost) -> (Node, ApplyQueue) {
     let (name, me) = (GroupName::new("g"), ServerId(1));
-    let timing = Timing { heartbeat_ticks: 2, election_ticks: 3..4, ..Timing::default() };
-    let options = GroupOptions { host, timing, ..GroupOptions::new(name, me, vec![me], PathBuf::from("/raft/g")) };
+    let timing = Timing {
+        heartbeat_ticks: 2,
+        election_ticks: 3..4,
+        ..Timing::default()
+    };
+    let options = GroupOptions {
+        host,
+        timing,
+        ..GroupOptions::new(name, me, vec![me], PathBuf::from("/raft/g"))
+    };
     let disk = Disk::in_place(Arc::new(SimulatedDisk::default()));
-    let context = NodeContext { disk, network: Arc::new(Nobody), reactions: Arc::new(Nobody) };
-    let (node, queue) = Node::start(options, context).await.expect("the disk is well");
+    let context = NodeContext {
+        disk,
+        network: Arc::new(Nobody),
+        reactions: Arc::new(Nobody),
+    };
+    let (node, queue) = Node::start(options, context)
+        .await
+        .expect("the disk is well");
     node.campaign().await.expect("it is not closed");
-    node.watch().wait_for(|status| status.role == Role::Leader).await.expect("it is not closed");
+    node.watch()
+        .wait_for(|status| status.role == Role::Leader)
+        .await
+        .expect("it is not closed");
     (node, queue)
 }
 
@@ -93,12 +114,19 @@ async fn with_a_snapshot_begun() -> (Node, ApplyQueue, interlock_engine::raft::C
     let mut last = 0;
     let mut begun = None;
     for data in [&b"one"[..], b"two"] {
-        last = node.propose(None, Bytes::from_static(data)).await.expect("it leads").index;
+        last = node
+            .propose(None, Bytes::from_static(data))
+            .await
+            .expect("it leads")
+            .index;
         while node.status().commit < last {
             node.watch().changed().await.expect("it is not closed");
         }
         node.applied(last);
-        begun.get_or_insert_with(|| node.checkpoint(false).expect("there is something to be kept"));
+        begun.get_or_insert_with(|| {
+            node.checkpoint(false)
+                .expect("there is something to be kept")
+        });
     }
     (node, queue, begun.expect("it was begun"), last)
 }
@@ -177,12 +205,24 @@ interlock_models::model! {
 /// A member of a group of two that follows the other one, and never asks for votes.
 async fn follower() -> (Node, ApplyQueue) {
     let (name, me) = (GroupName::new("g"), ServerId(1));
-    let timing = Timing { tick: Duration::from_secs(1 << 20), ..Timing::default() };
+    let timing = Timing {
+        tick: Duration::from_secs(1 << 20),
+        ..Timing::default()
+    };
     let voters = vec![me, ServerId(2)];
-    let options = GroupOptions { timing, ..GroupOptions::new(name, me, voters, PathBuf::from("/raft/g")) };
+    let options = GroupOptions {
+        timing,
+        ..GroupOptions::new(name, me, voters, PathBuf::from("/raft/g"))
+    };
     let disk = Disk::in_place(Arc::new(SimulatedDisk::default()));
-    let context = NodeContext { disk, network: Arc::new(Nobody), reactions: Arc::new(Nobody) };
-    Node::start(options, context).await.expect("the disk is well")
+    let context = NodeContext {
+        disk,
+        network: Arc::new(Nobody),
+        reactions: Arc::new(Nobody),
+    };
+    Node::start(options, context)
+        .await
+        .expect("the disk is well")
 }
 
 /// Entries of the first term found the group: one for each member.
@@ -199,9 +239,21 @@ fn from_leader(kind: MessageType) -> Message {
 /// The leader's entries from this index on, all of which are committed.
 fn entries(first: u64, n: u64) -> Message {
     let mut message = from_leader(MessageType::MsgAppend);
-    (message.index, message.log_term) = (first - 1, if first - 1 == FOUNDED { 1 } else { LEADERS_TERM });
+    (message.index, message.log_term) = (
+        first - 1,
+        if first - 1 == FOUNDED {
+            1
+        } else {
+            LEADERS_TERM
+        },
+    );
     for index in first..first + n {
-        message.entries.push(Entry { term: LEADERS_TERM, index, data: Bytes::from_static(b"x"), ..Entry::default() });
+        message.entries.push(Entry {
+            term: LEADERS_TERM,
+            index,
+            data: Bytes::from_static(b"x"),
+            ..Entry::default()
+        });
     }
     message.commit = first + n - 1;
     message
@@ -224,7 +276,10 @@ async fn machine(node: Node, mut queue: ApplyQueue, mut applied: u64, last: u64)
     while applied < last {
         for item in queue.pop_all().await.expect("the node is not closed") {
             match item {
-                Apply::Snapshot { index, .. } => assert!(index > applied, "a snapshot takes {applied} back to {index}"),
+                Apply::Snapshot { index, .. } => assert!(
+                    index > applied,
+                    "a snapshot takes {applied} back to {index}"
+                ),
                 Apply::Entry { index, .. } | Apply::Members { index, .. } => {
                     assert_eq!(index, applied + 1, "an entry is left out, or comes again");
                 }

@@ -36,11 +36,18 @@ fn plan(preemptions: Option<u32>) -> Plan {
 
 #[track_caller]
 fn assert_found(outcome: &Outcome, symptom: &str, preemptions: Option<u32>) {
-    let failure = outcome.failure.as_ref().unwrap_or_else(|| panic!("nothing was found: {outcome:?}"));
+    let failure = outcome
+        .failure
+        .as_ref()
+        .unwrap_or_else(|| panic!("nothing was found: {outcome:?}"));
     assert_eq!(outcome.verdict, Verdict::Failed);
     assert!(failure.message.contains(symptom), "{}", failure.message);
     assert_eq!(failure.preemptions, preemptions);
-    assert_eq!(outcome.notes, Vec::<String>::new(), "it fails again when it is replayed");
+    assert_eq!(
+        outcome.notes,
+        Vec::<String>::new(),
+        "it fails again when it is replayed"
+    );
 }
 
 fn lost_update() {
@@ -68,7 +75,10 @@ fn two_adds() {
 #[test]
 fn a_lost_update_is_found_at_its_bound() {
     let outcome = plan(Some(2)).run(lost_update);
-    let bound = outcome.failure.as_ref().and_then(|failure| failure.preemptions);
+    let bound = outcome
+        .failure
+        .as_ref()
+        .and_then(|failure| failure.preemptions);
     assert_found(&outcome, "an update is lost", bound);
     assert!(bound.is_some_and(|bound| bound <= 1), "{bound:?}");
     assert_found(&plan(None).run(lost_update), "an update is lost", None);
@@ -80,7 +90,13 @@ fn a_search_without_a_bound_is_complete() {
     assert_eq!(outcome.verdict, Verdict::Complete);
     assert!(outcome.executions > 1);
     let bounded = plan(Some(2)).run(two_adds);
-    assert_eq!(bounded.verdict, Verdict::CompleteUpTo { bound: Bound::Preemptions(2), passed_over: None });
+    assert_eq!(
+        bounded.verdict,
+        Verdict::CompleteUpTo {
+            bound: Bound::Preemptions(2),
+            passed_over: None
+        }
+    );
     assert_eq!(bounded.bounds.len(), 3);
 }
 
@@ -109,25 +125,68 @@ fn many_orders() {
         let count = count.clone();
         thread::spawn(move || (0..2).for_each(|n| count.store(n, Ordering::Release)))
     });
-    threads.collect::<Vec<_>>().into_iter().for_each(|thread| thread.join().expect("it does not panic"));
+    threads
+        .collect::<Vec<_>>()
+        .into_iter()
+        .for_each(|thread| thread.join().expect("it does not panic"));
 }
 
 #[test]
 fn a_search_that_loom_leaves_is_cut_off() {
-    let limits = Limits { executions: 1_000, ..Limits::DEFAULT };
-    let outcome = Plan { limits, ..plan(None) }.run(many_orders);
-    assert_eq!(outcome.verdict, Verdict::CutOff { reason: Cut::Executions, done: None });
-    let outcome = Plan { budget: Duration::from_millis(50), ..plan(None) }.run(many_orders);
-    assert_eq!(outcome.verdict, Verdict::CutOff { reason: Cut::Budget, done: None });
-    let outcome = Plan { budget: Duration::ZERO, ..plan(None) }.run(many_orders);
+    let limits = Limits {
+        executions: 1_000,
+        ..Limits::DEFAULT
+    };
+    let outcome = Plan {
+        limits,
+        ..plan(None)
+    }
+    .run(many_orders);
+    assert_eq!(
+        outcome.verdict,
+        Verdict::CutOff {
+            reason: Cut::Executions,
+            done: None
+        }
+    );
+    let outcome = Plan {
+        budget: Duration::from_millis(50),
+        ..plan(None)
+    }
+    .run(many_orders);
+    assert_eq!(
+        outcome.verdict,
+        Verdict::CutOff {
+            reason: Cut::Budget,
+            done: None
+        }
+    );
+    let outcome = Plan {
+        budget: Duration::ZERO,
+        ..plan(None)
+    }
+    .run(many_orders);
     assert_eq!(outcome.executions, 0);
 }
 
 #[test]
 fn a_program_that_branches_too_often_is_cut_off() {
-    let limits = Limits { steps: 20, ..Limits::DEFAULT };
-    let outcome = Plan { limits, ..plan(None) }.run(many_orders);
-    assert_eq!(outcome.verdict, Verdict::CutOff { reason: Cut::Steps, done: None });
+    let limits = Limits {
+        steps: 20,
+        ..Limits::DEFAULT
+    };
+    let outcome = Plan {
+        limits,
+        ..plan(None)
+    }
+    .run(many_orders);
+    assert_eq!(
+        outcome.verdict,
+        Verdict::CutOff {
+            reason: Cut::Steps,
+            done: None
+        }
+    );
     assert_eq!(outcome.failure, None);
 }
 
@@ -139,10 +198,18 @@ fn a_sixth_thread_is_named() {
         }
     });
     let failure = outcome.failure.expect("loom cannot run it");
-    assert_eq!(failure.message, "loom runs at most 5 threads, the main one among them, and this model starts one more");
+    assert_eq!(
+        failure.message,
+        "loom runs at most 5 threads, the main one among them, and this model starts one more"
+    );
 }
 
 #[test]
 fn one_order_is_nothing_explored() {
-    assert_eq!(plan(None).run(|| AtomicU32::new(0).store(1, Ordering::Release)).verdict, Verdict::NothingExplored);
+    assert_eq!(
+        plan(None)
+            .run(|| AtomicU32::new(0).store(1, Ordering::Release))
+            .verdict,
+        Verdict::NothingExplored
+    );
 }

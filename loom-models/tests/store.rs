@@ -10,7 +10,9 @@ use interlock_sync::random::Random;
 use interlock_sync::task::{JoinHandle, spawn};
 
 fn put_back(bug: &str) {
-    mutation::set(Some(bug.parse().expect("the bug is in the engine's catalogue")));
+    mutation::set(Some(
+        bug.parse().expect("the bug is in the engine's catalogue"),
+    ));
 }
 
 const FOLDER: &str = "/s/stream";
@@ -18,7 +20,11 @@ const EIO: i32 = 5;
 
 fn options(disk: &SimulatedDisk, sync: SyncPolicy) -> StoreOptions {
     let disk = Disk::in_place(Arc::new(disk.clone()));
-    StoreOptions { block_bytes: 500, sync, ..StoreOptions::new(FOLDER, disk) }
+    StoreOptions {
+        block_bytes: 500,
+        sync,
+        ..StoreOptions::new(FOLDER, disk)
+    }
 }
 
 /// A store with messages 1 to `n`, flushed. A block has three of them.
@@ -34,7 +40,14 @@ fn filled(sync: SyncPolicy, n: u64) -> (SimulatedDisk, Arc<Store>) {
 
 fn append(store: &Store, seq: u64) -> Result<(), StoreError> {
     let payload = [0; 96];
-    store.append(&NewMessage { seq, index: seq, time_ns: seq, subject: "s", headers: b"", payload: &payload })
+    store.append(&NewMessage {
+        seq,
+        index: seq,
+        time_ns: seq,
+        subject: "s",
+        headers: b"",
+        payload: &payload,
+    })
 }
 
 /// Makes a call on a task of its own.

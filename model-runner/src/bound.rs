@@ -110,8 +110,13 @@ impl TryFrom<BoundFields> for BoundDone {
     type Error = &'static str;
 
     fn try_from(fields: BoundFields) -> Result<BoundDone, Self::Error> {
-        let bound = Bound::of_fields(fields.preemptions, fields.delays).ok_or("a bound has one number")?;
-        Ok(BoundDone { bound, executions: fields.executions, is_bounded: fields.bounded })
+        let bound =
+            Bound::of_fields(fields.preemptions, fields.delays).ok_or("a bound has one number")?;
+        Ok(BoundDone {
+            bound,
+            executions: fields.executions,
+            is_bounded: fields.bounded,
+        })
     }
 }
 
@@ -121,11 +126,24 @@ mod tests {
 
     #[test]
     fn a_bound_says_what_it_counts() {
-        let read = |text: &str| serde_json::from_str::<BoundDone>(text).map(|done| (done.bound, done.is_bounded)).ok();
-        assert_eq!(read(r#"{"preemptions":2,"executions":9}"#), Some((Bound::Preemptions(2), true)));
-        assert_eq!(read(r#"{"delays":1,"executions":9,"bounded":false}"#), Some((Bound::Delays(1), false)));
+        let read = |text: &str| {
+            serde_json::from_str::<BoundDone>(text)
+                .map(|done| (done.bound, done.is_bounded))
+                .ok()
+        };
+        assert_eq!(
+            read(r#"{"preemptions":2,"executions":9}"#),
+            Some((Bound::Preemptions(2), true))
+        );
+        assert_eq!(
+            read(r#"{"delays":1,"executions":9,"bounded":false}"#),
+            Some((Bound::Delays(1), false))
+        );
         assert_eq!(read(r#"{"executions":9}"#), None);
         assert_eq!(read(r#"{"preemptions":2,"delays":1,"executions":9}"#), None);
-        assert_eq!([Bound::Delays(1), Bound::Preemptions(2)].map(|b| b.to_string()), ["1 delay", "2 preemptions"]);
+        assert_eq!(
+            [Bound::Delays(1), Bound::Preemptions(2)].map(|b| b.to_string()),
+            ["1 delay", "2 preemptions"]
+        );
     }
 }

@@ -68,34 +68,61 @@ pub(crate) fn build(
 ) -> Result<Vec<TestBinary>, BuildError> {
     let package = workspace.package(&suite.package)?;
     let mut command = command(workspace, package, suite, options);
-    let mut child = command.stdin(Stdio::null()).stdout(Stdio::piped()).spawn()?;
+    let mut child = command
+        .stdin(Stdio::null())
+        .stdout(Stdio::piped())
+        .spawn()?;
     let mut binaries = Vec::new();
     if let Some(stdout) = child.stdout.take() {
         for message in Message::parse_stream(BufReader::new(stdout)) {
             if let Message::CompilerArtifact(artifact) = message? {
                 let is_test = artifact.profile.test && artifact.package_id == package.id;
                 let executable = artifact.executable.filter(|_| is_test);
-                binaries
-                    .extend(executable.map(|path| TestBinary { name: artifact.target.name, executable: path.into() }));
+                binaries.extend(executable.map(|path| TestBinary {
+                    name: artifact.target.name,
+                    executable: path.into(),
+                }));
             }
         }
     }
     let status = child.wait()?;
     if !status.success() {
         let label = suite.label();
-        let label = if label.is_empty() { label } else { format!(" ({label})") };
-        return Err(BuildError::Failed { package: suite.package.clone(), label, status: status.to_string() });
+        let label = if label.is_empty() {
+            label
+        } else {
+            format!(" ({label})")
+        };
+        return Err(BuildError::Failed {
+            package: suite.package.clone(),
+            label,
+            status: status.to_string(),
+        });
     }
     binaries.sort_by(|a, b| (&a.name, &a.executable).cmp(&(&b.name, &b.executable)));
     Ok(binaries)
 }
 
-fn command(workspace: &ModelWorkspace, package: &Package, suite: &Suite, options: BuildOptions) -> Command {
+fn command(
+    workspace: &ModelWorkspace,
+    package: &Package,
+    suite: &Suite,
+    options: BuildOptions,
+) -> Command {
     let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     // Cargo reads its own configuration from above the folder that it is started in.
-    command.current_dir(&workspace.root).args(["test", "--no-run", "--message-format=json-render-diagnostics"]);
-    command.arg("--manifest-path").arg(&package.manifest_path).args(["-p", &package.id.repr]);
-    command.arg("--target-dir").arg(target_directory(workspace, suite));
+    command.current_dir(&workspace.root).args([
+        "test",
+        "--no-run",
+        "--message-format=json-render-diagnostics",
+    ]);
+    command
+        .arg("--manifest-path")
+        .arg(&package.manifest_path)
+        .args(["-p", &package.id.repr]);
+    command
+        .arg("--target-dir")
+        .arg(target_directory(workspace, suite));
     if !has_profile(workspace) {
         command.args(PROFILE.iter().flat_map(|setting| ["--config", setting]));
     }
@@ -120,19 +147,24 @@ fn command(workspace: &ModelWorkspace, package: &Package, suite: &Suite, options
     }
     command.env(BUILD_VARIABLE, "1");
     if !suite.cfgs.is_empty() || suite.overlaid.is_some() {
-        command.env("CARGO_ENCODED_RUSTFLAGS", rust_flags(suite)).env_remove("RUSTFLAGS");
+        command
+            .env("CARGO_ENCODED_RUSTFLAGS", rust_flags(suite))
+            .env_remove("RUSTFLAGS");
     }
     command
 }
 
 /// Whether the workspace says itself how models are built. A manifest that cannot be read is cargo's to complain of.
 fn has_profile(workspace: &ModelWorkspace) -> bool {
-    std::fs::read_to_string(workspace.root.join("Cargo.toml")).is_ok_and(|manifest| declares_profile(&manifest))
+    std::fs::read_to_string(workspace.root.join("Cargo.toml"))
+        .is_ok_and(|manifest| declares_profile(&manifest))
 }
 
 fn declares_profile(manifest: &str) -> bool {
     let manifest: toml::Table = manifest.parse().unwrap_or_default();
-    let profile = manifest.get("profile").and_then(|profiles| profiles.get("interlock-model"));
+    let profile = manifest
+        .get("profile")
+        .and_then(|profiles| profiles.get("interlock-model"));
     // Without what it inherits it is no profile, but has something to say of ours.
     profile.is_some_and(|profile| profile.get("inherits").is_some())
 }
@@ -142,7 +174,10 @@ fn target_directory(workspace: &ModelWorkspace, suite: &Suite) -> PathBuf {
     let plain = |cfg: &String| cfg.replace(|char: char| !char.is_ascii_alphanumeric(), "_");
     match suite.cfgs.as_slice() {
         [] => workspace.target.clone(),
-        cfgs => workspace.target.join(format!("cfg-{}", cfgs.iter().map(plain).collect::<Vec<_>>().join("-"))),
+        cfgs => workspace.target.join(format!(
+            "cfg-{}",
+            cfgs.iter().map(plain).collect::<Vec<_>>().join("-")
+        )),
     }
 }
 
@@ -150,11 +185,23 @@ fn target_directory(workspace: &ModelWorkspace, suite: &Suite) -> PathBuf {
 /// denies was not meant for what stands in for its dependencies.
 fn rust_flags(suite: &Suite) -> String {
     let set = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
-    let plain = || set("RUSTFLAGS").map(|flags| flags.split_whitespace().collect::<Vec<_>>().join("\x1f"));
+    let plain =
+        || set("RUSTFLAGS").map(|flags| flags.split_whitespace().collect::<Vec<_>>().join("\x1f"));
     let inherited = set("CARGO_ENCODED_RUSTFLAGS").or_else(plain);
-    let cfgs = suite.cfgs.iter().flat_map(|cfg| ["--cfg".to_owned(), cfg.clone()]);
-    let lints = suite.overlaid.iter().flat_map(|_| ["--cap-lints".to_owned(), "warn".to_owned()]);
-    inherited.into_iter().chain(cfgs).chain(lints).collect::<Vec<_>>().join("\x1f")
+    let cfgs = suite
+        .cfgs
+        .iter()
+        .flat_map(|cfg| ["--cfg".to_owned(), cfg.clone()]);
+    let lints = suite
+        .overlaid
+        .iter()
+        .flat_map(|_| ["--cap-lints".to_owned(), "warn".to_owned()]);
+    inherited
+        .into_iter()
+        .chain(cfgs)
+        .chain(lints)
+        .collect::<Vec<_>>()
+        .join("\x1f")
 }
 
 #[cfg(test)]
@@ -163,9 +210,15 @@ mod tests {
 
     #[test]
     fn a_profile_is_seen_in_the_manifest() {
-        assert!(declares_profile("[profile.interlock-model]\ninherits = \"dev\"\n"));
-        assert!(!declares_profile("[profile.release]\nlto = true\n[package]\nname = \"interlock-model\"\n"));
-        assert!(!declares_profile("[profile.interlock-model.package.pool]\nopt-level = 0\n"));
+        assert!(declares_profile(
+            "[profile.interlock-model]\ninherits = \"dev\"\n"
+        ));
+        assert!(!declares_profile(
+            "[profile.release]\nlto = true\n[package]\nname = \"interlock-model\"\n"
+        ));
+        assert!(!declares_profile(
+            "[profile.interlock-model.package.pool]\nopt-level = 0\n"
+        ));
         assert!(!declares_profile("[profile"));
     }
 }

@@ -24,14 +24,18 @@ pub(crate) struct Capture {
 
 impl Capture {
     fn keeping(kept_bytes: usize) -> Capture {
-        Capture { kept_bytes, ..Capture::default() }
+        Capture {
+            kept_bytes,
+            ..Capture::default()
+        }
     }
 
     fn push(&mut self, chunk: &[u8]) {
         self.n_bytes += u64::try_from(chunk.len()).unwrap_or(u64::MAX);
         let n_head = chunk.len().min(self.kept_bytes - self.head.len());
         self.head.extend_from_slice(&chunk[..n_head]);
-        self.tail.extend(&chunk[chunk.len().saturating_sub(self.kept_bytes).max(n_head)..]);
+        self.tail
+            .extend(&chunk[chunk.len().saturating_sub(self.kept_bytes).max(n_head)..]);
         let n_surplus = self.tail.len().saturating_sub(self.kept_bytes);
         self.tail.drain(..n_surplus);
         self.look_for_panic(chunk);
@@ -46,7 +50,9 @@ impl Capture {
         let mut seen = std::mem::take(&mut self.carried);
         seen.extend_from_slice(chunk);
         // A search of text is several times as fast as one of bytes, and there may be gigabytes.
-        let after = String::from_utf8_lossy(&seen).split_once(PANIC_WORDS).map(|(_, after)| after.as_bytes().to_vec());
+        let after = String::from_utf8_lossy(&seen)
+            .split_once(PANIC_WORDS)
+            .map(|(_, after)| after.as_bytes().to_vec());
         match after {
             Some(mut after) => {
                 after.truncate(PANIC_BYTES);
@@ -80,22 +86,38 @@ impl Capture {
         let text = String::from_utf8_lossy(self.panic.as_ref()?);
         let (place, rest) = text.split_once('\n').unwrap_or((&text, ""));
         let place = place.trim().trim_end_matches(':');
-        let is_message = |line: &&str| !line.starts_with("note: ") && !line.starts_with("stack backtrace:");
-        let message: Vec<&str> = rest.lines().take_while(is_message).take(4).map(str::trim).collect();
+        let is_message =
+            |line: &&str| !line.starts_with("note: ") && !line.starts_with("stack backtrace:");
+        let message: Vec<&str> = rest
+            .lines()
+            .take_while(is_message)
+            .take(4)
+            .map(str::trim)
+            .collect();
         let message = message.join(" ").trim().to_owned();
-        Some(if message.is_empty() { format!("panic at {place}") } else { format!("{message} ({place})") })
+        Some(if message.is_empty() {
+            format!("panic at {place}")
+        } else {
+            format!("{message} ({place})")
+        })
     }
 }
 
 /// Reads a stream to its end in a thread of its own, so that a process that prints is never kept waiting.
-pub(crate) fn captured(mut stream: impl Read + Send + 'static, kept_bytes: usize) -> Arc<Mutex<Capture>> {
+pub(crate) fn captured(
+    mut stream: impl Read + Send + 'static,
+    kept_bytes: usize,
+) -> Arc<Mutex<Capture>> {
     let capture = Arc::new(Mutex::new(Capture::keeping(kept_bytes)));
     let filled = Arc::clone(&capture);
     // interlock: allow(dropped-task-handle): a grandchild may hold the stream open for longer than anyone wants to wait
     std::thread::spawn(move || {
         let mut chunk = vec![0; 64 * 1024];
         while let Ok(n @ 1..) = stream.read(&mut chunk) {
-            filled.lock().unwrap_or_else(PoisonError::into_inner).push(&chunk[..n]);
+            filled
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .push(&chunk[..n]);
         }
     });
     capture
@@ -129,7 +151,11 @@ mod tests {
         }
         capture.push(b"end");
         let text = capture.text();
-        assert!(text.starts_with("start") && text.ends_with("end"), "{} bytes", text.len());
+        assert!(
+            text.starts_with("start") && text.ends_with("end"),
+            "{} bytes",
+            text.len()
+        );
         assert_eq!(capture.n_bytes(), 5_000_008);
         assert!(text.contains(&format!("[{} bytes left out]", 5_000_008 - 2 * KEPT_BYTES)));
         assert!(capture.head.capacity() + capture.tail.capacity() < 300_000);
@@ -138,7 +164,9 @@ mod tests {
     #[test]
     fn the_ends_meet_without_loss_or_doubling() {
         for n_bytes in [KEPT_BYTES - 1, KEPT_BYTES, KEPT_BYTES + 1, 2 * KEPT_BYTES] {
-            let text: Vec<u8> = (0..n_bytes).map(|n| b'a' + u8::try_from(n % 26).unwrap()).collect();
+            let text: Vec<u8> = (0..n_bytes)
+                .map(|n| b'a' + u8::try_from(n % 26).unwrap())
+                .collect();
             for size in [1000, KEPT_BYTES, n_bytes] {
                 let chunks: Vec<&[u8]> = text.chunks(size).collect();
                 assert_eq!(capture(&chunks).text().as_bytes(), text);
@@ -157,7 +185,10 @@ mod tests {
             &noise,
             b"panicked at later.rs:1:1:\nsecond",
         ]);
-        assert_eq!(found.first_panic().as_deref(), Some("deadlock; threads (src/lib.rs:3:5)"));
+        assert_eq!(
+            found.first_panic().as_deref(),
+            Some("deadlock; threads (src/lib.rs:3:5)")
+        );
         assert_eq!(capture(&[&noise]).first_panic(), None);
     }
 }

@@ -44,9 +44,14 @@ pub(crate) enum Life {
 /// Why a process was stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Stop {
-    Silent { after: Duration, cpu_ms: Option<u64> },
+    Silent {
+        after: Duration,
+        cpu_ms: Option<u64>,
+    },
     OutOfTime,
-    OutOfMemory { bytes: u64 },
+    OutOfMemory {
+        bytes: u64,
+    },
     TooManyLines,
 }
 
@@ -71,21 +76,37 @@ pub(crate) struct Ended {
 
 impl Ended {
     pub(crate) fn first_panic(&self) -> Option<String> {
-        let of = |capture: &Mutex<Capture>| capture.lock().unwrap_or_else(PoisonError::into_inner).first_panic();
+        let of = |capture: &Mutex<Capture>| {
+            capture
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .first_panic()
+        };
         of(&self.stderr).or_else(|| of(&self.stdout))
     }
 
     pub(crate) fn printed_bytes(&self) -> u64 {
-        let of = |capture: &Mutex<Capture>| capture.lock().unwrap_or_else(PoisonError::into_inner).n_bytes();
+        let of = |capture: &Mutex<Capture>| {
+            capture
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .n_bytes()
+        };
         of(&self.stdout) + of(&self.stderr)
     }
 
     pub(crate) fn stdout_text(&self) -> String {
-        self.stdout.lock().unwrap_or_else(PoisonError::into_inner).text()
+        self.stdout
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .text()
     }
 
     pub(crate) fn stderr_text(&self) -> String {
-        self.stderr.lock().unwrap_or_else(PoisonError::into_inner).text()
+        self.stderr
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .text()
     }
 }
 
@@ -98,14 +119,24 @@ pub(crate) fn run(
     tell: &mut dyn FnMut(Line),
 ) -> Ended {
     let start = Instant::now();
-    let spawned = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
+    let spawned = command
+        .stdin(Stdio::null())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn();
     let mut child = match spawned {
         Ok(child) => child,
         Err(error) => return not_started(&error),
     };
     let kept = limits.kept_bytes;
-    let stdout = child.stdout.take().map_or_else(Arc::default, |stream| captured(stream, kept));
-    let stderr = child.stderr.take().map_or_else(Arc::default, |stream| captured(stream, kept));
+    let stdout = child
+        .stdout
+        .take()
+        .map_or_else(Arc::default, |stream| captured(stream, kept));
+    let stderr = child
+        .stderr
+        .take()
+        .map_or_else(Arc::default, |stream| captured(stream, kept));
     let mut lines = Lines::new(lines);
     let ending = watch(&mut child, &mut lines, limits, life, tell);
     // Whatever came last, a line without its end too.
@@ -113,7 +144,13 @@ pub(crate) fn run(
     lines.finish(tell);
     let elapsed = start.elapsed();
     wait_for_last_words(&[&stdout, &stderr]);
-    Ended { ending, elapsed, stdout, stderr, unreadable: lines.unreadable }
+    Ended {
+        ending,
+        elapsed,
+        stdout,
+        stderr,
+        unreadable: lines.unreadable,
+    }
 }
 
 fn not_started(error: &std::io::Error) -> Ended {
@@ -126,7 +163,13 @@ fn not_started(error: &std::io::Error) -> Ended {
     }
 }
 
-fn watch(child: &mut Child, lines: &mut Lines, limits: Limits, life: Life, tell: &mut dyn FnMut(Line)) -> Ending {
+fn watch(
+    child: &mut Child,
+    lines: &mut Lines,
+    limits: Limits,
+    life: Life,
+    tell: &mut dyn FnMut(Line),
+) -> Ending {
     let start = Instant::now();
     let (mut alive_at, mut cpu_at_life) = (start, cpu_ms(child.id()));
     loop {
@@ -136,7 +179,8 @@ fn watch(child: &mut Child, lines: &mut Lines, limits: Limits, life: Life, tell:
             Err(error) => return Ending::NotStarted(format!("it cannot be waited for: {error}")),
         }
         let cpu = cpu_ms(child.id());
-        let is_alive = lines.read(tell) || (life == Life::Processor && (cpu.is_none() || cpu > cpu_at_life));
+        let is_alive =
+            lines.read(tell) || (life == Life::Processor && (cpu.is_none() || cpu > cpu_at_life));
         if is_alive {
             (alive_at, cpu_at_life) = (Instant::now(), cpu);
         }
@@ -146,8 +190,13 @@ fn watch(child: &mut Child, lines: &mut Lines, limits: Limits, life: Life, tell:
         } else if lines.n_bytes > LINES_BYTES_MAX {
             Some(Stop::TooManyLines)
         } else if alive_at.elapsed() > limits.silence {
-            let cpu_ms = cpu.zip(cpu_at_life).map(|(now, then)| now.saturating_sub(then));
-            Some(Stop::Silent { after: limits.silence, cpu_ms })
+            let cpu_ms = cpu
+                .zip(cpu_at_life)
+                .map(|(now, then)| now.saturating_sub(then));
+            Some(Stop::Silent {
+                after: limits.silence,
+                cpu_ms,
+            })
         } else if start.elapsed() > limits.time {
             Some(Stop::OutOfTime)
         } else {
@@ -169,14 +218,20 @@ fn stopped(child: &mut Child, stop: Stop) -> Ending {
     let killed = child.kill();
     match (killed, child.wait()) {
         (Ok(()), Ok(_)) => Ending::Stopped(stop),
-        (Err(error), _) | (_, Err(error)) => Ending::NotStarted(format!("it cannot be stopped: {error}")),
+        (Err(error), _) | (_, Err(error)) => {
+            Ending::NotStarted(format!("it cannot be stopped: {error}"))
+        }
     }
 }
 
 /// The threads that read let go of a stream at its end.
 fn wait_for_last_words(captures: &[&Arc<Mutex<Capture>>]) {
     let start = Instant::now();
-    while captures.iter().any(|capture| Arc::strong_count(capture) > 1) && start.elapsed() < LAST_WORDS {
+    while captures
+        .iter()
+        .any(|capture| Arc::strong_count(capture) > 1)
+        && start.elapsed() < LAST_WORDS
+    {
         std::thread::sleep(Duration::from_millis(1));
     }
 }
@@ -192,7 +247,12 @@ struct Lines {
 
 impl Lines {
     fn new(path: Option<&Path>) -> Lines {
-        Lines { path: path.map(Path::to_owned), n_bytes: 0, partial: Vec::new(), unreadable: None }
+        Lines {
+            path: path.map(Path::to_owned),
+            n_bytes: 0,
+            partial: Vec::new(),
+            unreadable: None,
+        }
     }
 
     /// Reads what is new, in bounded pieces. Whether there was a whole line.
@@ -232,7 +292,8 @@ impl Lines {
         match serde_json::from_slice(&line) {
             Ok(line) => tell(line),
             Err(error) => {
-                self.unreadable.get_or_insert_with(|| format!("a line of it cannot be read: {error}"));
+                self.unreadable
+                    .get_or_insert_with(|| format!("a line of it cannot be read: {error}"));
             }
         }
     }
@@ -259,48 +320,99 @@ mod tests {
     #[test]
     #[cfg(unix)]
     fn lines_are_read_as_they_come_and_the_last_needs_no_end() {
-        let file = std::env::temp_dir().join(format!("interlock-child-{}.jsonl", std::process::id()));
+        let file =
+            std::env::temp_dir().join(format!("interlock-child-{}.jsonl", std::process::id()));
         let script = format!(
             r#"echo '{{"line":"checked","executions":7}}' >> '{0}'; echo nonsense >> '{0}'; printf '{{"line":"x"}}' >> '{0}'"#,
             file.display()
         );
         let mut seen = Vec::new();
-        let ended = run(&mut shell(&script), Some(&file), LIMITS, Life::Lines, &mut |line| seen.push(line));
+        let ended = run(
+            &mut shell(&script),
+            Some(&file),
+            LIMITS,
+            Life::Lines,
+            &mut |line| seen.push(line),
+        );
         let _ = std::fs::remove_file(&file);
         assert_eq!(seen, [Line::Checked { executions: 7 }, Line::Unknown]);
-        assert!(ended.unreadable.is_some_and(|what| what.starts_with("a line of it cannot be read")));
+        assert!(
+            ended
+                .unreadable
+                .is_some_and(|what| what.starts_with("a line of it cannot be read"))
+        );
     }
 
     #[test]
     #[cfg(unix)]
     fn a_silent_process_is_stopped_and_reaped() {
-        let limits = Limits { silence: Duration::from_millis(100), ..LIMITS };
-        let ended = run(&mut shell("exec sleep 60"), None, limits, Life::Lines, &mut |_| ());
-        assert!(matches!(ended.ending, Ending::Stopped(Stop::Silent { .. })), "{ended:?}");
+        let limits = Limits {
+            silence: Duration::from_millis(100),
+            ..LIMITS
+        };
+        let ended = run(
+            &mut shell("exec sleep 60"),
+            None,
+            limits,
+            Life::Lines,
+            &mut |_| (),
+        );
+        assert!(
+            matches!(ended.ending, Ending::Stopped(Stop::Silent { .. })),
+            "{ended:?}"
+        );
         assert!(ended.elapsed < Duration::from_secs(10));
     }
 
     #[test]
     #[cfg(target_os = "linux")]
     fn a_process_that_computes_is_alive_until_its_time_is_up() {
-        let limits = Limits { silence: Duration::from_millis(400), time: Duration::from_millis(900), ..LIMITS };
-        let ended = run(&mut shell("while :; do :; done"), None, limits, Life::Processor, &mut |_| ());
-        assert!(matches!(ended.ending, Ending::Stopped(Stop::OutOfTime)), "{ended:?}");
+        let limits = Limits {
+            silence: Duration::from_millis(400),
+            time: Duration::from_millis(900),
+            ..LIMITS
+        };
+        let ended = run(
+            &mut shell("while :; do :; done"),
+            None,
+            limits,
+            Life::Processor,
+            &mut |_| (),
+        );
+        assert!(
+            matches!(ended.ending, Ending::Stopped(Stop::OutOfTime)),
+            "{ended:?}"
+        );
     }
 
     #[test]
     #[cfg(unix)]
     fn a_grandchild_that_holds_the_streams_is_not_waited_for() {
         let start = Instant::now();
-        let ended = run(&mut shell("sleep 5 & echo said"), None, LIMITS, Life::Lines, &mut |_| ());
-        assert!(matches!(ended.ending, Ending::Ended(status) if status.success()), "{ended:?}");
+        let ended = run(
+            &mut shell("sleep 5 & echo said"),
+            None,
+            LIMITS,
+            Life::Lines,
+            &mut |_| (),
+        );
+        assert!(
+            matches!(ended.ending, Ending::Ended(status) if status.success()),
+            "{ended:?}"
+        );
         assert_eq!(ended.stdout_text(), "said\n");
         assert!(start.elapsed() < Duration::from_secs(4));
     }
 
     #[test]
     fn what_cannot_be_started_is_said() {
-        let ended = run(&mut Command::new("/no/such/program"), None, LIMITS, Life::Lines, &mut |_| ());
+        let ended = run(
+            &mut Command::new("/no/such/program"),
+            None,
+            LIMITS,
+            Life::Lines,
+            &mut |_| (),
+        );
         assert!(matches!(ended.ending, Ending::NotStarted(_)));
     }
 }

@@ -37,7 +37,12 @@ pub struct ModelId {
 
 impl std::fmt::Display for ModelId {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let ModelId { package, suite, binary, path } = self;
+        let ModelId {
+            package,
+            suite,
+            binary,
+            path,
+        } = self;
         write!(f, "{package}/{binary}[{suite}]::{path}")
     }
 }
@@ -68,10 +73,17 @@ impl FoundModel {
             ModelKind::OwnTest | ModelKind::Overlaid => self.id.path.clone(),
         };
         let mut command = Command::new(&self.executable);
-        command.args(["--exact", &path, "--nocapture", "--test-threads=1"]).current_dir(&self.folder);
-        command.env("CARGO_MANIFEST_DIR", &self.folder).env("CARGO_PKG_NAME", &self.id.package);
+        command
+            .args(["--exact", &path, "--nocapture", "--test-threads=1"])
+            .current_dir(&self.folder);
+        command
+            .env("CARGO_MANIFEST_DIR", &self.folder)
+            .env("CARGO_PKG_NAME", &self.id.package);
         command.env("CARGO_PKG_VERSION", &self.package_version);
-        if let Some(sources) = std::env::join_paths(&self.sources).ok().filter(|sources| !sources.is_empty()) {
+        if let Some(sources) = std::env::join_paths(&self.sources)
+            .ok()
+            .filter(|sources| !sources.is_empty())
+        {
             command.env(SOURCES_VARIABLE, sources);
         }
         if self.is_partly_real {
@@ -109,7 +121,11 @@ pub struct EmptyBinary {
 ///
 /// # Errors
 /// Where a suite cannot be built.
-pub fn discover(workspace: &ModelWorkspace, suites: &[Suite], options: BuildOptions) -> Result<Discovery, BuildError> {
+pub fn discover(
+    workspace: &ModelWorkspace,
+    suites: &[Suite],
+    options: BuildOptions,
+) -> Result<Discovery, BuildError> {
     let mut discovery = Discovery::default();
     for suite in suites {
         for binary in build(workspace, suite, options)? {
@@ -130,35 +146,70 @@ fn look_into(
 ) -> Result<(), BuildError> {
     discovery.n_binaries += 1;
     let package = workspace.package(&suite.package)?;
-    let own_folder =
-        || package.manifest_path.parent().map(|folder| folder.as_std_path().to_owned()).unwrap_or_default();
-    let folder = suite.overlaid.as_ref().map_or_else(own_folder, |from| from.folder.clone());
+    let own_folder = || {
+        package
+            .manifest_path
+            .parent()
+            .map(|folder| folder.as_std_path().to_owned())
+            .unwrap_or_default()
+    };
+    let folder = suite
+        .overlaid
+        .as_ref()
+        .map_or_else(own_folder, |from| from.folder.clone());
     let mut command = Command::new(&binary.executable);
-    command.args(["--list", "--format", "terse"]).current_dir(&folder);
+    command
+        .args(["--list", "--format", "terse"])
+        .current_dir(&folder);
     let ended = child::run(&mut command, None, LIST_LIMITS, Life::Lines, &mut |_| ());
     let is_listed = matches!(ended.ending, Ending::Ended(status) if status.success());
-    let text = if is_listed { ended.stdout_text() } else { String::new() };
+    let text = if is_listed {
+        ended.stdout_text()
+    } else {
+        String::new()
+    };
     let paths = listed(&text, suite.kind);
     let n_tests = text.lines().filter(|line| line.ends_with(": test")).count();
     if paths.is_empty() && (suite.expects(&binary.name, n_tests) || !is_listed) {
         let cause = match (&ended.ending, n_tests) {
             (Ending::Ended(_), 0) if is_listed => "it lists no test".to_owned(),
-            (Ending::Ended(_), n) if is_listed => format!("none of its {n} tests ends in `{MODEL_SUFFIX}`"),
+            (Ending::Ended(_), n) if is_listed => {
+                format!("none of its {n} tests ends in `{MODEL_SUFFIX}`")
+            }
             (Ending::Ended(status), _) => format!("it does not list its tests: {status}"),
             (ending, _) => format!("it does not list its tests: {ending:?}"),
         };
         let (package, suite, binary) = (suite.package.clone(), suite.label(), binary.name.clone());
-        discovery.empty.push(EmptyBinary { package, suite, binary, cause });
+        discovery.empty.push(EmptyBinary {
+            package,
+            suite,
+            binary,
+            cause,
+        });
     }
-    discovery.models.extend(paths.into_iter().map(|path| FoundModel {
-        id: ModelId { package: suite.package.clone(), suite: suite.label(), binary: binary.name.clone(), path },
-        name: String::new(),
-        kind: suite.kind,
-        executable: binary.executable.clone(),
-        folder: folder.clone(),
-        package_version: package.version.to_string(),
-        sources: suite.overlaid.as_ref().map(|from| from.sources.clone()).unwrap_or_default(),
-        is_partly_real: suite.overlaid.as_ref().is_some_and(|from| from.is_partly_real),
+    discovery.models.extend(paths.into_iter().map(|path| {
+        FoundModel {
+            id: ModelId {
+                package: suite.package.clone(),
+                suite: suite.label(),
+                binary: binary.name.clone(),
+                path,
+            },
+            name: String::new(),
+            kind: suite.kind,
+            executable: binary.executable.clone(),
+            folder: folder.clone(),
+            package_version: package.version.to_string(),
+            sources: suite
+                .overlaid
+                .as_ref()
+                .map(|from| from.sources.clone())
+                .unwrap_or_default(),
+            is_partly_real: suite
+                .overlaid
+                .as_ref()
+                .is_some_and(|from| from.is_partly_real),
+        }
     }));
     Ok(())
 }
@@ -187,21 +238,36 @@ fn name_models(models: &mut [FoundModel]) {
 }
 
 fn possible_names(model: &FoundModel) -> [String; 4] {
-    let ModelId { package, binary, path, .. } = &model.id;
+    let ModelId {
+        package,
+        binary,
+        path,
+        ..
+    } = &model.id;
     let short = match model.kind {
         ModelKind::Interlock => path.rsplit("::").next().unwrap_or(path),
         ModelKind::OwnTest | ModelKind::Overlaid => path.as_str(),
     };
-    [short.to_owned(), path.clone(), format!("{package}/{binary}::{path}"), model.id.to_string()]
+    [
+        short.to_owned(),
+        path.clone(),
+        format!("{package}/{binary}::{path}"),
+        model.id.to_string(),
+    ]
 }
 
 /// The models that a name means: that of one, or else every one whose name or path contains it.
 #[must_use]
 pub fn matching<'a>(models: &'a [FoundModel], name: &str) -> Vec<&'a FoundModel> {
-    let exact = |model: &&FoundModel| model.name == name || model.id.path == name || model.id.to_string() == name;
+    let exact = |model: &&FoundModel| {
+        model.name == name || model.id.path == name || model.id.to_string() == name
+    };
     let found: Vec<&FoundModel> = models.iter().filter(exact).collect();
     if found.is_empty() {
-        return models.iter().filter(|model| model.id.path.contains(name) || model.name.contains(name)).collect();
+        return models
+            .iter()
+            .filter(|model| model.id.path.contains(name) || model.name.contains(name))
+            .collect();
     }
     found
 }
@@ -212,7 +278,12 @@ mod tests {
 
     fn model(package: &str, binary: &str, path: &str) -> FoundModel {
         let text = |text: &str| text.to_owned();
-        let id = ModelId { package: text(package), suite: String::new(), binary: text(binary), path: text(path) };
+        let id = ModelId {
+            package: text(package),
+            suite: String::new(),
+            binary: text(binary),
+            path: text(path),
+        };
         let (name, kind) = (String::new(), ModelKind::Interlock);
         FoundModel {
             id,
@@ -230,7 +301,10 @@ mod tests {
     fn models_are_told_from_other_tests() {
         let text = "a::hand_off::interlock_model: test\nother: test\nspeed: benchmark\n\n3 tests, 1 benchmark\n";
         assert_eq!(listed(text, ModelKind::Interlock), ["a::hand_off"]);
-        assert_eq!(listed(text, ModelKind::OwnTest), ["a::hand_off::interlock_model", "other"]);
+        assert_eq!(
+            listed(text, ModelKind::OwnTest),
+            ["a::hand_off::interlock_model", "other"]
+        );
     }
 
     #[test]
@@ -243,14 +317,26 @@ mod tests {
         ];
         name_models(&mut models);
         let names = models.each_ref().map(|model| model.name.as_str());
-        assert_eq!(names, ["slot::stop", "p/b::map::stop", "p/c::map::stop", "alone"]);
+        assert_eq!(
+            names,
+            ["slot::stop", "p/b::map::stop", "p/c::map::stop", "alone"]
+        );
     }
 
     #[test]
     fn a_name_means_one_model_or_all_that_contain_it() {
-        let mut models = [model("p", "b", "stop"), model("p", "b", "stop_late"), model("p", "b", "sweep")];
+        let mut models = [
+            model("p", "b", "stop"),
+            model("p", "b", "stop_late"),
+            model("p", "b", "sweep"),
+        ];
         name_models(&mut models);
-        let names = |name| matching(&models, name).into_iter().map(|model| model.name.as_str()).collect::<Vec<_>>();
+        let names = |name| {
+            matching(&models, name)
+                .into_iter()
+                .map(|model| model.name.as_str())
+                .collect::<Vec<_>>()
+        };
         assert_eq!(names("stop"), ["stop"]);
         assert_eq!(names("st"), ["stop", "stop_late"]);
         assert_eq!(names("none"), Vec::<&str>::new());

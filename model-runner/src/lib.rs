@@ -32,7 +32,9 @@ pub use model_report::{ModelCommand, ModelCounts, ModelReport};
 pub use model_run::ModelRun;
 pub use overlay::{OverlaidFrom, Overlay, OverlayError, OverlayLibrary, OverlayRequest, overlay};
 pub use part::{Part, PartError};
-pub use protocol::{Description, Failure, FailureStep, HolderAt, LintConcerned, MadeAt, SearchPlan, Twin};
+pub use protocol::{
+    Description, Failure, FailureStep, HolderAt, LintConcerned, MadeAt, SearchPlan, Twin,
+};
 pub use run::{RunEvent, RunOptions, Runs, describe_all, replay, run_all};
 pub use shard::Shard;
 pub use steps::Told;

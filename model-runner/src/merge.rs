@@ -24,17 +24,26 @@ pub fn merge(parts: &[Part]) -> ModelReport {
             runs.entry(key(run)).or_default().push(run);
         }
     }
-    let scale = parts.first().map(|part| part.scale.as_str()).unwrap_or_default();
+    let scale = parts
+        .first()
+        .map(|part| part.scale.as_str())
+        .unwrap_or_default();
     let mut joined: Vec<ModelRun> = runs.values().map(|runs| join(runs)).collect();
     for run in &mut joined {
         run.hold_against_pin(scale);
     }
-    let missing = promised(parts).into_iter().filter(|key| !runs.contains_key(key));
+    let missing = promised(parts)
+        .into_iter()
+        .filter(|key| !runs.contains_key(key));
     joined.extend(missing.map(|key| absent(&key, parts)));
     joined.sort_by(|a, b| (&a.id, bug(a)).cmp(&(&b.id, bug(b))));
     for run in &joined {
         if let Verdict::CutOff { reason, .. } = &run.verdict {
-            problems.extend(reason.strip_prefix(NOT_COVERED).map(|why| format!("{}: {why}", named(run))));
+            problems.extend(
+                reason
+                    .strip_prefix(NOT_COVERED)
+                    .map(|why| format!("{}: {why}", named(run))),
+            );
         }
     }
     let first = parts.first().cloned().unwrap_or_default();
@@ -78,26 +87,48 @@ fn named(run: &ModelRun) -> String {
 /// Whether the files are the shards of one run, each once.
 fn problems_of_files(parts: &[Part]) -> Vec<String> {
     let mut problems = Vec::new();
-    let Some(first) = parts.first() else { return vec!["no file was named".to_owned()] };
+    let Some(first) = parts.first() else {
+        return vec!["no file was named".to_owned()];
+    };
     for part in parts {
         if !part.is_whole {
-            problems.push(format!("{} ends early: its last line is missing", part.file));
+            problems.push(format!(
+                "{} ends early: its last line is missing",
+                part.file
+            ));
         }
         if part.shard.count != first.shard.count {
             let (a, b) = (first.shard, part.shard);
-            problems.push(format!("{} is shard {a}, {} is shard {b}", first.file, part.file));
+            problems.push(format!(
+                "{} is shard {a}, {} is shard {b}",
+                first.file, part.file
+            ));
         }
         if (&part.scale, part.budget_ms) != (&first.scale, first.budget_ms) {
-            problems.push(format!("{} and {} were run with another scale or budget", first.file, part.file));
+            problems.push(format!(
+                "{} and {} were run with another scale or budget",
+                first.file, part.file
+            ));
         }
     }
     for index in 0..first.shard.count {
-        let shard = Shard { index, ..first.shard };
-        let files: Vec<&str> = parts.iter().filter(|part| part.shard == shard).map(|part| part.file.as_str()).collect();
+        let shard = Shard {
+            index,
+            ..first.shard
+        };
+        let files: Vec<&str> = parts
+            .iter()
+            .filter(|part| part.shard == shard)
+            .map(|part| part.file.as_str())
+            .collect();
         match files.as_slice() {
             [] => problems.push(format!("shard {shard} is missing")),
             [_] => {}
-            [..] => problems.push(format!("shard {shard} is there {} times: {}", files.len(), files.join(", "))),
+            [..] => problems.push(format!(
+                "shard {shard} is there {} times: {}",
+                files.len(),
+                files.join(", ")
+            )),
         }
     }
     problems
@@ -109,7 +140,10 @@ fn promised(parts: &[Part]) -> BTreeSet<Key> {
     for part in parts {
         promised.extend(part.elsewhere.iter().cloned());
         for run in part.runs.iter().filter(|run| run.twin.is_none()) {
-            let twins = run.description.iter().flat_map(|description| &description.twins);
+            let twins = run
+                .description
+                .iter()
+                .flat_map(|description| &description.twins);
             promised.extend(twins.map(|twin| (run.id.clone(), Some(twin.bug.clone()))));
         }
     }
@@ -118,11 +152,28 @@ fn promised(parts: &[Part]) -> BTreeSet<Key> {
 
 /// What is promised, and in none of the shards.
 fn absent((id, bug): &Key, parts: &[Part]) -> ModelRun {
-    let models = || parts.iter().flat_map(|part| &part.runs).filter(|run| run.id == *id && run.twin.is_none());
-    let twins = || models().flat_map(|run| run.description.iter().flat_map(|description| &description.twins));
+    let models = || {
+        parts
+            .iter()
+            .flat_map(|part| &part.runs)
+            .filter(|run| run.id == *id && run.twin.is_none())
+    };
+    let twins = || {
+        models().flat_map(|run| {
+            run.description
+                .iter()
+                .flat_map(|description| &description.twins)
+        })
+    };
     let twin = bug.as_ref().map(|bug| {
-        let unstated = Twin { bug: bug.clone(), ..Twin::default() };
-        twins().find(|twin| twin.bug == *bug).cloned().unwrap_or(unstated)
+        let unstated = Twin {
+            bug: bug.clone(),
+            ..Twin::default()
+        };
+        twins()
+            .find(|twin| twin.bug == *bug)
+            .cloned()
+            .unwrap_or(unstated)
     });
     let short = || id.path.rsplit("::").next().unwrap_or(&id.path).to_owned();
     ModelRun {
@@ -136,24 +187,38 @@ fn absent((id, bug): &Key, parts: &[Part]) -> ModelRun {
 }
 
 fn not_covered(why: &str) -> Verdict {
-    Verdict::CutOff { reason: format!("{NOT_COVERED}{why}"), done: None }
+    Verdict::CutOff {
+        reason: format!("{NOT_COVERED}{why}"),
+        done: None,
+    }
 }
 
 /// Joins the shards of one model. There is at least one.
 fn join(runs: &[&ModelRun]) -> ModelRun {
-    let mut joined = ModelRun { shard: Shard::WHOLE, ..runs[0].clone() };
+    let mut joined = ModelRun {
+        shard: Shard::WHOLE,
+        ..runs[0].clone()
+    };
     joined.prefixes = runs.iter().map(|run| run.prefixes).sum();
     joined.checked = runs.iter().map(|run| run.checked).sum();
     joined.elapsed_ms = runs.iter().map(|run| run.elapsed_ms).sum();
     joined.bounds = joined_bounds(runs);
     joined.executions = match runs {
         // Where nothing was beyond a bound, no shard could know of the others and went on to its last one.
-        [_, _, ..] if reaches_all(&joined.bounds) => joined.bounds.iter().map(|bound| bound.executions).sum(),
+        [_, _, ..] if reaches_all(&joined.bounds) => {
+            joined.bounds.iter().map(|bound| bound.executions).sum()
+        }
         _ => runs.iter().map(|run| run.executions).sum(),
     };
-    joined.notes = union(with_something(runs).iter().flat_map(|run| run.notes.clone()));
+    joined.notes = union(
+        with_something(runs)
+            .iter()
+            .flat_map(|run| run.notes.clone()),
+    );
     let failures = runs.iter().filter_map(|run| run.failure.as_ref());
-    joined.failure = failures.min_by_key(|failure| (failure.delays, failure.preemptions, failure.execution)).cloned();
+    joined.failure = failures
+        .min_by_key(|failure| (failure.delays, failure.preemptions, failure.execution))
+        .cloned();
     joined.verdict = joined_verdict(runs);
     if joined.executions == 0 && joined.verdict.answers_something() {
         joined.verdict = Verdict::NothingExplored("none of its shards had an execution".to_owned());
@@ -177,7 +242,11 @@ fn joined_bounds(runs: &[&ModelRun]) -> Vec<BoundDone> {
             is_bounded: each.iter().any(|done| done.is_bounded),
         })
     };
-    let mut bounds: Vec<BoundDone> = runs[0].bounds.iter().filter_map(|done| join(done.bound)).collect();
+    let mut bounds: Vec<BoundDone> = runs[0]
+        .bounds
+        .iter()
+        .filter_map(|done| join(done.bound))
+        .collect();
     if let Some(last) = bounds.iter().position(|done| !done.is_bounded) {
         bounds.truncate(last + 1);
     }
@@ -209,7 +278,10 @@ fn joined_verdict(runs: &[&ModelRun]) -> Verdict {
                 _ => None,
             });
             let bound = done.min().unwrap_or(Bound::Preemptions(0));
-            Verdict::CompleteUpTo { bound, passed_over: passes(runs) }
+            Verdict::CompleteUpTo {
+                bound,
+                passed_over: passes(runs),
+            }
         }
         Verdict::Sampled(_) => {
             let done = verdicts().filter_map(|verdict| match verdict {
@@ -228,7 +300,10 @@ fn joined_verdict(runs: &[&ModelRun]) -> Verdict {
 
 /// The shards that got something of the search; all of them where none did.
 fn with_something<'a>(runs: &[&'a ModelRun]) -> Vec<&'a ModelRun> {
-    let got = runs.iter().copied().filter(|run| !matches!(run.verdict, Verdict::NothingExplored(_)));
+    let got = runs
+        .iter()
+        .copied()
+        .filter(|run| !matches!(run.verdict, Verdict::NothingExplored(_)));
     let got: Vec<&ModelRun> = got.collect();
     if got.is_empty() { runs.to_vec() } else { got }
 }
@@ -244,11 +319,18 @@ fn passes(runs: &[&ModelRun]) -> Option<u32> {
 
 /// Why the runs of one model are not exactly its shards.
 fn gap(runs: &[&ModelRun]) -> Option<String> {
-    let source = |run: &ModelRun| run.description.as_ref().and_then(|description| description.source.clone());
+    let source = |run: &ModelRun| {
+        run.description
+            .as_ref()
+            .and_then(|description| description.source.clone())
+    };
     if runs.iter().any(|run| source(run) != source(runs[0])) {
         return Some("its shards were built from different sources".to_owned());
     }
-    if runs.iter().any(|run| run.description != runs[0].description) {
+    if runs
+        .iter()
+        .any(|run| run.description != runs[0].description)
+    {
         return Some("its shards had different bounds".to_owned());
     }
     let n_parts = runs[0].shard.count;
@@ -271,18 +353,35 @@ mod tests {
     use crate::protocol::{Description, Failure, SearchPlan};
 
     fn up_to(preemptions: u32) -> Verdict {
-        Verdict::CompleteUpTo { bound: Bound::Preemptions(preemptions), passed_over: None }
+        Verdict::CompleteUpTo {
+            bound: Bound::Preemptions(preemptions),
+            passed_over: None,
+        }
     }
 
     fn description() -> Description {
-        let twins = vec![Twin { bug: "M-02".to_owned(), symptom: "stuck".to_owned(), found_within: Some(1) }];
+        let twins = vec![Twin {
+            bug: "M-02".to_owned(),
+            symptom: "stuck".to_owned(),
+            found_within: Some(1),
+        }];
         let search = SearchPlan::Bounded { preemptions: 1 };
         let source = Some("abc".to_owned());
-        Description { protocol: 1, name: "slot".to_owned(), search, twins, source, ..Description::default() }
+        Description {
+            protocol: 1,
+            name: "slot".to_owned(),
+            search,
+            twins,
+            source,
+            ..Description::default()
+        }
     }
 
     fn run(index: u32, verdict: Verdict, executions: u64) -> ModelRun {
-        let id = ModelId { path: "slot".to_owned(), ..ModelId::default() };
+        let id = ModelId {
+            path: "slot".to_owned(),
+            ..ModelId::default()
+        };
         ModelRun {
             id,
             name: "slot".to_owned(),
@@ -296,13 +395,25 @@ mod tests {
     }
 
     fn done(preemptions: u32, executions: u64, is_bounded: bool) -> BoundDone {
-        BoundDone { bound: Bound::Preemptions(preemptions), executions, is_bounded }
+        BoundDone {
+            bound: Bound::Preemptions(preemptions),
+            executions,
+            is_bounded,
+        }
     }
 
     fn twin_run() -> ModelRun {
         let twin = description().twins.pop();
-        let failure = Some(Failure { message: "stuck".to_owned(), ..Failure::default() });
-        ModelRun { twin, failure, shard: Shard::WHOLE, ..run(0, Verdict::Failed, 3) }
+        let failure = Some(Failure {
+            message: "stuck".to_owned(),
+            ..Failure::default()
+        });
+        ModelRun {
+            twin,
+            failure,
+            shard: Shard::WHOLE,
+            ..run(0, Verdict::Failed, 3)
+        }
     }
 
     /// Two shards of one model; the twin is in the second.
@@ -334,7 +445,11 @@ mod tests {
     #[track_caller]
     fn check_problem(parts: &[Part], expected: &str) {
         let report = merge(parts);
-        assert!(report.problems.iter().any(|problem| problem == expected), "{:?}", report.problems);
+        assert!(
+            report.problems.iter().any(|problem| problem == expected),
+            "{:?}",
+            report.problems
+        );
         assert_ne!(report.exit_code(), 0);
     }
 
@@ -343,17 +458,29 @@ mod tests {
         let mut parts = parts();
         for part in &mut parts {
             let run = &mut part.runs[0];
-            run.verdict = Verdict::CompleteUpTo { bound: Bound::Delays(1), passed_over: None };
-            run.description = Some(Description { search: SearchPlan::Delays { delays: 1 }, ..description() });
+            run.verdict = Verdict::CompleteUpTo {
+                bound: Bound::Delays(1),
+                passed_over: None,
+            };
+            run.description = Some(Description {
+                search: SearchPlan::Delays { delays: 1 },
+                ..description()
+            });
             for bound in &mut run.bounds {
                 bound.bound = Bound::Delays(bound.bound.number());
             }
         }
         let report = merge(&parts);
         let run = &report.runs[0];
-        assert_eq!((run.verdict.to_string().as_str(), run.executions), ("complete up to 1 delay", 50));
         assert_eq!(
-            run.bounds.iter().map(|done| (done.bound, done.executions)).collect::<Vec<_>>(),
+            (run.verdict.to_string().as_str(), run.executions),
+            ("complete up to 1 delay", 50)
+        );
+        assert_eq!(
+            run.bounds
+                .iter()
+                .map(|done| (done.bound, done.executions))
+                .collect::<Vec<_>>(),
             [(Bound::Delays(0), 2), (Bound::Delays(1), 48)]
         );
         assert_eq!(report.exit_code(), 0);
@@ -390,11 +517,20 @@ mod tests {
     #[test]
     fn shards_of_different_things_do_not_join() {
         let mut others = parts();
-        others[1].runs[0].description = Some(Description { source: Some("def".to_owned()), ..description() });
-        check_problem(&others, "slot: its shards were built from different sources");
+        others[1].runs[0].description = Some(Description {
+            source: Some("def".to_owned()),
+            ..description()
+        });
+        check_problem(
+            &others,
+            "slot: its shards were built from different sources",
+        );
         let mut others = parts();
         let search = SearchPlan::Bounded { preemptions: 2 };
-        others[1].runs[0].description = Some(Description { search, ..description() });
+        others[1].runs[0].description = Some(Description {
+            search,
+            ..description()
+        });
         check_problem(&others, "slot: its shards had different bounds");
         let mut others = parts();
         others[1].shard.count = 3;
@@ -404,7 +540,10 @@ mod tests {
         check_problem(&others, "1.jsonl ends early: its last line is missing");
         let mut others = parts();
         others[1].scale = "full".to_owned();
-        check_problem(&others, "0.jsonl and 1.jsonl were run with another scale or budget");
+        check_problem(
+            &others,
+            "0.jsonl and 1.jsonl were run with another scale or budget",
+        );
     }
 
     #[test]
@@ -417,7 +556,10 @@ mod tests {
             bounds.push(done(2, 5, false));
         }
         let run = &merge(&parts).runs[0];
-        assert_eq!((&run.verdict, run.executions, run.bounds.len()), (&Verdict::Complete, 50, 2));
+        assert_eq!(
+            (&run.verdict, run.executions, run.bounds.len()),
+            (&Verdict::Complete, 50, 2)
+        );
         // A note may tell of executions that no bound has kept out.
         parts[1].runs[0].notes = vec!["timers were held back".to_owned()];
         assert_eq!(merge(&parts).runs[0].verdict, up_to(1));
@@ -433,7 +575,14 @@ mod tests {
         parts[0].runs[0].verdict = Verdict::NothingExplored("no choice".to_owned());
         parts[0].runs[0].notes = vec!["no choice".to_owned()];
         let report = merge(&parts);
-        assert_eq!((report.exit_code(), &report.runs[0].verdict, report.runs[0].notes.len()), (0, &up_to(1), 0));
+        assert_eq!(
+            (
+                report.exit_code(),
+                &report.runs[0].verdict,
+                report.runs[0].notes.len()
+            ),
+            (0, &up_to(1), 0)
+        );
         parts[1].runs[0].verdict = Verdict::NothingExplored(String::new());
         assert_eq!(merge(&parts).exit_code(), 4);
         parts = self::parts();
@@ -446,11 +595,20 @@ mod tests {
     #[test]
     fn the_gravest_verdict_counts_and_a_failure_needs_no_other_shard() {
         let mut parts = parts();
-        parts[1].runs[0].verdict = Verdict::CutOff { reason: "budget".to_owned(), done: Some(Bound::Preemptions(0)) };
+        parts[1].runs[0].verdict = Verdict::CutOff {
+            reason: "budget".to_owned(),
+            done: Some(Bound::Preemptions(0)),
+        };
         parts[1].runs[0].bounds.pop();
         let report = merge(&parts);
-        let expected = Verdict::CutOff { reason: "budget".to_owned(), done: Some(Bound::Preemptions(0)) };
-        assert_eq!((report.runs[0].verdict.clone(), report.exit_code()), (expected, 4));
+        let expected = Verdict::CutOff {
+            reason: "budget".to_owned(),
+            done: Some(Bound::Preemptions(0)),
+        };
+        assert_eq!(
+            (report.runs[0].verdict.clone(), report.exit_code()),
+            (expected, 4)
+        );
         parts[0].runs[0].verdict = Verdict::Failed;
         assert_eq!(merge(&parts[..1]).runs[0].verdict, Verdict::Failed);
     }

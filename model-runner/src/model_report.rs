@@ -102,7 +102,11 @@ impl ModelReport {
             return 5;
         }
         if self.command == ModelCommand::Replay {
-            return if self.runs.iter().any(|run| run.verdict.is_failure()) { 1 } else { 4 };
+            return if self.runs.iter().any(|run| run.verdict.is_failure()) {
+                1
+            } else {
+                4
+            };
         }
         if self.runs.iter().any(ModelRun::is_failure) {
             return 1;
@@ -121,23 +125,41 @@ mod tests {
 
     fn model(verdict: Verdict) -> ModelRun {
         let search = SearchPlan::Bounded { preemptions: 2 };
-        let description = Some(Description { search, ..Description::default() });
-        ModelRun { verdict, description, ..ModelRun::default() }
+        let description = Some(Description {
+            search,
+            ..Description::default()
+        });
+        ModelRun {
+            verdict,
+            description,
+            ..ModelRun::default()
+        }
     }
 
     fn twin(verdict: Verdict) -> ModelRun {
-        ModelRun { twin: Some(Twin::default()), ..model(verdict) }
+        ModelRun {
+            twin: Some(Twin::default()),
+            ..model(verdict)
+        }
     }
 
     #[track_caller]
     fn check(runs: &[ModelRun], expected: u8) {
-        let report = ModelReport { runs: runs.to_vec(), ..ModelReport::default() };
+        let report = ModelReport {
+            runs: runs.to_vec(),
+            ..ModelReport::default()
+        };
         assert_eq!(report.exit_code(), expected);
     }
 
     #[test]
     fn the_gravest_outcome_is_the_exit_code() {
-        let up_to = |n| model(Verdict::CompleteUpTo { bound: Bound::Preemptions(n), passed_over: None });
+        let up_to = |n| {
+            model(Verdict::CompleteUpTo {
+                bound: Bound::Preemptions(n),
+                passed_over: None,
+            })
+        };
         let (fine, open) = (up_to(2), up_to(1));
         check(&[], 5);
         check(std::slice::from_ref(&fine), 0);
@@ -156,14 +178,22 @@ mod tests {
             binary: String::new(),
             cause: String::new(),
         }];
-        let report = ModelReport { runs: vec![model(Verdict::Complete)], empty, ..ModelReport::default() };
+        let report = ModelReport {
+            runs: vec![model(Verdict::Complete)],
+            empty,
+            ..ModelReport::default()
+        };
         assert_eq!(report.exit_code(), 5);
     }
 
     #[test]
     fn shards_that_do_not_cover_are_no_success() {
         let problems = vec!["shard 2/4 is missing".to_owned()];
-        let report = ModelReport { runs: vec![model(Verdict::Complete)], problems, ..ModelReport::default() };
+        let report = ModelReport {
+            runs: vec![model(Verdict::Complete)],
+            problems,
+            ..ModelReport::default()
+        };
         assert_eq!(report.exit_code(), 4);
     }
 }

@@ -71,25 +71,41 @@ impl ModelRun {
 
     /// Holds the executions of a whole search against the number that is pinned for it, at the scale that this is for.
     pub(crate) fn hold_against_pin(&mut self, scale: &str) {
-        let pinned = self.description.as_ref().and_then(|description| description.pinned);
-        let is_whole = self.twin.is_none() && self.shard.is_whole() && self.verdict.answers_something();
-        let Some(pinned) = pinned.filter(|_| is_whole && scale == "ci") else { return };
+        let pinned = self
+            .description
+            .as_ref()
+            .and_then(|description| description.pinned);
+        let is_whole =
+            self.twin.is_none() && self.shard.is_whole() && self.verdict.answers_something();
+        let Some(pinned) = pinned.filter(|_| is_whole && scale == "ci") else {
+            return;
+        };
         if pinned != self.executions {
             self.is_off_pin = true;
-            self.notes.push(format!("{pinned} executions are pinned: the model or its search has changed"));
+            self.notes.push(format!(
+                "{pinned} executions are pinned: the model or its search has changed"
+            ));
         }
     }
 
     /// How it was to be searched.
     #[must_use]
     pub fn search(&self) -> SearchPlan {
-        self.description.as_ref().map(|description| description.search.clone()).unwrap_or_default()
+        self.description
+            .as_ref()
+            .map(|description| description.search.clone())
+            .unwrap_or_default()
     }
 
     /// Of a twin: whether it was caught.
     #[must_use]
     pub fn judgement(&self) -> Option<Judgement> {
-        Judgement::of(self.twin.as_ref()?, &self.search(), &self.verdict, self.failure.as_ref())
+        Judgement::of(
+            self.twin.as_ref()?,
+            &self.search(),
+            &self.verdict,
+            self.failure.as_ref(),
+        )
     }
 
     /// Whether it is as it should be: a model explored as asked, a twin caught.
@@ -120,15 +136,30 @@ impl ModelRun {
     /// The command that replays its failure.
     #[must_use]
     pub fn replay_command(&self) -> Option<String> {
-        let options: String = self.replay_options.iter().map(|option| format!(" {option}")).collect();
-        Some(format!("cargo interlock model replay '{}'{options}", self.replay_argument()?))
+        let options: String = self
+            .replay_options
+            .iter()
+            .map(|option| format!(" {option}"))
+            .collect();
+        Some(format!(
+            "cargo interlock model replay '{}'{options}",
+            self.replay_argument()?
+        ))
     }
 
     /// What replays its failure: `NAME=TOKEN`, or `NAME+BUG=TOKEN` of a twin.
     #[must_use]
     pub fn replay_token(&self) -> Option<String> {
-        let token = &self.failure.as_ref().filter(|failure| !failure.token.is_empty())?.token;
-        let bug = self.twin.as_ref().map(|twin| format!("+{}", twin.bug)).unwrap_or_default();
+        let token = &self
+            .failure
+            .as_ref()
+            .filter(|failure| !failure.token.is_empty())?
+            .token;
+        let bug = self
+            .twin
+            .as_ref()
+            .map(|twin| format!("+{}", twin.bug))
+            .unwrap_or_default();
         Some(format!("{}{bug}={token}", self.name))
     }
 }
@@ -168,12 +199,19 @@ impl Said {
         run.notes.extend(ended.unreadable.clone());
         let printed = ended.printed_bytes();
         if printed > MUCH_OUTPUT_BYTES {
-            run.notes.push(format!("it printed {} MB; the start and the end were read", printed / 1_000_000));
+            run.notes.push(format!(
+                "it printed {} MB; the start and the end were read",
+                printed / 1_000_000
+            ));
         }
         run.verdict = match run.kind {
             ModelKind::Interlock => self.verdict(ended, run.shard),
             // The harness says so where the checker has kept the panic to itself.
-            ModelKind::Overlaid if ended.stdout_text().contains("test did not panic as expected") => {
+            ModelKind::Overlaid
+                if ended
+                    .stdout_text()
+                    .contains("test did not panic as expected") =>
+            {
                 not_overlaid(Verdict::Passed)
             }
             ModelKind::Overlaid if self.description.is_some() => self.verdict(ended, run.shard),
@@ -193,25 +231,36 @@ impl Said {
     }
 
     fn verdict(&self, ended: &Ended, shard: Shard) -> Verdict {
-        let version = self.description.as_ref().map_or(PROTOCOL, |description| description.protocol);
+        let version = self
+            .description
+            .as_ref()
+            .map_or(PROTOCOL, |description| description.protocol);
         if version != PROTOCOL {
-            return Verdict::Unknown(format!("it speaks protocol {version}, this version speaks {PROTOCOL}"));
+            return Verdict::Unknown(format!(
+                "it speaks protocol {version}, this version speaks {PROTOCOL}"
+            ));
         }
         if let Some(reason) = &self.refused {
             return Verdict::Refused(reason.clone());
         }
-        let Some(end) = &self.end else { return self.verdict_without_end(ended) };
+        let Some(end) = &self.end else {
+            return self.verdict_without_end(ended);
+        };
         match (end.verdict.clone().verdict(), &ended.ending) {
             (Verdict::Failed, _) if self.failure.is_none() => {
                 Verdict::Unknown("it says `failed` without a failure".to_owned())
             }
             // A shard of a small search may be empty; the whole may not.
-            (verdict, _) if verdict.answers_something() && end.executions == 0 && shard.is_whole() => {
+            (verdict, _)
+                if verdict.answers_something() && end.executions == 0 && shard.is_whole() =>
+            {
                 Verdict::NothingExplored("it says that it is done after no execution".to_owned())
             }
             (Verdict::Failed, _) => Verdict::Failed,
             // What dies after its last line has not ended well: the search's own end may have been a lie.
-            (verdict, Ending::Ended(status)) if verdict.answers_something() && !status.success() => {
+            (verdict, Ending::Ended(status))
+                if verdict.answers_something() && !status.success() =>
+            {
                 Verdict::Crashed(format!("{status}, after it had said `{verdict}`"))
             }
             (verdict, _) => verdict,
@@ -219,7 +268,11 @@ impl Said {
     }
 
     fn verdict_without_end(&self, ended: &Ended) -> Verdict {
-        let panic = self.failure.as_ref().map(|failure| failure.message.clone()).or_else(|| ended.first_panic());
+        let panic = self
+            .failure
+            .as_ref()
+            .map(|failure| failure.message.clone())
+            .or_else(|| ended.first_panic());
         let because = panic.map(|panic| format!(": {panic}")).unwrap_or_default();
         match &ended.ending {
             Ending::NotStarted(error) => Verdict::Crashed(format!("it did not run: {error}")),
@@ -232,14 +285,17 @@ impl Said {
 /// A process that ended without its last line.
 fn died(status: &std::process::ExitStatus, because: &str, ended: &Ended) -> Verdict {
     let stderr = ended.stderr_text();
-    if let Some(line) = stderr.lines().find(|line| line.starts_with("memory allocation of ")) {
+    if let Some(line) = stderr
+        .lines()
+        .find(|line| line.starts_with("memory allocation of "))
+    {
         return Verdict::OutOfMemory(format!("{line} ({status})"));
     }
     match status.code() {
         Some(0) => Verdict::Crashed("it ended well, and said no verdict".to_owned()),
-        None if status.to_string().contains("SIGKILL") => {
-            Verdict::Crashed(format!("{status}, not by this command; the system kills so where memory runs out"))
-        }
+        None if status.to_string().contains("SIGKILL") => Verdict::Crashed(format!(
+            "{status}, not by this command; the system kills so where memory runs out"
+        )),
         // A stack overflow is told by the runtime, not by a panic.
         None if stderr.contains("has overflowed its stack") => {
             Verdict::Crashed(format!("{status}: a thread has overflowed its stack"))
@@ -260,10 +316,15 @@ fn stopped(stop: Stop, bounds: &[BoundDone]) -> Verdict {
         }
         Stop::OutOfTime => {
             let reason = "stopped: it did not keep to its budget".to_owned();
-            Verdict::CutOff { reason, done: bounds.last().map(|done| done.bound) }
+            Verdict::CutOff {
+                reason,
+                done: bounds.last().map(|done| done.bound),
+            }
         }
         Stop::OutOfMemory { bytes } => Verdict::OutOfMemory(format!("it had {} MiB", bytes >> 20)),
-        Stop::TooManyLines => Verdict::Crashed("it was stopped: it wrote more lines than anyone can read".to_owned()),
+        Stop::TooManyLines => {
+            Verdict::Crashed("it was stopped: it wrote more lines than anyone can read".to_owned())
+        }
     }
 }
 
@@ -282,7 +343,10 @@ fn own_verdict(ended: &Ended, budget_ms: u64) -> Verdict {
     match &ended.ending {
         Ending::NotStarted(error) => Verdict::Crashed(format!("it did not run: {error}")),
         Ending::Stopped(Stop::OutOfTime) => {
-            let reason = format!("stopped after {} s; it was still busy", budget_ms.div_ceil(1000));
+            let reason = format!(
+                "stopped after {} s; it was still busy",
+                budget_ms.div_ceil(1000)
+            );
             Verdict::CutOff { reason, done: None }
         }
         Ending::Stopped(Stop::Silent { after, .. }) => {
@@ -297,7 +361,10 @@ fn own_verdict(ended: &Ended, budget_ms: u64) -> Verdict {
             // The exit code of a test binary with failures.
             Some(101) => Verdict::Failed,
             _ => {
-                let panic = ended.first_panic().map(|panic| format!(": {panic}")).unwrap_or_default();
+                let panic = ended
+                    .first_panic()
+                    .map(|panic| format!(": {panic}"))
+                    .unwrap_or_default();
                 died(status, &panic, ended)
             }
         },
@@ -309,7 +376,10 @@ fn own_failure(run: &ModelRun, ended: &Ended) -> Option<Failure> {
     if run.kind != ModelKind::OwnTest || !run.verdict.is_failure() {
         return None;
     }
-    Some(Failure { message: ended.first_panic()?, ..Failure::default() })
+    Some(Failure {
+        message: ended.first_panic()?,
+        ..Failure::default()
+    })
 }
 
 #[cfg(test)]
@@ -320,7 +390,13 @@ mod tests {
 
     fn ended(ending: Ending) -> Ended {
         let elapsed = Duration::from_millis(5);
-        Ended { ending, elapsed, stdout: Default::default(), stderr: Default::default(), unreadable: None }
+        Ended {
+            ending,
+            elapsed,
+            stdout: Default::default(),
+            stderr: Default::default(),
+            unreadable: None,
+        }
     }
 
     fn said(lines: &[&str]) -> Said {
@@ -335,7 +411,15 @@ mod tests {
     fn check(lines: &[&str], expected: &str) {
         let mut run = ModelRun::default();
         said(lines).fill(&mut run, &ended(Ending::Stopped(Stop::TooManyLines)), 1000);
-        assert_eq!(format!("{} {}", run.verdict, run.verdict.cause().unwrap_or_default()).trim(), expected);
+        assert_eq!(
+            format!(
+                "{} {}",
+                run.verdict,
+                run.verdict.cause().unwrap_or_default()
+            )
+            .trim(),
+            expected
+        );
     }
 
     #[test]
@@ -344,7 +428,10 @@ mod tests {
             &[r#"{"line":"end","verdict":{"kind":"complete"},"executions":0}"#],
             "nothing explored it says that it is done after no execution",
         );
-        check(&[r#"{"line":"end","verdict":{"kind":"complete"},"executions":1}"#], "complete");
+        check(
+            &[r#"{"line":"end","verdict":{"kind":"complete"},"executions":1}"#],
+            "complete",
+        );
     }
 
     #[test]
@@ -353,15 +440,25 @@ mod tests {
         check(&[end], "unknown it says `failed` without a failure");
         check(&[r#"{"line":"failure","message":"stuck"}"#, end], "failed");
         let mut run = ModelRun::default();
-        let lines = [r#"{"line":"failure","message":"early"}"#, r#"{"line":"failure","message":"with steps"}"#, end];
+        let lines = [
+            r#"{"line":"failure","message":"early"}"#,
+            r#"{"line":"failure","message":"with steps"}"#,
+            end,
+        ];
         said(&lines).fill(&mut run, &ended(Ending::Stopped(Stop::TooManyLines)), 1000);
-        assert_eq!(run.failure.map(|failure| failure.message).as_deref(), Some("with steps"));
+        assert_eq!(
+            run.failure.map(|failure| failure.message).as_deref(),
+            Some("with steps")
+        );
     }
 
     #[test]
     fn another_protocol_is_not_guessed_at() {
         let end = r#"{"line":"end","verdict":{"kind":"complete"},"executions":3}"#;
-        check(&[r#"{"line":"model","protocol":2}"#, end], "unknown it speaks protocol 2, this version speaks 1");
+        check(
+            &[r#"{"line":"model","protocol":2}"#, end],
+            "unknown it speaks protocol 2, this version speaks 1",
+        );
     }
 
     #[test]
@@ -389,11 +486,18 @@ mod tests {
 
     #[test]
     fn another_number_than_the_pinned_one_is_noticed() {
-        let description = Description { pinned: Some(6), ..Description::default() };
+        let description = Description {
+            pinned: Some(6),
+            ..Description::default()
+        };
         let run = |executions, scale| {
             let verdict = Verdict::Complete;
-            let mut run =
-                ModelRun { verdict, executions, description: Some(description.clone()), ..ModelRun::default() };
+            let mut run = ModelRun {
+                verdict,
+                executions,
+                description: Some(description.clone()),
+                ..ModelRun::default()
+            };
             run.hold_against_pin(scale);
             run.is_fine()
         };
@@ -403,23 +507,42 @@ mod tests {
     #[test]
     fn a_run_without_end_keeps_what_was_said() {
         let mut run = ModelRun::default();
-        let lines =
-            [r#"{"line":"bound","preemptions":1,"executions":9}"#, r#"{"line":"progress","bound":2,"executions":40}"#];
+        let lines = [
+            r#"{"line":"bound","preemptions":1,"executions":9}"#,
+            r#"{"line":"progress","bound":2,"executions":40}"#,
+        ];
         said(&lines).fill(
             &mut run,
-            &ended(Ending::Stopped(Stop::Silent { after: Duration::from_secs(2), cpu_ms: Some(0) })),
+            &ended(Ending::Stopped(Stop::Silent {
+                after: Duration::from_secs(2),
+                cpu_ms: Some(0),
+            })),
             1000,
         );
         assert_eq!((run.executions, run.bounds.len()), (40, 1));
-        assert!(run.verdict.cause().is_some_and(|cause| cause.contains("it waits")));
+        assert!(
+            run.verdict
+                .cause()
+                .is_some_and(|cause| cause.contains("it waits"))
+        );
     }
 
     #[test]
     fn a_token_names_its_model_and_its_twin() {
-        let failure = Some(Failure { token: "x=9".to_owned(), ..Failure::default() });
-        let mut run = ModelRun { name: "slot".to_owned(), failure, ..ModelRun::default() };
+        let failure = Some(Failure {
+            token: "x=9".to_owned(),
+            ..Failure::default()
+        });
+        let mut run = ModelRun {
+            name: "slot".to_owned(),
+            failure,
+            ..ModelRun::default()
+        };
         assert_eq!(run.replay_token().as_deref(), Some("slot=x=9"));
-        run.twin = Some(Twin { bug: "M-02".to_owned(), ..Twin::default() });
+        run.twin = Some(Twin {
+            bug: "M-02".to_owned(),
+            ..Twin::default()
+        });
         assert_eq!(run.replay_token().as_deref(), Some("slot+M-02=x=9"));
     }
 }

@@ -82,7 +82,9 @@ pub enum OverlayError {
     #[error("the library that this command carries cannot be read: {0}")]
     Library(String),
     /// A dependency that is to be overlaid, and is none of a registry.
-    #[error("`{0}` is no dependency from crates.io: only those can be overlaid with the packages by path")]
+    #[error(
+        "`{0}` is no dependency from crates.io: only those can be overlaid with the packages by path"
+    )]
     NoDependency(String),
     /// A test file does not exist.
     #[error("there is no test file {0}")]
@@ -113,41 +115,86 @@ pub fn overlay(
         return Err(OverlayError::WhosePackage);
     }
     let also = also(&metadata, &request.also)?;
-    let packages: Vec<&Package> = by_path(&metadata, &asked).into_iter().chain(also.iter().copied()).collect();
-    let root = metadata.target_directory.as_std_path().join("interlock").join("overlay");
-    let folders = packages.iter().map(|package| (folder(package), folder_name(package))).collect();
+    let packages: Vec<&Package> = by_path(&metadata, &asked)
+        .into_iter()
+        .chain(also.iter().copied())
+        .collect();
+    let root = metadata
+        .target_directory
+        .as_std_path()
+        .join("interlock")
+        .join("overlay");
+    let folders = packages
+        .iter()
+        .map(|package| (folder(package), folder_name(package)))
+        .collect();
     let tests = existing(&request.tests)?;
-    let overlaid = Overlaid { folders: &folders, tests: &tests, with_std: !request.keeps_std };
+    let overlaid = Overlaid {
+        folders: &folders,
+        tests: &tests,
+        with_std: !request.keeps_std,
+    };
     same_names(&metadata, &asked, &tests)?;
     let lock = lock(&root, waits)?;
     library.unpack(&root)?;
     for package in &packages {
         let text = overlaid.manifest(package, asked.contains(&package.id), &mut notes);
-        write(&root.join("crates").join(folder_name(package)).join("Cargo.toml"), text.as_bytes())?;
+        write(
+            &root
+                .join("crates")
+                .join(folder_name(package))
+                .join("Cargo.toml"),
+            text.as_bytes(),
+        )?;
     }
-    let members: Vec<String> = folders.values().map(|name| format!("crates/{name}")).collect();
-    let of_registry = also.iter().map(|package| (folder_name(package), package.name.to_string())).collect();
-    let patches = patch::patches(metadata.workspace_root.as_std_path(), &folders, &of_registry);
-    write(&root.join("Cargo.toml"), library.workspace(&members, patches)?.as_bytes())?;
+    let members: Vec<String> = folders
+        .values()
+        .map(|name| format!("crates/{name}"))
+        .collect();
+    let of_registry = also
+        .iter()
+        .map(|package| (folder_name(package), package.name.to_string()))
+        .collect();
+    let patches = patch::patches(
+        metadata.workspace_root.as_std_path(),
+        &folders,
+        &of_registry,
+    );
+    write(
+        &root.join("Cargo.toml"),
+        library.workspace(&members, patches)?.as_bytes(),
+    )?;
     copy_lock(metadata.workspace_root.as_std_path(), &root)?;
     let ids = packages.iter().map(|package| package.id.clone()).collect();
     let real = reality::notes(&metadata, &asked, &ids);
     let has_real = !real.is_empty();
     notes.extend(real);
-    let names = metadata.packages.iter().filter(|package| asked.contains(&package.id));
+    let names = metadata
+        .packages
+        .iter()
+        .filter(|package| asked.contains(&package.id));
     let names: Vec<String> = names.map(|package| package.name.to_string()).collect();
     let mut from_each = BTreeMap::new();
     for package in &packages {
         let signs = reality::source_notes(package, &packages, &tests);
         let is_partly_real = has_real || !signs.is_empty();
-        from_each.insert(package.name.to_string(), from(package, &metadata, &tests, is_partly_real));
+        from_each.insert(
+            package.name.to_string(),
+            from(package, &metadata, &tests, is_partly_real),
+        );
         notes.extend(signs.into_iter().filter(|_| asked.contains(&package.id)));
     }
     notes.sort();
     notes.dedup();
     let workspace = ModelWorkspace::overlaid(&root, &metadata, from_each)?;
     let added_tests = tests.iter().map(|test| manifest::test_name(test)).collect();
-    Ok(Overlay { workspace, packages: names, added_tests, notes, lock })
+    Ok(Overlay {
+        workspace,
+        packages: names,
+        added_tests,
+        notes,
+        lock,
+    })
 }
 
 impl Overlay {
@@ -156,9 +203,18 @@ impl Overlay {
     pub fn suites(&self, asked: &Suite) -> Vec<Suite> {
         let suite = |package: &String| {
             let overlaid = self.workspace.overlaid.get(package).cloned();
-            Suite { package: package.clone(), kind: ModelKind::Overlaid, overlaid, ..asked.clone() }
+            Suite {
+                package: package.clone(),
+                kind: ModelKind::Overlaid,
+                overlaid,
+                ..asked.clone()
+            }
         };
-        self.packages.iter().map(suite).filter(|suite| has_targets(&self.workspace, suite)).collect()
+        self.packages
+            .iter()
+            .map(suite)
+            .filter(|suite| has_targets(&self.workspace, suite))
+            .collect()
     }
 }
 
@@ -172,7 +228,11 @@ fn metadata(
         command.manifest_path(manifest);
     }
     let flags = [(options.locked, "--locked"), (options.offline, "--offline")];
-    let mut flags: Vec<String> = flags.iter().filter(|(is_on, _)| *is_on).map(|(_, flag)| (*flag).to_owned()).collect();
+    let mut flags: Vec<String> = flags
+        .iter()
+        .filter(|(is_on, _)| *is_on)
+        .map(|(_, flag)| (*flag).to_owned())
+        .collect();
     // Which optional dependencies there are is a question of the features.
     if !request.features.is_empty() {
         flags.extend(["--features".to_owned(), request.features.join(",")]);
@@ -182,28 +242,49 @@ fn metadata(
 }
 
 /// The packages that are asked for.
-fn asked(metadata: &Metadata, names: &[String], notes: &mut Vec<String>) -> Result<BTreeSet<PackageId>, OverlayError> {
+fn asked(
+    metadata: &Metadata,
+    names: &[String],
+    notes: &mut Vec<String>,
+) -> Result<BTreeSet<PackageId>, OverlayError> {
     let members: Vec<&Package> = metadata.workspace_packages();
-    let known = || members.iter().map(|package| package.name.to_string()).collect();
+    let known = || {
+        members
+            .iter()
+            .map(|package| package.name.to_string())
+            .collect()
+    };
     for name in names {
         if !members.iter().any(|package| package.name.as_str() == name) {
-            return Err(SuiteError::NoPackage { name: name.clone(), known: known() }.into());
+            return Err(SuiteError::NoPackage {
+                name: name.clone(),
+                known: known(),
+            }
+            .into());
         }
     }
-    let is_asked = |package: &&&Package| names.is_empty() || names.iter().any(|name| package.name.as_str() == name);
+    let is_asked = |package: &&&Package| {
+        names.is_empty() || names.iter().any(|name| package.name.as_str() == name)
+    };
     let mut asked = BTreeSet::new();
     for package in members.iter().filter(is_asked) {
         let has = |is_one: fn(&Target) -> bool| package.targets.iter().any(is_one);
         let name = &package.name;
         if is_macro(package) {
-            notes.push(format!("{name} has macros, which run in the compiler: its tests are not overlaid"));
+            notes.push(format!(
+                "{name} has macros, which run in the compiler: its tests are not overlaid"
+            ));
         } else if !has(manifest::is_library) && !has(Target::is_test) {
-            notes.push(format!("{name} has neither a library nor test files: it is not overlaid"));
+            notes.push(format!(
+                "{name} has neither a library nor test files: it is not overlaid"
+            ));
         } else {
             asked.insert(package.id.clone());
         }
         if has(Target::is_bin) {
-            notes.push(format!("the unit tests of the binaries of {name} are not overlaid"));
+            notes.push(format!(
+                "the unit tests of the binaries of {name} are not overlaid"
+            ));
         }
     }
     Ok(asked)
@@ -211,12 +292,23 @@ fn asked(metadata: &Metadata, names: &[String], notes: &mut Vec<String>) -> Resu
 
 /// The packages that are asked for, and those that they depend on by path. Macros run in the compiler and stay real.
 fn by_path<'a>(metadata: &'a Metadata, asked: &BTreeSet<PackageId>) -> Vec<&'a Package> {
-    let mut found: Vec<&Package> = metadata.packages.iter().filter(|package| asked.contains(&package.id)).collect();
+    let mut found: Vec<&Package> = metadata
+        .packages
+        .iter()
+        .filter(|package| asked.contains(&package.id))
+        .collect();
     let mut at = 0;
     while let Some(package) = found.get(at).copied() {
-        let paths = package.dependencies.iter().filter_map(|dependency| dependency.path.as_ref());
-        let next =
-            paths.filter_map(|path| metadata.packages.iter().find(|known| known.manifest_path.parent() == Some(path)));
+        let paths = package
+            .dependencies
+            .iter()
+            .filter_map(|dependency| dependency.path.as_ref());
+        let next = paths.filter_map(|path| {
+            metadata
+                .packages
+                .iter()
+                .find(|known| known.manifest_path.parent() == Some(path))
+        });
         for package in next.filter(|package| !is_macro(package)) {
             if !found.iter().any(|known| known.id == package.id) {
                 found.push(package);
@@ -232,10 +324,20 @@ fn also<'a>(metadata: &'a Metadata, names: &[String]) -> Result<Vec<&'a Package>
     let mut found = Vec::new();
     for name in names {
         let is_it = |package: &&Package| {
-            package.name.as_str() == name && package.source.as_ref().is_some_and(|source| source.is_crates_io())
+            package.name.as_str() == name
+                && package
+                    .source
+                    .as_ref()
+                    .is_some_and(|source| source.is_crates_io())
         };
         let before = found.len();
-        found.extend(metadata.packages.iter().filter(is_it).filter(|package| !is_macro(package)));
+        found.extend(
+            metadata
+                .packages
+                .iter()
+                .filter(is_it)
+                .filter(|package| !is_macro(package)),
+        );
         if found.len() == before {
             return Err(OverlayError::NoDependency(name.clone()));
         }
@@ -244,11 +346,18 @@ fn also<'a>(metadata: &'a Metadata, names: &[String]) -> Result<Vec<&'a Package>
 }
 
 fn is_macro(package: &Package) -> bool {
-    package.targets.iter().any(|target| target.kind.contains(&TargetKind::ProcMacro))
+    package
+        .targets
+        .iter()
+        .any(|target| target.kind.contains(&TargetKind::ProcMacro))
 }
 
 fn folder(package: &Package) -> PathBuf {
-    package.manifest_path.parent().map(|folder| folder.as_std_path().to_owned()).unwrap_or_default()
+    package
+        .manifest_path
+        .parent()
+        .map(|folder| folder.as_std_path().to_owned())
+        .unwrap_or_default()
 }
 
 fn folder_name(package: &Package) -> String {
@@ -256,34 +365,67 @@ fn folder_name(package: &Package) -> String {
 }
 
 /// Where a package's tests run, and what is its workspace's source.
-fn from(package: &Package, metadata: &Metadata, tests: &[PathBuf], is_partly_real: bool) -> OverlaidFrom {
+fn from(
+    package: &Package,
+    metadata: &Metadata,
+    tests: &[PathBuf],
+    is_partly_real: bool,
+) -> OverlaidFrom {
     let root = metadata.workspace_root.as_std_path().to_owned();
-    let elsewhere = tests.iter().filter_map(|test| test.parent()).filter(|folder| !folder.starts_with(&root));
-    let sources = std::iter::once(root.clone()).chain(elsewhere.map(Path::to_owned)).collect();
-    OverlaidFrom { folder: folder(package), sources, is_partly_real }
+    let elsewhere = tests
+        .iter()
+        .filter_map(|test| test.parent())
+        .filter(|folder| !folder.starts_with(&root));
+    let sources = std::iter::once(root.clone())
+        .chain(elsewhere.map(Path::to_owned))
+        .collect();
+    OverlaidFrom {
+        folder: folder(package),
+        sources,
+        is_partly_real,
+    }
 }
 
 /// A test file that is added has a name of its own.
-fn same_names(metadata: &Metadata, asked: &BTreeSet<PackageId>, tests: &[PathBuf]) -> Result<(), OverlayError> {
-    let packages = metadata.packages.iter().filter(|package| asked.contains(&package.id));
+fn same_names(
+    metadata: &Metadata,
+    asked: &BTreeSet<PackageId>,
+    tests: &[PathBuf],
+) -> Result<(), OverlayError> {
+    let packages = metadata
+        .packages
+        .iter()
+        .filter(|package| asked.contains(&package.id));
     let own: Vec<&str> = packages
         .flat_map(|package| &package.targets)
         .filter(|target| target.is_test())
         .map(|test| test.name.as_str())
         .collect();
-    let twice = tests.iter().map(|test| manifest::test_name(test)).find(|name| own.contains(&name.as_str()));
+    let twice = tests
+        .iter()
+        .map(|test| manifest::test_name(test))
+        .find(|name| own.contains(&name.as_str()));
     twice.map_or(Ok(()), |name| Err(OverlayError::SameName(name)))
 }
 
 fn existing(tests: &[PathBuf]) -> Result<Vec<PathBuf>, OverlayError> {
-    let absolute = |path: &PathBuf| path.canonicalize().map_err(|_| OverlayError::NoTest(path.display().to_string()));
+    let absolute = |path: &PathBuf| {
+        path.canonicalize()
+            .map_err(|_| OverlayError::NoTest(path.display().to_string()))
+    };
     tests.iter().map(absolute).collect()
 }
 
 /// The versions of the user's lock file, as long as nothing else is known: cargo adds what the overlay has besides.
 fn copy_lock(workspace: &Path, root: &Path) -> Result<(), OverlayError> {
-    let (theirs, seen, ours) = (workspace.join("Cargo.lock"), root.join("Cargo.lock.seen"), root.join("Cargo.lock"));
-    let Ok(lock) = std::fs::read(&theirs) else { return Ok(()) };
+    let (theirs, seen, ours) = (
+        workspace.join("Cargo.lock"),
+        root.join("Cargo.lock.seen"),
+        root.join("Cargo.lock"),
+    );
+    let Ok(lock) = std::fs::read(&theirs) else {
+        return Ok(());
+    };
     if std::fs::read(&seen).is_ok_and(|before| before == lock) && ours.exists() {
         return Ok(());
     }
@@ -294,7 +436,10 @@ fn copy_lock(workspace: &Path, root: &Path) -> Result<(), OverlayError> {
 /// Waits until no other run uses the overlay's folder.
 fn lock(root: &Path, waits: &dyn Fn()) -> Result<File, OverlayError> {
     let path = root.join("lock");
-    let fail = |error| OverlayError::File { path: path.display().to_string(), error };
+    let fail = |error| OverlayError::File {
+        path: path.display().to_string(),
+        error,
+    };
     std::fs::create_dir_all(root).map_err(fail)?;
     let file = File::create(&path).map_err(fail)?;
     if file.try_lock().is_err() {
@@ -309,10 +454,15 @@ fn write(path: &Path, bytes: &[u8]) -> Result<(), OverlayError> {
     if std::fs::read(path).is_ok_and(|before| before == bytes) {
         return Ok(());
     }
-    let fail = |error| OverlayError::File { path: path.display().to_string(), error };
+    let fail = |error| OverlayError::File {
+        path: path.display().to_string(),
+        error,
+    };
     if let Some(folder) = path.parent() {
         std::fs::create_dir_all(folder).map_err(fail)?;
     }
     let beside = path.with_extension("new");
-    std::fs::write(&beside, bytes).and_then(|()| std::fs::rename(&beside, path)).map_err(fail)
+    std::fs::write(&beside, bytes)
+        .and_then(|()| std::fs::rename(&beside, path))
+        .map_err(fail)
 }

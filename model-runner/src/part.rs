@@ -107,18 +107,32 @@ impl Part {
     /// # Errors
     /// Where the text is not the result of `model run`.
     pub fn read(file: &str, text: &str) -> Result<Part, PartError> {
-        let bad = |what: String| PartError { file: file.to_owned(), what };
-        let mut part = Part { file: file.to_owned(), ..Part::default() };
+        let bad = |what: String| PartError {
+            file: file.to_owned(),
+            what,
+        };
+        let mut part = Part {
+            file: file.to_owned(),
+            ..Part::default()
+        };
         let mut is_started = false;
-        for (number, line) in (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty()) {
-            let parsed = serde_json::from_str(line).map_err(|error| bad(format!("line {number}: {error}")))?;
+        for (number, line) in (1..)
+            .zip(text.lines())
+            .filter(|(_, line)| !line.trim().is_empty())
+        {
+            let parsed = serde_json::from_str(line)
+                .map_err(|error| bad(format!("line {number}: {error}")))?;
             if let PartLine::Start(start) = &parsed {
                 check(start).map_err(&bad)?;
                 is_started = true;
             }
             part.add(parsed);
         }
-        if is_started { Ok(part) } else { Err(bad("it has no line with the reason `start`".to_owned())) }
+        if is_started {
+            Ok(part)
+        } else {
+            Err(bad("it has no line with the reason `start`".to_owned()))
+        }
     }
 
     fn add(&mut self, line: PartLine) {
@@ -126,12 +140,25 @@ impl Part {
             PartLine::Start(start) => {
                 let [index, count] = start.shard;
                 self.shard = Shard { index, count };
-                (self.workspace, self.scale, self.budget_ms) = (start.workspace, start.scale, start.budget_ms);
+                (self.workspace, self.scale, self.budget_ms) =
+                    (start.workspace, start.scale, start.budget_ms);
             }
             PartLine::Model(line) | PartLine::Twin(line) => self.runs.push(line.run()),
-            PartLine::Elsewhere(Elsewhere { place, twin }) => self.elsewhere.push((place.id(), twin)),
-            PartLine::Empty(Empty { package, suite, binary, cause }) => {
-                self.empty.push(EmptyBinary { package, suite, binary, cause });
+            PartLine::Elsewhere(Elsewhere { place, twin }) => {
+                self.elsewhere.push((place.id(), twin))
+            }
+            PartLine::Empty(Empty {
+                package,
+                suite,
+                binary,
+                cause,
+            }) => {
+                self.empty.push(EmptyBinary {
+                    package,
+                    suite,
+                    binary,
+                    cause,
+                });
             }
             PartLine::End {} => self.is_whole = true,
             PartLine::Unknown => {}
@@ -142,17 +169,32 @@ impl Part {
 fn check(start: &Start) -> Result<(), String> {
     let [index, count] = start.shard;
     match start.command.as_str() {
-        _ if start.schema != SCHEMA => Err(format!("its schema is {}, this version reads {SCHEMA}", start.schema)),
+        _ if start.schema != SCHEMA => Err(format!(
+            "its schema is {}, this version reads {SCHEMA}",
+            start.schema
+        )),
         "run" if index < count => Ok(()),
         "run" => Err(format!("it says to be shard {index} of {count}")),
-        other => Err(format!("it is the result of `model {other}`, not of `model run`")),
+        other => Err(format!(
+            "it is the result of `model {other}`, not of `model run`"
+        )),
     }
 }
 
 impl Place {
     fn id(self) -> ModelId {
-        let Place { package, suite, binary, path } = self;
-        ModelId { package, suite, binary, path }
+        let Place {
+            package,
+            suite,
+            binary,
+            path,
+        } = self;
+        ModelId {
+            package,
+            suite,
+            binary,
+            path,
+        }
     }
 }
 

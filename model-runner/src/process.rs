@@ -58,7 +58,10 @@ mod tests {
 
     #[test]
     fn this_process_is_watched_where_that_is_said() {
-        assert_eq!(memory_bytes(std::process::id()).is_some_and(|bytes| bytes > 100_000), WATCHES_MEMORY);
+        assert_eq!(
+            memory_bytes(std::process::id()).is_some_and(|bytes| bytes > 100_000),
+            WATCHES_MEMORY
+        );
         assert_eq!(cpu_ms(std::process::id()).is_some(), WATCHES_MEMORY);
     }
 }

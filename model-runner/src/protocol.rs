@@ -108,11 +108,14 @@ impl SearchPlan {
     #[must_use]
     pub fn bound(&self) -> Option<Bound> {
         match self {
-            SearchPlan::Bounded { preemptions } | SearchPlan::Loom { preemptions: Some(preemptions) } => {
-                Some(Bound::Preemptions(*preemptions))
-            }
+            SearchPlan::Bounded { preemptions }
+            | SearchPlan::Loom {
+                preemptions: Some(preemptions),
+            } => Some(Bound::Preemptions(*preemptions)),
             SearchPlan::Delays { delays } => Some(Bound::Delays(*delays)),
-            SearchPlan::Portfolio { .. } | SearchPlan::Loom { preemptions: None } | SearchPlan::Unknown => None,
+            SearchPlan::Portfolio { .. }
+            | SearchPlan::Loom { preemptions: None }
+            | SearchPlan::Unknown => None,
         }
     }
 
@@ -120,7 +123,9 @@ impl SearchPlan {
     #[must_use]
     pub fn splits(&self) -> bool {
         match self {
-            SearchPlan::Bounded { .. } | SearchPlan::Delays { .. } | SearchPlan::Portfolio { .. } => true,
+            SearchPlan::Bounded { .. }
+            | SearchPlan::Delays { .. }
+            | SearchPlan::Portfolio { .. } => true,
             SearchPlan::Loom { .. } | SearchPlan::Unknown => false,
         }
     }
@@ -131,7 +136,9 @@ impl SearchPlan {
         match self {
             SearchPlan::Delays { .. } => Counted::Delays,
             SearchPlan::Portfolio { .. } => Counted::Schedules,
-            SearchPlan::Bounded { .. } | SearchPlan::Loom { .. } | SearchPlan::Unknown => Counted::Preemptions,
+            SearchPlan::Bounded { .. } | SearchPlan::Loom { .. } | SearchPlan::Unknown => {
+                Counted::Preemptions
+            }
         }
     }
 }
@@ -288,14 +295,19 @@ impl VerdictObject {
         let passed_over = self.passed_over;
         match (self.kind.as_str(), bound, self.schedules) {
             ("complete", _, _) => Verdict::Complete,
-            ("complete-up-to", Some(bound @ Bound::Preemptions(_)), _) => Verdict::CompleteUpTo { bound, passed_over },
+            ("complete-up-to", Some(bound @ Bound::Preemptions(_)), _) => {
+                Verdict::CompleteUpTo { bound, passed_over }
+            }
             ("complete-up-to-delays", Some(bound @ Bound::Delays(_)), _) => {
                 Verdict::CompleteUpTo { bound, passed_over }
             }
             ("sampled", _, Some(schedules)) => Verdict::Sampled(schedules),
             ("cut-off", _, _) => {
                 let done = Bound::of_fields(self.preemptions_done, self.delays_done);
-                Verdict::CutOff { reason: self.reason.unwrap_or_default(), done }
+                Verdict::CutOff {
+                    reason: self.reason.unwrap_or_default(),
+                    done,
+                }
             }
             ("failed", _, _) => Verdict::Failed,
             ("not-deterministic", _, _) => Verdict::NotDeterministic(cause),
@@ -307,7 +319,9 @@ impl VerdictObject {
             ("passed", _, _) => Verdict::Passed,
             ("not-run", _, _) => Verdict::NotRun,
             ("unknown", _, _) => Verdict::Unknown(cause),
-            (kind, _, _) => Verdict::Unknown(format!("the verdict `{kind}` is not known to this version")),
+            (kind, _, _) => {
+                Verdict::Unknown(format!("the verdict `{kind}` is not known to this version"))
+            }
         }
     }
 }
@@ -338,7 +352,13 @@ impl Request<'_> {
             Ask::Run => ("run", None),
             Ask::Replay(token) => ("replay", Some(token)),
         };
-        let Request { twin, budget_ms, shard, scale, .. } = self;
+        let Request {
+            twin,
+            budget_ms,
+            shard,
+            scale,
+            ..
+        } = self;
         let shard = [shard.index, shard.count];
         json!({
             "protocol": PROTOCOL, "ask": ask, "twin": twin, "budget_ms": budget_ms,
@@ -360,43 +380,89 @@ mod tests {
     fn unknown_lines_and_fields_are_ignored() {
         assert_eq!(read(r#"{"line":"weather","sun":true}"#), Line::Unknown);
         let bound = read(r#"{"line":"bound","preemptions":2,"executions":9,"colour":"red"}"#);
-        assert_eq!(bound, Line::Bound(BoundDone { bound: Bound::Preemptions(2), executions: 9, is_bounded: true }));
+        assert_eq!(
+            bound,
+            Line::Bound(BoundDone {
+                bound: Bound::Preemptions(2),
+                executions: 9,
+                is_bounded: true
+            })
+        );
     }
 
     #[test]
     fn a_model_of_another_kind_of_search_is_still_read() {
-        let line = read(r#"{"line":"model","protocol":1,"name":"a","search":{"kind":"oracle","depth":3}}"#);
-        let expected = Description { protocol: 1, name: "a".to_owned(), ..Description::default() };
+        let line = read(
+            r#"{"line":"model","protocol":1,"name":"a","search":{"kind":"oracle","depth":3}}"#,
+        );
+        let expected = Description {
+            protocol: 1,
+            name: "a".to_owned(),
+            ..Description::default()
+        };
         assert_eq!(line, Line::Model(expected));
         let line = read(r#"{"line":"model","search":{"kind":"loom","preemptions":null}}"#);
-        let expected = Description { search: SearchPlan::Loom { preemptions: None }, ..Description::default() };
+        let expected = Description {
+            search: SearchPlan::Loom { preemptions: None },
+            ..Description::default()
+        };
         assert_eq!(line, Line::Model(expected));
     }
 
     #[test]
     fn a_verdict_without_its_number_is_no_success() {
-        let verdict = |text: &str| serde_json::from_str::<VerdictObject>(text).unwrap().verdict();
+        let verdict = |text: &str| {
+            serde_json::from_str::<VerdictObject>(text)
+                .unwrap()
+                .verdict()
+        };
         assert_eq!(
             verdict(r#"{"kind":"complete-up-to","preemptions":2}"#),
-            Verdict::CompleteUpTo { bound: Bound::Preemptions(2), passed_over: None }
+            Verdict::CompleteUpTo {
+                bound: Bound::Preemptions(2),
+                passed_over: None
+            }
         );
-        assert!(matches!(verdict(r#"{"kind":"complete-up-to"}"#), Verdict::Unknown(_)));
-        let delays = Verdict::CompleteUpTo { bound: Bound::Delays(2), passed_over: None };
-        assert_eq!(verdict(r#"{"kind":"complete-up-to-delays","delays":2}"#), delays);
+        assert!(matches!(
+            verdict(r#"{"kind":"complete-up-to"}"#),
+            Verdict::Unknown(_)
+        ));
+        let delays = Verdict::CompleteUpTo {
+            bound: Bound::Delays(2),
+            passed_over: None,
+        };
+        assert_eq!(
+            verdict(r#"{"kind":"complete-up-to-delays","delays":2}"#),
+            delays
+        );
         // A number of the one is none of the other.
-        assert!(matches!(verdict(r#"{"kind":"complete-up-to","delays":2}"#), Verdict::Unknown(_)));
-        assert!(matches!(verdict(r#"{"kind":"complete-up-to-delays","preemptions":2}"#), Verdict::Unknown(_)));
-        assert!(matches!(verdict(r#"{"kind":"exhaustive"}"#), Verdict::Unknown(_)));
+        assert!(matches!(
+            verdict(r#"{"kind":"complete-up-to","delays":2}"#),
+            Verdict::Unknown(_)
+        ));
+        assert!(matches!(
+            verdict(r#"{"kind":"complete-up-to-delays","preemptions":2}"#),
+            Verdict::Unknown(_)
+        ));
+        assert!(matches!(
+            verdict(r#"{"kind":"exhaustive"}"#),
+            Verdict::Unknown(_)
+        ));
     }
 
     #[test]
     fn a_request_says_everything() {
         let ask = Ask::Replay("x9".to_owned());
         let shard = Shard { index: 1, count: 4 };
-        let request = Request { ask: &ask, twin: Some("M-02"), budget_ms: 5, shard, scale: "ci" };
+        let request = Request {
+            ask: &ask,
+            twin: Some("M-02"),
+            budget_ms: 5,
+            shard,
+            scale: "ci",
+        };
         let value: serde_json::Value = serde_json::from_str(&request.encoded()).unwrap();
-        let expected =
-            json!({"protocol":1,"ask":"replay","twin":"M-02","budget_ms":5,"shard":[1,4],"scale":"ci","token":"x9"});
+        let expected = json!({"protocol":1,"ask":"replay","twin":"M-02","budget_ms":5,"shard":[1,4],"scale":"ci","token":"x9"});
         assert_eq!(value, expected);
     }
 }

@@ -91,9 +91,19 @@ struct Job<'a> {
 }
 
 /// Asks each model what it is. Those that do not answer have the verdict that says why.
-pub fn describe_all(models: &[FoundModel], options: &RunOptions, tell: &mut dyn FnMut(RunEvent<'_>)) -> Vec<ModelRun> {
-    let speaking = models.iter().filter(|model| model.kind == ModelKind::Interlock);
-    let jobs = speaking.map(|model| Job { model, run: ModelRun::of(model, None, Shard::WHOLE), ask: Ask::Describe });
+pub fn describe_all(
+    models: &[FoundModel],
+    options: &RunOptions,
+    tell: &mut dyn FnMut(RunEvent<'_>),
+) -> Vec<ModelRun> {
+    let speaking = models
+        .iter()
+        .filter(|model| model.kind == ModelKind::Interlock);
+    let jobs = speaking.map(|model| Job {
+        model,
+        run: ModelRun::of(model, None, Shard::WHOLE),
+        ask: Ask::Describe,
+    });
     let mut described = perform(jobs.collect(), options, tell).into_iter();
     let each = models.iter().map(|model| match model.kind {
         ModelKind::Interlock => described.next().unwrap_or_default(),
@@ -103,7 +113,11 @@ pub fn describe_all(models: &[FoundModel], options: &RunOptions, tell: &mut dyn 
 }
 
 /// Runs the models and their twins.
-pub fn run_all(models: &[FoundModel], options: &RunOptions, tell: &mut dyn FnMut(RunEvent<'_>)) -> Runs {
+pub fn run_all(
+    models: &[FoundModel],
+    options: &RunOptions,
+    tell: &mut dyn FnMut(RunEvent<'_>),
+) -> Runs {
     let described = describe_all(models, options, &mut |_| ());
     let mut result = Runs::default();
     let (mut jobs, mut silent) = (Vec::new(), Vec::new());
@@ -122,11 +136,17 @@ pub fn run_all(models: &[FoundModel], options: &RunOptions, tell: &mut dyn FnMut
             Some(shard) => jobs.push(job(model, &described, None, shard)),
             None => result.elsewhere.push((model.id.clone(), None)),
         }
-        for twin in described.description.iter().flat_map(|description| &description.twins) {
+        for twin in described
+            .description
+            .iter()
+            .flat_map(|description| &description.twins)
+        {
             // One find is enough, so a twin is never split.
             match options.shard.has(&format!("{key}+{}", twin.bug)) {
                 true => jobs.push(job(model, &described, Some(twin), Shard::WHOLE)),
-                false => result.elsewhere.push((model.id.clone(), Some(twin.bug.clone()))),
+                false => result
+                    .elsewhere
+                    .push((model.id.clone(), Some(twin.bug.clone()))),
             }
         }
     }
@@ -136,24 +156,44 @@ pub fn run_all(models: &[FoundModel], options: &RunOptions, tell: &mut dyn FnMut
         run.hold_against_pin(&options.scale);
     }
     // Each model is followed by its twins, in the order in which it names them: the sort keeps equals in place.
-    result.runs.sort_by(|a, b| (&a.id, a.twin.is_some()).cmp(&(&b.id, b.twin.is_some())));
+    result
+        .runs
+        .sort_by(|a, b| (&a.id, a.twin.is_some()).cmp(&(&b.id, b.twin.is_some())));
     result
 }
 
 /// Replays a failure of a model, or of a twin of it.
-pub fn replay(model: &FoundModel, bug: Option<&str>, token: &str, options: &RunOptions) -> ModelRun {
-    let described = describe_all(std::slice::from_ref(model), options, &mut |_| ()).pop().unwrap_or_default();
+pub fn replay(
+    model: &FoundModel,
+    bug: Option<&str>,
+    token: &str,
+    options: &RunOptions,
+) -> ModelRun {
+    let described = describe_all(std::slice::from_ref(model), options, &mut |_| ())
+        .pop()
+        .unwrap_or_default();
     if described.verdict != Verdict::NotRun {
         return described;
     }
-    let mut twins = described.description.iter().flat_map(|description| &description.twins);
+    let mut twins = described
+        .description
+        .iter()
+        .flat_map(|description| &description.twins);
     let stated = bug.map(|bug| {
-        let unstated = Twin { bug: bug.to_owned(), ..Twin::default() };
-        twins.find(|twin| twin.bug == bug).cloned().unwrap_or(unstated)
+        let unstated = Twin {
+            bug: bug.to_owned(),
+            ..Twin::default()
+        };
+        twins
+            .find(|twin| twin.bug == bug)
+            .cloned()
+            .unwrap_or(unstated)
     });
     let mut job = job(model, &described, stated.as_ref(), Shard::WHOLE);
     job.ask = Ask::Replay(token.to_owned());
-    perform(vec![job], options, &mut |_| ()).pop().unwrap_or_default()
+    perform(vec![job], options, &mut |_| ())
+        .pop()
+        .unwrap_or_default()
 }
 
 /// The shard of a model that a shard of the run has. What cannot be split is whole in one of them.
@@ -164,13 +204,29 @@ fn shard_of(described: &ModelRun, shard: Shard) -> Option<Shard> {
     }
 }
 
-fn job<'a>(model: &'a FoundModel, described: &ModelRun, twin: Option<&Twin>, shard: Shard) -> Job<'a> {
-    let run = ModelRun { description: described.description.clone(), ..ModelRun::of(model, twin, shard) };
-    Job { model, run, ask: Ask::Run }
+fn job<'a>(
+    model: &'a FoundModel,
+    described: &ModelRun,
+    twin: Option<&Twin>,
+    shard: Shard,
+) -> Job<'a> {
+    let run = ModelRun {
+        description: described.description.clone(),
+        ..ModelRun::of(model, twin, shard)
+    };
+    Job {
+        model,
+        run,
+        ask: Ask::Run,
+    }
 }
 
 /// Performs the jobs, as many side by side as are allowed. The results come in the order of the jobs.
-fn perform(jobs: Vec<Job<'_>>, options: &RunOptions, tell: &mut dyn FnMut(RunEvent<'_>)) -> Vec<ModelRun> {
+fn perform(
+    jobs: Vec<Job<'_>>,
+    options: &RunOptions,
+    tell: &mut dyn FnMut(RunEvent<'_>),
+) -> Vec<ModelRun> {
     let mut results: Vec<Option<ModelRun>> = jobs.iter().map(|_| None).collect();
     let next = AtomicUsize::new(0);
     std::thread::scope(|scope| {
@@ -184,7 +240,9 @@ fn perform(jobs: Vec<Job<'_>>, options: &RunOptions, tell: &mut dyn FnMut(RunEve
                         // The receiver lives until every sender is gone.
                         let _ = sender.send((at, word));
                     };
-                    say(Word::Event(RunEvent::Started { name: full_name(&job.run) }));
+                    say(Word::Event(RunEvent::Started {
+                        name: full_name(&job.run),
+                    }));
                     let run = run_one(at, job, options, &|event| say(Word::Event(event)));
                     say(Word::Done(Box::new(confirm(at, job, run, options))));
                 }
@@ -217,30 +275,64 @@ fn full_name(run: &ModelRun) -> String {
     }
 }
 
-fn run_one(at: usize, job: &Job<'_>, options: &RunOptions, say: &dyn Fn(RunEvent<'static>)) -> ModelRun {
+fn run_one(
+    at: usize,
+    job: &Job<'_>,
+    options: &RunOptions,
+    say: &dyn Fn(RunEvent<'static>),
+) -> ModelRun {
     let mut run = job.run.clone();
     let name = full_name(&run);
     let budget_ms = u64::try_from(options.budget.as_millis()).unwrap_or(u64::MAX);
-    let file = options.folder.join(format!("{}-{at}.jsonl", std::process::id()));
+    let file = options
+        .folder
+        .join(format!("{}-{at}.jsonl", std::process::id()));
     let _ = std::fs::remove_file(&file);
     let speaks = run.kind != ModelKind::OwnTest;
-    let told = options.folder.join(format!("{}-{at}.told", std::process::id()));
+    let told = options
+        .folder
+        .join(format!("{}-{at}.told", std::process::id()));
     let mut command = job.model.command();
     if speaks {
         let twin = run.twin.as_ref().map(|twin| twin.bug.as_str());
-        let request = Request { ask: &job.ask, twin, budget_ms, shard: run.shard, scale: &options.scale };
-        command.env(BUILD_VARIABLE, "1").env(OUT_VARIABLE, &file).env(REQUEST_VARIABLE, request.encoded());
+        let request = Request {
+            ask: &job.ask,
+            twin,
+            budget_ms,
+            shard: run.shard,
+            scale: &options.scale,
+        };
+        command
+            .env(BUILD_VARIABLE, "1")
+            .env(OUT_VARIABLE, &file)
+            .env(REQUEST_VARIABLE, request.encoded());
         command.env(TOLD_VARIABLE, &told);
     }
     let mut said = Said::default();
     let mut hear = |line: Line| {
         said.hear(&line);
-        if let Line::Progress { bound, executions, elapsed_ms } = line {
-            say(RunEvent::Progress { name: name.clone(), bound, executions, elapsed_ms });
+        if let Line::Progress {
+            bound,
+            executions,
+            elapsed_ms,
+        } = line
+        {
+            say(RunEvent::Progress {
+                name: name.clone(),
+                bound,
+                executions,
+                elapsed_ms,
+            });
         }
     };
     let life = if speaks { Life::Lines } else { Life::Processor };
-    let ended = child::run(&mut command, speaks.then_some(file.as_path()), limits(options, run.kind), life, &mut hear);
+    let ended = child::run(
+        &mut command,
+        speaks.then_some(file.as_path()),
+        limits(options, run.kind),
+        life,
+        &mut hear,
+    );
     for file in [&file, &told] {
         let _ = std::fs::remove_file(file);
     }
@@ -260,9 +352,19 @@ fn run_one(at: usize, job: &Job<'_>, options: &RunOptions, say: &dyn Fn(RunEvent
 /// says nothing of its schedule. A twin that was caught is not asked.
 fn confirm(at: usize, job: &Job<'_>, mut run: ModelRun, options: &RunOptions) -> ModelRun {
     let is_asked = job.ask == Ask::Run && run.twin.is_none() && run.verdict == Verdict::Failed;
-    let token = run.failure.as_ref().map(|failure| failure.token.clone()).filter(|token| !token.is_empty());
-    let Some(token) = token.filter(|_| is_asked) else { return run };
-    let again = Job { model: job.model, run: job.run.clone(), ask: Ask::Replay(token) };
+    let token = run
+        .failure
+        .as_ref()
+        .map(|failure| failure.token.clone())
+        .filter(|token| !token.is_empty());
+    let Some(token) = token.filter(|_| is_asked) else {
+        return run;
+    };
+    let again = Job {
+        model: job.model,
+        run: job.run.clone(),
+        ask: Ask::Replay(token),
+    };
     let again = run_one(at, &again, options, &|_| ());
     // One that took too long, or did not run at all, says nothing of it.
     if matches!(again.verdict, Verdict::NotDeterministic(_)) {
@@ -277,5 +379,10 @@ fn limits(options: &RunOptions, kind: ModelKind) -> Limits {
         ModelKind::Interlock | ModelKind::Overlaid => options.budget + options.silence,
         ModelKind::OwnTest => options.budget,
     };
-    Limits { time, silence: options.silence, memory_bytes: options.memory_bytes, kept_bytes: KEPT_BYTES }
+    Limits {
+        time,
+        silence: options.silence,
+        memory_bytes: options.memory_bytes,
+        kept_bytes: KEPT_BYTES,
+    }
 }

@@ -26,7 +26,10 @@ impl Shard {
     /// Whether what cannot be split is this part's: each key is in exactly one part.
     pub(crate) fn has(self, key: &str) -> bool {
         let digest = Sha256::digest(key.as_bytes());
-        let number = digest.iter().take(8).fold(0_u64, |number, byte| (number << 8) | u64::from(*byte));
+        let number = digest
+            .iter()
+            .take(8)
+            .fold(0_u64, |number, byte| (number << 8) | u64::from(*byte));
         number % u64::from(self.count) == u64::from(self.index)
     }
 }
@@ -41,11 +44,16 @@ impl FromStr for Shard {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Shard, String> {
-        let numbers = text.split_once('/').and_then(|(index, count)| Some((index.parse().ok()?, count.parse().ok()?)));
+        let numbers = text
+            .split_once('/')
+            .and_then(|(index, count)| Some((index.parse().ok()?, count.parse().ok()?)));
         match numbers {
             Some((index, count)) if index < count => Ok(Shard { index, count }),
             Some((_, 0)) => Err("there are no shards in 0".to_owned()),
-            Some((_, count)) => Err(format!("shards are counted from 0: the last is {}/{count}", count - 1)),
+            Some((_, count)) => Err(format!(
+                "shards are counted from 0: the last is {}/{count}",
+                count - 1
+            )),
             None => Err("write it as i/n, such as 0/4".to_owned()),
         }
     }
@@ -64,14 +72,29 @@ mod tests {
     #[test]
     fn shards_are_counted_from_0() {
         assert_eq!("3/4".parse(), Ok(Shard { index: 3, count: 4 }));
-        assert_eq!("4/4".parse::<Shard>().unwrap_err(), "shards are counted from 0: the last is 3/4");
-        assert!("4".parse::<Shard>().is_err() && "0/0".parse::<Shard>().is_err() && "a/2".parse::<Shard>().is_err());
+        assert_eq!(
+            "4/4".parse::<Shard>().unwrap_err(),
+            "shards are counted from 0: the last is 3/4"
+        );
+        assert!(
+            "4".parse::<Shard>().is_err()
+                && "0/0".parse::<Shard>().is_err()
+                && "a/2".parse::<Shard>().is_err()
+        );
     }
 
     #[test]
     fn every_key_is_in_exactly_one_shard() {
         for key in ["hand_off", "hand_off+M-01", "sweep", ""] {
-            let holders = (0..7).filter(|index| Shard { index: *index, count: 7 }.has(key)).count();
+            let holders = (0..7)
+                .filter(|index| {
+                    Shard {
+                        index: *index,
+                        count: 7,
+                    }
+                    .has(key)
+                })
+                .count();
             assert_eq!(holders, 1, "{key}");
             assert!(Shard::WHOLE.has(key));
         }

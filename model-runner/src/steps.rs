@@ -35,7 +35,9 @@ impl FailureStep {
 
     /// The operation: `lock` of `lock Mutex 1`.
     pub(crate) fn operation(&self) -> &str {
-        self.object.split_once(' ').map_or(&self.object, |(operation, _)| operation)
+        self.object
+            .split_once(' ')
+            .map_or(&self.object, |(operation, _)| operation)
     }
 
     /// Whether the holder came to hold its object by this step.
@@ -58,8 +60,12 @@ impl Failure {
         };
         for step in &mut self.steps {
             step.file.iter_mut().for_each(shorten);
-            step.made.iter_mut().for_each(|made| shorten(&mut made.file));
-            step.holders.iter_mut().for_each(|holder| shorten(&mut holder.file));
+            step.made
+                .iter_mut()
+                .for_each(|made| shorten(&mut made.file));
+            step.holders
+                .iter_mut()
+                .for_each(|holder| shorten(&mut holder.file));
             if let Some(held_by) = &mut step.held_by {
                 *held_by = held_by.replace(&root, "");
             }
@@ -69,7 +75,8 @@ impl Failure {
     /// How many steps there were, with those that are not here.
     #[must_use]
     pub fn n_steps(&self) -> u64 {
-        self.steps_total.max(u64::try_from(self.steps.len()).unwrap_or(u64::MAX))
+        self.steps_total
+            .max(u64::try_from(self.steps.len()).unwrap_or(u64::MAX))
     }
 
     /// The steps for a reader who has room for so many, in order: those that are stuck and who took what they wait for, be
@@ -79,7 +86,12 @@ impl Failure {
         let shown = self.chosen(max);
         let mut told = Vec::new();
         let mut next = 1;
-        for (step, _) in self.steps.iter().zip(shown).filter(|(_, is_shown)| *is_shown) {
+        for (step, _) in self
+            .steps
+            .iter()
+            .zip(shown)
+            .filter(|(_, is_shown)| *is_shown)
+        {
             if step.step > next {
                 told.push(Told::LeftOut(step.step - next));
             }
@@ -116,11 +128,20 @@ impl Failure {
 
     /// The steps that are stuck, and the last step by which each holder took what they wait for.
     fn needed(&self) -> BTreeSet<usize> {
-        let stuck = self.steps.iter().enumerate().filter(|(_, step)| step.is_stuck());
+        let stuck = self
+            .steps
+            .iter()
+            .enumerate()
+            .filter(|(_, step)| step.is_stuck());
         let mut needed: BTreeSet<usize> = stuck.map(|(idx, _)| idx).collect();
         let mut wanted: Vec<(&str, &HolderAt)> = needed
             .iter()
-            .flat_map(|idx| self.steps[*idx].holders.iter().map(|holder| (self.steps[*idx].noun(), holder)))
+            .flat_map(|idx| {
+                self.steps[*idx]
+                    .holders
+                    .iter()
+                    .map(|holder| (self.steps[*idx].noun(), holder))
+            })
             .collect();
         wanted.sort_unstable();
         wanted.dedup();
@@ -156,14 +177,28 @@ mod tests {
 
     /// Step 1 is quiet and takes what step 5 waits for to the end; 2 and 3 are quiet.
     fn failure() -> Failure {
-        let held = HolderAt { task: "t1".to_owned(), operation: "lock".to_owned(), file: "a.rs".to_owned(), line: 1 };
-        let mut steps: Vec<FailureStep> = (1..=9).map(|number| step(number, "does", "send mpsc 1")).collect();
+        let held = HolderAt {
+            task: "t1".to_owned(),
+            operation: "lock".to_owned(),
+            file: "a.rs".to_owned(),
+            line: 1,
+        };
+        let mut steps: Vec<FailureStep> = (1..=9)
+            .map(|number| step(number, "does", "send mpsc 1"))
+            .collect();
         steps[0] = step(1, "takes", "lock Mutex 1");
-        steps[4] = FailureStep { holders: vec![held], ..step(5, "STUCK", "lock Mutex 1") };
+        steps[4] = FailureStep {
+            holders: vec![held],
+            ..step(5, "STUCK", "lock Mutex 1")
+        };
         for step in &mut steps[..3] {
             step.quiet = true;
         }
-        Failure { steps, steps_total: 9, ..Failure::default() }
+        Failure {
+            steps,
+            steps_total: 9,
+            ..Failure::default()
+        }
     }
 
     fn told(failure: &Failure, max: usize) -> String {
@@ -171,7 +206,12 @@ mod tests {
             Told::Step(step) => step.step.to_string(),
             Told::LeftOut(n) => format!("({n})"),
         };
-        failure.told(max).iter().map(word).collect::<Vec<_>>().join(" ")
+        failure
+            .told(max)
+            .iter()
+            .map(word)
+            .collect::<Vec<_>>()
+            .join(" ")
     }
 
     #[test]
@@ -182,13 +222,25 @@ mod tests {
         assert_eq!(told(&failure, 7), "1 (2) 4 5 6 7 8 9");
         assert_eq!(told(&failure, 8), "1 (1) 3 4 5 6 7 8 9");
         assert_eq!(told(&failure, 9), "1 2 3 4 5 6 7 8 9");
-        assert_eq!(told(&Failure { steps_total: 12, ..failure }, 9), "1 2 3 4 5 6 7 8 9 (3)");
+        assert_eq!(
+            told(
+                &Failure {
+                    steps_total: 12,
+                    ..failure
+                },
+                9
+            ),
+            "1 2 3 4 5 6 7 8 9 (3)"
+        );
         assert_eq!(told(&Failure::default(), 9), "");
     }
 
     #[test]
     fn a_failure_is_shortened_once_and_says_how_long_it_was() {
-        let mut failure = Failure { steps: (1..=5000).map(|n| step(n, "does", "send mpsc 1")).collect(), ..failure() };
+        let mut failure = Failure {
+            steps: (1..=5000).map(|n| step(n, "does", "send mpsc 1")).collect(),
+            ..failure()
+        };
         failure.steps[0] = step(1, "STUCK", "recv mpsc 2");
         failure.steps_total = 0;
         assert!(failure.shorten() && !failure.shorten());

@@ -52,7 +52,12 @@ impl Suite {
     #[must_use]
     pub fn label(&self) -> String {
         let cfgs = self.cfgs.iter().map(|cfg| format!("--cfg {cfg}"));
-        self.features.iter().cloned().chain(cfgs).collect::<Vec<_>>().join(" ")
+        self.features
+            .iter()
+            .cloned()
+            .chain(cfgs)
+            .collect::<Vec<_>>()
+            .join(" ")
     }
 
     /// Whether a binary of it with so many tests and no model is an error. Someone who names a target has said that models
@@ -113,7 +118,11 @@ impl ModelWorkspace {
         let metadata: Metadata = command.no_deps().exec()?;
         let target = metadata.target_directory.as_std_path().join("interlock");
         Ok(ModelWorkspace {
-            name: metadata.workspace_root.file_name().unwrap_or_default().to_owned(),
+            name: metadata
+                .workspace_root
+                .file_name()
+                .unwrap_or_default()
+                .to_owned(),
             root: metadata.workspace_root.into(),
             target,
             packages: metadata.packages,
@@ -128,9 +137,22 @@ impl ModelWorkspace {
         overlaid: BTreeMap<String, OverlaidFrom>,
     ) -> Result<ModelWorkspace, SuiteError> {
         let own = ModelWorkspace::load(Some(&root.join("Cargo.toml")))?;
-        let target = over.target_directory.as_std_path().join("interlock").join("overlaid");
-        let name = over.workspace_root.file_name().unwrap_or_default().to_owned();
-        Ok(ModelWorkspace { target, name, overlaid, ..own })
+        let target = over
+            .target_directory
+            .as_std_path()
+            .join("interlock")
+            .join("overlaid");
+        let name = over
+            .workspace_root
+            .file_name()
+            .unwrap_or_default()
+            .to_owned();
+        Ok(ModelWorkspace {
+            target,
+            name,
+            overlaid,
+            ..own
+        })
     }
 
     /// Its name: that of its folder.
@@ -141,9 +163,20 @@ impl ModelWorkspace {
 
     /// The package of a name.
     pub(crate) fn package(&self, name: &str) -> Result<&Package, SuiteError> {
-        let known = || self.packages.iter().map(|package| package.name.to_string()).collect();
-        let found = self.packages.iter().find(|package| package.name.as_str() == name);
-        found.ok_or_else(|| SuiteError::NoPackage { name: name.to_owned(), known: known() })
+        let known = || {
+            self.packages
+                .iter()
+                .map(|package| package.name.to_string())
+                .collect()
+        };
+        let found = self
+            .packages
+            .iter()
+            .find(|package| package.name.as_str() == name);
+        found.ok_or_else(|| SuiteError::NoPackage {
+            name: name.to_owned(),
+            known: known(),
+        })
     }
 }
 
@@ -156,25 +189,55 @@ pub fn suites(
     request: &SuiteRequest,
     configured: &[Suite],
 ) -> Result<Vec<Suite>, SuiteError> {
-    for name in request.packages.iter().chain(configured.iter().map(|suite| &suite.package)) {
+    for name in request
+        .packages
+        .iter()
+        .chain(configured.iter().map(|suite| &suite.package))
+    {
         workspace.package(name)?;
     }
-    let is_asked = |name: &str| request.packages.is_empty() || request.packages.iter().any(|asked| asked == name);
-    let packages = workspace.packages.iter().filter(|package| is_asked(package.name.as_str()));
+    let is_asked = |name: &str| {
+        request.packages.is_empty() || request.packages.iter().any(|asked| asked == name)
+    };
+    let packages = workspace
+        .packages
+        .iter()
+        .filter(|package| is_asked(package.name.as_str()));
     if request.explicit != Suite::default() {
-        let of = |package: &Package| Suite { package: package.name.to_string(), ..request.explicit.clone() };
-        return Ok(packages.map(of).filter(|suite| has_targets(workspace, suite)).collect());
+        let of = |package: &Package| Suite {
+            package: package.name.to_string(),
+            ..request.explicit.clone()
+        };
+        return Ok(packages
+            .map(of)
+            .filter(|suite| has_targets(workspace, suite))
+            .collect());
     }
     let mut suites: Vec<Suite> = packages.flat_map(own_suites).collect();
-    suites.extend(configured.iter().filter(|suite| is_asked(&suite.package)).cloned());
+    suites.extend(
+        configured
+            .iter()
+            .filter(|suite| is_asked(&suite.package))
+            .cloned(),
+    );
     Ok(suites)
 }
 
 /// Whether a package has what a suite names: of several packages, only those are meant that do.
 pub(crate) fn has_targets(workspace: &ModelWorkspace, suite: &Suite) -> bool {
-    let Ok(package) = workspace.package(&suite.package) else { return false };
-    let has_test = |name: &String| package.targets.iter().any(|target| target.is_test() && target.name == *name);
-    let has_lib = package.targets.iter().any(|target| !target.is_test() && target.test && is_library(&target.kind));
+    let Ok(package) = workspace.package(&suite.package) else {
+        return false;
+    };
+    let has_test = |name: &String| {
+        package
+            .targets
+            .iter()
+            .any(|target| target.is_test() && target.name == *name)
+    };
+    let has_lib = package
+        .targets
+        .iter()
+        .any(|target| !target.is_test() && target.test && is_library(&target.kind));
     suite.tests.iter().all(has_test) && (!suite.lib || has_lib)
 }
 
@@ -182,7 +245,11 @@ fn is_library(kinds: &[TargetKind]) -> bool {
     kinds.iter().any(|kind| {
         matches!(
             kind,
-            TargetKind::Lib | TargetKind::RLib | TargetKind::CDyLib | TargetKind::DyLib | TargetKind::ProcMacro
+            TargetKind::Lib
+                | TargetKind::RLib
+                | TargetKind::CDyLib
+                | TargetKind::DyLib
+                | TargetKind::ProcMacro
         )
     })
 }
@@ -191,9 +258,14 @@ fn is_library(kinds: &[TargetKind]) -> bool {
 fn own_suites(package: &Package) -> Vec<Suite> {
     let by_feature = MODEL_FEATURES.into_iter().filter_map(|feature| {
         let needs = |features: &[String]| features.iter().any(|needed| needed == feature);
-        let targets = package.targets.iter().filter(|target| target.is_test() && needs(&target.required_features));
+        let targets = package
+            .targets
+            .iter()
+            .filter(|target| target.is_test() && needs(&target.required_features));
         let tests: Vec<String> = targets.clone().map(|target| target.name.clone()).collect();
-        let mut features: Vec<String> = targets.flat_map(|target| target.required_features.clone()).collect();
+        let mut features: Vec<String> = targets
+            .flat_map(|target| target.required_features.clone())
+            .collect();
         features.sort();
         features.dedup();
         (!tests.is_empty()).then(|| Suite {
@@ -205,9 +277,15 @@ fn own_suites(package: &Package) -> Vec<Suite> {
         })
     });
     let by_feature: Vec<Suite> = by_feature.collect();
-    let uses_library = package.dependencies.iter().any(|dependency| dependency.name == MODEL_LIBRARY);
+    let uses_library = package
+        .dependencies
+        .iter()
+        .any(|dependency| dependency.name == MODEL_LIBRARY);
     if by_feature.is_empty() && uses_library {
-        return vec![Suite { package: package.name.to_string(), ..Suite::default() }];
+        return vec![Suite {
+            package: package.name.to_string(),
+            ..Suite::default()
+        }];
     }
     by_feature
 }

@@ -53,8 +53,14 @@ impl Verdict {
     pub fn kind(&self) -> &'static str {
         match self {
             Verdict::Complete => "complete",
-            Verdict::CompleteUpTo { bound: Bound::Preemptions(_), .. } => "complete-up-to",
-            Verdict::CompleteUpTo { bound: Bound::Delays(_), .. } => "complete-up-to-delays",
+            Verdict::CompleteUpTo {
+                bound: Bound::Preemptions(_),
+                ..
+            } => "complete-up-to",
+            Verdict::CompleteUpTo {
+                bound: Bound::Delays(_),
+                ..
+            } => "complete-up-to-delays",
             Verdict::Sampled(_) => "sampled",
             Verdict::Passed => "passed",
             Verdict::CutOff { .. } => "cut-off",
@@ -99,18 +105,23 @@ impl Verdict {
             (Verdict::Complete | Verdict::Passed, _) => true,
             // A shard may get nothing of a small search; that not all of them did is seen when they are joined.
             (Verdict::NothingExplored(_), _) => n_shards > 1,
-            (Verdict::CompleteUpTo { bound: done, .. }, _) => {
-                search.bound().is_some_and(|asked| done.counted() == asked.counted() && done.number() >= asked.number())
-            }
+            (Verdict::CompleteUpTo { bound: done, .. }, _) => search.bound().is_some_and(|asked| {
+                done.counted() == asked.counted() && done.number() >= asked.number()
+            }),
             // How many are a shard's share is its own affair; that all of them are enough is seen when they are joined.
-            (Verdict::Sampled(done), SearchPlan::Portfolio { schedules }) => n_shards > 1 || done >= schedules,
+            (Verdict::Sampled(done), SearchPlan::Portfolio { schedules }) => {
+                n_shards > 1 || done >= schedules
+            }
             _ => false,
         }
     }
 
     /// Whether it claims that something was explored to its end.
     pub(crate) fn answers_something(&self) -> bool {
-        matches!(self, Verdict::Complete | Verdict::CompleteUpTo { .. } | Verdict::Sampled(_))
+        matches!(
+            self,
+            Verdict::Complete | Verdict::CompleteUpTo { .. } | Verdict::Sampled(_)
+        )
     }
 
     /// How grave it is, the gravest last: of several parts of a model the gravest counts.
@@ -137,14 +148,23 @@ impl std::fmt::Display for Verdict {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Verdict::Complete => f.write_str("complete"),
-            Verdict::CompleteUpTo { bound, passed_over: None } => write!(f, "complete up to {bound}"),
-            Verdict::CompleteUpTo { bound, passed_over: Some(times) } => {
+            Verdict::CompleteUpTo {
+                bound,
+                passed_over: None,
+            } => write!(f, "complete up to {bound}"),
+            Verdict::CompleteUpTo {
+                bound,
+                passed_over: Some(times),
+            } => {
                 write!(f, "complete up to {bound} and {times} passes by yields")
             }
             Verdict::Sampled(n) => write!(f, "sampled {n} schedules"),
             Verdict::Passed => f.write_str("passed (its own bound, not known to us)"),
             Verdict::CutOff { reason, done: None } => write!(f, "cut off ({reason})"),
-            Verdict::CutOff { reason, done: Some(done) } => write!(f, "cut off ({reason}; complete up to {done})"),
+            Verdict::CutOff {
+                reason,
+                done: Some(done),
+            } => write!(f, "cut off ({reason}; complete up to {done})"),
             Verdict::Failed => f.write_str("failed"),
             Verdict::Crashed(_) => f.write_str("crashed"),
             Verdict::Hung(_) => f.write_str("hung"),
@@ -190,23 +210,31 @@ impl Judgement {
     ) -> Option<Judgement> {
         match verdict {
             Verdict::NotRun => return None,
-            Verdict::Complete | Verdict::CompleteUpTo { .. } | Verdict::Sampled(_) | Verdict::Passed => {
+            Verdict::Complete
+            | Verdict::CompleteUpTo { .. }
+            | Verdict::Sampled(_)
+            | Verdict::Passed => {
                 return Some(Judgement::Missed);
             }
             Verdict::Failed | Verdict::Crashed(_) => {}
             _ => return Some(Judgement::Undecided),
         }
         // A model that fails by a deadlock may abort while it unwinds: its first panic is what counts.
-        let message = failure.map(|failure| failure.message.as_str()).or(verdict.cause()).unwrap_or_default();
+        let message = failure
+            .map(|failure| failure.message.as_str())
+            .or(verdict.cause())
+            .unwrap_or_default();
         if !message.contains(&twin.symptom) {
             return Some(Judgement::OtherSymptom);
         }
         let counted = search.counted();
         let found = failure.and_then(|failure| failure.counted_in(counted));
         match (found, twin.found_within) {
-            (Some(found), Some(within)) if found > u64::from(within) => {
-                Some(Judgement::Late { found, within, counted })
-            }
+            (Some(found), Some(within)) if found > u64::from(within) => Some(Judgement::Late {
+                found,
+                within,
+                counted,
+            }),
             _ => Some(Judgement::Caught),
         }
     }
@@ -228,10 +256,18 @@ impl std::fmt::Display for Judgement {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Judgement::Caught => f.write_str("caught"),
-            Judgement::Late { found, within, counted: Counted::Schedules } => {
+            Judgement::Late {
+                found,
+                within,
+                counted: Counted::Schedules,
+            } => {
                 write!(f, "caught late: by schedule {found}, stated {within}")
             }
-            Judgement::Late { found, within, counted } => {
+            Judgement::Late {
+                found,
+                within,
+                counted,
+            } => {
                 write!(f, "caught late: {}, stated {within}", counted.words(*found))
             }
             Judgement::OtherSymptom => f.write_str("not caught: failed with another symptom"),
@@ -246,46 +282,98 @@ mod tests {
     use super::*;
 
     fn twin() -> Twin {
-        Twin { bug: "M-02".to_owned(), symptom: "unmonitored".to_owned(), found_within: Some(1) }
+        Twin {
+            bug: "M-02".to_owned(),
+            symptom: "unmonitored".to_owned(),
+            found_within: Some(1),
+        }
     }
 
     fn failure(message: &str, preemptions: Option<u32>) -> Failure {
-        Failure { message: message.to_owned(), preemptions, ..Failure::default() }
+        Failure {
+            message: message.to_owned(),
+            preemptions,
+            ..Failure::default()
+        }
     }
 
     #[track_caller]
     fn check(verdict: &Verdict, failure: Option<&Failure>, expected: &Judgement) {
         let bounded = SearchPlan::Bounded { preemptions: 3 };
-        assert_eq!(Judgement::of(&twin(), &bounded, verdict, failure).as_ref(), Some(expected));
+        assert_eq!(
+            Judgement::of(&twin(), &bounded, verdict, failure).as_ref(),
+            Some(expected)
+        );
     }
 
     #[test]
     fn a_twin_is_caught_only_with_its_symptom_within_its_bound() {
-        check(&Verdict::Failed, Some(&failure("s1 is unmonitored", Some(1))), &Judgement::Caught);
-        check(&Verdict::Failed, Some(&failure("s1 is unmonitored", None)), &Judgement::Caught);
-        let late = Judgement::Late { found: 2, within: 1, counted: Counted::Preemptions };
-        check(&Verdict::Failed, Some(&failure("s1 is unmonitored", Some(2))), &late);
-        check(&Verdict::Failed, Some(&failure("deadlock", Some(1))), &Judgement::OtherSymptom);
+        check(
+            &Verdict::Failed,
+            Some(&failure("s1 is unmonitored", Some(1))),
+            &Judgement::Caught,
+        );
+        check(
+            &Verdict::Failed,
+            Some(&failure("s1 is unmonitored", None)),
+            &Judgement::Caught,
+        );
+        let late = Judgement::Late {
+            found: 2,
+            within: 1,
+            counted: Counted::Preemptions,
+        };
+        check(
+            &Verdict::Failed,
+            Some(&failure("s1 is unmonitored", Some(2))),
+            &late,
+        );
+        check(
+            &Verdict::Failed,
+            Some(&failure("deadlock", Some(1))),
+            &Judgement::OtherSymptom,
+        );
         check(&Verdict::Failed, None, &Judgement::OtherSymptom);
     }
 
     #[test]
     fn a_sampled_twin_is_caught_by_its_schedule_with_any_number_of_preemptions() {
         let sampled = SearchPlan::Portfolio { schedules: 9 };
-        let at = |execution| Failure { execution, ..failure("unmonitored", Some(300)) };
-        let judged = |execution| Judgement::of(&twin(), &sampled, &Verdict::Failed, Some(&at(execution)));
+        let at = |execution| Failure {
+            execution,
+            ..failure("unmonitored", Some(300))
+        };
+        let judged =
+            |execution| Judgement::of(&twin(), &sampled, &Verdict::Failed, Some(&at(execution)));
         assert_eq!(judged(1), Some(Judgement::Caught));
-        assert_eq!(judged(2), Some(Judgement::Late { found: 2, within: 1, counted: Counted::Schedules }));
+        assert_eq!(
+            judged(2),
+            Some(Judgement::Late {
+                found: 2,
+                within: 1,
+                counted: Counted::Schedules
+            })
+        );
     }
 
     #[test]
     fn a_twin_of_a_search_by_delays_is_caught_by_its_delays_with_any_number_of_preemptions() {
         let search = SearchPlan::Delays { delays: 2 };
-        let at = |delays| Failure { delays: Some(delays), ..failure("unmonitored", Some(300)) };
+        let at = |delays| Failure {
+            delays: Some(delays),
+            ..failure("unmonitored", Some(300))
+        };
         let judged = |delays| Judgement::of(&twin(), &search, &Verdict::Failed, Some(&at(delays)));
         assert_eq!(judged(1), Some(Judgement::Caught));
         let late = judged(2).expect("it is a twin's");
-        assert_eq!(late, Judgement::Late { found: 2, within: 1, counted: Counted::Delays });
+        assert_eq!(
+            late,
+            Judgement::Late {
+                found: 2,
+                within: 1,
+                counted: Counted::Delays
+            }
+        );
         assert_eq!(late.to_string(), "caught late: 2 delays, stated 1");
     }
 
@@ -299,16 +387,28 @@ mod tests {
     #[test]
     fn an_abort_counts_by_its_first_panic() {
         let crashed = Verdict::Crashed("signal 6 (abort)".to_owned());
-        check(&crashed, Some(&failure("unmonitored", None)), &Judgement::Caught);
+        check(
+            &crashed,
+            Some(&failure("unmonitored", None)),
+            &Judgement::Caught,
+        );
         check(&crashed, None, &Judgement::OtherSymptom);
     }
 
     #[test]
     fn less_than_asked_is_no_answer() {
         let bounded = SearchPlan::Bounded { preemptions: 3 };
-        let up_to = |n| Verdict::CompleteUpTo { bound: Bound::Preemptions(n), passed_over: None };
-        let delays = Verdict::CompleteUpTo { bound: Bound::Delays(3), passed_over: None };
-        assert!(delays.answers(&SearchPlan::Delays { delays: 3 }, 1) && !delays.answers(&bounded, 1));
+        let up_to = |n| Verdict::CompleteUpTo {
+            bound: Bound::Preemptions(n),
+            passed_over: None,
+        };
+        let delays = Verdict::CompleteUpTo {
+            bound: Bound::Delays(3),
+            passed_over: None,
+        };
+        assert!(
+            delays.answers(&SearchPlan::Delays { delays: 3 }, 1) && !delays.answers(&bounded, 1)
+        );
         assert!(!up_to(3).answers(&SearchPlan::Delays { delays: 3 }, 1));
         assert!(up_to(3).answers(&bounded, 1));
         assert!(!up_to(2).answers(&bounded, 1));
@@ -316,18 +416,39 @@ mod tests {
         let unbounded = SearchPlan::Loom { preemptions: None };
         assert!(Verdict::Complete.answers(&unbounded, 1) && !up_to(3).answers(&unbounded, 1));
         let portfolio = SearchPlan::Portfolio { schedules: 10 };
-        assert!(Verdict::Sampled(10).answers(&portfolio, 1) && !Verdict::Sampled(9).answers(&portfolio, 1));
+        assert!(
+            Verdict::Sampled(10).answers(&portfolio, 1)
+                && !Verdict::Sampled(9).answers(&portfolio, 1)
+        );
         assert!(Verdict::Sampled(0).answers(&portfolio, 3));
     }
 
     #[test]
     fn no_verdict_is_called_exhaustive_and_passed_is_not_complete() {
-        assert_eq!(Verdict::Passed.to_string(), "passed (its own bound, not known to us)");
-        let up_to = |passed_over| Verdict::CompleteUpTo { bound: Bound::Preemptions(1), passed_over }.to_string();
+        assert_eq!(
+            Verdict::Passed.to_string(),
+            "passed (its own bound, not known to us)"
+        );
+        let up_to = |passed_over| {
+            Verdict::CompleteUpTo {
+                bound: Bound::Preemptions(1),
+                passed_over,
+            }
+            .to_string()
+        };
         assert_eq!(up_to(None), "complete up to 1 preemption");
-        assert_eq!(up_to(Some(9)), "complete up to 1 preemption and 9 passes by yields");
+        assert_eq!(
+            up_to(Some(9)),
+            "complete up to 1 preemption and 9 passes by yields"
+        );
         let reason = "budget".to_owned();
-        let cut = Verdict::CutOff { reason, done: Some(Bound::Preemptions(2)) };
-        assert_eq!(cut.to_string(), "cut off (budget; complete up to 2 preemptions)");
+        let cut = Verdict::CutOff {
+            reason,
+            done: Some(Bound::Preemptions(2)),
+        };
+        assert_eq!(
+            cut.to_string(),
+            "cut off (budget; complete up to 2 preemptions)"
+        );
     }
 }

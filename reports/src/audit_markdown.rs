@@ -58,11 +58,35 @@ fn push_header(text: &mut String, audit: &Audit, provenance: Provenance<'_>) {
         ("Target", target(&audit.target)),
         ("Commit", commit(audit, provenance)),
         ("Source read", format!("SHA-256 {}", code(&reading.digest))),
-        ("Builds", listed((1..).zip(&reading.builds).map(|(number, build)| format!("({number}) {build}")))),
-        ("Models of the target's own", listed(reading.models.iter().cloned())),
-        ("Path dependencies not read", listed(reading.unread_dependencies.iter().map(|name| format!("`{name}`")))),
+        (
+            "Builds",
+            listed(
+                (1..)
+                    .zip(&reading.builds)
+                    .map(|(number, build)| format!("({number}) {build}")),
+            ),
+        ),
+        (
+            "Models of the target's own",
+            listed(reading.models.iter().cloned()),
+        ),
+        (
+            "Path dependencies not read",
+            listed(
+                reading
+                    .unread_dependencies
+                    .iter()
+                    .map(|name| format!("`{name}`")),
+            ),
+        ),
         ("Manifest", format!("{manifest}, SHA-256 {digest}")),
-        ("Tool", format!("cargo-interlock {}, report schema {SCHEMA}", audit.tool_version)),
+        (
+            "Tool",
+            format!(
+                "cargo-interlock {}, report schema {SCHEMA}",
+                audit.tool_version
+            ),
+        ),
         ("Command", code(provenance.command)),
     ];
     for (name, value) in fields {
@@ -71,19 +95,32 @@ fn push_header(text: &mut String, audit: &Audit, provenance: Provenance<'_>) {
 }
 
 fn commit(audit: &Audit, provenance: Provenance<'_>) -> String {
-    let differences = audit.reading.differences.iter().map(|difference| format!("; **{}**", flat(difference)));
-    [provenance.commit.map_or("not stated".to_owned(), code)].into_iter().chain(differences).collect()
+    let differences = audit
+        .reading
+        .differences
+        .iter()
+        .map(|difference| format!("; **{}**", flat(difference)));
+    [provenance.commit.map_or("not stated".to_owned(), code)]
+        .into_iter()
+        .chain(differences)
+        .collect()
 }
 
 fn listed(items: impl Iterator<Item = String>) -> String {
     let items: Vec<String> = items.map(|item| flat(&item)).collect();
-    if items.is_empty() { "none".to_owned() } else { items.join("; ") }
+    if items.is_empty() {
+        "none".to_owned()
+    } else {
+        items.join("; ")
+    }
 }
 
 fn task(audit: &Audit) -> String {
     let claims = counted(audit.claims.len(), "claim");
     match audit.control_mode {
-        ControlMode::Run => format!("decide {claims}, and put each bug back to see the checks fail"),
+        ControlMode::Run => {
+            format!("decide {claims}, and put each bug back to see the checks fail")
+        }
         ControlMode::Skip => format!("decide {claims}, without controls"),
     }
 }
@@ -91,10 +128,21 @@ fn task(audit: &Audit) -> String {
 fn target(info: &TargetInfo) -> String {
     let source = match &info.target.source {
         TargetSource::Path(path) => code(path),
-        TargetSource::Commit { repository, commit } => format!("{} at {}", code(repository), code(commit)),
+        TargetSource::Commit { repository, commit } => {
+            format!("{} at {}", code(repository), code(commit))
+        }
     };
-    let features: Vec<String> = info.target.features.iter().map(|feature| code(feature)).collect();
-    if features.is_empty() { source } else { format!("{source}, features {}", features.join(", ")) }
+    let features: Vec<String> = info
+        .target
+        .features
+        .iter()
+        .map(|feature| code(feature))
+        .collect();
+    if features.is_empty() {
+        source
+    } else {
+        format!("{source}, features {}", features.join(", "))
+    }
 }
 
 /// Prose on one line: a line break of the manifest starts no list and no heading.
@@ -125,19 +173,33 @@ mod tests {
     #[track_caller]
     fn check_says(audit: &Audit, provenance: Provenance<'_>, expected: &[&str]) {
         let text = audit_markdown(audit, provenance);
-        let missing: Vec<_> = expected.iter().filter(|line| !text.lines().any(|other| other == **line)).collect();
+        let missing: Vec<_> = expected
+            .iter()
+            .filter(|line| !text.lines().any(|other| other == **line))
+            .collect();
         assert!(missing.is_empty(), "{missing:?} is not in:\n{text}");
     }
 
     #[test]
     fn what_is_not_known_of_the_run_is_not_stated() {
         let expected = ["- **Date**: not stated", "- **Commit**: not stated"];
-        check_says(&sample_audit::audit(), Provenance { date: None, commit: None, ..PROVENANCE }, &expected);
+        check_says(
+            &sample_audit::audit(),
+            Provenance {
+                date: None,
+                commit: None,
+                ..PROVENANCE
+            },
+            &expected,
+        );
     }
 
     #[test]
     fn an_audit_without_controls_says_so() {
-        let audit = Audit { control_mode: ControlMode::Skip, ..sample_audit::audit() };
+        let audit = Audit {
+            control_mode: ControlMode::Skip,
+            ..sample_audit::audit()
+        };
         let expected = [
             "- **Task**: decide 5 claims, without controls",
             "The controls were not run: a claim that has or needs one cannot be VERIFIED.",
@@ -148,7 +210,11 @@ mod tests {
 
     #[test]
     fn an_audit_of_nothing_says_so() {
-        let audit = Audit { claims: Vec::new(), coverage: Coverage::default(), ..sample_audit::audit() };
+        let audit = Audit {
+            claims: Vec::new(),
+            coverage: Coverage::default(),
+            ..sample_audit::audit()
+        };
         let expected = [
             "- **Status**: NOT RUN (0 claims)",
             "No function body of the target was read, so this audit says nothing about it.",

@@ -18,13 +18,27 @@ const N_OF_KIND_MAX: usize = 10;
 pub fn github(report: &Report, files: &dyn Files) -> String {
     let mut text = String::new();
     for (level, kind) in LEVELS.into_iter().zip(["error", "warning", "notice"]) {
-        let all: Vec<&Finding> = report.findings.iter().filter(|finding| finding.level == level).collect();
-        let (shown, more) = all.split_at(if all.len() > N_OF_KIND_MAX { N_OF_KIND_MAX - 1 } else { all.len() });
+        let all: Vec<&Finding> = report
+            .findings
+            .iter()
+            .filter(|finding| finding.level == level)
+            .collect();
+        let (shown, more) = all.split_at(if all.len() > N_OF_KIND_MAX {
+            N_OF_KIND_MAX - 1
+        } else {
+            all.len()
+        });
         text.extend(shown.iter().map(|finding| annotation(kind, finding, files)));
         if !more.is_empty() {
-            let places: Vec<String> =
-                more.iter().map(|own| format!("{}: {}", located(own.primary.span, files), own.lint.id)).collect();
-            text += &format!("::{kind} title={} more {level} findings::{}\n", more.len(), data(&places.join("\n")));
+            let places: Vec<String> = more
+                .iter()
+                .map(|own| format!("{}: {}", located(own.primary.span, files), own.lint.id))
+                .collect();
+            text += &format!(
+                "::{kind} title={} more {level} findings::{}\n",
+                more.len(),
+                data(&places.join("\n"))
+            );
         }
     }
     text + &verdict(report) + "\n"
@@ -35,22 +49,45 @@ pub fn github(report: &Report, files: &dyn Files) -> String {
 pub fn model_github(report: &ModelReport) -> String {
     let mut text = String::new();
     for run in report.runs.iter().filter(|run| !run.is_fine()) {
-        let mut steps = run.failure.iter().flat_map(|failure| failure.steps.iter().rev());
-        let place = steps.find_map(|step| Some(format!("file={},line={},", property(step.file.as_ref()?), step.line?)));
+        let mut steps = run
+            .failure
+            .iter()
+            .flat_map(|failure| failure.steps.iter().rev());
+        let place = steps.find_map(|step| {
+            Some(format!(
+                "file={},line={},",
+                property(step.file.as_ref()?),
+                step.line?
+            ))
+        });
         let message = data(&format!("{}\n{}", shown(run), details(run)));
-        text += &format!("::error {}title={}::{message}\n", place.unwrap_or_default(), property(&full_name(run)));
+        text += &format!(
+            "::error {}title={}::{message}\n",
+            place.unwrap_or_default(),
+            property(&full_name(run))
+        );
     }
-    let problems = report.problems.iter().chain(report.empty.iter().map(|empty| &empty.cause));
+    let problems = report
+        .problems
+        .iter()
+        .chain(report.empty.iter().map(|empty| &empty.cause));
     text.extend(problems.map(|problem| format!("::error title=models::{}\n", data(problem))));
     text + &visible_line(&summary(report)) + "\n"
 }
 
 fn annotation(kind: &str, finding: &Finding, files: &dyn Files) -> String {
     let span = finding.primary.span;
-    let (file, start, end) = (property(files.path(span.file)), span.range.start, span.range.end);
+    let (file, start, end) = (
+        property(files.path(span.file)),
+        span.range.start,
+        span.range.end,
+    );
     // GitHub takes columns only within one line.
-    let columns =
-        if start.line == end.line { format!(",col={},endColumn={}", start.column, end.column) } else { String::new() };
+    let columns = if start.line == end.line {
+        format!(",col={},endColumn={}", start.column, end.column)
+    } else {
+        String::new()
+    };
     format!(
         "::{kind} file={file},line={},endLine={}{columns},title={}::{}\n",
         start.line,
@@ -61,7 +98,12 @@ fn annotation(kind: &str, finding: &Finding, files: &dyn Files) -> String {
 }
 
 fn data(text: &str) -> String {
-    visible_line(&text.replace('%', "%25").replace('\r', "%0D").replace('\n', "%0A"))
+    visible_line(
+        &text
+            .replace('%', "%25")
+            .replace('\r', "%0D")
+            .replace('\n', "%0A"),
+    )
 }
 
 fn property(text: &str) -> String {

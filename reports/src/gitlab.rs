@@ -10,7 +10,14 @@ use crate::visible::json_text;
 /// The report as one JSON array.
 #[must_use]
 pub fn gitlab(report: &Report, files: &dyn Files) -> String {
-    json_text(&format!("{:#}", report.findings.iter().map(|finding| issue(finding, files)).collect::<Value>()))
+    json_text(&format!(
+        "{:#}",
+        report
+            .findings
+            .iter()
+            .map(|finding| issue(finding, files))
+            .collect::<Value>()
+    ))
 }
 
 fn issue(finding: &Finding, files: &dyn Files) -> Value {

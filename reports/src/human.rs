@@ -47,9 +47,17 @@ struct VisibleFiles(BTreeMap<FileId, (String, String)>);
 
 impl VisibleFiles {
     fn of(finding: &Finding, files: &dyn Files) -> VisibleFiles {
-        let ids: BTreeSet<FileId> =
-            finding.steps.iter().map(|step| step.place.span.file).chain([finding.primary.span.file]).collect();
-        VisibleFiles(ids.into_iter().map(|id| (id, (visible_line(files.path(id)), visible(files.text(id))))).collect())
+        let ids: BTreeSet<FileId> = finding
+            .steps
+            .iter()
+            .map(|step| step.place.span.file)
+            .chain([finding.primary.span.file])
+            .collect();
+        VisibleFiles(
+            ids.into_iter()
+                .map(|id| (id, (visible_line(files.path(id)), visible(files.text(id)))))
+                .collect(),
+        )
     }
 }
 
@@ -64,7 +72,12 @@ impl Files for VisibleFiles {
 }
 
 /// One finding with its source.
-pub(crate) fn push_finding(text: &mut String, finding: &Finding, files: &dyn Files, style: HumanStyle) {
+pub(crate) fn push_finding(
+    text: &mut String,
+    finding: &Finding,
+    files: &dyn Files,
+    style: HumanStyle,
+) {
     let files = &VisibleFiles::of(finding, files);
     let parts = parts(finding);
     let first = match parts.first() {
@@ -76,7 +89,11 @@ pub(crate) fn push_finding(text: &mut String, finding: &Finding, files: &dyn Fil
         match part {
             Part::Steps(steps) => push_excerpt(text, &steps_excerpt(finding, steps, files), style),
             Part::Omitted(steps) => {
-                text.push_str(&format!("  .. steps {} to {} lead on\n", steps.start(), steps.end()));
+                text.push_str(&format!(
+                    "  .. steps {} to {} lead on\n",
+                    steps.start(),
+                    steps.end()
+                ));
             }
         }
     }
@@ -104,27 +121,57 @@ fn push_excerpt(text: &mut String, excerpt: &Excerpt<'_>, style: HumanStyle) {
 /// The first excerpt: the headline, and the first steps; of a finding without steps, its place.
 fn headed<'a>(finding: &Finding, steps: &[Numbered<'_>], files: &'a dyn Files) -> Excerpt<'a> {
     let primary = finding.primary.span;
-    let file = steps.first().map_or(primary.file, |(_, step)| step.place.span.file);
+    let file = steps
+        .first()
+        .map_or(primary.file, |(_, step)| step.place.span.file);
     let listing = listing(file, files);
     let mut labels = labels(finding, steps, listing);
     if file == primary.file && !finding.steps.iter().any(|step| step.place.span == primary) {
-        let label = if steps.is_empty() { "here" } else { "reported here" };
+        let label = if steps.is_empty() {
+            "here"
+        } else {
+            "reported here"
+        };
         labels.push(listing.primary_label(primary.range, label.to_owned()));
     }
-    let code = Some(format!("{}[{}] {}", finding.level, finding.lint.id, located(primary, files)));
-    Excerpt { code, message: short(&finding.message), severity: severity(finding.level), listing, labels }
+    let code = Some(format!(
+        "{}[{}] {}",
+        finding.level,
+        finding.lint.id,
+        located(primary, files)
+    ));
+    Excerpt {
+        code,
+        message: short(&finding.message),
+        severity: severity(finding.level),
+        listing,
+        labels,
+    }
 }
 
-fn steps_excerpt<'a>(finding: &Finding, steps: &[Numbered<'_>], files: &'a dyn Files) -> Excerpt<'a> {
+fn steps_excerpt<'a>(
+    finding: &Finding,
+    steps: &[Numbered<'_>],
+    files: &'a dyn Files,
+) -> Excerpt<'a> {
     let place = &steps[0].1.place;
     let listing = listing(place.span.file, files);
     let message = format!("in `{}`", short_path(&place.item));
-    Excerpt { code: None, message, severity: Severity::Advice, listing, labels: labels(finding, steps, listing) }
+    Excerpt {
+        code: None,
+        message,
+        severity: Severity::Advice,
+        listing,
+        labels: labels(finding, steps, listing),
+    }
 }
 
 fn labels(finding: &Finding, steps: &[Numbered<'_>], listing: Listing<'_>) -> Vec<LabeledSpan> {
     let label = |(position, step): &Numbered<'_>| {
-        let (range, text) = (step.place.span.range, format!("{position}. {}", short(&step.message)));
+        let (range, text) = (
+            step.place.span.range,
+            format!("{position}. {}", short(&step.message)),
+        );
         match step.place.span == finding.primary.span {
             true => listing.primary_label(range, text),
             false => listing.label(range, text),
@@ -134,7 +181,10 @@ fn labels(finding: &Finding, steps: &[Numbered<'_>], listing: Listing<'_>) -> Ve
 }
 
 fn listing(file: FileId, files: &dyn Files) -> Listing<'_> {
-    Listing { path: files.path(file), text: files.text(file) }
+    Listing {
+        path: files.path(file),
+        text: files.text(file),
+    }
 }
 
 fn severity(level: Level) -> Severity {
@@ -186,7 +236,10 @@ mod tests {
     use super::*;
     use crate::sample::{self, Sample};
 
-    const PLAIN: HumanStyle = HumanStyle { color: false, width: 80 };
+    const PLAIN: HumanStyle = HumanStyle {
+        color: false,
+        width: 80,
+    };
 
     #[test]
     fn a_report_reads_like_this() {
@@ -202,16 +255,36 @@ mod tests {
 
     #[test]
     fn colour_is_a_parameter() {
-        let coloured = human(&sample::report(), &Sample, HumanStyle { color: true, width: 80 });
-        assert!(coloured.starts_with("\u{1b}[31mdeny[reentrant-lock] src/store.rs:3:40\u{1b}[0m\n"));
+        let coloured = human(
+            &sample::report(),
+            &Sample,
+            HumanStyle {
+                color: true,
+                width: 80,
+            },
+        );
+        assert!(
+            coloured.starts_with("\u{1b}[31mdeny[reentrant-lock] src/store.rs:3:40\u{1b}[0m\n")
+        );
         assert!(!human(&sample::report(), &Sample, PLAIN).contains('\u{1b}'));
     }
 
     #[test]
     fn prose_is_wrapped_under_its_label() {
         let mut text = String::new();
-        let style = HumanStyle { color: false, width: 40 };
-        push_wrapped(&mut text, "  help: ", "take the guard as a parameter of `flush`", style);
-        assert_eq!(text, "  help: take the guard as a parameter of\n        `flush`\n");
+        let style = HumanStyle {
+            color: false,
+            width: 40,
+        };
+        push_wrapped(
+            &mut text,
+            "  help: ",
+            "take the guard as a parameter of `flush`",
+            style,
+        );
+        assert_eq!(
+            text,
+            "  help: take the guard as a parameter of\n        `flush`\n"
+        );
     }
 }

@@ -30,7 +30,11 @@ const SCHEMA: u32 = 1;
 #[derive(Serialize)]
 #[serde(tag = "reason", rename_all = "lowercase")]
 enum Line<'a> {
-    Start { schema: u32, version: &'a str, workspace: &'a str },
+    Start {
+        schema: u32,
+        version: &'a str,
+        workspace: &'a str,
+    },
     Finding(FindingLine<'a>),
     Suppressed(SuppressedLine<'a>),
     Coverage(CoverageLine<'a>),
@@ -132,20 +136,35 @@ struct CauseObject<'a> {
 pub fn json(report: &Report, heading: Heading<'_>, files: &dyn Files) -> String {
     let Heading { version, workspace } = heading;
     let mut text = String::new();
-    push_line(&mut text, &Line::Start { schema: SCHEMA, version, workspace });
+    push_line(
+        &mut text,
+        &Line::Start {
+            schema: SCHEMA,
+            version,
+            workspace,
+        },
+    );
     for finding in &report.findings {
         push_line(&mut text, &Line::Finding(finding_line(finding, files)));
     }
     for (finding, justification) in &report.suppressed {
         let finding = finding_line(finding, files);
-        push_line(&mut text, &Line::Suppressed(SuppressedLine { finding, justification }));
+        push_line(
+            &mut text,
+            &Line::Suppressed(SuppressedLine {
+                finding,
+                justification,
+            }),
+        );
     }
     push_line(&mut text, &Line::Coverage(coverage_line(&report.coverage)));
     text
 }
 
 fn push_line(text: &mut String, line: &Line<'_>) {
-    text.push_str(&json_text(&serde_json::to_string(line).expect("the schema has string keys only")));
+    text.push_str(&json_text(
+        &serde_json::to_string(line).expect("the schema has string keys only"),
+    ));
 }
 
 fn finding_line<'a>(finding: &'a Finding, files: &'a dyn Files) -> FindingLine<'a> {
@@ -161,18 +180,28 @@ fn finding_line<'a>(finding: &'a Finding, files: &'a dyn Files) -> FindingLine<'
         fingerprint: &finding.fingerprint,
         locks: &finding.locks,
         primary: place_object(&finding.primary, files),
-        steps: finding.steps.iter().map(|step| step_object(step, files)).collect(),
+        steps: finding
+            .steps
+            .iter()
+            .map(|step| step_object(step, files))
+            .collect(),
         help: finding.help.as_deref(),
         assumption,
     }
 }
 
 fn step_object<'a>(step: &'a Step, files: &'a dyn Files) -> StepObject<'a> {
-    StepObject { place: place_object(&step.place, files), message: &step.message }
+    StepObject {
+        place: place_object(&step.place, files),
+        message: &step.message,
+    }
 }
 
 fn place_object<'a>(place: &'a Place, files: &'a dyn Files) -> PlaceObject<'a> {
-    PlaceObject { span: span_object(place.span, files), item: &place.item }
+    PlaceObject {
+        span: span_object(place.span, files),
+        item: &place.item,
+    }
 }
 
 /// The range as the schema spells it.
@@ -196,7 +225,10 @@ fn coverage_line(coverage: &Coverage) -> CoverageLine<'_> {
             other: coverage.n_receivers_other,
             unknown: coverage.n_receivers_unknown,
         },
-        calls: Calls { resolved: coverage.n_calls_resolved, unknown: coverage.n_calls_unknown },
+        calls: Calls {
+            resolved: coverage.n_calls_resolved,
+            unknown: coverage.n_calls_unknown,
+        },
         macros_unread: coverage.n_macros_unread,
         bodies: coverage.n_bodies,
         cfg_skipped: coverage.n_cfg_skipped,
@@ -213,12 +245,22 @@ fn unparsed_objects(coverage: &Coverage) -> Vec<UnparsedObject<'_>> {
     coverage
         .unparsed
         .iter()
-        .map(|gap| UnparsedObject { file: &gap.file, line: gap.line, reason: &gap.reason })
+        .map(|gap| UnparsedObject {
+            file: &gap.file,
+            line: gap.line,
+            reason: &gap.reason,
+        })
         .collect()
 }
 
 fn cause_objects(causes: &[Cause]) -> Vec<CauseObject<'_>> {
-    causes.iter().map(|known| CauseObject { cause: known.cause, count: known.count }).collect()
+    causes
+        .iter()
+        .map(|known| CauseObject {
+            cause: known.cause,
+            count: known.count,
+        })
+        .collect()
 }
 
 #[cfg(test)]
@@ -236,7 +278,10 @@ mod tests {
     #[test]
     fn an_empty_report_still_says_what_was_seen() {
         let text = json(&Report::default(), HEADING, &Sample);
-        let reasons: Vec<_> = text.lines().map(|line| line.split('"').nth(3).unwrap()).collect();
+        let reasons: Vec<_> = text
+            .lines()
+            .map(|line| line.split('"').nth(3).unwrap())
+            .collect();
         assert_eq!(reasons, ["start", "coverage"]);
     }
 }

@@ -11,16 +11,34 @@ use crate::story::{plain_story, short};
 /// Findings from `fail_on` upwards are failures and the others skipped. A run that analysed nothing is an error.
 #[must_use]
 pub fn junit(report: &Report, heading: Heading<'_>, files: &dyn Files, fail_on: Level) -> String {
-    let n_failures = report.findings.iter().filter(|finding| finding.level >= fail_on).count();
-    let (n_tests, n_errors) = (report.findings.len() + 1, usize::from(report.coverage.n_bodies == 0));
+    let n_failures = report
+        .findings
+        .iter()
+        .filter(|finding| finding.level >= fail_on)
+        .count();
+    let (n_tests, n_errors) = (
+        report.findings.len() + 1,
+        usize::from(report.coverage.n_bodies == 0),
+    );
     let counts = format!(
         r#"name="{}" tests="{n_tests}" failures="{n_failures}" errors="{n_errors}""#,
         escaped(heading.workspace)
     );
     let mut text = format!("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites {counts}>\n");
-    text += &format!("  <testsuite {counts} skipped=\"{}\" time=\"0\">\n", report.findings.len() - n_failures);
-    text.extend(report.findings.iter().map(|finding| of_finding(finding, files, fail_on)));
-    let (verdict, coverage) = (escaped(&verdict(report)), escaped(&coverage_lines(&report.coverage).join("\n")));
+    text += &format!(
+        "  <testsuite {counts} skipped=\"{}\" time=\"0\">\n",
+        report.findings.len() - n_failures
+    );
+    text.extend(
+        report
+            .findings
+            .iter()
+            .map(|finding| of_finding(finding, files, fail_on)),
+    );
+    let (verdict, coverage) = (
+        escaped(&verdict(report)),
+        escaped(&coverage_lines(&report.coverage).join("\n")),
+    );
     let result = match n_errors {
         0 => format!("<system-out>{verdict}&#10;{coverage}</system-out>"),
         _ => format!(r#"<error message="{verdict}" type="nothing analysed">{coverage}</error>"#),
@@ -29,14 +47,25 @@ pub fn junit(report: &Report, heading: Heading<'_>, files: &dyn Files, fail_on: 
 }
 
 fn of_finding(finding: &Finding, files: &dyn Files, fail_on: Level) -> String {
-    let message = escaped(&format!("{}: {}", located(finding.primary.span, files), short(&finding.message)));
+    let message = escaped(&format!(
+        "{}: {}",
+        located(finding.primary.span, files),
+        short(&finding.message)
+    ));
     let story = escaped(&plain_story(finding, files));
     let result = match finding.level >= fail_on {
-        true => format!(r#"<failure message="{message}" type="{}">{story}</failure>"#, finding.level),
+        true => format!(
+            r#"<failure message="{message}" type="{}">{story}</failure>"#,
+            finding.level
+        ),
         false => format!(r#"<skipped message="{message}"/><system-out>{story}</system-out>"#),
     };
     // A name with a line in it would be a new test after each edit.
-    case(finding.lint.id, &format!("{} {}", finding.primary.item, finding.fingerprint), &result)
+    case(
+        finding.lint.id,
+        &format!("{} {}", finding.primary.item, finding.fingerprint),
+        &result,
+    )
 }
 
 fn case(class: &str, name: &str, result: &str) -> String {

@@ -23,7 +23,10 @@ pub fn markdown(report: &Report, heading: Heading<'_>, files: &dyn Files) -> Str
     push_findings(&mut text, &report.findings, files);
     push_suppressed(&mut text, &report.suppressed, files);
     push_coverage(&mut text, &report.coverage);
-    text.push_str(&format!("\nWritten by cargo-interlock {}.\n", heading.version));
+    text.push_str(&format!(
+        "\nWritten by cargo-interlock {}.\n",
+        heading.version
+    ));
     text
 }
 
@@ -33,8 +36,17 @@ fn push_summary(text: &mut String, report: &Report) {
         return;
     }
     text.push_str("\n| lint | level | findings | suppressed |\n| --- | --- | --- | --- |\n");
-    for Row { lint, level, n_findings, n_suppressed } in rows {
-        text.push_str(&format!("| {} | {level} | {n_findings} | {n_suppressed} |\n", code(lint)));
+    for Row {
+        lint,
+        level,
+        n_findings,
+        n_suppressed,
+    } in rows
+    {
+        text.push_str(&format!(
+            "| {} | {level} | {n_findings} | {n_suppressed} |\n",
+            code(lint)
+        ));
     }
 }
 
@@ -49,10 +61,16 @@ struct Row {
 /// Loudest level first, then by lint.
 fn summary(report: &Report) -> Vec<Row> {
     let standing = report.findings.iter().map(|finding| (key(finding), 1, 0));
-    let suppressed = report.suppressed.iter().map(|(finding, _)| (key(finding), 0, 1));
+    let suppressed = report
+        .suppressed
+        .iter()
+        .map(|(finding, _)| (key(finding), 0, 1));
     let mut counts: Vec<_> = standing.chain(suppressed).collect();
     counts.sort_unstable();
-    counts.chunk_by(|left, right| left.0 == right.0).map(row).collect()
+    counts
+        .chunk_by(|left, right| left.0 == right.0)
+        .map(row)
+        .collect()
 }
 
 /// What a row is about.
@@ -92,7 +110,10 @@ fn push_finding(text: &mut String, position: usize, finding: &Finding, files: &d
         let locks: Vec<_> = finding.locks.iter().map(|lock| code(lock)).collect();
         text.push_str(&format!("- locks: {}\n", locks.join(", ")));
     }
-    text.push_str(&format!("- fingerprint: {}\n\n", code(&finding.fingerprint)));
+    text.push_str(&format!(
+        "- fingerprint: {}\n\n",
+        code(&finding.fingerprint)
+    ));
     text.push_str(&source(&finding.primary, files, 0));
     push_steps(text, finding, files);
     if let Some(help) = &finding.help {
@@ -108,7 +129,11 @@ fn push_steps(text: &mut String, finding: &Finding, files: &dyn Files) {
     for part in &parts {
         match part {
             Part::Steps(steps) => steps.iter().for_each(|step| push_step(text, *step, files)),
-            Part::Omitted(steps) => text.push_str(&format!("Steps {} to {} lead on.\n\n", steps.start(), steps.end())),
+            Part::Omitted(steps) => text.push_str(&format!(
+                "Steps {} to {} lead on.\n\n",
+                steps.start(),
+                steps.end()
+            )),
         }
     }
     if let Some(further) = further(finding, files) {
@@ -124,7 +149,11 @@ fn push_step(text: &mut String, (position, step): Numbered<'_>, files: &dyn File
 }
 
 fn place(place: &Place, files: &dyn Files) -> String {
-    format!("{} in {}", code(&located(place.span, files)), code(&place.item))
+    format!(
+        "{} in {}",
+        code(&located(place.span, files)),
+        code(&place.item)
+    )
 }
 
 fn source(place: &Place, files: &dyn Files, indent: usize) -> String {
@@ -146,7 +175,10 @@ fn push_suppressed(text: &mut String, suppressed: &[(Finding, String)], files: &
     text.push_str("\n## Suppressed\n\n| lint | place | message | reason |\n");
     text.push_str("| --- | --- | --- | --- |\n");
     for (finding, reason) in suppressed {
-        let (lint, place) = (code(finding.lint.id), code(&located(finding.primary.span, files)).replace('|', "\\|"));
+        let (lint, place) = (
+            code(finding.lint.id),
+            code(&located(finding.primary.span, files)).replace('|', "\\|"),
+        );
         let (message, reason) = (cell(&finding.message), cell(reason));
         text.push_str(&format!("| {lint} | {place} | {message} | {reason} |\n"));
     }
@@ -157,8 +189,16 @@ fn push_coverage(text: &mut String, coverage: &Coverage) {
     for line in coverage_lines(coverage) {
         text.push_str(&format!("- {}\n", prose(&line)));
     }
-    push_causes(text, "Receivers of lock-like calls are unknown for these causes:", &coverage.unknown_receivers);
-    push_causes(text, "Targets of calls are unknown for these causes:", &coverage.unknown_calls);
+    push_causes(
+        text,
+        "Receivers of lock-like calls are unknown for these causes:",
+        &coverage.unknown_receivers,
+    );
+    push_causes(
+        text,
+        "Targets of calls are unknown for these causes:",
+        &coverage.unknown_calls,
+    );
 }
 
 fn push_causes(text: &mut String, title: &str, causes: &[Cause]) {
@@ -167,7 +207,11 @@ fn push_causes(text: &mut String, title: &str, causes: &[Cause]) {
     }
     text.push_str(&format!("\n{title}\n\n"));
     for known in causes {
-        text.push_str(&format!("- {}: {}\n", prose(known.cause), counted(known.count, "place")));
+        text.push_str(&format!(
+            "- {}: {}\n",
+            prose(known.cause),
+            counted(known.count, "place")
+        ));
     }
 }
 
@@ -186,6 +230,9 @@ mod tests {
     fn an_empty_report_has_its_coverage_only() {
         let text = markdown(&Report::default(), HEADING, &Sample);
         let headings: Vec<_> = text.lines().filter(|line| line.starts_with('#')).collect();
-        assert_eq!(headings, ["# Concurrency report of `mycrate`", "## Coverage"]);
+        assert_eq!(
+            headings,
+            ["# Concurrency report of `mycrate`", "## Coverage"]
+        );
     }
 }

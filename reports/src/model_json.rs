@@ -24,8 +24,8 @@
 use crate::visible::json_text;
 
 use interlock_model_runner::{
-    Bound, BoundDone, Description, Failure, FailureStep, HolderAt, LintConcerned, ModelId, ModelKind, ModelReport,
-    ModelRun, SearchPlan, Twin, Verdict,
+    Bound, BoundDone, Description, Failure, FailureStep, HolderAt, LintConcerned, ModelId,
+    ModelKind, ModelReport, ModelRun, SearchPlan, Twin, Verdict,
 };
 use serde::Serialize;
 
@@ -38,8 +38,15 @@ enum Line<'a> {
     Model(RunLine<'a>),
     Twin(TwinLine<'a>),
     Elsewhere(ElsewhereLine<'a>),
-    Empty { package: &'a str, suite: &'a str, binary: &'a str, cause: &'a str },
-    Problem { message: &'a str },
+    Empty {
+        package: &'a str,
+        suite: &'a str,
+        binary: &'a str,
+        cause: &'a str,
+    },
+    Problem {
+        message: &'a str,
+    },
     End(EndLine<'a>),
 }
 
@@ -232,15 +239,37 @@ pub fn model_json(report: &ModelReport, version: &str) -> String {
     for run in &report.runs {
         let line = run_line(run);
         let judgement = run.judgement().map(|judgement| judgement.word());
-        let line = if run.twin.is_some() { Line::Twin(TwinLine { judgement, run: line }) } else { Line::Model(line) };
+        let line = if run.twin.is_some() {
+            Line::Twin(TwinLine {
+                judgement,
+                run: line,
+            })
+        } else {
+            Line::Model(line)
+        };
         push_line(&mut text, &line);
     }
     for (id, bug) in &report.elsewhere {
-        push_line(&mut text, &Line::Elsewhere(ElsewhereLine { place: place_object(id), twin: bug.as_deref() }));
+        push_line(
+            &mut text,
+            &Line::Elsewhere(ElsewhereLine {
+                place: place_object(id),
+                twin: bug.as_deref(),
+            }),
+        );
     }
     for empty in &report.empty {
-        let (package, suite, binary, cause) = (&empty.package, &empty.suite, &empty.binary, &empty.cause);
-        push_line(&mut text, &Line::Empty { package, suite, binary, cause });
+        let (package, suite, binary, cause) =
+            (&empty.package, &empty.suite, &empty.binary, &empty.cause);
+        push_line(
+            &mut text,
+            &Line::Empty {
+                package,
+                suite,
+                binary,
+                cause,
+            },
+        );
     }
     for message in &report.problems {
         push_line(&mut text, &Line::Problem { message });
@@ -250,7 +279,9 @@ pub fn model_json(report: &ModelReport, version: &str) -> String {
 }
 
 fn push_line(text: &mut String, line: &Line<'_>) {
-    text.push_str(&json_text(&serde_json::to_string(line).expect("the schema has string keys only")));
+    text.push_str(&json_text(
+        &serde_json::to_string(line).expect("the schema has string keys only"),
+    ));
 }
 
 fn start_line<'a>(report: &'a ModelReport, version: &'a str) -> StartLine<'a> {
@@ -279,13 +310,23 @@ fn end_line(report: &ModelReport) -> EndLine<'_> {
 }
 
 fn place_object(id: &ModelId) -> PlaceObject<'_> {
-    PlaceObject { package: &id.package, suite: &id.suite, binary: &id.binary, path: &id.path }
+    PlaceObject {
+        package: &id.package,
+        suite: &id.suite,
+        binary: &id.binary,
+        path: &id.path,
+    }
 }
 
 fn run_line(run: &ModelRun) -> RunLine<'_> {
     let bound = |done: &BoundDone| {
         let (preemptions, delays) = done.bound.fields();
-        BoundObject { preemptions, delays, executions: done.executions, bounded: done.is_bounded }
+        BoundObject {
+            preemptions,
+            delays,
+            executions: done.executions,
+            bounded: done.is_bounded,
+        }
     };
     RunLine {
         place: place_object(&run.id),
@@ -313,7 +354,11 @@ fn run_line(run: &ModelRun) -> RunLine<'_> {
 }
 
 fn twin_object(twin: &Twin) -> TwinObject<'_> {
-    TwinObject { bug: &twin.bug, symptom: &twin.symptom, found_within: twin.found_within }
+    TwinObject {
+        bug: &twin.bug,
+        symptom: &twin.symptom,
+        found_within: twin.found_within,
+    }
 }
 
 fn description_object(description: &Description) -> DescriptionObject<'_> {
@@ -357,7 +402,8 @@ fn verdict_object(verdict: &Verdict) -> VerdictObject<'_> {
         Verdict::Sampled(schedules) => object.schedules = Some(*schedules),
         Verdict::CutOff { reason, done } => {
             object.reason = Some(reason.as_str());
-            (object.preemptions_done, object.delays_done) = done.map(Bound::fields).unwrap_or_default();
+            (object.preemptions_done, object.delays_done) =
+                done.map(Bound::fields).unwrap_or_default();
         }
         _ => {}
     }
@@ -382,11 +428,20 @@ fn failure_object(failure: &Failure) -> FailureObject<'_> {
 }
 
 fn lint_object(lint: &LintConcerned) -> LintObject<'_> {
-    LintObject { id: &lint.id, because: &lint.because, findings: &lint.findings }
+    LintObject {
+        id: &lint.id,
+        because: &lint.because,
+        findings: &lint.findings,
+    }
 }
 
 fn holder_object(holder: &HolderAt) -> HolderObject<'_> {
-    HolderObject { task: &holder.task, operation: &holder.operation, file: &holder.file, line: holder.line }
+    HolderObject {
+        task: &holder.task,
+        operation: &holder.operation,
+        file: &holder.file,
+        line: holder.line,
+    }
 }
 
 fn step_object(step: &FailureStep) -> StepObject<'_> {
@@ -397,7 +452,10 @@ fn step_object(step: &FailureStep) -> StepObject<'_> {
         line: step.line,
         what: &step.what,
         object: &step.object,
-        made: step.made.as_ref().map(|made| MadeObject { file: &made.file, line: made.line }),
+        made: step.made.as_ref().map(|made| MadeObject {
+            file: &made.file,
+            line: made.line,
+        }),
         held_by: step.held_by.as_deref(),
         holders: step.holders.iter().map(holder_object).collect(),
         quiet: step.quiet,
@@ -416,7 +474,10 @@ mod tests {
     /// A change of an existing field needs a new schema number.
     #[test]
     fn the_schema_is_this() {
-        sample::check_document(&model_json(&report(), "0.1.0"), include_str!("expected/models.jsonl"));
+        sample::check_document(
+            &model_json(&report(), "0.1.0"),
+            include_str!("expected/models.jsonl"),
+        );
     }
 
     #[test]
@@ -434,15 +495,26 @@ mod tests {
         whole.runs.truncate(1);
         whole.empty.clear();
         let run = &mut whole.runs[0];
-        run.verdict = Verdict::CompleteUpTo { bound: Bound::Delays(3), passed_over: None };
+        run.verdict = Verdict::CompleteUpTo {
+            bound: Bound::Delays(3),
+            passed_over: None,
+        };
         run.description.as_mut().unwrap().search = SearchPlan::Delays { delays: 3 };
-        run.bounds.iter_mut().for_each(|done| done.bound = Bound::Delays(done.bound.number()));
+        run.bounds
+            .iter_mut()
+            .for_each(|done| done.bound = Bound::Delays(done.bound.number()));
         let text = model_json(&whole, "0.1.0");
         assert!(
             text.contains(r#""verdict":{"kind":"complete-up-to-delays","delays":3},"words":"complete up to 3 delays""#)
         );
-        assert!(text.contains(r#""bounds":[{"delays":0,"executions":1,"bounded":true}"#), "{text}");
-        assert_eq!(merge(&[Part::read("all.jsonl", &text).unwrap()]).runs[..1], whole.runs);
+        assert!(
+            text.contains(r#""bounds":[{"delays":0,"executions":1,"bounded":true}"#),
+            "{text}"
+        );
+        assert_eq!(
+            merge(&[Part::read("all.jsonl", &text).unwrap()]).runs[..1],
+            whole.runs
+        );
     }
 
     #[test]
@@ -450,16 +522,30 @@ mod tests {
         let text = model_json(&report(), "0.1.0");
         let cut = text.trim_end().rsplit_once('\n').unwrap().0;
         let joined = merge(&[Part::read("cut.jsonl", cut).unwrap()]);
-        assert_eq!(joined.problems, ["cut.jsonl ends early: its last line is missing"]);
+        assert_eq!(
+            joined.problems,
+            ["cut.jsonl ends early: its last line is missing"]
+        );
         let within = &text[..text.len() / 2];
-        assert!(Part::read("cut.jsonl", within).unwrap_err().to_string().starts_with("cut.jsonl: line "));
+        assert!(
+            Part::read("cut.jsonl", within)
+                .unwrap_err()
+                .to_string()
+                .starts_with("cut.jsonl: line ")
+        );
         assert!(Part::read("empty.jsonl", "").is_err());
     }
 
     #[test]
     fn what_is_joined_is_no_part() {
-        let joined = ModelReport { shard: Shard::WHOLE, ..merge(&[]) };
+        let joined = ModelReport {
+            shard: Shard::WHOLE,
+            ..merge(&[])
+        };
         let error = Part::read("joined.jsonl", &model_json(&joined, "0.1.0")).unwrap_err();
-        assert_eq!(error.to_string(), "joined.jsonl: it is the result of `model merge`, not of `model run`");
+        assert_eq!(
+            error.to_string(),
+            "joined.jsonl: it is the result of `model merge`, not of `model run`"
+        );
     }
 }

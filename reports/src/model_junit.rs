@@ -10,7 +10,10 @@ use crate::visible::visible;
 pub fn model_junit(report: &ModelReport) -> String {
     let groups: Vec<&[ModelRun]> = report.runs.chunk_by(|a, b| a.id == b.id).collect();
     let n_broken = report.empty.len() + report.problems.len();
-    let (failures, errors) = (count(&report.runs, Fate::Failure), count(&report.runs, Fate::Error) + n_broken);
+    let (failures, errors) = (
+        count(&report.runs, Fate::Failure),
+        count(&report.runs, Fate::Error) + n_broken,
+    );
     let n_tests = report.runs.len() + n_broken;
     let time = time(&report.runs);
     let mut text = String::from("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n");
@@ -56,8 +59,11 @@ fn time(runs: &[ModelRun]) -> String {
 }
 
 fn push_suite(text: &mut String, runs: &[ModelRun]) {
-    let (failures, errors, skipped) =
-        (count(runs, Fate::Failure), count(runs, Fate::Error), count(runs, Fate::Skipped));
+    let (failures, errors, skipped) = (
+        count(runs, Fate::Failure),
+        count(runs, Fate::Error),
+        count(runs, Fate::Skipped),
+    );
     text.push_str(&format!(
         "  <testsuite name=\"{}\" tests=\"{}\" failures=\"{failures}\" errors=\"{errors}\" skipped=\"{skipped}\" time=\"{}\">\n",
         escaped(&runs[0].name),
@@ -73,22 +79,34 @@ fn push_suite(text: &mut String, runs: &[ModelRun]) {
 fn push_case(text: &mut String, run: &ModelRun) {
     let class = escaped(&format!("{}::{}", run.id.package, run.id.binary));
     let (name, time) = (escaped(&full_name(run)), time(std::slice::from_ref(run)));
-    text.push_str(&format!("    <testcase name=\"{name}\" classname=\"{class}\" time=\"{time}\">\n"));
+    text.push_str(&format!(
+        "    <testcase name=\"{name}\" classname=\"{class}\" time=\"{time}\">\n"
+    ));
     let (message, body) = (escaped(&shown(run)), escaped(&details(run)));
     match fate(run) {
         Fate::Success => {}
         Fate::Failure => {
             let kind = run.verdict.kind();
-            text.push_str(&format!("      <failure message=\"{message}\" type=\"{kind}\">{body}</failure>\n"));
+            text.push_str(&format!(
+                "      <failure message=\"{message}\" type=\"{kind}\">{body}</failure>\n"
+            ));
         }
         Fate::Error => {
             let kind = run.verdict.kind();
-            text.push_str(&format!("      <error message=\"{message}\" type=\"{kind}\">{body}</error>\n"));
+            text.push_str(&format!(
+                "      <error message=\"{message}\" type=\"{kind}\">{body}</error>\n"
+            ));
         }
         Fate::Skipped => text.push_str("      <skipped message=\"listed only\"/>\n"),
     }
-    let counted = if run.counts_executions() { format!("; {} executions", run.executions) } else { String::new() };
-    text.push_str(&format!("      <system-out>{message}{counted}</system-out>\n"));
+    let counted = if run.counts_executions() {
+        format!("; {} executions", run.executions)
+    } else {
+        String::new()
+    };
+    text.push_str(&format!(
+        "      <system-out>{message}{counted}</system-out>\n"
+    ));
     text.push_str("    </testcase>\n");
 }
 
@@ -98,9 +116,18 @@ pub(crate) fn details(run: &ModelRun) -> String {
     if let Some(failure) = &run.failure {
         lines.push(message(failure));
         lines.extend(lint_lines(failure));
-        lines.extend(step_rows(failure).into_iter().map(|row| row.join("  ").trim_end().to_owned()));
+        lines.extend(
+            step_rows(failure)
+                .into_iter()
+                .map(|row| row.join("  ").trim_end().to_owned()),
+        );
         lines.extend(left_out(failure));
-        lines.extend(failure.steps_file.iter().map(|file| format!("all of them: {file}")));
+        lines.extend(
+            failure
+                .steps_file
+                .iter()
+                .map(|file| format!("all of them: {file}")),
+        );
     }
     lines.extend(run.replay_command());
     lines.join("\n")
@@ -108,13 +135,20 @@ pub(crate) fn details(run: &ModelRun) -> String {
 
 /// Empty binaries and shards that are missing are errors: they are what a green run would hide.
 fn push_broken(text: &mut String, report: &ModelReport) {
-    let empty = report
-        .empty
-        .iter()
-        .map(|empty| (format!("{}::{}", empty.package, empty.binary), "no model".to_owned(), empty.cause.clone()));
-    let problems = (1..)
-        .zip(&report.problems)
-        .map(|(number, what)| (format!("problem {number}"), "not the whole".to_owned(), what.clone()));
+    let empty = report.empty.iter().map(|empty| {
+        (
+            format!("{}::{}", empty.package, empty.binary),
+            "no model".to_owned(),
+            empty.cause.clone(),
+        )
+    });
+    let problems = (1..).zip(&report.problems).map(|(number, what)| {
+        (
+            format!("problem {number}"),
+            "not the whole".to_owned(),
+            what.clone(),
+        )
+    });
     let broken: Vec<_> = empty.chain(problems).collect();
     if broken.is_empty() {
         return;
@@ -125,8 +159,12 @@ fn push_broken(text: &mut String, report: &ModelReport) {
     ));
     for (name, kind, what) in broken {
         let (name, what) = (escaped(&name), escaped(&what));
-        text.push_str(&format!("    <testcase name=\"{name}\" classname=\"coverage\">\n"));
-        text.push_str(&format!("      <error message=\"{what}\" type=\"{kind}\"/>\n    </testcase>\n"));
+        text.push_str(&format!(
+            "    <testcase name=\"{name}\" classname=\"coverage\">\n"
+        ));
+        text.push_str(&format!(
+            "      <error message=\"{what}\" type=\"{kind}\"/>\n    </testcase>\n"
+        ));
     }
     text.push_str("  </testsuite>\n");
 }
@@ -163,6 +201,9 @@ mod tests {
 
     #[test]
     fn what_xml_does_not_allow_is_left_out() {
-        assert_eq!(escaped("a\u{1b}[31m<b>\u{0}\u{ffff} & \"c\"\n"), "a[31m&lt;b&gt; &amp; &quot;c&quot;&#10;");
+        assert_eq!(
+            escaped("a\u{1b}[31m<b>\u{0}\u{ffff} & \"c\"\n"),
+            "a[31m&lt;b&gt; &amp; &quot;c&quot;&#10;"
+        );
     }
 }

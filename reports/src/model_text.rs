@@ -3,8 +3,8 @@
 use interlock_model_runner::{ModelCommand, ModelReport, ModelRun, Verdict};
 
 use crate::model_words::{
-    STEP_HEADER, all_step_rows, asked, asked_of_twin, found, full_name, left_out, lint_lines, message, remarks,
-    row_name, seconds, shown, step_rows, summary,
+    STEP_HEADER, all_step_rows, asked, asked_of_twin, found, full_name, left_out, lint_lines,
+    message, remarks, row_name, seconds, shown, step_rows, summary,
 };
 use crate::visible::{visible, visible_line};
 
@@ -28,12 +28,22 @@ pub fn model_text(report: &ModelReport, style: ModelTextStyle) -> String {
         push_failure(&mut text, run, style);
     }
     for empty in &report.empty {
-        let built = if empty.suite.is_empty() { String::new() } else { format!(" ({})", empty.suite) };
-        let line = format!("no model in {} of {}{built}: {}", empty.binary, empty.package, empty.cause);
+        let built = if empty.suite.is_empty() {
+            String::new()
+        } else {
+            format!(" ({})", empty.suite)
+        };
+        let line = format!(
+            "no model in {} of {}{built}: {}",
+            empty.binary, empty.package, empty.cause
+        );
         text.push_str(&format!("\n{}\n", painted(&line, Paint::Bad, style)));
     }
     for problem in &report.problems {
-        text.push_str(&format!("\n{}\n", painted(&format!("not the whole: {problem}"), Paint::Bad, style)));
+        text.push_str(&format!(
+            "\n{}\n",
+            painted(&format!("not the whole: {problem}"), Paint::Bad, style)
+        ));
     }
     for note in &report.notes {
         text.push_str(&format!("\nnote: {}\n", visible(note)));
@@ -44,7 +54,8 @@ pub fn model_text(report: &ModelReport, style: ModelTextStyle) -> String {
 
 /// A failure is told where it is news, or where it was asked for.
 fn is_told(run: &ModelRun, report: &ModelReport, style: ModelTextStyle) -> bool {
-    run.failure.is_some() && (style.with_twins || !run.is_fine() || report.command == ModelCommand::Replay)
+    run.failure.is_some()
+        && (style.with_twins || !run.is_fine() || report.command == ModelCommand::Replay)
 }
 
 #[derive(Clone, Copy)]
@@ -61,7 +72,11 @@ fn painted(text: &str, paint: Paint, style: ModelTextStyle) -> String {
         Paint::Open => 33,
     };
     let text = visible(text);
-    if style.color { format!("\x1b[{code}m{text}\x1b[0m") } else { text }
+    if style.color {
+        format!("\x1b[{code}m{text}\x1b[0m")
+    } else {
+        text
+    }
 }
 
 fn paint(run: &ModelRun) -> Paint {
@@ -76,9 +91,20 @@ fn results(report: &ModelReport, style: ModelTextStyle) -> String {
     let header = ["model", "engine", "asked", "verdict", "executions", "time"].map(str::to_owned);
     let mut rows = vec![header];
     rows.extend(report.runs.iter().map(|run| {
-        let executions = if run.counts_executions() { run.executions.to_string() } else { "-".to_owned() };
+        let executions = if run.counts_executions() {
+            run.executions.to_string()
+        } else {
+            "-".to_owned()
+        };
         let [engine, asked] = about(run);
-        [row_name(run), engine, asked, shown(run), executions, seconds(run.elapsed_ms)]
+        [
+            row_name(run),
+            engine,
+            asked,
+            shown(run),
+            executions,
+            seconds(run.elapsed_ms),
+        ]
     }));
     let lines = table(&rows, &[4, 5]);
     let mut text = String::new();
@@ -115,9 +141,17 @@ fn listing(report: &ModelReport) -> String {
     for run in &report.runs {
         let [engine, asked] = about(run);
         let description = run.description.clone().unwrap_or_default();
-        let twins: Vec<String> = description.twins.iter().map(|twin| twin.bug.clone()).collect();
+        let twins: Vec<String> = description
+            .twins
+            .iter()
+            .map(|twin| twin.bug.clone())
+            .collect();
         let question = match &run.verdict {
-            Verdict::NotRun => description.question.split_whitespace().collect::<Vec<_>>().join(" "),
+            Verdict::NotRun => description
+                .question
+                .split_whitespace()
+                .collect::<Vec<_>>()
+                .join(" "),
             verdict => format!("{verdict}: {}", verdict.cause().unwrap_or_default()),
         };
         rows.push([run.name.clone(), engine, asked, twins.join(" "), question]);
@@ -127,7 +161,11 @@ fn listing(report: &ModelReport) -> String {
 
 fn push_failure(text: &mut String, run: &ModelRun, style: ModelTextStyle) {
     let Some(failure) = &run.failure else { return };
-    let paint = if run.is_failure() || run.twin.is_none() { Paint::Bad } else { Paint::Good };
+    let paint = if run.is_failure() || run.twin.is_none() {
+        Paint::Bad
+    } else {
+        Paint::Good
+    };
     let headline = format!("{}: {}", full_name(run), shown(run));
     text.push_str(&format!("\n{}\n", painted(&headline, paint, style)));
     if let Some(description) = &run.description {
@@ -137,7 +175,10 @@ fn push_failure(text: &mut String, run: &ModelRun, style: ModelTextStyle) {
             one_line(&description.property)
         ));
     }
-    text.push_str(&format!("  failure:  {}\n", visible(&message(failure)).replace('\n', "\n            ")));
+    text.push_str(&format!(
+        "  failure:  {}\n",
+        visible(&message(failure)).replace('\n', "\n            ")
+    ));
     if let Some(found) = found(failure) {
         text.push_str(&format!("  found at: {found}\n"));
     }
@@ -173,7 +214,12 @@ pub fn model_steps_text(run: &ModelRun) -> Option<String> {
     left_out(failure)?;
     let mut rows = vec![STEP_HEADER.map(str::to_owned)];
     rows.extend(all_step_rows(failure));
-    let heading = format!("{}: {} steps, {} of them quiet", full_name(run), failure.n_steps(), failure.steps_quiet);
+    let heading = format!(
+        "{}: {} steps, {} of them quiet",
+        full_name(run),
+        failure.n_steps(),
+        failure.steps_quiet
+    );
     Some(format!("{heading}\n\n{}\n", table(&rows, &[0]).join("\n")))
 }
 
@@ -183,14 +229,27 @@ fn one_line(text: &str) -> String {
 
 /// Lines of a table: columns as wide as their widest cell, those of numbers to the right.
 pub(crate) fn table<const N: usize>(rows: &[[String; N]], to_the_right: &[usize]) -> Vec<String> {
-    let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
+    let width = |column: usize| {
+        rows.iter()
+            .map(|row| row[column].chars().count())
+            .max()
+            .unwrap_or(0)
+    };
     let widths: Vec<usize> = (0..N).map(width).collect();
     let cell = |column: usize, text: &String| {
         let width = widths[column];
-        if to_the_right.contains(&column) { format!("{text:>width$}") } else { format!("{text:width$}") }
+        if to_the_right.contains(&column) {
+            format!("{text:>width$}")
+        } else {
+            format!("{text:width$}")
+        }
     };
     let line = |row: &[String; N]| {
-        let cells: Vec<String> = row.iter().enumerate().map(|(column, text)| cell(column, text)).collect();
+        let cells: Vec<String> = row
+            .iter()
+            .enumerate()
+            .map(|(column, text)| cell(column, text))
+            .collect();
         visible_line(cells.join("  ").trim_end())
     };
     rows.iter().map(line).collect()
@@ -204,36 +263,56 @@ mod tests {
 
     #[test]
     fn results_read_like_this() {
-        sample::check_document(&model_text(&report(), ModelTextStyle::default()), include_str!("expected/models.txt"));
+        sample::check_document(
+            &model_text(&report(), ModelTextStyle::default()),
+            include_str!("expected/models.txt"),
+        );
     }
 
     #[test]
     fn twins_that_were_caught_are_told_on_request() {
         let quiet = model_text(&report(), ModelTextStyle::default());
-        let told = model_text(&report(), ModelTextStyle { with_twins: true, ..ModelTextStyle::default() });
+        let told = model_text(
+            &report(),
+            ModelTextStyle {
+                with_twins: true,
+                ..ModelTextStyle::default()
+            },
+        );
         assert!(!quiet.contains("hand_off+M-02: caught") && told.contains("hand_off+M-02: caught"));
     }
 
     #[test]
     fn colour_changes_nothing_else() {
         let plain = model_text(&report(), ModelTextStyle::default());
-        let coloured = model_text(&report(), ModelTextStyle { color: true, ..ModelTextStyle::default() });
+        let coloured = model_text(
+            &report(),
+            ModelTextStyle {
+                color: true,
+                ..ModelTextStyle::default()
+            },
+        );
         assert_ne!(plain, coloured);
-        let bare = [31, 32, 33, 0].iter().fold(coloured, |text, code| text.replace(&format!("\x1b[{code}m"), ""));
+        let bare = [31, 32, 33, 0].iter().fold(coloured, |text, code| {
+            text.replace(&format!("\x1b[{code}m"), "")
+        });
         assert_eq!(plain, bare);
     }
 
     #[test]
     fn a_list_says_what_each_model_asks() {
-        let mut list = ModelReport { command: ModelCommand::List, ..report() };
-        list.runs.retain(|run| run.twin.is_none() && run.failure.is_none());
+        let mut list = ModelReport {
+            command: ModelCommand::List,
+            ..report()
+        };
+        list.runs
+            .retain(|run| run.twin.is_none() && run.failure.is_none());
         for run in &mut list.runs {
             run.verdict = Verdict::NotRun;
         }
         let text = model_text(&list, ModelTextStyle::default());
         let line = text.lines().nth(1).unwrap();
-        let expected =
-            "hand_off       shuttle   up to 3 preemptions  M-02   Does the successor of a stopped monitor run?";
+        let expected = "hand_off       shuttle   up to 3 preemptions  M-02   Does the successor of a stopped monitor run?";
         assert_eq!(line, expected, "{text}");
     }
 }

@@ -11,14 +11,20 @@ pub(crate) fn asked(search: &SearchPlan) -> String {
     match search {
         SearchPlan::Portfolio { schedules } => format!("{schedules} schedules"),
         SearchPlan::Loom { preemptions: None } => "all schedules".to_owned(),
-        _ => search.bound().map_or("not said".to_owned(), |bound| format!("up to {bound}")),
+        _ => search
+            .bound()
+            .map_or("not said".to_owned(), |bound| format!("up to {bound}")),
     }
 }
 
 /// What a twin is asked: to fail.
 pub(crate) fn asked_of_twin(twin: &Twin, search: &SearchPlan) -> String {
-    let within = twin.found_within.map(|n| search.counted().words(u64::from(n)));
-    within.map_or("fails".to_owned(), |within| format!("fails within {within}"))
+    let within = twin
+        .found_within
+        .map(|n| search.counted().words(u64::from(n)));
+    within.map_or("fails".to_owned(), |within| {
+        format!("fails within {within}")
+    })
 }
 
 /// What a run shows: a model's verdict, a twin's judgement.
@@ -31,12 +37,17 @@ pub(crate) fn shown(run: &ModelRun) -> String {
 
 /// The name in a table: a twin's is that of its bug.
 pub(crate) fn row_name(run: &ModelRun) -> String {
-    run.twin.as_ref().map_or_else(|| run.name.clone(), |twin| format!("+ {}", twin.bug))
+    run.twin
+        .as_ref()
+        .map_or_else(|| run.name.clone(), |twin| format!("+ {}", twin.bug))
 }
 
 /// The name on its own.
 pub(crate) fn full_name(run: &ModelRun) -> String {
-    run.twin.as_ref().map_or_else(|| run.name.clone(), |twin| format!("{}+{}", run.name, twin.bug))
+    run.twin.as_ref().map_or_else(
+        || run.name.clone(),
+        |twin| format!("{}+{}", run.name, twin.bug),
+    )
 }
 
 /// Milliseconds as seconds.
@@ -51,9 +62,16 @@ pub(crate) fn found(failure: &Failure) -> Option<String> {
         return None;
     }
     // Where delays are counted, a preemption is one of them.
-    let bound = failure.delays.map(Bound::Delays).or(failure.preemptions.map(Bound::Preemptions));
+    let bound = failure
+        .delays
+        .map(Bound::Delays)
+        .or(failure.preemptions.map(Bound::Preemptions));
     let taken = bound.map(|bound| format!(", {bound}")).unwrap_or_default();
-    let by = if failure.scheduler.is_empty() { String::new() } else { format!(", scheduler {}", failure.scheduler) };
+    let by = if failure.scheduler.is_empty() {
+        String::new()
+    } else {
+        format!(", scheduler {}", failure.scheduler)
+    };
     Some(format!("execution {}{taken}{by}", failure.execution))
 }
 
@@ -63,9 +81,15 @@ pub(crate) fn remarks(run: &ModelRun) -> Vec<String> {
     if run.twin.is_some() && !run.is_fine() {
         let verdict = &run.verdict;
         let failure = run.failure.as_ref().map(|failure| failure.message.as_str());
-        let symptom = run.twin.as_ref().map(|twin| twin.symptom.as_str()).unwrap_or_default();
-        remarks
-            .push(format!("expected `{symptom}`; {verdict}{}", failure.map(|m| format!(": {m}")).unwrap_or_default()));
+        let symptom = run
+            .twin
+            .as_ref()
+            .map(|twin| twin.symptom.as_str())
+            .unwrap_or_default();
+        remarks.push(format!(
+            "expected `{symptom}`; {verdict}{}",
+            failure.map(|m| format!(": {m}")).unwrap_or_default()
+        ));
     }
     remarks.extend(run.notes.iter().cloned());
     remarks
@@ -102,7 +126,10 @@ pub(crate) fn all_step_rows(failure: &Failure) -> Vec<[String; 6]> {
 /// What a table of the steps that matter leaves out, and where that is; nothing where it has all of them.
 pub(crate) fn left_out(failure: &Failure) -> Option<String> {
     let told = failure.told(STEPS_TOLD);
-    let n_told = told.iter().filter(|told| matches!(told, Told::Step(_))).count();
+    let n_told = told
+        .iter()
+        .filter(|told| matches!(told, Told::Step(_)))
+        .count();
     if told.len() == n_told {
         return None;
     }
@@ -121,7 +148,14 @@ fn step_row(told: Told<'_>) -> [String; 6] {
         Told::Step(step) => step,
         Told::LeftOut(n) => {
             let object = format!("{n} step{} left out", if n == 1 { "" } else { "s" });
-            return ["..".to_owned(), String::new(), String::new(), String::new(), object, String::new()];
+            return [
+                "..".to_owned(),
+                String::new(),
+                String::new(),
+                String::new(),
+                object,
+                String::new(),
+            ];
         }
     };
     let place = match (&step.file, step.line) {
@@ -129,21 +163,38 @@ fn step_row(told: Told<'_>) -> [String; 6] {
         (Some(file), None) => file.clone(),
         (Some(file), Some(line)) => format!("{file}:{line}"),
     };
-    let made = step.made.as_ref().map(|made| format!("made at {}:{}", made.file, made.line));
+    let made = step
+        .made
+        .as_ref()
+        .map(|made| format!("made at {}:{}", made.file, made.line));
     let object = match (&step.class, step.object.split_once(' ')) {
         (Some(class), Some((operation, noun))) => {
             let made = made.map(|made| format!(", {made}")).unwrap_or_default();
             format!("{operation} {} ({noun}{made})", declared(class))
         }
-        _ => format!("{}{}", step.object, made.map(|made| format!(", {made}")).unwrap_or_default()),
+        _ => format!(
+            "{}{}",
+            step.object,
+            made.map(|made| format!(", {made}")).unwrap_or_default()
+        ),
     };
     let held_by = step.held_by.clone().unwrap_or_default();
-    [step.step.to_string(), step.task.clone(), place, step.what.clone(), object, held_by]
+    [
+        step.step.to_string(),
+        step.task.clone(),
+        place,
+        step.what.clone(),
+        object,
+        held_by,
+    ]
 }
 
 /// A lock class without the modules around it.
 fn declared(class: &str) -> &str {
-    class.rmatch_indices("::").nth(1).map_or(class, |(at, _)| &class[at + 2..])
+    class
+        .rmatch_indices("::")
+        .nth(1)
+        .map_or(class, |(at, _)| &class[at + 2..])
 }
 
 /// The lints that a failure concerns, in words.
@@ -153,7 +204,10 @@ pub(crate) fn lint_lines(failure: &Failure) -> Vec<String> {
             [] => "check finds nothing here".to_owned(),
             findings => format!("check: {}", findings.join("; ")),
         };
-        format!("{}: {}; {found} (cargo interlock explain {})", lint.id, lint.because, lint.id)
+        format!(
+            "{}: {}; {found} (cargo interlock explain {})",
+            lint.id, lint.because, lint.id
+        )
     };
     failure.lints.iter().map(line).collect()
 }
@@ -163,7 +217,12 @@ pub(crate) fn summary(report: &ModelReport) -> String {
     let counts = report.counts();
     let models = counted(counts.models, "model");
     if report.command == ModelCommand::List {
-        let twins: usize = report.runs.iter().filter_map(|run| run.description.as_ref()).map(|d| d.twins.len()).sum();
+        let twins: usize = report
+            .runs
+            .iter()
+            .filter_map(|run| run.description.as_ref())
+            .map(|d| d.twins.len())
+            .sum();
         return format!("{models}, {}", counted(twins, "twin"));
     }
     let mut parts = match counts.models_fine == counts.models {
@@ -171,11 +230,22 @@ pub(crate) fn summary(report: &ModelReport) -> String {
         false => vec![format!("{models}, {} as asked", counts.models_fine)],
     };
     if counts.twins > 0 {
-        parts.push(format!("{}, {} caught", counted(counts.twins, "twin"), counts.twins_caught));
+        parts.push(format!(
+            "{}, {} caught",
+            counted(counts.twins, "twin"),
+            counts.twins_caught
+        ));
     }
-    parts.push(format!("{} execution{}", counts.executions, if counts.executions == 1 { "" } else { "s" }));
+    parts.push(format!(
+        "{} execution{}",
+        counts.executions,
+        if counts.executions == 1 { "" } else { "s" }
+    ));
     if !report.empty.is_empty() {
-        parts.push(format!("{} without models", counted_as(report.empty.len(), "test binary", "test binaries")));
+        parts.push(format!(
+            "{} without models",
+            counted_as(report.empty.len(), "test binary", "test binaries")
+        ));
     }
     if !report.elsewhere.is_empty() {
         parts.push(format!("{} in other shards", report.elsewhere.len()));

@@ -15,56 +15,103 @@ const MESSAGE_MIN: usize = 24;
 
 /// A line for each finding below `in_full`, the others with their source, then the coverage, the counts and `remarks`.
 #[must_use]
-pub fn overview(report: &Report, files: &dyn Files, style: HumanStyle, in_full: Level, remarks: &[String]) -> String {
+pub fn overview(
+    report: &Report,
+    files: &dyn Files,
+    style: HumanStyle,
+    in_full: Level,
+    remarks: &[String],
+) -> String {
     let mut findings: Vec<&Finding> = report.findings.iter().collect();
     findings.sort_by_key(|finding| finding.level);
-    let (minor, major) = findings.split_at(findings.partition_point(|finding| finding.level < in_full));
-    let mut text: String = minor.iter().map(|finding| line(finding, files, style.width)).collect();
+    let (minor, major) =
+        findings.split_at(findings.partition_point(|finding| finding.level < in_full));
+    let mut text: String = minor
+        .iter()
+        .map(|finding| line(finding, files, style.width))
+        .collect();
     text.extend(minor.first().map(|_| '\n'));
     for finding in major {
         push_finding(&mut text, finding, files, style);
         text.push('\n');
     }
-    coverage_lines(&report.coverage).iter().for_each(|line| push_wrapped(&mut text, "  ", line, style));
+    coverage_lines(&report.coverage)
+        .iter()
+        .for_each(|line| push_wrapped(&mut text, "  ", line, style));
     text.push('\n');
     push_counts(&mut text, &report.findings);
     push_wrapped(&mut text, "", &verdict(report), style);
-    remarks.iter().for_each(|remark| push_wrapped(&mut text, "  ", remark, style));
+    remarks
+        .iter()
+        .for_each(|remark| push_wrapped(&mut text, "  ", remark, style));
     text
 }
 
 /// A line for each finding, as compilers write them, and the verdict.
 #[must_use]
 pub fn short(report: &Report, files: &dyn Files) -> String {
-    report.findings.iter().map(|finding| line(finding, files, usize::MAX)).collect::<String>() + &verdict(report) + "\n"
+    report
+        .findings
+        .iter()
+        .map(|finding| line(finding, files, usize::MAX))
+        .collect::<String>()
+        + &verdict(report)
+        + "\n"
 }
 
 /// The message is cut to the width; the place never is.
 fn line(finding: &Finding, files: &dyn Files, width: usize) -> String {
-    let head = format!("{}: {}[{}]", located(finding.primary.span, files), finding.level, finding.lint.id);
-    let (message, room) = (short_names(&finding.message), width.saturating_sub(head.chars().count() + 2));
+    let head = format!(
+        "{}: {}[{}]",
+        located(finding.primary.span, files),
+        finding.level,
+        finding.lint.id
+    );
+    let (message, room) = (
+        short_names(&finding.message),
+        width.saturating_sub(head.chars().count() + 2),
+    );
     match message.chars().count() {
         length if length <= room => format!("{head}: {message}\n"),
         _ if room < MESSAGE_MIN => format!("{head}\n"),
-        _ => format!("{head}: {}…\n", message.chars().take(room - 1).collect::<String>()),
+        _ => format!(
+            "{head}: {}…\n",
+            message.chars().take(room - 1).collect::<String>()
+        ),
     }
 }
 
 /// The findings of each lint by level, the loudest lint last.
 fn push_counts(text: &mut String, findings: &[Finding]) {
     let mut by_lint: BTreeMap<&str, Vec<Level>> = BTreeMap::new();
-    findings.iter().for_each(|finding| by_lint.entry(finding.lint.id).or_default().push(finding.level));
-    let count = |levels: &[Level]| LEVELS.map(|level| levels.iter().filter(|own| **own == level).count());
-    let mut counts: Vec<_> = by_lint.iter().map(|(lint, levels)| (count(levels), *lint)).collect();
+    findings.iter().for_each(|finding| {
+        by_lint
+            .entry(finding.lint.id)
+            .or_default()
+            .push(finding.level)
+    });
+    let count =
+        |levels: &[Level]| LEVELS.map(|level| levels.iter().filter(|own| **own == level).count());
+    let mut counts: Vec<_> = by_lint
+        .iter()
+        .map(|(lint, levels)| (count(levels), *lint))
+        .collect();
     counts.sort_unstable();
     let mut rows = vec![["deny", "warn", "note", "lint"].map(str::to_owned)];
-    rows.extend(
-        counts.iter().map(|([deny, warn, note], lint)| {
-            [deny.to_string(), warn.to_string(), note.to_string(), (*lint).to_owned()]
-        }),
-    );
+    rows.extend(counts.iter().map(|([deny, warn, note], lint)| {
+        [
+            deny.to_string(),
+            warn.to_string(),
+            note.to_string(),
+            (*lint).to_owned(),
+        ]
+    }));
     if !findings.is_empty() {
-        text.extend(table(&rows, &[0, 1, 2]).iter().map(|row| format!("  {row}\n")));
+        text.extend(
+            table(&rows, &[0, 1, 2])
+                .iter()
+                .map(|row| format!("  {row}\n")),
+        );
         text.push('\n');
     }
 }

@@ -35,11 +35,19 @@ impl<'a> RepositoryFiles<'a> {
     /// The files by their paths below `root`.
     #[must_use]
     pub fn of(workspace: &'a Workspace, root: &Path) -> RepositoryFiles<'a> {
-        let paths = workspace.files().iter().map(|file| match file.absolute.strip_prefix(root) {
-            Ok(path) => path.to_string_lossy().replace(std::path::MAIN_SEPARATOR, "/"),
-            Err(_) => file.path.clone(),
-        });
-        RepositoryFiles { workspace, paths: paths.collect() }
+        let paths = workspace
+            .files()
+            .iter()
+            .map(|file| match file.absolute.strip_prefix(root) {
+                Ok(path) => path
+                    .to_string_lossy()
+                    .replace(std::path::MAIN_SEPARATOR, "/"),
+                Err(_) => file.path.clone(),
+            });
+        RepositoryFiles {
+            workspace,
+            paths: paths.collect(),
+        }
     }
 }
 
@@ -87,7 +95,10 @@ fn nth_line(text: &str, line: u32) -> Option<Range<usize>> {
 /// The lines that a range touches, at most `n_lines_max` of them, with their numbers.
 pub(crate) fn excerpt_lines(text: &str, range: TextRange, n_lines_max: usize) -> Vec<(u32, &str)> {
     let first = range.start.line.max(1);
-    (first..=range.end.line.max(first)).zip(text.lines().skip(first as usize - 1)).take(n_lines_max).collect()
+    (first..=range.end.line.max(first))
+        .zip(text.lines().skip(first as usize - 1))
+        .take(n_lines_max)
+        .collect()
 }
 
 #[cfg(test)]
@@ -107,7 +118,11 @@ mod tests {
 
     #[test]
     fn a_range_over_lines_keeps_their_breaks() {
-        check("a.insert(\r\n  1,\r\n);\r\n", range(1, 3, 3, 2), "insert(\r\n  1,\r\n)");
+        check(
+            "a.insert(\r\n  1,\r\n);\r\n",
+            range(1, 3, 3, 2),
+            "insert(\r\n  1,\r\n)",
+        );
     }
 
     #[test]
@@ -125,7 +140,10 @@ mod tests {
     #[test]
     fn an_excerpt_is_the_touched_lines_and_no_more_than_allowed() {
         let text = "one\ntwo\nthree\nfour";
-        assert_eq!(excerpt_lines(text, range(2, 1, 4, 2), 2), [(2, "two"), (3, "three")]);
+        assert_eq!(
+            excerpt_lines(text, range(2, 1, 4, 2), 2),
+            [(2, "two"), (3, "three")]
+        );
         assert_eq!(excerpt_lines(text, range(4, 1, 7, 2), 9), [(4, "four")]);
     }
 }

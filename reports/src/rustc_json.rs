@@ -43,10 +43,17 @@ fn envelope(file: FileId, workspace: &Workspace) -> Value {
 fn diagnostic(finding: &Finding, workspace: &Workspace, style: HumanStyle) -> Value {
     let child = |level: &str, message: String, spans: Vec<Value>| json!({ "message": message, "code": null, "level": level, "spans": spans, "children": [], "rendered": null });
     let steps = (1..=N_STEPS_MAX).zip(&finding.steps).map(|(number, step)| {
-        child("note", format!("{number}. {}", short(&step.message)), vec![span(step.place.span, workspace)])
+        child(
+            "note",
+            format!("{number}. {}", short(&step.message)),
+            vec![span(step.place.span, workspace)],
+        )
     });
     let assumed = assumption(finding).map(|text| child("note", text, Vec::new()));
-    let help = finding.help.iter().map(|help| child("help", short(help), Vec::new()));
+    let help = finding
+        .help
+        .iter()
+        .map(|help| child("help", short(help), Vec::new()));
     let mut rendered = String::new();
     push_finding(&mut rendered, finding, workspace, style);
     json!({
@@ -62,13 +69,25 @@ fn diagnostic(finding: &Finding, workspace: &Workspace, style: HumanStyle) -> Va
 
 fn span(span: Span, workspace: &Workspace) -> Value {
     let (file, start, end) = (workspace.file(span.file), span.range.start, span.range.end);
-    let lines = excerpt_lines(file.text().trim_start_matches('\u{feff}'), span.range, usize::MAX).into_iter().map(
-        |(number, text)| {
-            let from = if number == start.line { start.column } else { 1 };
-            let to = if number == end.line { end.column as usize } else { text.chars().count() + 1 };
-            json!({ "text": text, "highlight_start": from, "highlight_end": to })
-        },
-    );
+    let lines = excerpt_lines(
+        file.text().trim_start_matches('\u{feff}'),
+        span.range,
+        usize::MAX,
+    )
+    .into_iter()
+    .map(|(number, text)| {
+        let from = if number == start.line {
+            start.column
+        } else {
+            1
+        };
+        let to = if number == end.line {
+            end.column as usize
+        } else {
+            text.chars().count() + 1
+        };
+        json!({ "text": text, "highlight_start": from, "highlight_end": to })
+    });
     let bytes = file.bytes(span.range);
     json!({
         "file_name": workspace.path(span.file),

@@ -1,8 +1,8 @@
 //! Hand-made results of models, for the tests of the renderers.
 
 use interlock_model_runner::{
-    Bound, BoundDone, Description, EmptyBinary, Failure, FailureStep, MadeAt, ModelCommand, ModelId, ModelKind,
-    ModelReport, ModelRun, SearchPlan, Shard, Twin, Verdict,
+    Bound, BoundDone, Description, EmptyBinary, Failure, FailureStep, MadeAt, ModelCommand,
+    ModelId, ModelKind, ModelReport, ModelRun, SearchPlan, Shard, Twin, Verdict,
 };
 
 fn text(text: &str) -> String {
@@ -10,11 +10,20 @@ fn text(text: &str) -> String {
 }
 
 fn id(path: &str) -> ModelId {
-    ModelId { package: text("mycrate"), suite: text("model-shuttle"), binary: text("models"), path: text(path) }
+    ModelId {
+        package: text("mycrate"),
+        suite: text("model-shuttle"),
+        binary: text("models"),
+        path: text(path),
+    }
 }
 
 fn twin() -> Twin {
-    Twin { bug: text("M-02"), symptom: text("unmonitored"), found_within: Some(1) }
+    Twin {
+        bug: text("M-02"),
+        symptom: text("unmonitored"),
+        found_within: Some(1),
+    }
 }
 
 fn description(name: &str, search: SearchPlan) -> Description {
@@ -49,11 +58,18 @@ fn hand_off() -> ModelRun {
     let mut run = run(
         "hand_off",
         SearchPlan::Bounded { preemptions: 3 },
-        Verdict::CompleteUpTo { bound: Bound::Preemptions(3), passed_over: None },
+        Verdict::CompleteUpTo {
+            bound: Bound::Preemptions(3),
+            passed_over: None,
+        },
         294,
     );
     let bounds = [(0, 1), (1, 7), (2, 64), (3, 222)];
-    let done = |(n, executions)| BoundDone { bound: Bound::Preemptions(n), executions, is_bounded: true };
+    let done = |(n, executions)| BoundDone {
+        bound: Bound::Preemptions(n),
+        executions,
+        is_bounded: true,
+    };
     run.bounds = bounds.map(done).to_vec();
     if let Some(description) = &mut run.description {
         description.twins = vec![twin()];
@@ -62,9 +78,24 @@ fn hand_off() -> ModelRun {
     run
 }
 
-fn step(step: u64, task: &str, line: u32, what: &str, object: &str, held_by: Option<&str>) -> FailureStep {
-    let (task, file, what, object) = (text(task), Some(text("src/slot.rs")), text(what), text(object));
-    let made = (what == "STUCK lock").then(|| MadeAt { file: text("src/slot.rs"), line: 12 });
+fn step(
+    step: u64,
+    task: &str,
+    line: u32,
+    what: &str,
+    object: &str,
+    held_by: Option<&str>,
+) -> FailureStep {
+    let (task, file, what, object) = (
+        text(task),
+        Some(text("src/slot.rs")),
+        text(what),
+        text(object),
+    );
+    let made = (what == "STUCK lock").then(|| MadeAt {
+        file: text("src/slot.rs"),
+        line: 12,
+    });
     FailureStep {
         made,
         step,
@@ -88,7 +119,14 @@ fn failure(message: &str) -> Failure {
         token: text("b1.AQEC"),
         steps: vec![
             step(1, "starter", 43, "takes", "mutex `slot`", None),
-            step(2, "stopper", 61, "STUCK lock", "mutex `slot`", Some("starter since src/slot.rs:43")),
+            step(
+                2,
+                "stopper",
+                61,
+                "STUCK lock",
+                "mutex `slot`",
+                Some("starter since src/slot.rs:43"),
+            ),
         ],
         classes: vec![text("mycrate::Slot::state")],
         steps_total: 2,
@@ -109,12 +147,20 @@ fn caught() -> ModelRun {
 
 fn failed() -> ModelRun {
     let search = SearchPlan::Portfolio { schedules: 5000 };
-    ModelRun { failure: Some(failure("deadlock | of <2> tasks")), ..run("sweep", search, Verdict::Failed, 15) }
+    ModelRun {
+        failure: Some(failure("deadlock | of <2> tasks")),
+        ..run("sweep", search, Verdict::Failed, 15)
+    }
 }
 
 fn hung() -> ModelRun {
     let cause = text("it said nothing for 30s; it waits: it took no processor time");
-    run("wait_for_ever", SearchPlan::Loom { preemptions: None }, Verdict::Hung(cause), 40)
+    run(
+        "wait_for_ever",
+        SearchPlan::Loom { preemptions: None },
+        Verdict::Hung(cause),
+        40,
+    )
 }
 
 fn own_test() -> ModelRun {

@@ -13,8 +13,13 @@ use crate::place::Files;
 use crate::story::{assumption, short};
 use crate::visible::{json_text, visible_line};
 
-const SCHEMA: &str = "https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os/schemas/sarif-schema-2.1.0.json";
-const NOT_IN_PATHS: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'.').remove(b'-').remove(b'_');
+const SCHEMA: &str =
+    "https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os/schemas/sarif-schema-2.1.0.json";
+const NOT_IN_PATHS: &AsciiSet = &NON_ALPHANUMERIC
+    .remove(b'/')
+    .remove(b'.')
+    .remove(b'-')
+    .remove(b'_');
 
 /// GitHub refuses a run with more results.
 const N_RESULTS_MAX: usize = 25_000;
@@ -28,9 +33,15 @@ pub fn sarif(report: &Report, heading: Heading<'_>, files: &dyn Files) -> String
     findings.sort_by_key(|finding| Reverse(finding.level));
     let mut notes = coverage_lines(&report.coverage);
     if findings.len() > N_RESULTS_MAX {
-        notes.push(format!("{} findings of the lowest levels are left out", findings.split_off(N_RESULTS_MAX).len()));
+        notes.push(format!(
+            "{} findings of the lowest levels are left out",
+            findings.split_off(N_RESULTS_MAX).len()
+        ));
     }
-    let notes: Value = notes.iter().map(|note| json!({ "level": "note", "message": message(note) })).collect();
+    let notes: Value = notes
+        .iter()
+        .map(|note| json!({ "level": "note", "message": message(note) }))
+        .collect();
     let rules: Value = lints().map(rule).collect();
     let run = json!({
         "tool": { "driver": { "name": "cargo-interlock", "semanticVersion": heading.version, "rules": rules } },
@@ -38,12 +49,24 @@ pub fn sarif(report: &Report, heading: Heading<'_>, files: &dyn Files) -> String
         "invocations": [{ "executionSuccessful": report.coverage.n_bodies > 0, "toolExecutionNotifications": notes }],
         "results": findings.iter().map(|finding| result(finding, files)).collect::<Value>(),
     });
-    json_text(&format!("{:#}", json!({ "$schema": SCHEMA, "version": "2.1.0", "runs": [run] })))
+    json_text(&format!(
+        "{:#}",
+        json!({ "$schema": SCHEMA, "version": "2.1.0", "runs": [run] })
+    ))
 }
 
 fn rule(lint: &Lint) -> Value {
-    let docs = lint.docs.iter().map(|line| line.strip_prefix(' ').unwrap_or(line)).collect::<Vec<_>>().join("\n");
-    let prose = lint.docs.iter().map(|line| line.trim()).skip_while(|line| line.is_empty() || line.starts_with('#'));
+    let docs = lint
+        .docs
+        .iter()
+        .map(|line| line.strip_prefix(' ').unwrap_or(line))
+        .collect::<Vec<_>>()
+        .join("\n");
+    let prose = lint
+        .docs
+        .iter()
+        .map(|line| line.trim())
+        .skip_while(|line| line.is_empty() || line.starts_with('#'));
     let first: Vec<&str> = prose.take_while(|line| !line.is_empty()).collect();
     json!({
         "id": lint.id,
@@ -56,8 +79,15 @@ fn rule(lint: &Lint) -> Value {
 }
 
 fn result(finding: &Finding, files: &dyn Files) -> Value {
-    let help = finding.help.iter().map(|help| format!("help: {}", short(help)));
-    let sentences: Vec<String> = [short(&finding.message)].into_iter().chain(assumption(finding)).chain(help).collect();
+    let help = finding
+        .help
+        .iter()
+        .map(|help| format!("help: {}", short(help)));
+    let sentences: Vec<String> = [short(&finding.message)]
+        .into_iter()
+        .chain(assumption(finding))
+        .chain(help)
+        .collect();
     let step = |step: &Step| json!({ "physicalLocation": location(step.place.span, files), "message": message(&short(&step.message)) });
     let numbered = |(id, own): (usize, &Step)| {
         let mut related = step(own);
@@ -74,10 +104,19 @@ fn result(finding: &Finding, files: &dyn Files) -> Value {
         "properties": { "certainty": finding.certainty.word(), "locks": finding.locks },
     });
     let flow = |steps: &Vec<&Step>| {
-        let locations: Value = steps.iter().take(N_LOCATIONS_MAX).map(|own| json!({ "location": step(own) })).collect();
+        let locations: Value = steps
+            .iter()
+            .take(N_LOCATIONS_MAX)
+            .map(|own| json!({ "location": step(own) }))
+            .collect();
         json!({ "message": message(&format!("`{}`", steps[0].place.item)), "locations": locations })
     };
-    let threads: Vec<Value> = finding.threads().iter().take(N_LOCATIONS_MAX).map(flow).collect();
+    let threads: Vec<Value> = finding
+        .threads()
+        .iter()
+        .take(N_LOCATIONS_MAX)
+        .map(flow)
+        .collect();
     if !threads.is_empty() {
         result["codeFlows"] = json!([{ "threadFlows": threads }]);
     }

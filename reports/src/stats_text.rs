@@ -7,7 +7,8 @@ use crate::place::{Files, located};
 /// The shares of what was resolved, then the causes of what was not: most frequent first, with the first few places.
 #[must_use]
 pub fn stats(coverage: &Coverage, files: &dyn Files) -> String {
-    let receivers = coverage.n_receivers_lock + coverage.n_receivers_other + coverage.n_receivers_unknown;
+    let receivers =
+        coverage.n_receivers_lock + coverage.n_receivers_other + coverage.n_receivers_unknown;
     let calls = coverage.n_calls_resolved + coverage.n_calls_unknown;
     let mut text = format!(
         "lock-like receivers: {} locks, {} others, {} unknown ({} known)\n",
@@ -16,14 +17,24 @@ pub fn stats(coverage: &Coverage, files: &dyn Files) -> String {
         coverage.n_receivers_unknown,
         percent(receivers - coverage.n_receivers_unknown, receivers),
     );
-    push_causes(&mut text, "why these receivers are unknown", &coverage.unknown_receivers, files);
+    push_causes(
+        &mut text,
+        "why these receivers are unknown",
+        &coverage.unknown_receivers,
+        files,
+    );
     text.push_str(&format!(
         "calls: {} resolved, {} unknown ({} resolved)\n",
         coverage.n_calls_resolved,
         coverage.n_calls_unknown,
         percent(coverage.n_calls_resolved, calls),
     ));
-    push_causes(&mut text, "why the targets of these calls are unknown", &coverage.unknown_calls, files);
+    push_causes(
+        &mut text,
+        "why the targets of these calls are unknown",
+        &coverage.unknown_calls,
+        files,
+    );
     text
 }
 
@@ -33,19 +44,36 @@ fn push_causes(text: &mut String, title: &str, causes: &[Cause], files: &dyn Fil
     }
     text.push_str(&format!("{title}, most frequent first:\n"));
     for known in causes {
-        text.push_str(&format!("{:>8} {} ({})\n", known.count, known.cause, examples(known, files)));
+        text.push_str(&format!(
+            "{:>8} {} ({})\n",
+            known.count,
+            known.cause,
+            examples(known, files)
+        ));
     }
 }
 
 fn examples(known: &Cause, files: &dyn Files) -> String {
-    let places: Vec<String> = known.examples.iter().map(|span: &Span| located(*span, files)).collect();
-    let more = if known.count > places.len() { ", .." } else { "" };
+    let places: Vec<String> = known
+        .examples
+        .iter()
+        .map(|span: &Span| located(*span, files))
+        .collect();
+    let more = if known.count > places.len() {
+        ", .."
+    } else {
+        ""
+    };
     format!("{}{more}", places.join(", "))
 }
 
 fn percent(part: usize, whole: usize) -> String {
     // Nothing to resolve is resolved.
-    let share = if whole == 0 { 100.0 } else { 100.0 * part as f64 / whole as f64 };
+    let share = if whole == 0 {
+        100.0
+    } else {
+        100.0 * part as f64 / whole as f64
+    };
     format!("{share:.1} %")
 }
 

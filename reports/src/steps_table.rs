@@ -29,19 +29,27 @@ fn push_finding(text: &mut String, finding: &Finding, files: &dyn Files, style: 
     let mut rows = vec![["step", "who", "where", "what", "held by"].map(str::to_owned)];
     for part in parts(finding) {
         match part {
-            Part::Steps(steps) => {
-                rows.extend(steps.iter().map(|(position, step)| row(*position, step, finding, files)))
-            }
-            Part::Omitted(steps) => {
-                rows.push(["..".to_owned(), String::new(), String::new(), left_out(&steps), String::new()])
-            }
+            Part::Steps(steps) => rows.extend(
+                steps
+                    .iter()
+                    .map(|(position, step)| row(*position, step, finding, files)),
+            ),
+            Part::Omitted(steps) => rows.push([
+                "..".to_owned(),
+                String::new(),
+                String::new(),
+                left_out(&steps),
+                String::new(),
+            ]),
         }
     }
     if rows.iter().skip(1).all(|row| row[4].is_empty()) {
         rows[0][4].clear();
     }
     if rows.len() > 1 {
-        table(&rows, &[0]).iter().for_each(|line| text.push_str(&format!("  {line}\n")));
+        table(&rows, &[0])
+            .iter()
+            .for_each(|line| text.push_str(&format!("  {line}\n")));
         text.push('\n');
     }
     if let Some(further) = further(finding, files) {
@@ -57,9 +65,19 @@ fn row(position: usize, step: &Step, finding: &Finding, files: &dyn Files) -> [S
     let path = files.path(step.place.span.file);
     // The headline has the folder of the primary place.
     let is_told = step.place.span.file == finding.primary.span.file;
-    let file = if is_told { path.rsplit('/').next().unwrap_or(path) } else { path };
+    let file = if is_told {
+        path.rsplit('/').next().unwrap_or(path)
+    } else {
+        path
+    };
     let place = format!("{file}:{}", step.place.span.range.start.line);
-    [position.to_string(), function(step).to_owned(), place, short(&step.message), holder(step, finding)]
+    [
+        position.to_string(),
+        function(step).to_owned(),
+        place,
+        short(&step.message),
+        holder(step, finding),
+    ]
 }
 
 /// The name of the function, without its path: the place stands beside it.
@@ -70,10 +88,17 @@ fn function(step: &Step) -> &str {
 
 /// Who holds the lock that a step waits for, and in which step.
 fn holder(step: &Step, finding: &Finding) -> String {
-    let wanted = step.message.split_once(WAITS_FOR).and_then(|(_, rest)| rest.split('`').nth(1));
-    let holds = |other: &Step| wanted.is_some_and(|wanted| other.message.starts_with(&format!("holds `{wanted}`")));
+    let wanted = step
+        .message
+        .split_once(WAITS_FOR)
+        .and_then(|(_, rest)| rest.split('`').nth(1));
+    let holds = |other: &Step| {
+        wanted.is_some_and(|wanted| other.message.starts_with(&format!("holds `{wanted}`")))
+    };
     let found = (1..).zip(finding.story().0).find(|(_, other)| holds(other));
-    found.map_or_else(String::new, |(position, other)| format!("{}, step {position}", function(other)))
+    found.map_or_else(String::new, |(position, other)| {
+        format!("{}, step {position}", function(other))
+    })
 }
 
 #[cfg(test)]
@@ -88,7 +113,14 @@ mod tests {
         steps[0].message = "holds `a::Node::raft` ..".to_owned();
         steps[2].message = ".. and waits here for `a::Node::raft`".to_owned();
         sample::check_document(
-            &steps_table(&report, &Sample, HumanStyle { color: false, width: 100 }),
+            &steps_table(
+                &report,
+                &Sample,
+                HumanStyle {
+                    color: false,
+                    width: 100,
+                },
+            ),
             include_str!("expected/steps.txt"),
         );
     }

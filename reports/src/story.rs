@@ -40,7 +40,9 @@ pub(crate) fn parts(finding: &Finding) -> Vec<Part<'_>> {
         }
         last = position;
         match parts.last_mut() {
-            Some(Part::Steps(before)) if is_neighbour(before[0].1, step) => before.push((position, step)),
+            Some(Part::Steps(before)) if is_neighbour(before[0].1, step) => {
+                before.push((position, step))
+            }
             _ => parts.push(Part::Steps(vec![(position, step)])),
         }
     }
@@ -68,13 +70,21 @@ fn is_neighbour(left: &Step, right: &Step) -> bool {
 /// Text for people: of paths in code spans the last two names, since the place stands beside them.
 pub(crate) fn short(text: &str) -> String {
     let pieces = text.split('`').enumerate();
-    let short = pieces.map(|(at, piece)| if at % 2 == 1 { short_path(piece) } else { piece });
+    let short = pieces.map(|(at, piece)| {
+        if at % 2 == 1 {
+            short_path(piece)
+        } else {
+            piece
+        }
+    });
     visible_line(&short.collect::<Vec<_>>().join("`"))
 }
 
 /// The last two names of a path; anything else as it is.
 pub(crate) fn short_path(path: &str) -> &str {
-    let is_path = path.chars().all(|char| char.is_alphanumeric() || "_:#[]()".contains(char));
+    let is_path = path
+        .chars()
+        .all(|char| char.is_alphanumeric() || "_:#[]()".contains(char));
     let cut = path.rmatch_indices("::").nth(1).filter(|_| is_path);
     cut.map_or(path, |(at, colons)| &path[at + colons.len()..])
 }
@@ -85,12 +95,18 @@ pub(crate) fn further(finding: &Finding, files: &dyn Files) -> Option<String> {
     let mut lines: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for step in further.iter().take(N_FURTHER_MAX) {
         let span = step.place.span;
-        let (known, line) = (lines.entry(files.path(span.file)).or_default(), span.range.start.line.to_string());
+        let (known, line) = (
+            lines.entry(files.path(span.file)).or_default(),
+            span.range.start.line.to_string(),
+        );
         if !known.contains(&line) {
             known.push(line);
         }
     }
-    let named: Vec<String> = lines.iter().map(|(path, lines)| format!("{path}:{}", lines.join(", "))).collect();
+    let named: Vec<String> = lines
+        .iter()
+        .map(|(path, lines)| format!("{path}:{}", lines.join(", ")))
+        .collect();
     let more = match further.len().saturating_sub(N_FURTHER_MAX) {
         0 => String::new(),
         1 => " and one more place".to_owned(),
@@ -103,20 +119,29 @@ pub(crate) fn further(finding: &Finding, files: &dyn Files) -> Option<String> {
 pub(crate) fn plain_story(finding: &Finding, files: &dyn Files) -> String {
     let mut lines = vec![short(&finding.message)];
     let steps: Vec<Numbered<'_>> = (1..).zip(finding.story().0).collect();
-    lines.extend(
-        shown(&steps)
-            .iter()
-            .map(|(number, step)| format!("{number}. {}: {}", located(step.place.span, files), short(&step.message))),
-    );
+    lines.extend(shown(&steps).iter().map(|(number, step)| {
+        format!(
+            "{number}. {}: {}",
+            located(step.place.span, files),
+            short(&step.message)
+        )
+    }));
     lines.extend(further(finding, files).map(|further| format!("also: {further}")));
     lines.extend(assumption(finding));
-    lines.extend(finding.help.iter().map(|help| format!("help: {}", short(help))));
+    lines.extend(
+        finding
+            .help
+            .iter()
+            .map(|help| format!("help: {}", short(help))),
+    );
     lines.join("\n")
 }
 
 /// The sentence on what an assumed finding rests on.
 pub(crate) fn assumption(finding: &Finding) -> Option<String> {
-    let Certainty::Assumed(what) = &finding.certainty else { return None };
+    let Certainty::Assumed(what) = &finding.certainty else {
+        return None;
+    };
     Some(format!("assumed: {}", short(what)))
 }
 
@@ -128,7 +153,10 @@ mod tests {
     /// The first finding of the sample with so many steps of that text after its own.
     fn with(n_steps: usize, message: &str) -> Finding {
         let mut finding = sample::report().findings.remove(0);
-        let more = Step { message: message.to_owned(), ..finding.steps[2].clone() };
+        let more = Step {
+            message: message.to_owned(),
+            ..finding.steps[2].clone()
+        };
         finding.steps.extend(vec![more; n_steps]);
         finding
     }
@@ -141,7 +169,11 @@ mod tests {
             Part::Steps(_) => None,
         });
         assert_eq!(omitted.collect::<Vec<_>>(), [7..=20]);
-        assert!(!parts(&with(6, "calls `f`")).iter().any(|part| matches!(part, Part::Omitted(_))));
+        assert!(
+            !parts(&with(6, "calls `f`"))
+                .iter()
+                .any(|part| matches!(part, Part::Omitted(_)))
+        );
     }
 
     #[test]
@@ -155,7 +187,13 @@ mod tests {
 
     #[test]
     fn paths_are_short_and_other_code_is_not() {
-        assert_eq!(short("`a::b::C::d` waits for `x::Y` in a::b::c"), "`C::d` waits for `x::Y` in a::b::c");
-        assert_eq!(short("`a::b::C::d[]`, `Vec<a::b::C>`"), "`C::d[]`, `Vec<a::b::C>`");
+        assert_eq!(
+            short("`a::b::C::d` waits for `x::Y` in a::b::c"),
+            "`C::d` waits for `x::Y` in a::b::c"
+        );
+        assert_eq!(
+            short("`a::b::C::d[]`, `Vec<a::b::C>`"),
+            "`C::d[]`, `Vec<a::b::C>`"
+        );
     }
 }

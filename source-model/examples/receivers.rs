@@ -9,7 +9,11 @@
 //!
 //! `--all-features` and `--cfg NAME` after the manifest turn on what the labelled code asks for, as for `check`.
 
-#![expect(clippy::print_stdout, clippy::print_stderr, reason = "a tool of development that prints its answer")]
+#![expect(
+    clippy::print_stdout,
+    clippy::print_stderr,
+    reason = "a tool of development that prints its answer"
+)]
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -44,7 +48,10 @@ fn main() -> ExitCode {
 
 /// What to load, and the file of labels.
 fn options(mut args: impl Iterator<Item = String>) -> Option<(LoadOptions, Option<String>)> {
-    let mut options = LoadOptions { manifest_path: Some(PathBuf::from(args.next()?)), ..LoadOptions::default() };
+    let mut options = LoadOptions {
+        manifest_path: Some(PathBuf::from(args.next()?)),
+        ..LoadOptions::default()
+    };
     let mut labels = None;
     while let Some(arg) = args.next() {
         match arg.as_str() {
@@ -61,11 +68,20 @@ fn list(workspace: &Workspace) {
     for receiver in &workspace.coverage().receivers {
         let start = receiver.span.range.start;
         let file = &workspace.file(receiver.span.file).path;
-        println!("{file}\t{}\t{}\t{}\t{}", start.line, start.column, receiver.method, shown(receiver));
+        println!(
+            "{file}\t{}\t{}\t{}\t{}",
+            start.line,
+            start.column,
+            receiver.method,
+            shown(receiver)
+        );
     }
     let coverage = workspace.coverage();
     let (lock, other) = (coverage.n_receivers_lock, coverage.n_receivers_other);
-    eprintln!("{lock} locks, {other} others, {} unknown", coverage.n_receivers_unknown);
+    eprintln!(
+        "{lock} locks, {other} others, {} unknown",
+        coverage.n_receivers_unknown
+    );
 }
 
 fn shown(receiver: &Receiver) -> String {
@@ -91,7 +107,12 @@ fn label(text: &str) -> Option<Label<'_>> {
         [file, line, method, class, ..] => (*file, *line, Some(*method), *class),
         _ => return None,
     };
-    Some(Label { file, line: line.parse().ok()?, method, class })
+    Some(Label {
+        file,
+        line: line.parse().ok()?,
+        method,
+        class,
+    })
 }
 
 /// Prints how the labels fare. A site is right when one call at its line has the labelled class.
@@ -99,10 +120,16 @@ fn compare(workspace: &Workspace, text: &str) -> ExitCode {
     let mut found: BTreeMap<(&str, u32), Vec<&Receiver>> = BTreeMap::new();
     for receiver in &workspace.coverage().receivers {
         let file = workspace.file(receiver.span.file).path.as_str();
-        found.entry((file, receiver.span.range.start.line)).or_default().push(receiver);
+        found
+            .entry((file, receiver.span.range.start.line))
+            .or_default()
+            .push(receiver);
     }
     let (mut n_right, mut n_wrong, mut n_missing) = (0_usize, 0_usize, 0_usize);
-    for written in text.lines().filter(|line| !line.trim_start().starts_with('#') && !line.trim().is_empty()) {
+    for written in text
+        .lines()
+        .filter(|line| !line.trim_start().starts_with('#') && !line.trim().is_empty())
+    {
         let Some(label) = label(written) else {
             eprintln!("not a label: {written}");
             return ExitCode::from(2);
@@ -129,11 +156,17 @@ fn compare(workspace: &Workspace, text: &str) -> ExitCode {
     let n_all = n_right + n_wrong + n_missing;
     let share = 100.0 * n_right as f64 / n_all.max(1) as f64;
     println!("{n_right} right, {n_wrong} wrong, {n_missing} missing of {n_all}: {share:.1} %");
-    if n_right == n_all { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+    if n_right == n_all {
+        ExitCode::SUCCESS
+    } else {
+        ExitCode::FAILURE
+    }
 }
 
 /// Whether a class is the labelled one; a label may leave out leading segments, and the type behind `other`.
 fn agrees(class: &str, label: &str) -> bool {
-    let is_end = class.strip_suffix(label).is_some_and(|head| head.is_empty() || head.ends_with("::"));
+    let is_end = class
+        .strip_suffix(label)
+        .is_some_and(|head| head.is_empty() || head.ends_with("::"));
     is_end || (class.starts_with("other: ") && (label == "other" || label.starts_with("other:")))
 }

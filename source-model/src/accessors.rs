@@ -18,8 +18,16 @@ const MAX_DEPTH: u32 = 5;
 
 /// The place of a call's result: what the body returns, or else "the result of that function". `chosen` is what the caller
 /// has bound the function's type parameters to.
-pub(crate) fn result_place(index: &Index, function: FnId, values: &[Value], chosen: &Chosen<'_>) -> Place {
-    let args: Vec<(Ty, Place)> = values.iter().map(|value| (value.ty.clone(), value.place.clone())).collect();
+pub(crate) fn result_place(
+    index: &Index,
+    function: FnId,
+    values: &[Value],
+    chosen: &Chosen<'_>,
+) -> Place {
+    let args: Vec<(Ty, Place)> = values
+        .iter()
+        .map(|value| (value.ty.clone(), value.place.clone()))
+        .collect();
     if let Some((_, place)) = through(index, function, &args, 0) {
         return place;
     }
@@ -27,9 +35,20 @@ pub(crate) fn result_place(index: &Index, function: FnId, values: &[Value], chos
     if let ([(_, own)], true) = (args.as_slice(), shares_by_clone(index, data)) {
         return own.clone();
     }
-    let Some(types) = chosen.of_result(index, data) else { return Place::default() };
-    let name = |name: Name| if types.is_empty() { name } else { format!("{name}{types}").into() };
-    let path = args.first().filter(|_| data.def.self_param.is_some()).and_then(|(_, place)| place.path.clone());
+    let Some(types) = chosen.of_result(index, data) else {
+        return Place::default();
+    };
+    let name = |name: Name| {
+        if types.is_empty() {
+            name
+        } else {
+            format!("{name}{types}").into()
+        }
+    };
+    let path = args
+        .first()
+        .filter(|_| data.def.self_param.is_some())
+        .and_then(|(_, place)| place.path.clone());
     let path = path.map(|mut path| {
         path.projections.push(if is_getter(data) {
             Projection::Getter(name(data.name))
@@ -38,21 +57,36 @@ pub(crate) fn result_place(index: &Index, function: FnId, values: &[Value], chos
         });
         path
     });
-    Place { path, class: Some(LockClass::Accessor(name(data.path))) }
+    Place {
+        path,
+        class: Some(LockClass::Accessor(name(data.path))),
+    }
 }
 
 /// The place that a value leads to once it is dereferenced down to a type: `Deref` impls of the workspace say which of
 /// their fields that is.
-pub(crate) fn dereferenced(index: &Index, from: &Ty, place: Place, depth: u32, is_it: impl Fn(&Ty) -> bool) -> Place {
+pub(crate) fn dereferenced(
+    index: &Index,
+    from: &Ty,
+    place: Place,
+    depth: u32,
+    is_it: impl Fn(&Ty) -> bool,
+) -> Place {
     let steps: Vec<Ty> = index.derefs(from).collect();
-    let Some(target) = steps.iter().position(is_it) else { return place };
-    steps[..target].iter().fold(place, |place, at| match index.deref_function(at) {
-        Some(function) => match through(index, function, &[(at.clone(), place.clone())], depth + 1) {
-            Some((_, inner)) => inner,
+    let Some(target) = steps.iter().position(is_it) else {
+        return place;
+    };
+    steps[..target]
+        .iter()
+        .fold(place, |place, at| match index.deref_function(at) {
+            Some(function) => {
+                match through(index, function, &[(at.clone(), place.clone())], depth + 1) {
+                    Some((_, inner)) => inner,
+                    None => place,
+                }
+            }
             None => place,
-        },
-        None => place,
-    })
+        })
 }
 
 fn through(index: &Index, function: FnId, args: &[(Ty, Place)], depth: u32) -> Option<(Ty, Place)> {
@@ -62,14 +96,32 @@ fn through(index: &Index, function: FnId, args: &[(Ty, Place)], depth: u32) -> O
         return None;
     }
     let body = def.body.as_ref()?;
-    let element = body.shown().and_then(|block| Some((looked_up(&block)?, block.scope)));
+    let element = body
+        .shown()
+        .and_then(|block| Some((looked_up(&block)?, block.scope)));
     let (tail, scope) = element.or_else(|| body.value_and_scope())?;
-    let module = scope.and_then(|scope| index.block_scope(data.module, scope)).unwrap_or(data.module);
-    evaluate(index, &tail, &Scope { module, def, args, bound: &[], depth })
+    let module = scope
+        .and_then(|scope| index.block_scope(data.module, scope))
+        .unwrap_or(data.module);
+    evaluate(
+        index,
+        &tail,
+        &Scope {
+            module,
+            def,
+            args,
+            bound: &[],
+            depth,
+        },
+    )
 }
 
 fn only_tail(block: &Block) -> Option<&Expr> {
-    if block.stmts.is_empty() { block.tail.as_deref() } else { None }
+    if block.stmts.is_empty() {
+        block.tail.as_deref()
+    } else {
+        None
+    }
 }
 
 pub(crate) struct Scope<'a> {
@@ -95,46 +147,70 @@ impl Scope<'_> {
         if name == "self" {
             return self.args.first().filter(|_| offset == 1).cloned();
         }
-        let at = self
-            .def
-            .params
-            .iter()
-            .position(|param| matches!(&param.pat, Pat::Bind { name: own, .. } if own == name))?;
+        let at =
+            self.def.params.iter().position(
+                |param| matches!(&param.pat, Pat::Bind { name: own, .. } if own == name),
+            )?;
         self.args.get(at + offset).cloned()
     }
 }
 
 /// The place of the lock whose guard a function returns: `fn shelf(&self) -> MutexGuard<T> { self.shelf.lock() }`.
-pub(crate) fn acquired(index: &Index, function: FnId, args: &[(Ty, Place)], depth: u32) -> Option<Place> {
+pub(crate) fn acquired(
+    index: &Index,
+    function: FnId,
+    args: &[(Ty, Place)],
+    depth: u32,
+) -> Option<Place> {
     let data = index.fn_data(function);
     let def = &data.def;
     if depth > MAX_DEPTH {
         return None;
     }
     let (tail, scope) = def.body.as_ref()?.value_and_scope()?;
-    let module = scope.and_then(|scope| index.block_scope(data.module, scope)).unwrap_or(data.module);
-    acquired_by(index, &tail, &Scope { module, def, args, bound: &[], depth })
+    let module = scope
+        .and_then(|scope| index.block_scope(data.module, scope))
+        .unwrap_or(data.module);
+    acquired_by(
+        index,
+        &tail,
+        &Scope {
+            module,
+            def,
+            args,
+            bound: &[],
+            depth,
+        },
+    )
 }
 
 pub(crate) fn acquired_by(index: &Index, expr: &Expr, scope: &Scope<'_>) -> Option<Place> {
     match &expr.kind {
         ExprKind::Await(base) | ExprKind::Try(base) => acquired_by(index, base, scope),
-        ExprKind::Match { scrutinee, arms } => {
-            acquired_by(index, scrutinee, scope).or_else(|| acquired_in_arms(index, scrutinee, arms, scope))
-        }
+        ExprKind::Match { scrutinee, arms } => acquired_by(index, scrutinee, scope)
+            .or_else(|| acquired_in_arms(index, scrutinee, arms, scope)),
         ExprKind::Block { block, label: None } => acquired_by(index, only_tail(block)?, scope),
         // A guard of the project's own around the library's.
         ExprKind::Call { args, .. } => args.iter().find_map(|arg| acquired_by(index, arg, scope)),
-        ExprKind::Struct { fields, .. } => fields.iter().find_map(|(_, value)| acquired_by(index, value, scope)),
-        ExprKind::MethodCall { receiver, method, .. } => match evaluate(index, receiver, scope) {
+        ExprKind::Struct { fields, .. } => fields
+            .iter()
+            .find_map(|(_, value)| acquired_by(index, value, scope)),
+        ExprKind::MethodCall {
+            receiver, method, ..
+        } => match evaluate(index, receiver, scope) {
             Some((ty, place)) => {
                 let found = index.method(&ty, method)?;
                 let place = dereferenced(index, &ty, place, scope.depth, |at| *at == found.self_ty);
                 let model = &index.fn_data(found.function).model;
                 match model.acquire {
                     Some(_) => Some(place),
-                    None => acquired(index, found.function, &[(found.self_ty, place)], scope.depth + 1)
-                        .or_else(|| acquired_by(index, receiver, scope)),
+                    None => acquired(
+                        index,
+                        found.function,
+                        &[(found.self_ty, place)],
+                        scope.depth + 1,
+                    )
+                    .or_else(|| acquired_by(index, receiver, scope)),
                 }
             }
             None => acquired_by(index, receiver, scope),
@@ -160,11 +236,22 @@ pub(crate) fn evaluate(index: &Index, expr: &Expr, scope: &Scope<'_>) -> Option<
         }
         ExprKind::Await(base) => {
             let (ty, place) = evaluate(index, base, scope)?;
-            Some((if let Ty::Future(future) = &ty { future.output.clone() } else { ty }, place))
+            Some((
+                if let Ty::Future(future) = &ty {
+                    future.output.clone()
+                } else {
+                    ty
+                },
+                place,
+            ))
         }
-        ExprKind::Try(base) => evaluate(index, base, scope).map(|(ty, place)| (ty.peeled().arg(0), place)),
+        ExprKind::Try(base) => {
+            evaluate(index, base, scope).map(|(ty, place)| (ty.peeled().arg(0), place))
+        }
         ExprKind::Call { callee, args } => {
-            let (ExprKind::Path(path), [only]) = (&callee.kind, args.as_slice()) else { return None };
+            let (ExprKind::Path(path), [only]) = (&callee.kind, args.as_slice()) else {
+                return None;
+            };
             let wrapper = match path.segments.last()?.name.as_str() {
                 // `Arc::clone(&self.x)`.
                 "clone" => return evaluate(index, only, scope),
@@ -174,10 +261,22 @@ pub(crate) fn evaluate(index: &Index, expr: &Expr, scope: &Scope<'_>) -> Option<
             };
             evaluate(index, only, scope).map(|(ty, place)| (Ty::Adt(wrapper, [ty].into()), place))
         }
-        ExprKind::MethodCall { receiver, method, args, .. } => {
+        ExprKind::MethodCall {
+            receiver,
+            method,
+            args,
+            ..
+        } => {
             let (ty, place) = evaluate(index, receiver, scope)?;
-            if let [Expr { kind: ExprKind::Closure(def), .. }] = args.as_slice()
-                && index.method(&ty, method).is_some_and(|found| index.fn_data(found.function).model.yields)
+            if let [
+                Expr {
+                    kind: ExprKind::Closure(def),
+                    ..
+                },
+            ] = args.as_slice()
+                && index
+                    .method(&ty, method)
+                    .is_some_and(|found| index.fn_data(found.function).model.yields)
             {
                 return yielded(index, def, (ty.peeled().arg(0), place), scope);
             }
@@ -188,8 +287,23 @@ pub(crate) fn evaluate(index: &Index, expr: &Expr, scope: &Scope<'_>) -> Option<
 }
 
 /// The place that a closure yields for a value.
-fn yielded(index: &Index, def: &ClosureDef, (ty, place): (Ty, Place), scope: &Scope<'_>) -> Option<(Ty, Place)> {
-    let [Param { pat: Pat::Bind { name, sub: None, .. }, .. }] = def.params.as_slice() else { return None };
+fn yielded(
+    index: &Index,
+    def: &ClosureDef,
+    (ty, place): (Ty, Place),
+    scope: &Scope<'_>,
+) -> Option<(Ty, Place)> {
+    let [
+        Param {
+            pat: Pat::Bind {
+                name, sub: None, ..
+            },
+            ..
+        },
+    ] = def.params.as_slice()
+    else {
+        return None;
+    };
     let mut bound = scope.bound.to_vec();
     bound.push((*name, ty, place));
     evaluate(index, &def.body, &scope.within(&bound))
@@ -207,9 +321,18 @@ fn named(index: &Index, path: &PathRef, scope: &Scope<'_>) -> Option<(Ty, Place)
     })
 }
 
-fn through_method(index: &Index, ty: &Ty, place: Place, method: &Name, depth: u32) -> Option<(Ty, Place)> {
+fn through_method(
+    index: &Index,
+    ty: &Ty,
+    place: Place,
+    method: &Name,
+    depth: u32,
+) -> Option<(Ty, Place)> {
     let Some(found) = index.method(ty, method) else {
-        let is_same = matches!(method.as_str(), "clone" | "context" | "with_context" | "wrap_err" | "wrap_err_with");
+        let is_same = matches!(
+            method.as_str(),
+            "clone" | "context" | "with_context" | "wrap_err" | "wrap_err_with"
+        );
         return is_same.then(|| (ty.peeled().clone(), place));
     };
     let place = dereferenced(index, ty, place, depth, |at| *at == found.self_ty);
@@ -220,9 +343,17 @@ fn through_method(index: &Index, ty: &Ty, place: Place, method: &Name, depth: u3
         if !is_part || model.yields || model.take {
             return None;
         }
-        let place = if model.element && !model.same { element_of(&place) } else { place };
+        let place = if model.element && !model.same {
+            element_of(&place)
+        } else {
+            place
+        };
         // A guard is not the lock: what is behind it has another place.
-        let place = if model.acquire.is_some() { guarded(place) } else { place };
+        let place = if model.acquire.is_some() {
+            guarded(place)
+        } else {
+            place
+        };
         let scope = index.fn_scope(data, Some(&found.self_ty));
         return Some((index.result_type(data, &scope, None), place));
     }

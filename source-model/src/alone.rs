@@ -43,15 +43,27 @@ impl Workspace {
     /// way and that no other task or thread has there, or that every caller owns or borrows exclusively.
     #[must_use]
     pub fn is_alone(&self, lock: &LockRef, at: Span) -> bool {
-        let Some(path) = lock.path.as_ref().filter(|path| self.is_own_part(&lock.class, path)) else { return false };
+        let Some(path) = lock
+            .path
+            .as_ref()
+            .filter(|path| self.is_own_part(&lock.class, path))
+        else {
+            return false;
+        };
         if !self.asks_for(Condition::Exclusive) {
             return false;
         }
         // Declarations first: most functions can be called by anybody, and no code has to be read to know that.
         let mut seen: HashSet<(BodyId, Name, Span)> = HashSet::default();
-        let mut open = vec![Asked { path: path.clone(), at }];
+        let mut open = vec![Asked {
+            path: path.clone(),
+            at,
+        }];
         while let Some(Asked { path, at }) = open.pop() {
-            let (Root::Param { body, name, .. } | Root::Local { body, name, .. }) = &path.root else { return false };
+            let (Root::Param { body, name, .. } | Root::Local { body, name, .. }) = &path.root
+            else {
+                return false;
+            };
             if !seen.insert((*body, *name, at)) {
                 continue;
             }
@@ -60,7 +72,11 @@ impl Workspace {
             }
             match &path.root {
                 Root::Param { body, index, .. } if !self.owns(*body, *index) => {
-                    let lenders = self.threads.alone().lenders.get((*body, *index), || self.lenders(*body, *index));
+                    let lenders = self
+                        .threads
+                        .alone()
+                        .lenders
+                        .get((*body, *index), || self.lenders(*body, *index));
                     let Some(lenders) = lenders else { return false };
                     open.extend(lenders.iter().cloned());
                 }
@@ -68,7 +84,8 @@ impl Workspace {
             }
         }
         let has_it = |(body, name, at): &(BodyId, Name, Span)| {
-            self.uses_of(*body, *name).is_some_and(|uses| uses.is_alone(at.range))
+            self.uses_of(*body, *name)
+                .is_some_and(|uses| uses.is_alone(at.range))
         };
         seen.iter().all(has_it)
     }
@@ -97,12 +114,24 @@ impl Workspace {
         for caller in self.callers_of(body) {
             let points = self.body(caller).points.iter().enumerate();
             for (at, point) in points {
-                let PointKind::Call(call) = &point.kind else { continue };
-                if call.targets.iter().any(|target| target.function == body.function) {
+                let PointKind::Call(call) = &point.kind else {
+                    continue;
+                };
+                if call
+                    .targets
+                    .iter()
+                    .any(|target| target.function == body.function)
+                {
                     let at = crate::index::position(at);
-                    let Place { path, .. } = self.summaries.handed_over(caller, at).get(index as usize)?;
-                    let path = path.clone().filter(|path| self.is_owned_way(&path.projections))?;
-                    lenders.push(Asked { path, at: point.span });
+                    let Place { path, .. } =
+                        self.summaries.handed_over(caller, at).get(index as usize)?;
+                    let path = path
+                        .clone()
+                        .filter(|path| self.is_owned_way(&path.projections))?;
+                    lenders.push(Asked {
+                        path,
+                        at: point.span,
+                    });
                 }
             }
         }
@@ -111,6 +140,9 @@ impl Workspace {
 
     /// Where others can have what a variable stands for; `None` if that is not known.
     fn uses_of(&self, body: BodyId, name: Name) -> Option<Arc<Uses>> {
-        self.threads.alone().uses.get((body, name), || self.read_uses(body, name).map(Arc::new))
+        self.threads
+            .alone()
+            .uses
+            .get((body, name), || self.read_uses(body, name).map(Arc::new))
     }
 }

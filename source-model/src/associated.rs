@@ -17,7 +17,9 @@ impl Index {
         };
         match (base, name.as_str()) {
             (Ty::Unknown(_), _) => base.clone(),
-            (_, "Target") => self.deref_step(base).unwrap_or(Ty::Unknown("associated type")),
+            (_, "Target") => self
+                .deref_step(base)
+                .unwrap_or(Ty::Unknown("associated type")),
             (Ty::Future(future), "Output") => future.output.clone(),
             (Ty::Callable(callable), "Output") => callable.ret.clone(),
             (_, "Item" | "IntoIter") => self.iterated(base),
@@ -28,20 +30,35 @@ impl Index {
                 .find(|(bound, _)| bound == name)
                 .map(|(_, ty)| ty.clone())
                 .or_else(|| {
-                    bounds.iter().find_map(|bound| self.associated_in_trait(bound.of_trait?, name, base, depth))
+                    bounds.iter().find_map(|bound| {
+                        self.associated_in_trait(bound.of_trait?, name, base, depth)
+                    })
                 })
                 .unwrap_or(Ty::Unknown("associated type of a generic parameter")),
             (Ty::Adt(..), _) => self
                 .associated_in_impls(base, name, depth)
-                .unwrap_or_else(|| if name == "Output" { self.awaited(base) } else { Ty::Unknown("associated type") }),
+                .unwrap_or_else(|| {
+                    if name == "Output" {
+                        self.awaited(base)
+                    } else {
+                        Ty::Unknown("associated type")
+                    }
+                }),
             _ => Ty::Unknown("associated type"),
         }
     }
 
     /// What a trait says of an associated type, or else a supertrait.
-    fn associated_in_trait(&self, of_trait: TraitId, name: &Name, base: &Ty, depth: u32) -> Option<Ty> {
-        let (of_trait, declared) =
-            self.with_supers(of_trait).find_map(|at| Some((at, declared_type(self.trait_data(at), name)?)))?;
+    fn associated_in_trait(
+        &self,
+        of_trait: TraitId,
+        name: &Name,
+        base: &Ty,
+        depth: u32,
+    ) -> Option<Ty> {
+        let (of_trait, declared) = self
+            .with_supers(of_trait)
+            .find_map(|at| Some((at, declared_type(self.trait_data(at), name)?)))?;
         let data = self.trait_data(of_trait);
         let mut scope = TypeScope::of_module(data.module);
         match bound_args(base, of_trait) {
@@ -65,7 +82,9 @@ impl Index {
 /// What a trait writes of an associated type: its bounds, its default, or what it asks of a supertrait.
 fn declared_type<'a>(data: &'a TraitData, name: &Name) -> Option<&'a TypeRef> {
     let declared = data.def.items.iter().find_map(|item| match &item.kind {
-        ItemKind::Alias(alias) if item.name == *name && !matches!(alias.ty, TypeRef::Infer) => Some(&alias.ty),
+        ItemKind::Alias(alias) if item.name == *name && !matches!(alias.ty, TypeRef::Infer) => {
+            Some(&alias.ty)
+        }
         _ => None,
     });
     // `trait Map: Node<Inner = X>`
@@ -74,7 +93,10 @@ fn declared_type<'a>(data: &'a TraitData, name: &Name) -> Option<&'a TypeRef> {
             TypeRef::Path(path) => path.segments.last(),
             _ => None,
         });
-        written.flat_map(|last| &last.bindings).find(|(bound, _)| bound == name).map(|(_, ty)| ty)
+        written
+            .flat_map(|last| &last.bindings)
+            .find(|(bound, _)| bound == name)
+            .map(|(_, ty)| ty)
     };
     declared.or_else(bound)
 }

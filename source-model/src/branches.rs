@@ -29,7 +29,11 @@ impl Workspace {
 /// The acquisitions of a body that some path through it leaves out.
 pub(crate) fn behind_branches(body: &RawBody) -> Vec<Span> {
     let always = always_run(body);
-    let blocks = body.blocks.iter().enumerate().filter(|(at, _)| !always.contains(at));
+    let blocks = body
+        .blocks
+        .iter()
+        .enumerate()
+        .filter(|(at, _)| !always.contains(at));
     let ops = blocks.flat_map(|(_, block)| &block.ops);
     let acquired = ops.filter_map(|(op, _)| match op {
         Op::Acquire { token, .. } => match &body.tokens[*token as usize] {
@@ -51,5 +55,10 @@ fn always_run(body: &RawBody) -> Vec<usize> {
         }
     }
     let after = simple_fast(&backwards, nodes[EXIT]);
-    after.dominators(nodes[0]).into_iter().flatten().map(|node| node.index()).collect()
+    after
+        .dominators(nodes[0])
+        .into_iter()
+        .flatten()
+        .map(|node| node.index())
+        .collect()
 }

@@ -97,10 +97,18 @@ impl Placed for RawBody {
 
 fn callees(body: &RawBody) -> Box<[BodyId]> {
     let glue = body.tokens.iter().flat_map(Token::glue);
-    let mut callees: Vec<BodyId> = glue.map(|glue| BodyId { function: glue.function.0, part: 0 }).collect();
+    let mut callees: Vec<BodyId> = glue
+        .map(|glue| BodyId {
+            function: glue.function.0,
+            part: 0,
+        })
+        .collect();
     for (op, _) in body.blocks.iter().flat_map(|block| &block.ops) {
         let Op::Call { call, .. } = op else { continue };
-        let passed = call.passed.iter().flat_map(|(_, runnable)| runnable.bodies());
+        let passed = call
+            .passed
+            .iter()
+            .flat_map(|(_, runnable)| runnable.bodies());
         for target in call.targets.iter().copied().chain(passed) {
             if callees.last() != Some(&target) {
                 callees.push(target);
@@ -116,15 +124,21 @@ pub(crate) fn build(index: &Index, sources: &Sources) -> Built {
     for (at, data) in index.fns.iter().enumerate() {
         if !data.is_model && data.def.body.is_some() {
             // Not the file of its place: that may be one that defines a macro.
-            by_file.entry(index.module(data.module).file).or_default().push(FnId(position(at)));
+            by_file
+                .entry(index.module(data.module).file)
+                .or_default()
+                .push(FnId(position(at)));
         }
     }
     let digest = sources.digest();
     let files: Vec<_> = by_file.into_iter().collect();
-    let built: Vec<_> =
-        files.into_par_iter().map(|(file, fns)| file_built(index, sources, digest, file, &fns)).collect();
+    let built: Vec<_> = files
+        .into_par_iter()
+        .map(|(file, fns)| file_built(index, sources, digest, file, &fns))
+        .collect();
     let mut all = Built::default();
-    all.bodies.reserve_exact(built.iter().map(|(_, _, file)| file.bodies.len()).sum());
+    all.bodies
+        .reserve_exact(built.iter().map(|(_, _, file)| file.bodies.len()).sum());
     for (key, bytes, file) in built {
         all.bodies.extend(file.bodies);
         all.tally.add(file.tally);

@@ -68,7 +68,11 @@ pub(crate) fn key_of(kind: &str, parts: &[&[u8]]) -> Key {
 
 /// The identity of this tool: other sources may derive other facts.
 fn tool() -> Key {
-    let identity = format!("{FORMAT} {} {}", env!("CARGO_PKG_VERSION"), env!("INTERLOCK_SOURCE_DIGEST"));
+    let identity = format!(
+        "{FORMAT} {} {}",
+        env!("CARGO_PKG_VERSION"),
+        env!("INTERLOCK_SOURCE_DIGEST")
+    );
     blake3::hash(identity.as_bytes()).into()
 }
 
@@ -82,14 +86,28 @@ impl Cache {
     pub(crate) fn open(target_directory: &Path, root: &Path) -> Cache {
         let name = match target_directory == root.join("target") {
             true => "facts.pack".to_owned(),
-            false => format!("facts-{}.pack", &blake3::hash(root.as_os_str().as_encoded_bytes()).to_hex()[..16]),
+            false => format!(
+                "facts-{}.pack",
+                &blake3::hash(root.as_os_str().as_encoded_bytes()).to_hex()[..16]
+            ),
         };
         let path = target_directory.join("interlock").join(name);
         let (pack, note) = match Pack::open(&path) {
             Ok(pack) => (pack, None),
-            Err(reason) => (None, Some(format!("the cache `{}` is not used: {reason}", path.display()))),
+            Err(reason) => (
+                None,
+                Some(format!(
+                    "the cache `{}` is not used: {reason}",
+                    path.display()
+                )),
+            ),
         };
-        Cache { path: Some(path), pack, note, found_damage: AtomicBool::new(false) }
+        Cache {
+            path: Some(path),
+            pack,
+            note,
+            found_damage: AtomicBool::new(false),
+        }
     }
 
     /// Whether entries are kept at all.
@@ -115,13 +133,23 @@ impl Cache {
         // Relaxed: the threads that set it have been joined.
         let is_damaged = self.found_damage.load(Ordering::Relaxed);
         if is_damaged {
-            notes.push(format!("damaged entries of the cache `{}` are not used", path.display()));
+            notes.push(format!(
+                "damaged entries of the cache `{}` are not used",
+                path.display()
+            ));
         }
-        let is_known = |key: &Key| self.pack.as_ref().is_some_and(|pack| pack.entries.contains_key(key));
+        let is_known = |key: &Key| {
+            self.pack
+                .as_ref()
+                .is_some_and(|pack| pack.entries.contains_key(key))
+        };
         if (is_damaged || !entries.iter().all(|(key, _)| is_known(key)))
             && let Err(error) = write_pack(path, entries)
         {
-            notes.push(format!("the cache `{}` is not written: {error}", path.display()));
+            notes.push(format!(
+                "the cache `{}` is not written: {error}",
+                path.display()
+            ));
         }
         notes
     }
@@ -140,7 +168,8 @@ impl Pack {
             return Err("it is not a file".to_owned());
         }
         let mut header = [0; HEADER_BYTES];
-        file.read_exact(&mut header).map_err(|_| "it is too short".to_owned())?;
+        file.read_exact(&mut header)
+            .map_err(|_| "it is too short".to_owned())?;
         let (magic, rest) = header.split_at(MAGIC.len());
         if magic != MAGIC {
             return Err("it is no pack of facts".to_owned());
@@ -152,17 +181,33 @@ impl Pack {
         }
         let (table_bytes, digest) = rest.split_at(8);
         let table_bytes = u64::from_le_bytes(table_bytes.try_into().expect("eight bytes"));
-        let rows = read_table(&mut file, table_bytes, digest, metadata.len()).ok_or("its table is damaged")?;
+        let rows = read_table(&mut file, table_bytes, digest, metadata.len())
+            .ok_or("its table is damaged")?;
         let mut start = HEADER_BYTES as u64 + table_bytes;
         let mut entries = FxHashMap::default();
-        for Row { key, length, digest } in rows {
-            entries.insert(key, Place { start, length, digest });
+        for Row {
+            key,
+            length,
+            digest,
+        } in rows
+        {
+            entries.insert(
+                key,
+                Place {
+                    start,
+                    length,
+                    digest,
+                },
+            );
             start += u64::from(length);
         }
         if start != metadata.len() {
             return Err("its length is not what its table says".to_owned());
         }
-        Ok(Some(Pack { file: Mutex::new(file), entries }))
+        Ok(Some(Pack {
+            file: Mutex::new(file),
+            entries,
+        }))
     }
 
     /// The bytes of an entry, if they are those that were written.
@@ -177,7 +222,12 @@ impl Pack {
     }
 }
 
-fn read_table(file: &mut File, table_bytes: u64, digest: &[u8], file_bytes: u64) -> Option<Vec<Row>> {
+fn read_table(
+    file: &mut File,
+    table_bytes: u64,
+    digest: &[u8],
+    file_bytes: u64,
+) -> Option<Vec<Row>> {
     // Before memory is asked for: a damaged length may be any number.
     if table_bytes > file_bytes {
         return None;
@@ -195,7 +245,11 @@ fn write_pack(path: &Path, entries: &[(Key, &[u8])]) -> std::io::Result<()> {
     static COUNT: AtomicU32 = AtomicU32::new(0);
     std::fs::create_dir_all(path.parent().unwrap_or(Path::new(".")))?;
     // Relaxed: the number only has to differ from the others of this process.
-    let unique = format!("pack.{}.{}.tmp", std::process::id(), COUNT.fetch_add(1, Ordering::Relaxed));
+    let unique = format!(
+        "pack.{}.{}.tmp",
+        std::process::id(),
+        COUNT.fetch_add(1, Ordering::Relaxed)
+    );
     let beside = path.with_extension(unique);
     let written = write_entries(&beside, entries).and_then(|()| std::fs::rename(&beside, path));
     if written.is_err() {
@@ -208,7 +262,11 @@ fn write_pack(path: &Path, entries: &[(Key, &[u8])]) -> std::io::Result<()> {
 fn write_entries(path: &Path, entries: &[(Key, &[u8])]) -> std::io::Result<()> {
     let rows: Vec<Row> = entries
         .iter()
-        .map(|(key, bytes)| Row { key: *key, length: length_of(bytes), digest: blake3::hash(bytes).into() })
+        .map(|(key, bytes)| Row {
+            key: *key,
+            length: length_of(bytes),
+            digest: blake3::hash(bytes).into(),
+        })
         .collect();
     let table = postcard::to_stdvec(&rows).map_err(std::io::Error::other)?;
     let mut file = BufWriter::new(File::options().write(true).create_new(true).open(path)?);

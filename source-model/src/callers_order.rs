@@ -40,7 +40,9 @@ const IN_ORDER: [&str; 24] = [
 ];
 
 /// Types whose elements come in an order of their own, or in that of whoever has put them there.
-const KEEP_ORDER: [&str; 9] = ["Arc", "Box", "Cow", "HashMap", "HashSet", "IndexMap", "IndexSet", "Vec", "VecDeque"];
+const KEEP_ORDER: [&str; 9] = [
+    "Arc", "Box", "Cow", "HashMap", "HashSet", "IndexMap", "IndexSet", "Vec", "VecDeque",
+];
 
 /// A parameter over whose elements a loop goes.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -66,7 +68,10 @@ impl Workspace {
         self.keys_of(id, call, |code| {
             let mut loops = Vec::new();
             let called = find_call(code, call.range, &mut loops)?;
-            loops.into_iter().rev().find(|turns| Turn::of(turns).chooses(called))
+            loops
+                .into_iter()
+                .rev()
+                .find(|turns| Turn::of(turns).chooses(called))
         })
     }
 
@@ -79,37 +84,64 @@ impl Workspace {
         })
     }
 
-    fn keys_of(&self, id: BodyId, call: Span, find: impl Fn(&Expr) -> Option<Turns<'_>>) -> Option<Keys> {
+    fn keys_of(
+        &self,
+        id: BodyId,
+        call: Span,
+        find: impl Fn(&Expr) -> Option<Turns<'_>>,
+    ) -> Option<Keys> {
         let def = self.function_of(id)?;
         let block = def.body.as_ref()?.decode();
-        let code = Expr { range: block.range, kind: ExprKind::Block { label: None, block } };
+        let code = Expr {
+            range: block.range,
+            kind: ExprKind::Block { label: None, block },
+        };
         let turns = find(&code)?;
         let name = source(&code, &def, turns.iter)?;
-        (!self.callers_sort(id, &def, name))
-            .then(|| Keys { name, head: Span { range: turns.iter.range.plain(), ..call } })
+        (!self.callers_sort(id, &def, name)).then(|| Keys {
+            name,
+            head: Span {
+                range: turns.iter.range.plain(),
+                ..call
+            },
+        })
     }
 
     /// Whether everybody who calls a function gives it a parameter in one order.
     fn callers_sort(&self, id: BodyId, def: &FnDef, name: Name) -> bool {
-        let is_it = |param: &Param| matches!(&param.pat, Pat::Bind { name: own, .. } if *own == name);
-        let Some(at) = def.params.iter().position(is_it) else { return false };
+        let is_it =
+            |param: &Param| matches!(&param.pat, Pat::Bind { name: own, .. } if *own == name);
+        let Some(at) = def.params.iter().position(is_it) else {
+            return false;
+        };
         let callee = BodyId { part: 0, ..id };
         let mut callers = self.callers_of(callee).peekable();
         callers.peek().is_some()
             && callers.all(|caller| {
-                let sorted = self.arguments(caller, callee, at, usize::from(def.self_param.is_some()));
+                let sorted =
+                    self.arguments(caller, callee, at, usize::from(def.self_param.is_some()));
                 sorted.is_some_and(|sorted| sorted.into_iter().all(|is_sorted| is_sorted))
             })
     }
 
     /// Whether an argument is sorted, at each call of a callee in a body.
-    fn arguments(&self, caller: BodyId, callee: BodyId, at: usize, n_receivers: usize) -> Option<Vec<bool>> {
+    fn arguments(
+        &self,
+        caller: BodyId,
+        callee: BodyId,
+        at: usize,
+        n_receivers: usize,
+    ) -> Option<Vec<bool>> {
         let def = self.function_of(caller)?;
         let code = self.code_of(BodyId { part: 0, ..caller })?.code;
-        let calls = self.body(caller).points.iter().filter(|point| match &point.kind {
-            PointKind::Call(call) => call.targets.contains(&callee),
-            _ => false,
-        });
+        let calls = self
+            .body(caller)
+            .points
+            .iter()
+            .filter(|point| match &point.kind {
+                PointKind::Call(call) => call.targets.contains(&callee),
+                _ => false,
+            });
         calls
             .map(|point| {
                 let argument = match &find_call(&code, point.span.range, &mut Vec::new())?.kind {
@@ -126,22 +158,26 @@ impl Workspace {
 /// Whether the elements of an expression come in an order of their own: something sorts them, or their type does.
 fn is_sorted(code: &Expr, def: &FnDef, expr: &Expr) -> bool {
     let sorts_here = |part: &Expr| match &part.kind {
-        ExprKind::MethodCall { method, turbofish, .. } => is_sort(method) || turbofish.iter().any(is_ordered),
+        ExprKind::MethodCall {
+            method, turbofish, ..
+        } => is_sort(method) || turbofish.iter().any(is_ordered),
         _ => false,
     };
     if any(expr, &sorts_here) {
         return true;
     }
-    let Some(name) = followed(expr) else { return false };
+    let Some(name) = followed(expr) else {
+        return false;
+    };
     if sorts(code, name) {
         return true;
     }
     match binding(code, name, expr.range.start) {
         Some((ty, init)) => is_ordered(ty) || is_sorted(code, def, init),
-        None => def
-            .params
-            .iter()
-            .any(|param| matches!(&param.pat, Pat::Bind { name: own, .. } if *own == name) && is_ordered(&param.ty)),
+        None => def.params.iter().any(|param| {
+            matches!(&param.pat, Pat::Bind { name: own, .. } if *own == name)
+                && is_ordered(&param.ty)
+        }),
     }
 }
 
@@ -156,10 +192,19 @@ fn find_call<'a>(expr: &'a Expr, at: TextRange, loops: &mut Vec<Turns<'a>>) -> O
         return Some(expr);
     }
     let n_loops = loops.len();
-    if let ExprKind::For { pat, iter, body, .. } = &expr.kind {
-        loops.push(Turns { pat, iter, code: vec![body] });
+    if let ExprKind::For {
+        pat, iter, body, ..
+    } = &expr.kind
+    {
+        loops.push(Turns {
+            pat,
+            iter,
+            code: vec![body],
+        });
     }
-    let found = parts(expr).into_iter().find_map(|part| find_call(part, at, loops));
+    let found = parts(expr)
+        .into_iter()
+        .find_map(|part| find_call(part, at, loops));
     if found.is_none() {
         loops.truncate(n_loops);
     }
@@ -169,15 +214,29 @@ fn find_call<'a>(expr: &'a Expr, at: TextRange, loops: &mut Vec<Turns<'a>>) -> O
 /// A call whose result a closure yields for `collect` to keep.
 fn collected(expr: &Expr, at: TextRange) -> Option<(&Expr, Turns<'_>)> {
     let mut link = match &expr.kind {
-        ExprKind::MethodCall { receiver, method, .. } if method == "collect" => Some(&**receiver),
+        ExprKind::MethodCall {
+            receiver, method, ..
+        } if method == "collect" => Some(&**receiver),
         _ => None,
     };
     while let Some(ExprKind::MethodCall { receiver, args, .. }) = link.map(|link| &link.kind) {
-        if let [Expr { kind: ExprKind::Closure(def), .. }] = args.as_slice()
+        if let [
+            Expr {
+                kind: ExprKind::Closure(def),
+                ..
+            },
+        ] = args.as_slice()
             && let [param] = def.params.as_slice()
             && let Some(called) = yielded(&def.body, at)
         {
-            return Some((called, Turns { pat: &param.pat, iter: receiver, code: blocks(&def.body) }));
+            return Some((
+                called,
+                Turns {
+                    pat: &param.pat,
+                    iter: receiver,
+                    code: blocks(&def.body),
+                },
+            ));
         }
         link = Some(receiver);
     }
@@ -188,9 +247,10 @@ fn collected(expr: &Expr, at: TextRange) -> Option<(&Expr, Turns<'_>)> {
 fn yielded(expr: &Expr, at: TextRange) -> Option<&Expr> {
     match &expr.kind {
         ExprKind::MethodCall { call_range, .. } if call_range.plain() == at => Some(expr),
-        ExprKind::MethodCall { receiver, method, .. } => {
-            matches!(method.as_str(), "unwrap" | "expect" | "unwrap_or_else").then(|| yielded(receiver, at))?
-        }
+        ExprKind::MethodCall {
+            receiver, method, ..
+        } => matches!(method.as_str(), "unwrap" | "expect" | "unwrap_or_else")
+            .then(|| yielded(receiver, at))?,
         ExprKind::Try(base) => yielded(base, at),
         ExprKind::Block { block, .. } => yielded(block.tail.as_deref()?, at),
         _ => None,
@@ -212,7 +272,10 @@ impl Turn {
         match turns.pat {
             // A number that counts the turns is no key.
             Pat::Tuple(parts) if calls(turns.iter, "enumerate") => {
-                parts.iter().skip(1).for_each(|pat| bind(pat, &mut turn.keys));
+                parts
+                    .iter()
+                    .skip(1)
+                    .for_each(|pat| bind(pat, &mut turn.keys));
             }
             pat => bind(pat, &mut turn.keys),
         }
@@ -229,17 +292,25 @@ impl Turn {
                 self.enter(&binding.pat, init);
             }
         }
-        in_block(block).into_iter().for_each(|expr| self.follow_expr(expr));
+        in_block(block)
+            .into_iter()
+            .for_each(|expr| self.follow_expr(expr));
     }
 
     fn follow_expr(&mut self, expr: &Expr) {
         match &expr.kind {
             ExprKind::Let { pat, expr } => self.enter(pat, expr),
-            ExprKind::Match { scrutinee, arms } => arms.iter().for_each(|arm| self.enter(&arm.pat, scrutinee)),
+            ExprKind::Match { scrutinee, arms } => {
+                arms.iter().for_each(|arm| self.enter(&arm.pat, scrutinee))
+            }
             _ => {}
         }
-        blocks(expr).into_iter().for_each(|block| self.follow(block));
-        parts(expr).into_iter().for_each(|part| self.follow_expr(part));
+        blocks(expr)
+            .into_iter()
+            .for_each(|block| self.follow(block));
+        parts(expr)
+            .into_iter()
+            .for_each(|part| self.follow_expr(part));
     }
 
     fn enter(&mut self, pat: &Pat, init: &Expr) {
@@ -278,7 +349,9 @@ fn calls(expr: &Expr, name: &str) -> bool {
 
 fn variable(expr: &Expr) -> Option<Name> {
     match &expr.kind {
-        ExprKind::Path(path) if path.segments.len() == 1 && path.qself.is_none() => Some(path.segments[0].name),
+        ExprKind::Path(path) if path.segments.len() == 1 && path.qself.is_none() => {
+            Some(path.segments[0].name)
+        }
         _ => None,
     }
 }
@@ -293,7 +366,10 @@ fn source(code: &Expr, def: &FnDef, expr: &Expr) -> Option<Name> {
         }
         (name, before) = (followed(init)?, init.range.start);
     }
-    let param = def.params.iter().find(|param| matches!(&param.pat, Pat::Bind { name: own, .. } if *own == name))?;
+    let param = def
+        .params
+        .iter()
+        .find(|param| matches!(&param.pat, Pat::Bind { name: own, .. } if *own == name))?;
     (keeps_order(&param.ty, def) && !sorts(code, name)).then_some(name)
 }
 
@@ -301,7 +377,12 @@ fn source(code: &Expr, def: &FnDef, expr: &Expr) -> Option<Name> {
 fn followed(expr: &Expr) -> Option<Name> {
     match &expr.kind {
         ExprKind::Ref(base) | ExprKind::Deref(base) => followed(base),
-        ExprKind::MethodCall { receiver, method, turbofish, .. } => {
+        ExprKind::MethodCall {
+            receiver,
+            method,
+            turbofish,
+            ..
+        } => {
             let is_kept = IN_ORDER.contains(&method.as_str()) && !turbofish.iter().any(is_ordered);
             if is_kept { followed(receiver) } else { None }
         }
@@ -313,24 +394,34 @@ fn followed(expr: &Expr) -> Option<Name> {
 fn is_ordered(ty: &TypeRef) -> bool {
     match ty {
         TypeRef::Ref(inner) => is_ordered(inner),
-        TypeRef::Path(path) => {
-            path.segments.last().is_some_and(|last| matches!(last.name.as_str(), "BTreeMap" | "BTreeSet"))
-        }
+        TypeRef::Path(path) => path
+            .segments
+            .last()
+            .is_some_and(|last| matches!(last.name.as_str(), "BTreeMap" | "BTreeSet")),
         _ => false,
     }
 }
 
 /// The last `let` of a variable before a place.
 fn binding(code: &Expr, name: Name, before: LineCol) -> Option<(&TypeRef, &Expr)> {
-    let own = blocks(code).into_iter().flat_map(|block| &block.stmts).filter_map(|stmt| match &stmt.kind {
-        StmtKind::Let(binding) => match (&binding.pat, &binding.init) {
-            (Pat::Bind { name: bound, .. }, Some(init)) if *bound == name => Some((&binding.ty, init)),
-            _ => None,
-        },
-        StmtKind::Expr(_) => None,
-    });
-    let within = parts(code).into_iter().filter_map(|part| binding(part, name, before));
-    own.chain(within).filter(|(_, init)| init.range.end < before).max_by_key(|(_, init)| init.range.start)
+    let own = blocks(code)
+        .into_iter()
+        .flat_map(|block| &block.stmts)
+        .filter_map(|stmt| match &stmt.kind {
+            StmtKind::Let(binding) => match (&binding.pat, &binding.init) {
+                (Pat::Bind { name: bound, .. }, Some(init)) if *bound == name => {
+                    Some((&binding.ty, init))
+                }
+                _ => None,
+            },
+            StmtKind::Expr(_) => None,
+        });
+    let within = parts(code)
+        .into_iter()
+        .filter_map(|part| binding(part, name, before));
+    own.chain(within)
+        .filter(|(_, init)| init.range.end < before)
+        .max_by_key(|(_, init)| init.range.start)
 }
 
 /// Whether the elements of a type come in the order in which somebody has put them there.
@@ -340,8 +431,14 @@ fn keeps_order(ty: &TypeRef, def: &FnDef) -> bool {
         TypeRef::Slice(_) => true,
         TypeRef::ImplTrait(bounds) => bounds.iter().any(iterates),
         TypeRef::Path(path) => path.segments.last().is_some_and(|last| {
-            let is_param = || def.generics.params.iter().any(|param| param.name == last.name);
-            KEEP_ORDER.contains(&last.name.as_str()) && !last.args.iter().any(is_ordered) || is_param()
+            let is_param = || {
+                def.generics
+                    .params
+                    .iter()
+                    .any(|param| param.name == last.name)
+            };
+            KEEP_ORDER.contains(&last.name.as_str()) && !last.args.iter().any(is_ordered)
+                || is_param()
         }),
         _ => false,
     }
@@ -354,7 +451,9 @@ fn iterates(bound: &TypeRef) -> bool {
 /// Whether a variable is sorted, or asked whether it is.
 fn sorts(code: &Expr, name: Name) -> bool {
     let is_sort = |expr: &Expr| match &expr.kind {
-        ExprKind::MethodCall { receiver, method, .. } => is_sort(method) && followed(receiver) == Some(name),
+        ExprKind::MethodCall {
+            receiver, method, ..
+        } => is_sort(method) && followed(receiver) == Some(name),
         _ => false,
     };
     is_sort(code) || parts(code).into_iter().any(|part| sorts(part, name))

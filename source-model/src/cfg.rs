@@ -20,7 +20,13 @@ pub enum CfgExpr {
 
 impl fmt::Display for CfgExpr {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let list = |parts: &[CfgExpr]| parts.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
+        let list = |parts: &[CfgExpr]| {
+            parts
+                .iter()
+                .map(ToString::to_string)
+                .collect::<Vec<_>>()
+                .join(", ")
+        };
         match self {
             CfgExpr::Flag(flag) => f.write_str(flag),
             CfgExpr::KeyValue(key, value) => write!(f, "{key} = {value:?}"),
@@ -38,7 +44,11 @@ impl CfgExpr {
     pub fn value_given(&self, is_off: &dyn Fn(&CfgExpr) -> bool) -> Option<bool> {
         let combined = |parts: &[CfgExpr], decides: bool| {
             let values: Vec<_> = parts.iter().map(|part| part.value_given(is_off)).collect();
-            if values.contains(&Some(decides)) { Some(decides) } else { (!values.contains(&None)).then_some(!decides) }
+            if values.contains(&Some(decides)) {
+                Some(decides)
+            } else {
+                (!values.contains(&None)).then_some(!decides)
+            }
         };
         match self {
             _ if is_off(self) => Some(false),
@@ -71,8 +81,22 @@ impl CfgSet {
             ("target_os", std::env::consts::OS),
             ("target_arch", std::env::consts::ARCH),
             ("target_pointer_width", width.as_str()),
-            ("target_endian", if cfg!(target_endian = "big") { "big" } else { "little" }),
-            ("target_env", if cfg!(target_env = "musl") { "musl" } else { "gnu" }),
+            (
+                "target_endian",
+                if cfg!(target_endian = "big") {
+                    "big"
+                } else {
+                    "little"
+                },
+            ),
+            (
+                "target_env",
+                if cfg!(target_env = "musl") {
+                    "musl"
+                } else {
+                    "gnu"
+                },
+            ),
             ("target_vendor", "unknown"),
             ("panic", "unwind"),
             ("target_has_atomic", "8"),
@@ -90,7 +114,8 @@ impl CfgSet {
     /// Turns a feature on.
     #[must_use]
     pub fn with_feature(mut self, feature: &str) -> CfgSet {
-        self.values.insert(("feature".to_owned(), feature.to_owned()));
+        self.values
+            .insert(("feature".to_owned(), feature.to_owned()));
         self
     }
 
@@ -100,9 +125,14 @@ impl CfgSet {
         match flag.split_once('=') {
             Some((key, value)) => {
                 let value = value.trim().trim_matches('"');
-                self.values.insert((key.trim().to_owned(), value.to_owned()));
+                self.values
+                    .insert((key.trim().to_owned(), value.to_owned()));
             }
-            None if let Some(off) = flag.trim().strip_prefix("not(").and_then(|rest| rest.strip_suffix(')')) => {
+            None if let Some(off) = flag
+                .trim()
+                .strip_prefix("not(")
+                .and_then(|rest| rest.strip_suffix(')')) =>
+            {
                 self.flags.remove(off.trim());
             }
             None => {

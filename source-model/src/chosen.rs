@@ -29,14 +29,32 @@ impl Chosen<'_> {
         let mut names = Vec::new();
         names_in(&data.def.ret, &mut names);
         let mut types = Vec::new();
-        for (at, param) in params.iter().enumerate().filter(|(_, param)| names.contains(&param.name)) {
-            let ty = self.scope?.generic(&param.name).filter(|ty| !matches!(ty.peeled(), Ty::Param(..)))?;
+        for (at, param) in params
+            .iter()
+            .enumerate()
+            .filter(|(_, param)| names.contains(&param.name))
+        {
+            let ty = self
+                .scope?
+                .generic(&param.name)
+                .filter(|ty| !matches!(ty.peeled(), Ty::Param(..)))?;
             let mut written = Vec::new();
-            self.written.get(at).into_iter().for_each(|ty| names_in(ty, &mut written));
-            let mut numbers = written.into_iter().filter(|name| primitive(name) == Some(Ty::Scalar));
-            types.push(spelled(index, ty, &mut numbers, 0).filter(|_| !is_open(index, self.caller, ty))?);
+            self.written
+                .get(at)
+                .into_iter()
+                .for_each(|ty| names_in(ty, &mut written));
+            let mut numbers = written
+                .into_iter()
+                .filter(|name| primitive(name) == Some(Ty::Scalar));
+            types.push(
+                spelled(index, ty, &mut numbers, 0).filter(|_| !is_open(index, self.caller, ty))?,
+            );
         }
-        Some(if types.is_empty() { String::new() } else { format!("::<{}>", types.join(", ")) })
+        Some(if types.is_empty() {
+            String::new()
+        } else {
+            format!("::<{}>", types.join(", "))
+        })
     }
 }
 
@@ -59,29 +77,52 @@ pub(crate) fn is_open(index: &Index, data: &FnData, ty: &Ty) -> bool {
 }
 
 /// A type with all its arguments; `None` if a part is not known. Which number one is, only `numbers` say.
-fn spelled(index: &Index, ty: &Ty, numbers: &mut dyn Iterator<Item = Name>, depth: u32) -> Option<String> {
+fn spelled(
+    index: &Index,
+    ty: &Ty,
+    numbers: &mut dyn Iterator<Item = Name>,
+    depth: u32,
+) -> Option<String> {
     if depth > MAX_DEPTH {
         return None;
     }
     let mut all = |types: &[Ty]| {
-        let types: Option<Vec<String>> = types.iter().map(|ty| spelled(index, ty, numbers, depth + 1)).collect();
+        let types: Option<Vec<String>> = types
+            .iter()
+            .map(|ty| spelled(index, ty, numbers, depth + 1))
+            .collect();
         types.map(|types| types.join(", "))
     };
     Some(match ty {
         Ty::Unknown(_) | Ty::Future(_) => return None,
-        Ty::Adt(_, args) | Ty::Outside(_, args) if !args.is_empty() => format!("{}<{}>", index.show(ty), all(args)?),
+        Ty::Adt(_, args) | Ty::Outside(_, args) if !args.is_empty() => {
+            format!("{}<{}>", index.show(ty), all(args)?)
+        }
         Ty::Ref(inner) => format!("&{}", all(std::slice::from_ref(inner))?),
         Ty::Tuple(parts) => format!("({})", all(parts)?),
         Ty::Slice(item) => format!("[{}]", all(std::slice::from_ref(item))?),
         Ty::Dyn(bounds) => {
             let of = |bound: &Bound| Some(format!("{}<{}>", bound.path, all(&bound.args)?));
-            format!("dyn {}", bounds.iter().map(of).collect::<Option<Vec<_>>>()?.join(" + "))
+            format!(
+                "dyn {}",
+                bounds
+                    .iter()
+                    .map(of)
+                    .collect::<Option<Vec<_>>>()?
+                    .join(" + ")
+            )
         }
         Ty::Callable(callable) if callable.body.is_none() => {
-            format!("fn({}) -> {}", all(&callable.params)?, all(std::slice::from_ref(&callable.ret))?)
+            format!(
+                "fn({}) -> {}",
+                all(&callable.params)?,
+                all(std::slice::from_ref(&callable.ret))?
+            )
         }
         Ty::Callable(_) => return None,
-        Ty::Scalar => numbers.next().map_or_else(|| index.show(ty), |name| name.to_string()),
+        Ty::Scalar => numbers
+            .next()
+            .map_or_else(|| index.show(ty), |name| name.to_string()),
         Ty::Str => "str".to_owned(),
         Ty::Never => "!".to_owned(),
         Ty::Adt(..) | Ty::Outside(..) | Ty::Param(..) => index.show(ty),
@@ -98,7 +139,9 @@ fn names_in(ty: &TypeRef, into: &mut Vec<Name>) {
                 segment.args.iter().for_each(|arg| names_in(arg, into));
             }
         }
-        TypeRef::Ref(inner) | TypeRef::Slice(inner) | TypeRef::Projection { base: inner, .. } => names_in(inner, into),
+        TypeRef::Ref(inner) | TypeRef::Slice(inner) | TypeRef::Projection { base: inner, .. } => {
+            names_in(inner, into)
+        }
         TypeRef::Tuple(parts) => parts.iter().for_each(|part| names_in(part, into)),
         _ => {}
     }

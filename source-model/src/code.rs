@@ -24,7 +24,9 @@ impl Workspace {
         let text = self.file(at.file).text();
         let rest = &text[byte_range(text, at.range).end..];
         let (mut depth, mut n_braces) = (0_i32, 0_i32);
-        let mut tokens = code_tokens(rest).map(|token| &rest[token.bytes()]).peekable();
+        let mut tokens = code_tokens(rest)
+            .map(|token| &rest[token.bytes()])
+            .peekable();
         while let Some(token) = tokens.next() {
             let goes_on = matches!(tokens.peek(), Some(&(";" | "," | "." | "?" | ")" | "else")));
             match token {
@@ -45,7 +47,9 @@ impl Workspace {
     pub fn is_tried(&self, at: Span) -> bool {
         let text = self.file(at.file).text();
         let rest = &text[byte_range(text, at.range).end..];
-        code_tokens(rest).next().is_some_and(|token| &rest[token.bytes()] == "?")
+        code_tokens(rest)
+            .next()
+            .is_some_and(|token| &rest[token.bytes()] == "?")
     }
 
     /// The declaration of the function that a body is of; `None` where a macro took it from elsewhere.
@@ -60,9 +64,15 @@ impl Workspace {
     pub(crate) fn code_of(&self, id: BodyId) -> Option<BodyCode> {
         let def = self.function_of(id)?;
         let block = def.body.as_ref()?.decode();
-        let whole = Expr { range: block.range, kind: ExprKind::Block { label: None, block } };
+        let whole = Expr {
+            range: block.range,
+            kind: ExprKind::Block { label: None, block },
+        };
         if id.part == 0 {
-            return Some(BodyCode { code: whole, declared: Some(def.ret.clone()) });
+            return Some(BodyCode {
+                code: whole,
+                declared: Some(def.ret.clone()),
+            });
         }
         part_at(&whole, self.body(id).span.range)
     }
@@ -72,7 +82,10 @@ impl Workspace {
 fn function_at(items: &[Item], range: TextRange) -> Option<Arc<FnDef>> {
     items.iter().find_map(|item| match &item.kind {
         ItemKind::Fn(def) if item.range.plain() == range => Some(Arc::clone(def)),
-        ItemKind::Module { items: Some(items), .. } | ItemKind::BlockScope { items, .. } => function_at(items, range),
+        ItemKind::Module {
+            items: Some(items), ..
+        }
+        | ItemKind::BlockScope { items, .. } => function_at(items, range),
         ItemKind::Trait(def) => function_at(&def.items, range),
         ItemKind::Impl(def) => function_at(&def.items, range),
         _ => None,
@@ -84,13 +97,24 @@ fn part_at(expr: &Expr, range: TextRange) -> Option<BodyCode> {
     match &expr.kind {
         ExprKind::Closure(def) if def.range.plain() == range => {
             let declared = (!matches!(def.ret, TypeRef::Infer)).then(|| def.ret.clone());
-            Some(BodyCode { code: def.body.clone(), declared })
+            Some(BodyCode {
+                code: def.body.clone(),
+                declared,
+            })
         }
         ExprKind::Async { block, .. } if expr.range.plain() == range => {
             let block = (**block).clone();
-            let code = Expr { range: block.range, kind: ExprKind::Block { label: None, block } };
-            Some(BodyCode { code, declared: None })
+            let code = Expr {
+                range: block.range,
+                kind: ExprKind::Block { label: None, block },
+            };
+            Some(BodyCode {
+                code,
+                declared: None,
+            })
         }
-        _ => parts(expr).into_iter().find_map(|part| part_at(part, range)),
+        _ => parts(expr)
+            .into_iter()
+            .find_map(|part| part_at(part, range)),
     }
 }

@@ -9,19 +9,35 @@ use crate::walk::{blocks, parts};
 use crate::workspace::Workspace;
 
 /// Methods that compare what they are called on with their argument.
-const COMPARES: [&str; 9] = ["cmp", "ge", "gt", "le", "lt", "max", "min", "partial_cmp", "total_cmp"];
+const COMPARES: [&str; 9] = [
+    "cmp",
+    "ge",
+    "gt",
+    "le",
+    "lt",
+    "max",
+    "min",
+    "partial_cmp",
+    "total_cmp",
+];
 
 impl Workspace {
     /// Whether a function compares two of its parameters, or what it got from them.
     #[must_use]
     pub fn compares(&self, id: BodyId, first: Name, second: Name) -> bool {
-        let Some(body) = self.code_of(BodyId { part: 0, ..id }) else { return false };
-        let mut sides = [FxHashSet::from_iter([first]), FxHashSet::from_iter([second])];
+        let Some(body) = self.code_of(BodyId { part: 0, ..id }) else {
+            return false;
+        };
+        let mut sides = [
+            FxHashSet::from_iter([first]),
+            FxHashSet::from_iter([second]),
+        ];
         follow(&body.code, &mut sides);
         let [first, second] = &sides;
         any(&body.code, &|expr| {
             compared(expr).is_some_and(|(left, right)| {
-                (uses(left, first) && uses(right, second)) || (uses(left, second) && uses(right, first))
+                (uses(left, first) && uses(right, second))
+                    || (uses(left, second) && uses(right, first))
             })
         })
     }
@@ -64,10 +80,17 @@ pub(crate) fn any(expr: &Expr, is_it: &impl Fn(&Expr) -> bool) -> bool {
 
 fn compared(expr: &Expr) -> Option<(&Expr, &Expr)> {
     match &expr.kind {
-        ExprKind::Binary { op: BinaryOp::Order, left, right } => Some((left, right)),
-        ExprKind::MethodCall { receiver, method, args, .. } if COMPARES.contains(&method.as_str()) => {
-            Some((receiver, args.first()?))
-        }
+        ExprKind::Binary {
+            op: BinaryOp::Order,
+            left,
+            right,
+        } => Some((left, right)),
+        ExprKind::MethodCall {
+            receiver,
+            method,
+            args,
+            ..
+        } if COMPARES.contains(&method.as_str()) => Some((receiver, args.first()?)),
         _ => None,
     }
 }
@@ -78,7 +101,10 @@ fn follow(expr: &Expr, sides: &mut [FxHashSet<Name>; 2]) {
         if let StmtKind::Let(binding) = &stmt.kind
             && let Some(init) = &binding.init
         {
-            sides.iter_mut().filter(|side| uses(init, side)).for_each(|side| bind(&binding.pat, side));
+            sides
+                .iter_mut()
+                .filter(|side| uses(init, side))
+                .for_each(|side| bind(&binding.pat, side));
         }
     }
     parts(expr).into_iter().for_each(|part| follow(part, sides));

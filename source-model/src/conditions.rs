@@ -48,7 +48,11 @@ pub(crate) struct Ignored(u8);
 
 impl Ignored {
     pub(crate) fn of(conditions: &[Condition]) -> Ignored {
-        Ignored(conditions.iter().fold(0, |all, condition| all | 1 << *condition as u8))
+        Ignored(
+            conditions
+                .iter()
+                .fold(0, |all, condition| all | 1 << *condition as u8),
+        )
     }
 
     pub(crate) fn has(self, condition: Condition) -> bool {

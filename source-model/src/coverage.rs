@@ -61,7 +61,11 @@ impl Cause {
         let cause = |group: &[(&'static str, Span)]| Cause {
             cause: group[0].0,
             count: group.len(),
-            examples: group.iter().take(N_EXAMPLES).map(|(_, span)| *span).collect(),
+            examples: group
+                .iter()
+                .take(N_EXAMPLES)
+                .map(|(_, span)| *span)
+                .collect(),
         };
         let mut causes: Vec<Cause> = groups.map(cause).collect();
         causes.sort_by(|a, b| b.count.cmp(&a.count).then_with(|| a.cause.cmp(b.cause)));

@@ -35,14 +35,25 @@ struct Search {
 }
 
 impl Search {
-    const OWNED: Search = Search { shared: false, present: true, behind: None, depth: 0 };
+    const OWNED: Search = Search {
+        shared: false,
+        present: true,
+        behind: None,
+        depth: 0,
+    };
 
     fn deeper(self) -> Search {
-        Search { depth: self.depth + 1, ..self }
+        Search {
+            depth: self.depth + 1,
+            ..self
+        }
     }
 
     fn referred(self) -> Search {
-        Search { behind: self.behind.map(|_| true), ..self.deeper() }
+        Search {
+            behind: self.behind.map(|_| true),
+            ..self.deeper()
+        }
     }
 }
 
@@ -58,27 +69,52 @@ impl DropGlue {
         let mut glue = DropGlue::default();
         let mut open: Vec<TypeId> = Vec::new();
         for data in index.impls_of_trait(index.well_known.drop) {
-            let function = data.fns.iter().find(|(name, _)| **name == "drop").map(|(_, function)| *function);
+            let function = data
+                .fns
+                .iter()
+                .find(|(name, _)| **name == "drop")
+                .map(|(_, function)| *function);
             if let (Some(ty), Some(function)) = (data.self_type, function) {
-                glue.by_type.insert(ty, Arc::from([Glue { function, shared: false, present: true }]));
+                glue.by_type.insert(
+                    ty,
+                    Arc::from([Glue {
+                        function,
+                        shared: false,
+                        present: true,
+                    }]),
+                );
                 open.push(ty);
             }
         }
         while let Some(inner) = open.pop() {
-            open.extend(mentions.of_type(index, inner).filter(|outer| glue.extend(index, *outer)));
+            open.extend(
+                mentions
+                    .of_type(index, inner)
+                    .filter(|outer| glue.extend(index, *outer)),
+            );
         }
         glue
     }
 
     /// Collects the glue of a type's fields; whether there is more than before.
     fn extend(&mut self, index: &Index, ty: TypeId) -> bool {
-        let mut found: Vec<Glue> = self.by_type.get(&ty).map(|known| known.to_vec()).unwrap_or_default();
+        let mut found: Vec<Glue> = self
+            .by_type
+            .get(&ty)
+            .map(|known| known.to_vec())
+            .unwrap_or_default();
         let before = found.len();
         let data = index.type_data(ty);
         let mut scope = crate::infer::TypeScope::of_module(data.module);
         index.declare_params(data.generics(), &mut scope);
-        for field in data.fields().filter(|field| index.predicate_holds(data.module, field.cfg.as_ref())) {
-            let search = Search { present: !matches!(data.shape, Shape::Enum(_)), ..Search::OWNED };
+        for field in data
+            .fields()
+            .filter(|field| index.predicate_holds(data.module, field.cfg.as_ref()))
+        {
+            let search = Search {
+                present: !matches!(data.shape, Shape::Enum(_)),
+                ..Search::OWNED
+            };
             self.collect(index, &index.lower(&field.ty, &scope), search, &mut found);
         }
         found.truncate(MAX_GLUE);
@@ -92,27 +128,60 @@ impl DropGlue {
     fn collect(&self, index: &Index, ty: &Ty, search: Search, into: &mut Vec<Glue>) {
         match ty {
             _ if search.depth > MAX_DEPTH => {}
-            Ty::Tuple(parts) => parts.iter().for_each(|part| self.collect(index, part, search.deeper(), into)),
-            Ty::Slice(item) => self.collect(index, item, Search { present: false, ..search.deeper() }, into),
-            Ty::Ref(to) if search.behind.is_some() => self.collect(index, to, search.referred(), into),
+            Ty::Tuple(parts) => parts
+                .iter()
+                .for_each(|part| self.collect(index, part, search.deeper(), into)),
+            Ty::Slice(item) => self.collect(
+                index,
+                item,
+                Search {
+                    present: false,
+                    ..search.deeper()
+                },
+                into,
+            ),
+            Ty::Ref(to) if search.behind.is_some() => {
+                self.collect(index, to, search.referred(), into)
+            }
             Ty::Adt(id, args) if index.is_model_type(*id) => {
                 let model = index.type_data(*id).model;
                 let lends = index.well_known.lends(*id);
                 let is_empty = model.guard.is_some() || model.handle || model.hollow;
                 let owns = !is_empty && (!lends || search.behind.is_some());
-                let inner = if lends { search.referred() } else { search.deeper() };
+                let inner = if lends {
+                    search.referred()
+                } else {
+                    search.deeper()
+                };
                 let shared = search.shared || index.well_known.shares(*id);
-                let inner = Search { shared, present: false, ..inner };
+                let inner = Search {
+                    shared,
+                    present: false,
+                    ..inner
+                };
                 for arg in args.iter().filter(|_| owns) {
                     self.collect(index, arg, inner, into);
                 }
             }
             Ty::Adt(id, _) if search.behind != Some(false) => {
-                for glue in self.by_type.get(id).map(|known| &**known).unwrap_or_default() {
-                    let (shared, present) = (search.shared || glue.shared, search.present && glue.present);
-                    match into.iter_mut().find(|known| known.function == glue.function) {
+                for glue in self
+                    .by_type
+                    .get(id)
+                    .map(|known| &**known)
+                    .unwrap_or_default()
+                {
+                    let (shared, present) =
+                        (search.shared || glue.shared, search.present && glue.present);
+                    match into
+                        .iter_mut()
+                        .find(|known| known.function == glue.function)
+                    {
                         Some(known) => known.present |= present,
-                        None => into.push(Glue { shared, present, ..*glue }),
+                        None => into.push(Glue {
+                            shared,
+                            present,
+                            ..*glue
+                        }),
                     }
                 }
             }
@@ -127,7 +196,14 @@ impl DropGlue {
 
     /// What runs when something goes that was taken or copied out of what a value only refers to.
     pub(crate) fn behind(&self, index: &Index, ty: &Ty) -> Vec<Glue> {
-        self.found(index, ty, Search { behind: Some(false), ..Search::OWNED })
+        self.found(
+            index,
+            ty,
+            Search {
+                behind: Some(false),
+                ..Search::OWNED
+            },
+        )
     }
 
     fn found(&self, index: &Index, ty: &Ty, search: Search) -> Vec<Glue> {

@@ -57,7 +57,9 @@ pub enum EditError {
     #[error("`{0}` does not occur in the function")]
     NoMatch(String),
     /// The match is in the signature or an attribute.
-    #[error("`{0}` occurs outside of any statement; insert at the start or end of the body instead")]
+    #[error(
+        "`{0}` occurs outside of any statement; insert at the start or end of the body instead"
+    )]
     NotInStatement(String),
     /// The function is a declaration.
     #[error("the function has no body")]
@@ -85,17 +87,32 @@ pub(crate) fn apply(
     let (splices, n_matches) = match edit {
         Edit::Replace { pattern, with } => {
             let found = matches(text, function, pattern)?;
-            let splices = found.iter().map(|found| (found.clone(), standalone(text, found, with))).collect();
+            let splices = found
+                .iter()
+                .map(|found| (found.clone(), standalone(text, found, with)))
+                .collect();
             (splices, found.len())
         }
-        Edit::InsertBefore { pattern, text: inserted } => {
+        Edit::InsertBefore {
+            pattern,
+            text: inserted,
+        } => {
             let (statements, n_matches) = statements_around(text, function, pattern)?;
-            let at = |statement: Range<usize>| (statement.start..statement.start, separated(inserted));
+            let at =
+                |statement: Range<usize>| (statement.start..statement.start, separated(inserted));
             (statements.into_iter().map(at).collect(), n_matches)
         }
-        Edit::InsertAfter { pattern, text: inserted } => {
+        Edit::InsertAfter {
+            pattern,
+            text: inserted,
+        } => {
             let (statements, n_matches) = statements_around(text, function, pattern)?;
-            let at = |statement: Range<usize>| (statement.end..statement.end, format!(" {}", closed(inserted)));
+            let at = |statement: Range<usize>| {
+                (
+                    statement.end..statement.end,
+                    format!(" {}", closed(inserted)),
+                )
+            };
             (statements.into_iter().map(at).collect(), n_matches)
         }
         Edit::InsertAtStart { text: inserted } => {
@@ -116,12 +133,18 @@ pub(crate) fn apply(
 fn body_bytes(text: &str, body: Option<TextRange>) -> Result<Range<usize>, EditError> {
     let bytes = byte_range(text, body.ok_or(EditError::NoBody)?);
     let inner = bytes.start + 1..bytes.end.saturating_sub(1);
-    if inner.start <= inner.end { Ok(inner) } else { Err(EditError::NoBody) }
+    if inner.start <= inner.end {
+        Ok(inner)
+    } else {
+        Err(EditError::NoBody)
+    }
 }
 
 /// The bytes of every match of the pattern's tokens in the function, from left to right, without overlap.
 fn matches(text: &str, function: TextRange, pattern: &str) -> Result<Vec<Range<usize>>, EditError> {
-    let wanted: Vec<&str> = code_tokens(pattern).map(|token| &pattern[token.bytes()]).collect();
+    let wanted: Vec<&str> = code_tokens(pattern)
+        .map(|token| &pattern[token.bytes()])
+        .collect();
     if wanted.is_empty() {
         return Err(EditError::EmptyPattern);
     }
@@ -131,37 +154,57 @@ fn matches(text: &str, function: TextRange, pattern: &str) -> Result<Vec<Range<u
     let mut found = Vec::new();
     let mut at = 0;
     while let Some(window) = tokens.get(at..at + wanted.len()) {
-        let fits = window.iter().zip(&wanted).all(|(token, wanted)| code[token.bytes()] == **wanted);
+        let fits = window
+            .iter()
+            .zip(&wanted)
+            .all(|(token, wanted)| code[token.bytes()] == **wanted);
         if fits {
             found.push(bytes.start + window[0].start..bytes.start + window[wanted.len() - 1].end);
         }
         at += if fits { wanted.len() } else { 1 };
     }
-    if found.is_empty() { Err(EditError::NoMatch(pattern.to_owned())) } else { Ok(found) }
+    if found.is_empty() {
+        Err(EditError::NoMatch(pattern.to_owned()))
+    } else {
+        Ok(found)
+    }
 }
 
 /// The innermost statements around the matches, each once, and the number of matches.
-fn statements_around(text: &str, function: TextRange, pattern: &str) -> Result<(Vec<Range<usize>>, usize), EditError> {
+fn statements_around(
+    text: &str,
+    function: TextRange,
+    pattern: &str,
+) -> Result<(Vec<Range<usize>>, usize), EditError> {
     let found = matches(text, function, pattern)?;
     let ir = in_pool(|| parse_file(text));
     let statements = statements::all(&ir.items);
     let mut around = BTreeSet::new();
     for found in &found {
-        let place = TextRange { start: place_of(text, found.start), end: place_of(text, found.end) };
-        let within = statements.iter().filter(|range| function.contains(**range) && range.contains(place));
+        let place = TextRange {
+            start: place_of(text, found.start),
+            end: place_of(text, found.end),
+        };
+        let within = statements
+            .iter()
+            .filter(|range| function.contains(**range) && range.contains(place));
         // Statements nest: the innermost one starts last.
         let innermost = within.max_by_key(|range| (range.start, std::cmp::Reverse(range.end)));
         let innermost = innermost.ok_or_else(|| EditError::NotInStatement(pattern.to_owned()))?;
         around.insert((innermost.start, innermost.end));
     }
-    let ranges = around.into_iter().map(|(start, end)| byte_range(text, TextRange { start, end }));
+    let ranges = around
+        .into_iter()
+        .map(|(start, end)| byte_range(text, TextRange { start, end }));
     Ok((ranges.collect(), found.len()))
 }
 
 /// A text that hides nothing of what follows: a line comment at its end is ended.
 fn closed(text: &str) -> String {
     let ends_in_comment = tokens(text).last().is_some_and(|last| {
-        last.kind == TokenKind::Comment && text[last.bytes()].starts_with("//") && last.end == text.len()
+        last.kind == TokenKind::Comment
+            && text[last.bytes()].starts_with("//")
+            && last.end == text.len()
     });
     format!("{text}{}", if ends_in_comment { "\n" } else { "" })
 }
@@ -173,11 +216,19 @@ fn separated(text: &str) -> String {
 
 /// A replacement that neither hides what follows nor makes one word with what is beside it.
 fn standalone(text: &str, place: &Range<usize>, with: &str) -> String {
-    let joins = |left: Option<char>, right: Option<char>| left.is_some_and(is_word) && right.is_some_and(is_word);
+    let joins = |left: Option<char>, right: Option<char>| {
+        left.is_some_and(is_word) && right.is_some_and(is_word)
+    };
     let space = |joins: bool| if joins { " " } else { "" };
-    let before = space(joins(text[..place.start].chars().next_back(), with.chars().next()));
+    let before = space(joins(
+        text[..place.start].chars().next_back(),
+        with.chars().next(),
+    ));
     let with = closed(with);
-    let after = space(joins(with.chars().next_back(), text[place.end..].chars().next()));
+    let after = space(joins(
+        with.chars().next_back(),
+        text[place.end..].chars().next(),
+    ));
     format!("{before}{with}{after}")
 }
 
@@ -209,8 +260,15 @@ mod tests {
     fn edited(text: &str, edit: Edit) -> Result<(String, usize), EditError> {
         let ir = parse_file(text);
         let item = &ir.items[0];
-        let ItemKind::Fn(def) = &item.kind else { panic!("the source is not a function") };
-        apply(text, item.range, def.body.as_ref().map(|body| body.range), &edit)
+        let ItemKind::Fn(def) = &item.kind else {
+            panic!("the source is not a function")
+        };
+        apply(
+            text,
+            item.range,
+            def.body.as_ref().map(|body| body.range),
+            &edit,
+        )
     }
 
     fn check(text: &str, edit: Edit, expected: &str) {
@@ -219,20 +277,33 @@ mod tests {
     }
 
     fn replace(pattern: &str, with: &str) -> Edit {
-        Edit::Replace { pattern: pattern.into(), with: with.into() }
+        Edit::Replace {
+            pattern: pattern.into(),
+            with: with.into(),
+        }
     }
 
     fn before(pattern: &str, text: &str) -> Edit {
-        Edit::InsertBefore { pattern: pattern.into(), text: text.into() }
+        Edit::InsertBefore {
+            pattern: pattern.into(),
+            text: text.into(),
+        }
     }
 
     fn after(pattern: &str, text: &str) -> Edit {
-        Edit::InsertAfter { pattern: pattern.into(), text: text.into() }
+        Edit::InsertAfter {
+            pattern: pattern.into(),
+            text: text.into(),
+        }
     }
 
     #[test]
     fn layout_and_comments_do_not_matter() {
-        check("fn f() { a\n  .b( /* c */ 1); }", replace("a.b(1)", "g()"), "fn f() { g(); }");
+        check(
+            "fn f() { a\n  .b( /* c */ 1); }",
+            replace("a.b(1)", "g()"),
+            "fn f() { g(); }",
+        );
     }
 
     #[test]
@@ -243,7 +314,11 @@ mod tests {
 
     #[test]
     fn other_functions_are_left_alone() {
-        check("fn f() { g(); } fn h() { g(); }", replace("g()", "x()"), "fn f() { x(); } fn h() { g(); }");
+        check(
+            "fn f() { g(); } fn h() { g(); }",
+            replace("g()", "x()"),
+            "fn f() { x(); } fn h() { g(); }",
+        );
     }
 
     #[test]
@@ -259,7 +334,11 @@ mod tests {
             before("e()", "n();"),
             "fn f() { a(); n(); let x = b(c { d: e() }); }",
         );
-        check("fn f() { if a { b(c()); } d(); }", after("c()", "n();"), "fn f() { if a { b(c()); n(); } d(); }");
+        check(
+            "fn f() { if a { b(c()); } d(); }",
+            after("c()", "n();"),
+            "fn f() { if a { b(c()); n(); } d(); }",
+        );
         check(
             "fn f() { if a { b } else { c }.d(e); }",
             before("e", "n();"),
@@ -274,7 +353,11 @@ mod tests {
 
     #[test]
     fn statements_in_closures_and_macros_are_found() {
-        check("fn f() { run(|| { a(); b() }); }", before("b()", "n();"), "fn f() { run(|| { a(); n(); b() }); }");
+        check(
+            "fn f() { run(|| { a(); b() }); }",
+            before("b()", "n();"),
+            "fn f() { run(|| { a(); n(); b() }); }",
+        );
         check(
             "fn f() { select! { x = a() => { b(); } } }",
             after("b()", "n();"),
@@ -290,29 +373,81 @@ mod tests {
 
     #[test]
     fn start_and_end_of_the_body() {
-        check("fn f() { a(); }", Edit::InsertAtStart { text: "n();".into() }, "fn f() { n(); a(); }");
-        check("fn f() { a(); }", Edit::InsertAtEnd { text: "n();".into() }, "fn f() { a(); n(); }");
-        check("fn f() {}", Edit::InsertAtStart { text: "n();".into() }, "fn f() { n();}");
+        check(
+            "fn f() { a(); }",
+            Edit::InsertAtStart {
+                text: "n();".into(),
+            },
+            "fn f() { n(); a(); }",
+        );
+        check(
+            "fn f() { a(); }",
+            Edit::InsertAtEnd {
+                text: "n();".into(),
+            },
+            "fn f() { a(); n(); }",
+        );
+        check(
+            "fn f() {}",
+            Edit::InsertAtStart {
+                text: "n();".into(),
+            },
+            "fn f() { n();}",
+        );
     }
 
     #[test]
     fn a_comment_at_the_end_of_an_insertion_hides_nothing() {
-        check("fn f() { a(); b(); }", before("b()", "n(); // why"), "fn f() { a(); n(); // why\n b(); }");
-        check("fn f() { a(); b(); }", after("a()", "n(); // why"), "fn f() { a(); n(); // why\n b(); }");
-        check("fn f() { a(); }", Edit::InsertAtEnd { text: "n(); // why".into() }, "fn f() { a(); n(); // why\n }");
-        check("fn f() { a(); b(); }", replace("a();", "n(); // why"), "fn f() { n(); // why\n b(); }");
-        check("fn f() { a(\"// b\"); }", replace("a", "n"), "fn f() { n(\"// b\"); }");
+        check(
+            "fn f() { a(); b(); }",
+            before("b()", "n(); // why"),
+            "fn f() { a(); n(); // why\n b(); }",
+        );
+        check(
+            "fn f() { a(); b(); }",
+            after("a()", "n(); // why"),
+            "fn f() { a(); n(); // why\n b(); }",
+        );
+        check(
+            "fn f() { a(); }",
+            Edit::InsertAtEnd {
+                text: "n(); // why".into(),
+            },
+            "fn f() { a(); n(); // why\n }",
+        );
+        check(
+            "fn f() { a(); b(); }",
+            replace("a();", "n(); // why"),
+            "fn f() { n(); // why\n b(); }",
+        );
+        check(
+            "fn f() { a(\"// b\"); }",
+            replace("a", "n"),
+            "fn f() { n(\"// b\"); }",
+        );
     }
 
     #[test]
     fn a_replacement_stays_a_word_of_its_own() {
-        check("fn f() { return(a) }", replace("(a)", "b"), "fn f() { return b }");
-        check("fn f() { (a)as u8; }", replace("(a)", "b"), "fn f() { b as u8; }");
+        check(
+            "fn f() { return(a) }",
+            replace("(a)", "b"),
+            "fn f() { return b }",
+        );
+        check(
+            "fn f() { (a)as u8; }",
+            replace("(a)", "b"),
+            "fn f() { b as u8; }",
+        );
     }
 
     #[test]
     fn attributes_belong_to_their_statement() {
-        check("fn f() { #[cfg(x)] a(); b(); }", before("a()", "n();"), "fn f() { n(); #[cfg(x)] a(); b(); }");
+        check(
+            "fn f() { #[cfg(x)] a(); b(); }",
+            before("a()", "n();"),
+            "fn f() { n(); #[cfg(x)] a(); b(); }",
+        );
     }
 
     #[test]

@@ -36,7 +36,13 @@ pub(crate) struct Way {
 
 impl Way {
     pub(crate) fn here(span: Span, ended: u32) -> Way {
-        Way { span, next: None, length: 0, assumed: None, ended }
+        Way {
+            span,
+            next: None,
+            length: 0,
+            assumed: None,
+            ended,
+        }
     }
 }
 
@@ -50,17 +56,35 @@ pub(crate) struct Seen<'a> {
 
 impl<'a> Seen<'a> {
     pub(crate) fn directly(of: &'a Arc<Acquisition>) -> Seen<'a> {
-        Seen { of, lock: None, wait: of.wait }
+        Seen {
+            of,
+            lock: None,
+            wait: of.wait,
+        }
     }
 
     /// An acquisition of a callee as its caller sees it, who may know better how it waits.
-    pub(crate) fn through(of: &'a Arc<Acquisition>, wait: Wait, args: &[Place], callee: BodyId) -> Seen<'a> {
-        Seen { of, lock: lock_through(&of.lock, args, callee), wait }
+    pub(crate) fn through(
+        of: &'a Arc<Acquisition>,
+        wait: Wait,
+        args: &[Place],
+        callee: BodyId,
+    ) -> Seen<'a> {
+        Seen {
+            of,
+            lock: lock_through(&of.lock, args, callee),
+            wait,
+        }
     }
 
     /// What makes two effects of one body the same.
     fn key(&self) -> (&LockRef, Mode, Extent, bool) {
-        (self.lock.as_ref().unwrap_or(&self.of.lock), self.of.mode, self.of.extent, self.wait == Wait::Never)
+        (
+            self.lock.as_ref().unwrap_or(&self.of.lock),
+            self.of.mode,
+            self.of.extent,
+            self.wait == Wait::Never,
+        )
     }
 
     pub(crate) fn acquisition(self) -> Arc<Acquisition> {
@@ -68,7 +92,11 @@ impl<'a> Seen<'a> {
             return Arc::clone(self.of);
         }
         let lock = self.lock.unwrap_or_else(|| self.of.lock.clone());
-        Arc::new(Acquisition { lock, wait: self.wait, ..(**self.of).clone() })
+        Arc::new(Acquisition {
+            lock,
+            wait: self.wait,
+            ..(**self.of).clone()
+        })
     }
 }
 
@@ -81,8 +109,16 @@ pub(crate) struct Entries {
 
 impl Entries {
     pub(crate) fn of(entries: Vec<Entry>) -> Entries {
-        let mut all = Entries { entries: Vec::with_capacity(entries.len()), known: HashTable::new() };
-        for Entry { acquisition, way, needs } in entries {
+        let mut all = Entries {
+            entries: Vec::with_capacity(entries.len()),
+            known: HashTable::new(),
+        };
+        for Entry {
+            acquisition,
+            way,
+            needs,
+        } in entries
+        {
             all.add(Seen::directly(&acquisition), way, needs);
         }
         all
@@ -93,18 +129,27 @@ impl Entries {
         let hash = |seen: &Seen<'_>| FxBuildHasher.hash_one(seen.key());
         let own = hash(&seen);
         let entries = &mut self.entries;
-        let is_same = |at: &u32| Seen::directly(&entries[*at as usize].acquisition).key() == seen.key();
+        let is_same =
+            |at: &u32| Seen::directly(&entries[*at as usize].acquisition).key() == seen.key();
         if let Some(at) = self.known.find(own, is_same).copied() {
             let old = &mut entries[at as usize];
             // A guard that is still there on one way is there.
             let ended = way.ended & old.way.ended;
             let way = Way { ended, ..way };
-            let better = way.length < old.way.length || (way.assumed.is_none() && old.way.assumed.is_some());
+            let better =
+                way.length < old.way.length || (way.assumed.is_none() && old.way.assumed.is_some());
             // The way that is shown must be one that needs no more than what is said to be needed.
-            let shows_more = needs.are_within(&old.needs).cmp(&old.needs.are_within(&needs));
-            if shows_more.is_gt() || (shows_more.is_eq() && better && way.length <= old.way.length) {
+            let shows_more = needs
+                .are_within(&old.needs)
+                .cmp(&old.needs.are_within(&needs));
+            if shows_more.is_gt() || (shows_more.is_eq() && better && way.length <= old.way.length)
+            {
                 let needs = old.needs.common(&needs);
-                *old = Entry { acquisition: seen.acquisition(), way, needs };
+                *old = Entry {
+                    acquisition: seen.acquisition(),
+                    way,
+                    needs,
+                };
             } else {
                 old.way.ended = ended;
                 old.needs = old.needs.common(&needs);
@@ -113,9 +158,18 @@ impl Entries {
         }
         let at = crate::index::position(entries.len());
         // Effects of one branch share what they need.
-        let needs = entries.last().filter(|last| last.needs == needs).map_or(needs, |last| last.needs.clone());
-        entries.push(Entry { acquisition: seen.acquisition(), way, needs });
-        self.known.insert_unique(own, at, |at| hash(&Seen::directly(&entries[*at as usize].acquisition)));
+        let needs = entries
+            .last()
+            .filter(|last| last.needs == needs)
+            .map_or(needs, |last| last.needs.clone());
+        entries.push(Entry {
+            acquisition: seen.acquisition(),
+            way,
+            needs,
+        });
+        self.known.insert_unique(own, at, |at| {
+            hash(&Seen::directly(&entries[*at as usize].acquisition))
+        });
         at
     }
 }

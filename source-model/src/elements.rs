@@ -15,8 +15,12 @@ impl Workspace {
     /// Whether a body compares the keys by which two calls come to their elements, or what those are made of.
     #[must_use]
     pub fn compares_keys(&self, body: BodyId, first: Span, second: Span) -> bool {
-        let Some(code) = self.code_of(body).map(|body| body.code) else { return false };
-        let keys = |call: Span| key_of(&code, receiver_at(&code, call.range)?, 0).map(|key| sources(&code, key));
+        let Some(code) = self.code_of(body).map(|body| body.code) else {
+            return false;
+        };
+        let keys = |call: Span| {
+            key_of(&code, receiver_at(&code, call.range)?, 0).map(|key| sources(&code, key))
+        };
         match (keys(first), keys(second)) {
             (Some(one), Some(other)) => compares(&code, &one, &other),
             _ => false,
@@ -27,8 +31,14 @@ impl Workspace {
 /// The receiver of the call at a place.
 fn receiver_at(expr: &Expr, call: TextRange) -> Option<&Expr> {
     match &expr.kind {
-        ExprKind::MethodCall { receiver, call_range, .. } if call_range.plain() == call => Some(receiver),
-        _ => parts(expr).into_iter().find_map(|part| receiver_at(part, call)),
+        ExprKind::MethodCall {
+            receiver,
+            call_range,
+            ..
+        } if call_range.plain() == call => Some(receiver),
+        _ => parts(expr)
+            .into_iter()
+            .find_map(|part| receiver_at(part, call)),
     }
 }
 
@@ -36,13 +46,17 @@ fn receiver_at(expr: &Expr, call: TextRange) -> Option<&Expr> {
 fn key_of<'a>(code: &'a Expr, expr: &'a Expr, n_steps: usize) -> Option<&'a Expr> {
     match &expr.kind {
         ExprKind::Index { index, .. } => Some(index),
-        ExprKind::MethodCall { method, args, .. } if matches!(method.as_str(), "get" | "get_mut" | "entry") => {
+        ExprKind::MethodCall { method, args, .. }
+            if matches!(method.as_str(), "get" | "get_mut" | "entry") =>
+        {
             args.first()
         }
         ExprKind::Call { args, .. } if args.len() == 1 => key_of(code, &args[0], n_steps),
-        ExprKind::Path(_) if n_steps < MAX_STEPS => {
-            key_of(code, bound_to(code, variable(expr)?, expr.range)?, n_steps + 1)
-        }
+        ExprKind::Path(_) if n_steps < MAX_STEPS => key_of(
+            code,
+            bound_to(code, variable(expr)?, expr.range)?,
+            n_steps + 1,
+        ),
         ExprKind::MethodCall { receiver: base, .. }
         | ExprKind::Field { base, .. }
         | ExprKind::Ref(base)
@@ -55,11 +69,21 @@ fn key_of<'a>(code: &'a Expr, expr: &'a Expr, n_steps: usize) -> Option<&'a Expr
 /// The value that the variable at a place was bound to, by the innermost `let` before it.
 fn bound_to(code: &Expr, name: Name, at: TextRange) -> Option<&Expr> {
     let (at_start, names) = (at.plain().start, BTreeSet::from([name]));
-    let is_around = |range: TextRange| range.plain().start <= at_start && at_start < range.plain().end;
-    let inner = parts(code).into_iter().filter(|part| is_around(part.range)).find_map(|part| bound_to(part, name, at));
+    let is_around =
+        |range: TextRange| range.plain().start <= at_start && at_start < range.plain().end;
+    let inner = parts(code)
+        .into_iter()
+        .filter(|part| is_around(part.range))
+        .find_map(|part| bound_to(part, name, at));
     inner.or_else(|| {
-        let block = blocks(code).into_iter().find(|block| is_around(block.range))?;
-        let mut before = block.stmts.iter().rev().filter(|stmt| stmt.range.plain().end <= at_start);
+        let block = blocks(code)
+            .into_iter()
+            .find(|block| is_around(block.range))?;
+        let mut before = block
+            .stmts
+            .iter()
+            .rev()
+            .filter(|stmt| stmt.range.plain().end <= at_start);
         let by_statement = before.find_map(|stmt| match &stmt.kind {
             StmtKind::Let(binding) if binds(&binding.pat, &names) => binding.init.as_ref(),
             _ => None,
@@ -87,8 +111,12 @@ fn sources(code: &Expr, key: &Expr) -> BTreeSet<Name> {
 
 fn variables(expr: &Expr, into: &mut BTreeSet<Name>) {
     match &expr.kind {
-        ExprKind::Path(path) if path.segments.len() == 1 => drop(into.insert(path.segments[0].name)),
-        _ => parts(expr).into_iter().for_each(|part| variables(part, into)),
+        ExprKind::Path(path) if path.segments.len() == 1 => {
+            drop(into.insert(path.segments[0].name))
+        }
+        _ => parts(expr)
+            .into_iter()
+            .for_each(|part| variables(part, into)),
     }
 }
 
@@ -100,13 +128,17 @@ fn made_of(expr: &Expr, known: &mut BTreeSet<Name>) {
             variables(init, known);
         }
     }
-    parts(expr).into_iter().for_each(|part| made_of(part, known));
+    parts(expr)
+        .into_iter()
+        .for_each(|part| made_of(part, known));
 }
 
 fn binds(pat: &Pat, names: &BTreeSet<Name>) -> bool {
     match pat {
         Pat::Bind { name, .. } => names.contains(name),
-        Pat::Tuple(parts) | Pat::TupleStruct { elems: parts, .. } => parts.iter().any(|part| binds(part, names)),
+        Pat::Tuple(parts) | Pat::TupleStruct { elems: parts, .. } => {
+            parts.iter().any(|part| binds(part, names))
+        }
         Pat::Typed(inner, _) | Pat::Ref(inner) => binds(inner, names),
         _ => false,
     }
@@ -115,25 +147,42 @@ fn binds(pat: &Pat, names: &BTreeSet<Name>) -> bool {
 /// Whether code asks if something of the one is equal to something of the other.
 fn compares(code: &Expr, one: &BTreeSet<Name>, other: &BTreeSet<Name>) -> bool {
     let is_asked = |left: &Expr, right: &Expr| {
-        let (Some(left), Some(right)) = (variable(left), variable(right)) else { return false };
+        let (Some(left), Some(right)) = (variable(left), variable(right)) else {
+            return false;
+        };
         left != right
-            && ((one.contains(&left) && other.contains(&right)) || (one.contains(&right) && other.contains(&left)))
+            && ((one.contains(&left) && other.contains(&right))
+                || (one.contains(&right) && other.contains(&left)))
     };
     let is_here = match &code.kind {
-        ExprKind::Binary { op: BinaryOp::Eq | BinaryOp::Ne, left, right } => is_asked(left, right),
-        ExprKind::MethodCall { receiver, method, args, .. } if method == "cmp" => {
-            args.first().is_some_and(|arg| is_asked(receiver, arg))
-        }
+        ExprKind::Binary {
+            op: BinaryOp::Eq | BinaryOp::Ne,
+            left,
+            right,
+        } => is_asked(left, right),
+        ExprKind::MethodCall {
+            receiver,
+            method,
+            args,
+            ..
+        } if method == "cmp" => args.first().is_some_and(|arg| is_asked(receiver, arg)),
         ExprKind::Macro(call) => match &call.args {
             MacroArgs::Exprs(args) => {
-                let is_assertion = call.path.last().is_some_and(|name| name.ends_with("assert_ne"));
-                is_assertion && matches!(args.as_slice(), [left, right, ..] if is_asked(left, right))
+                let is_assertion = call
+                    .path
+                    .last()
+                    .is_some_and(|name| name.ends_with("assert_ne"));
+                is_assertion
+                    && matches!(args.as_slice(), [left, right, ..] if is_asked(left, right))
             }
             _ => false,
         },
         _ => false,
     };
-    is_here || parts(code).into_iter().any(|part| compares(part, one, other))
+    is_here
+        || parts(code)
+            .into_iter()
+            .any(|part| compares(part, one, other))
 }
 
 /// A variable, or a field of one as `request.id`.

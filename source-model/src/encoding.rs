@@ -125,8 +125,19 @@ impl EncodedFile {
     pub(crate) fn of(ir: &FileIr) -> EncodedFile {
         let items = part(&ir.items);
         // No name is new from here on, and the signature looks into the code of values.
-        ENCODING.with_borrow(|encoding| encoding.file.names.get_or_init(|| encoding.names.clone().into()).len());
-        let outline = in_file(|| part(&Outline { signature: signature(&ir.items), ..Outline::of(ir) }));
+        ENCODING.with_borrow(|encoding| {
+            encoding
+                .file
+                .names
+                .get_or_init(|| encoding.names.clone().into())
+                .len()
+        });
+        let outline = in_file(|| {
+            part(&Outline {
+                signature: signature(&ir.items),
+                ..Outline::of(ir)
+            })
+        });
         let parts = [outline, items];
         EncodedFile(parts.concat().into())
     }
@@ -142,15 +153,21 @@ impl EncodedFile {
     /// What is known of the file without its items; `None` when the bytes mean nothing.
     pub(crate) fn outline(&self) -> Option<Outline> {
         let (outline, _) = postcard::take_from_bytes::<Part<'_>>(&self.0).ok()?;
-        decode_in(Arc::new(FileCode::of(&outline, &Arc::default())), 0, outline.bytes.0)
+        decode_in(
+            Arc::new(FileCode::of(&outline, &Arc::default())),
+            0,
+            outline.bytes.0,
+        )
     }
 
     /// The items of the file. Bytes that mean nothing are no items.
     pub(crate) fn items(&self) -> Vec<Item> {
-        let items = postcard::take_from_bytes::<Part<'_>>(&self.0).ok().and_then(|(_, rest)| {
-            let items = postcard::from_bytes::<Part<'_>>(rest).ok()?;
-            decode_in(Arc::new(FileCode::of(&items, &self.0)), 0, items.bytes.0)
-        });
+        let items = postcard::take_from_bytes::<Part<'_>>(&self.0)
+            .ok()
+            .and_then(|(_, rest)| {
+                let items = postcard::from_bytes::<Part<'_>>(rest).ok()?;
+                decode_in(Arc::new(FileCode::of(&items, &self.0)), 0, items.bytes.0)
+            });
         debug_assert!(items.is_some(), "what was encoded can be decoded");
         items.unwrap_or_default()
     }
@@ -160,7 +177,10 @@ fn part<T: Serialize>(value: &T) -> Vec<u8> {
     ENCODING.with_borrow_mut(|encoding| encoding.line = 0);
     let bytes = encoded(value);
     let names = ENCODING.with_borrow(|encoding| encoding.names.iter().map(Name::as_str).collect());
-    encoded(&Part { names, bytes: Bytes(&bytes) })
+    encoded(&Part {
+        names,
+        bytes: Bytes(&bytes),
+    })
 }
 
 fn encoded<T: Serialize>(value: &T) -> Vec<u8> {
@@ -170,7 +190,10 @@ fn encoded<T: Serialize>(value: &T) -> Vec<u8> {
 impl FileCode {
     fn of(part: &Part<'_>, bytes: &Arc<[u8]>) -> FileCode {
         let names: Box<[Name]> = part.names.iter().map(|text| Name::new(text)).collect();
-        FileCode { names: OnceLock::from(names), bytes: Arc::clone(bytes) }
+        FileCode {
+            names: OnceLock::from(names),
+            bytes: Arc::clone(bytes),
+        }
     }
 }
 
@@ -230,7 +253,14 @@ impl<T: Placed + Serialize> Code<T> {
             Arc::clone(&encoding.file)
         });
         let bytes = CodeBytes::Own(encoded(code).into_boxed_slice());
-        Code { range, is_value: code.is_value(), is_shown: code.is_shown(), file, bytes, of: PhantomData }
+        Code {
+            range,
+            is_value: code.is_value(),
+            is_shown: code.is_shown(),
+            file,
+            bytes,
+            of: PhantomData,
+        }
     }
 }
 
@@ -277,7 +307,10 @@ impl<T> Code<T> {
             CodeBytes::Own(bytes) => bytes,
             CodeBytes::OfFile { start, length } => {
                 let start = *start as usize;
-                self.file.bytes.get(start..start + *length as usize).unwrap_or_default()
+                self.file
+                    .bytes
+                    .get(start..start + *length as usize)
+                    .unwrap_or_default()
             }
         }
     }
@@ -292,19 +325,35 @@ impl<T> fmt::Debug for Code<T> {
 impl<T: Default + DeserializeOwned + Serialize> Serialize for Code<T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         if ENCODING.with_borrow(|encoding| encoding.only_signatures) {
-            return (self.is_value || self.is_shown).then(|| self.decode()).serialize(serializer);
+            return (self.is_value || self.is_shown)
+                .then(|| self.decode())
+                .serialize(serializer);
         }
-        (self.range, self.is_value, self.is_shown, Bytes(self.bytes())).serialize(serializer)
+        (
+            self.range,
+            self.is_value,
+            self.is_shown,
+            Bytes(self.bytes()),
+        )
+            .serialize(serializer)
     }
 }
 
 impl<'de, T> Deserialize<'de> for Code<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Code<T>, D::Error> {
         let (range, is_value, is_shown, Bytes(bytes)) = Deserialize::deserialize(deserializer)?;
-        let file = DECODING.with_borrow(|decoding| decoding.as_ref().map(|(file, _)| Arc::clone(file)));
+        let file =
+            DECODING.with_borrow(|decoding| decoding.as_ref().map(|(file, _)| Arc::clone(file)));
         let file = file.ok_or_else(|| D::Error::custom("no file"))?;
         let bytes = place_in(&file.bytes, bytes).unwrap_or_else(|| CodeBytes::Own(bytes.into()));
-        Ok(Code { range, is_value, is_shown, file, bytes, of: PhantomData })
+        Ok(Code {
+            range,
+            is_value,
+            is_shown,
+            file,
+            bytes,
+            of: PhantomData,
+        })
     }
 }
 
@@ -369,7 +418,9 @@ impl Serialize for TextRange {
             let before = std::mem::replace(&mut encoding.line, self.start.line);
             (!encoding.only_signatures).then_some(before)
         });
-        let Some(before) = before else { return serializer.serialize_unit() };
+        let Some(before) = before else {
+            return serializer.serialize_unit();
+        };
         let relative = Relative {
             lines_down: self.start.line.wrapping_sub(before).cast_signed(),
             column: self.start.column,
@@ -389,8 +440,14 @@ impl<'de> Deserialize<'de> for TextRange {
             Some(*line)
         });
         let line = line.ok_or_else(|| D::Error::custom("no file"))?;
-        let start = LineCol { line, column: relative.column };
-        let end = LineCol { line: line.wrapping_add(relative.n_lines), column: relative.end_column };
+        let start = LineCol {
+            line,
+            column: relative.column,
+        };
+        let end = LineCol {
+            line: line.wrapping_add(relative.n_lines),
+            column: relative.end_column,
+        };
         Ok(TextRange { start, end })
     }
 }

@@ -10,7 +10,9 @@ use crate::locks::{Acquisition, BodyId};
 use crate::span::Span;
 
 /// What kind of body it is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize,
+)]
 pub enum BodyKind {
     /// A function or method.
     #[default]
@@ -253,13 +255,16 @@ impl Effect {
     /// Whether a guard that is held at the point is still there: a callee may have dropped one that it was given.
     #[must_use]
     pub fn is_under(&self, held: &Held) -> bool {
-        held.argument.is_none_or(|argument| self.ended & bit(argument) == 0)
+        held.argument
+            .is_none_or(|argument| self.ended & bit(argument) == 0)
     }
 
     /// Where the body comes to it: the acquisition, or the call that leads there.
     #[must_use]
     pub fn begins_at(&self) -> Span {
-        self.chain.first().map_or(self.acquisition.span, |step| step.span)
+        self.chain
+            .first()
+            .map_or(self.acquisition.span, |step| step.span)
     }
 }
 

@@ -31,7 +31,10 @@ impl Workspace {
     #[must_use]
     pub fn owner_of(&self, file: FileId) -> FileOwner<'_> {
         let crates = &self.sources.crates;
-        let source = crates.iter().find(|source| source.has_file(file)).unwrap_or(&crates[0]);
+        let source = crates
+            .iter()
+            .find(|source| source.has_file(file))
+            .unwrap_or(&crates[0]);
         let package = &self.sources.project.packages[source.package];
         FileOwner {
             package: &package.name,

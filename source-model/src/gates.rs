@@ -51,10 +51,20 @@ pub(crate) struct Gates {
 
 impl Gates {
     pub(crate) fn of(index: &Index, bodies: &[BuiltBody]) -> Gates {
-        let fns = index.fns.iter().enumerate().filter(|(_, data)| !data.is_model && is_open(index, data));
+        let fns = index
+            .fns
+            .iter()
+            .enumerate()
+            .filter(|(_, data)| !data.is_model && is_open(index, data));
         let statics = index.statics.iter().filter(|data| {
-            let TypeRef::Path(path) = &data.def.ty else { return false };
-            let key = path.segments.last().filter(|last| last.name == "LocalKey").and_then(|last| last.args.first());
+            let TypeRef::Path(path) = &data.def.ty else {
+                return false;
+            };
+            let key = path
+                .segments
+                .last()
+                .filter(|last| last.name == "LocalKey")
+                .and_then(|last| last.args.first());
             key.is_some_and(|ty| {
                 let ty = index.lower(ty, &TypeScope::of_module(data.module));
                 matches!(ty, Ty::Adt(id, _) if index.type_data(id).model.family.is_some())
@@ -106,14 +116,32 @@ fn is_open(index: &Index, data: &FnData) -> bool {
 
 impl Gate {
     /// The gate as a callee names it.
-    fn seen_by<'a>(&'a self, from: BodyId, callee: BodyId, args: &'a [Place]) -> impl Iterator<Item = Gate> + 'a {
+    fn seen_by<'a>(
+        &'a self,
+        from: BodyId,
+        callee: BodyId,
+        args: &'a [Place],
+    ) -> impl Iterator<Item = Gate> + 'a {
         let is_kept = matches!(self.base, Root::Static(_)) || from.function == callee.function;
         let callee = as_called(from, callee);
-        let given = args.iter().enumerate().filter(move |_| !is_kept).filter_map(move |(at, place)| {
-            let (up, down) = self.seen_from(place.path.as_ref()?)?;
-            let base = Root::Param { body: callee, index: position(at), name: Name::default() };
-            Some(Gate { base, up, down, ..self.clone() })
-        });
+        let given = args
+            .iter()
+            .enumerate()
+            .filter(move |_| !is_kept)
+            .filter_map(move |(at, place)| {
+                let (up, down) = self.seen_from(place.path.as_ref()?)?;
+                let base = Root::Param {
+                    body: callee,
+                    index: position(at),
+                    name: Name::default(),
+                };
+                Some(Gate {
+                    base,
+                    up,
+                    down,
+                    ..self.clone()
+                })
+            });
         is_kept.then(|| self.clone()).into_iter().chain(given)
     }
 
@@ -124,7 +152,11 @@ impl Gate {
         }
         let mut up = [self.up.as_slice(), &place.projections].concat();
         let mut down = self.down.clone();
-        let n_common = up.iter().zip(&down).take_while(|(one, other)| one == other).count();
+        let n_common = up
+            .iter()
+            .zip(&down)
+            .take_while(|(one, other)| one == other)
+            .count();
         let common: Vec<Projection> = up.drain(..n_common).collect();
         down.drain(..n_common);
         // What a lock guards is within that lock, whichever element of a collection it is.
@@ -135,21 +167,40 @@ impl Gate {
 
     /// Whether it is the same gate with whatever is held less exclusively of both.
     fn common(&self, others: &[Gate]) -> Option<Gate> {
-        let same = others.iter().find(|other| Gate { mode: self.mode, ..(*other).clone() } == *self)?;
-        Some(if same.mode == Mode::Shared { same.clone() } else { self.clone() })
+        let same = others.iter().find(|other| {
+            Gate {
+                mode: self.mode,
+                ..(*other).clone()
+            } == *self
+        })?;
+        Some(if same.mode == Mode::Shared {
+            same.clone()
+        } else {
+            self.clone()
+        })
     }
 }
 
 /// Names of parameters are for people.
 fn is_one_root(first: &Root, second: &Root) -> bool {
     match (first, second) {
-        (Root::Param { body, index, .. }, Root::Param { body: other, index: at, .. }) => body == other && index == at,
+        (
+            Root::Param { body, index, .. },
+            Root::Param {
+                body: other,
+                index: at,
+                ..
+            },
+        ) => body == other && index == at,
         _ => first == second,
     }
 }
 
 fn is_exact(step: &Projection) -> bool {
-    matches!(step, Projection::Field(_) | Projection::Guarded | Projection::Getter(_))
+    matches!(
+        step,
+        Projection::Field(_) | Projection::Guarded | Projection::Getter(_)
+    )
 }
 
 impl Workspace {
@@ -157,24 +208,47 @@ impl Workspace {
     #[must_use]
     pub fn gate(&self, held: &Held) -> Option<Gate> {
         let acquisition = &held.acquisition;
-        let path = acquisition.lock.path.as_ref().filter(|_| held.must && acquisition.family != LockFamily::Cell)?;
+        let path = acquisition
+            .lock
+            .path
+            .as_ref()
+            .filter(|_| held.must && acquisition.family != LockFamily::Cell)?;
         let class = acquisition.lock.class.clone();
-        let mode = if self.gates.single.contains(&class) { Mode::Exclusive } else { acquisition.mode };
-        Some(Gate { class, mode, base: path.root.clone(), up: Vec::new(), down: path.projections.clone() })
+        let mode = if self.gates.single.contains(&class) {
+            Mode::Exclusive
+        } else {
+            acquisition.mode
+        };
+        Some(Gate {
+            class,
+            mode,
+            base: path.root.clone(),
+            up: Vec::new(),
+            down: path.projections.clone(),
+        })
     }
 
     /// The locks that everybody holds who runs a body.
     #[must_use]
     pub fn gates_around(&self, body: BodyId) -> &[Gate] {
         let around = self.gates.around.get_or_init(|| around(self));
-        let start = self.starts.get(&body.function).map(|start| start + body.part as usize);
-        let found = start.and_then(|at| around.get(at)).and_then(Option::as_deref);
+        let start = self
+            .starts
+            .get(&body.function)
+            .map(|start| start + body.part as usize);
+        let found = start
+            .and_then(|at| around.get(at))
+            .and_then(Option::as_deref);
         found.unwrap_or_default()
     }
 
     /// Whether two gates are one object, if the lock that is acquired under the first one is that under the second.
     #[must_use]
-    pub fn are_one_gate(&self, (gate, lock): (&Gate, &LockRef), (other, wanted): (&Gate, &LockRef)) -> Option<Meeting> {
+    pub fn are_one_gate(
+        &self,
+        (gate, lock): (&Gate, &LockRef),
+        (other, wanted): (&Gate, &LockRef),
+    ) -> Option<Meeting> {
         if gate.class != other.class {
             return None;
         }
@@ -192,10 +266,22 @@ impl Workspace {
             _ => false,
         };
         let (last, way) = up.split_last()?;
-        let is_part = matches!((last, &lock.class), (Projection::Field(_), LockClass::Field { .. }));
-        let ends_within = if is_part { !self.is_pointed_to(&lock.class) } else { is_owned(last) };
-        let assumed = || Meeting::Assumed("the lock that both places hold besides is one object".to_owned());
-        Some(if ends_within && way.iter().all(is_owned) { Meeting::Certain } else { assumed() })
+        let is_part = matches!(
+            (last, &lock.class),
+            (Projection::Field(_), LockClass::Field { .. })
+        );
+        let ends_within = if is_part {
+            !self.is_pointed_to(&lock.class)
+        } else {
+            is_owned(last)
+        };
+        let assumed =
+            || Meeting::Assumed("the lock that both places hold besides is one object".to_owned());
+        Some(if ends_within && way.iter().all(is_owned) {
+            Meeting::Certain
+        } else {
+            assumed()
+        })
     }
 
     /// Whether each thread has a lock of that class to itself.
@@ -210,22 +296,38 @@ fn around(workspace: &Workspace) -> Vec<Option<Vec<Gate>>> {
     let bodies = workspace.bodies();
     let mut around: Vec<Option<Vec<Gate>>> = vec![None; bodies.len()];
     let is_free = free(workspace);
-    let mut open: Vec<usize> = (0..bodies.len()).filter(|at| is_free(&bodies[*at])).collect();
+    let mut open: Vec<usize> = (0..bodies.len())
+        .filter(|at| is_free(&bodies[*at]))
+        .collect();
     open.iter().for_each(|at| around[*at] = Some(Vec::new()));
     while let Some(at) = open.pop() {
         let own = around[at].clone().unwrap_or_default();
         for (position_of_point, point) in bodies[at].points.iter().enumerate() {
-            let PointKind::Call(call) = &point.kind else { continue };
+            let PointKind::Call(call) = &point.kind else {
+                continue;
+            };
             for target in &call.targets {
-                let Some(to) = workspace.starts.get(&target.function).map(|start| start + target.part as usize) else {
+                let Some(to) = workspace
+                    .starts
+                    .get(&target.function)
+                    .map(|start| start + target.part as usize)
+                else {
                     continue;
                 };
                 if to >= bodies.len() || around[to].as_ref().is_some_and(Vec::is_empty) {
                     continue;
                 }
-                let args = workspace.summaries.handed_over(bodies[at].id, position(position_of_point));
-                let held = own.iter().cloned().chain(point.held.iter().filter_map(|held| workspace.gate(held)));
-                let seen = held.flat_map(|gate| gate.seen_by(bodies[at].id, *target, args).collect::<Vec<_>>());
+                let args = workspace
+                    .summaries
+                    .handed_over(bodies[at].id, position(position_of_point));
+                let held = own
+                    .iter()
+                    .cloned()
+                    .chain(point.held.iter().filter_map(|held| workspace.gate(held)));
+                let seen = held.flat_map(|gate| {
+                    gate.seen_by(bodies[at].id, *target, args)
+                        .collect::<Vec<_>>()
+                });
                 let seen: Vec<Gate> = seen.take(MAX_GATES).collect();
                 let now = match &around[to] {
                     None => seen,
@@ -261,8 +363,11 @@ fn free(workspace: &Workspace) -> impl Fn(&Body) -> bool {
     let open = &workspace.gates.open;
     move |body| {
         let name = body.item.as_str().rsplit("::").next().unwrap_or_default();
-        let is_called_unseen = || open.contains(&body.id.function) || unknown.contains(&(krate(body), name));
-        !called.contains(&body.id) || started.contains(&body.id) || (body.id.part == 0 && is_called_unseen())
+        let is_called_unseen =
+            || open.contains(&body.id.function) || unknown.contains(&(krate(body), name));
+        !called.contains(&body.id)
+            || started.contains(&body.id)
+            || (body.id.part == 0 && is_called_unseen())
     }
 }
 

@@ -22,10 +22,18 @@ pub(crate) fn is_getter(data: &FnData) -> bool {
 /// Whether a method is a `clone` that can but share: what its type is generic over cannot be copied, and the type has no
 /// lock of its own.
 pub(crate) fn shares_by_clone(index: &Index, data: &FnData) -> bool {
-    let Owner::Impl(id) = data.owner else { return false };
+    let Owner::Impl(id) = data.owner else {
+        return false;
+    };
     let of = &index.impls[id as usize];
-    let ends_in = |path: &PathRef, name: &str| path.segments.last().is_some_and(|last| last.name == name);
-    let is_clone = data.name == "clone" && of.def.of_trait.as_ref().is_some_and(|path| ends_in(path, "Clone"));
+    let ends_in =
+        |path: &PathRef, name: &str| path.segments.last().is_some_and(|last| last.name == name);
+    let is_clone = data.name == "clone"
+        && of
+            .def
+            .of_trait
+            .as_ref()
+            .is_some_and(|path| ends_in(path, "Clone"));
     let params = &of.def.generics.params;
     if !is_clone || params.is_empty() {
         return false;
@@ -34,26 +42,45 @@ pub(crate) fn shares_by_clone(index: &Index, data: &FnData) -> bool {
     let copies =
         bounds.any(|bound| matches!(bound, TypeRef::Path(path) if ends_in(path, "Clone") || ends_in(path, "Copy")));
     let is_lock = |ty: &TypeRef| {
-        let TypeRef::Path(path) = ty else { return false };
-        index.type_of_path(of.module, path, 0).is_some_and(|id| index.type_data(id).model.family.is_some())
+        let TypeRef::Path(path) = ty else {
+            return false;
+        };
+        index
+            .type_of_path(of.module, path, 0)
+            .is_some_and(|id| index.type_data(id).model.family.is_some())
     };
-    !copies && of.self_type.is_some_and(|own| !index.type_data(own).fields().any(|field| is_lock(&field.ty)))
+    !copies
+        && of.self_type.is_some_and(|own| {
+            !index
+                .type_data(own)
+                .fields()
+                .any(|field| is_lock(&field.ty))
+        })
 }
 
 /// Whether an expression is a part of what the names stand for.
 fn picks(expr: &Expr, names: &mut Vec<Name>) -> bool {
     match &expr.kind {
         ExprKind::Path(path) => path.segments.len() == 1 && names.contains(&path.segments[0].name),
-        ExprKind::Field { base, .. } | ExprKind::Ref(base) | ExprKind::Deref(base) => picks(base, names),
-        ExprKind::Block { block, label: None } => tail_of(block).is_some_and(|tail| picks(tail, names)),
+        ExprKind::Field { base, .. } | ExprKind::Ref(base) | ExprKind::Deref(base) => {
+            picks(base, names)
+        }
+        ExprKind::Block { block, label: None } => {
+            tail_of(block).is_some_and(|tail| picks(tail, names))
+        }
         ExprKind::Call { callee, args } => match (&callee.kind, args.as_slice()) {
             (ExprKind::Path(path), [only]) => is_clone(path.segments.last()) && picks(only, names),
             _ => false,
         },
-        ExprKind::MethodCall { receiver, method, args, .. } => {
-            args.is_empty() && SAME.contains(&method.as_str()) && picks(receiver, names)
+        ExprKind::MethodCall {
+            receiver,
+            method,
+            args,
+            ..
+        } => args.is_empty() && SAME.contains(&method.as_str()) && picks(receiver, names),
+        ExprKind::Match { scrutinee, arms } => {
+            picks(scrutinee, names) && arms.iter().all(|arm| arm_picks(arm, names))
         }
-        ExprKind::Match { scrutinee, arms } => picks(scrutinee, names) && arms.iter().all(|arm| arm_picks(arm, names)),
         _ => false,
     }
 }
@@ -63,7 +90,11 @@ fn is_clone(last: Option<&Segment>) -> bool {
 }
 
 fn tail_of(block: &Block) -> Option<&Expr> {
-    if block.stmts.is_empty() { block.tail.as_deref() } else { None }
+    if block.stmts.is_empty() {
+        block.tail.as_deref()
+    } else {
+        None
+    }
 }
 
 fn arm_picks(arm: &Arm, names: &mut Vec<Name>) -> bool {
@@ -83,7 +114,10 @@ fn bind(pat: &Pat, names: &mut Vec<Name>) {
                 bind(sub, names);
             }
         }
-        Pat::Tuple(parts) | Pat::Slice(parts) | Pat::Or(parts) | Pat::TupleStruct { elems: parts, .. } => {
+        Pat::Tuple(parts)
+        | Pat::Slice(parts)
+        | Pat::Or(parts)
+        | Pat::TupleStruct { elems: parts, .. } => {
             parts.iter().for_each(|part| bind(part, names));
         }
         Pat::Struct { fields, .. } => fields.iter().for_each(|(_, part)| bind(part, names)),

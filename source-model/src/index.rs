@@ -25,7 +25,8 @@ pub(crate) use mentions::{Mentions, names_in};
 pub(crate) use well_known::WellKnown;
 
 use crate::ir::{
-    AliasDef, EnumDef, Field, FnDef, Generics, ImplDef, Item, Name, StaticDef, StructDef, TraitDef, TypeRef, UseLeaf,
+    AliasDef, EnumDef, Field, FnDef, Generics, ImplDef, Item, Name, StaticDef, StructDef, TraitDef,
+    TypeRef, UseLeaf,
 };
 use crate::models::{FnModel, MODELS, TypeModel, exists_in, parsed_models};
 use crate::project::Edition;
@@ -130,7 +131,11 @@ impl TypeData {
     pub(crate) fn fields(&self) -> Box<dyn Iterator<Item = &Field> + '_> {
         match &self.shape {
             Shape::Struct(def) => Box::new(def.fields.iter()),
-            Shape::Enum(def) => Box::new(def.variants.iter().flat_map(|variant| variant.fields.iter())),
+            Shape::Enum(def) => Box::new(
+                def.variants
+                    .iter()
+                    .flat_map(|variant| variant.fields.iter()),
+            ),
         }
     }
 }
@@ -315,7 +320,13 @@ impl Index {
         });
         let root = self.new_module(krate, None, name.into(), file, false, false);
         self.crates[krate as usize].root = root;
-        collect::Collector { index: self, krate, files: None, decoded: HashMap::default() }.items(root, items);
+        collect::Collector {
+            index: self,
+            krate,
+            files: None,
+            decoded: HashMap::default(),
+        }
+        .items(root, items);
     }
 
     fn add_crate(&mut self, sources: &Sources, source: &crate::sources::CrateSource) {
@@ -323,7 +334,12 @@ impl Index {
         let mut externs: HashMap<Name, Name> = package
             .dependencies
             .iter()
-            .map(|dependency| (dependency.extern_name.clone(), dependency.crate_name.clone()))
+            .map(|dependency| {
+                (
+                    dependency.extern_name.clone(),
+                    dependency.crate_name.clone(),
+                )
+            })
             .collect();
         // Every other target of a package sees its library by name.
         if let Some(lib) = package.library().filter(|_| !source.kind.is_library()) {
@@ -342,20 +358,45 @@ impl Index {
         });
         let file = sources.file(source.root);
         // `#![cfg(test)]`
-        let is_test = source.kind.is_test() || file.outline.cfg.as_ref().is_some_and(collect::asks_for_test);
-        let root = self.new_module(krate, None, source.name.clone(), source.root, false, is_test);
+        let is_test = source.kind.is_test()
+            || file
+                .outline
+                .cfg
+                .as_ref()
+                .is_some_and(collect::asks_for_test);
+        let root = self.new_module(
+            krate,
+            None,
+            source.name.clone(),
+            source.root,
+            false,
+            is_test,
+        );
         self.crates[krate as usize].root = root;
         if source.kind.is_library() {
             self.note_own_library(krate, &source.name);
         }
         let items = file.items();
-        let decoded = source.module_files.par_iter().map(|(_, file)| (*file, sources.file(*file).items())).collect();
-        collect::Collector { index: self, krate, files: Some((sources, source)), decoded }.items(root, &items);
+        let decoded = source
+            .module_files
+            .par_iter()
+            .map(|(_, file)| (*file, sources.file(*file).items()))
+            .collect();
+        collect::Collector {
+            index: self,
+            krate,
+            files: Some((sources, source)),
+            decoded,
+        }
+        .items(root, &items);
     }
 
     fn new_crate(&mut self, data: CrateData) -> u32 {
         let id = position(self.crates.len());
-        self.crates_by_name.entry(data.name.clone()).or_default().push(id);
+        self.crates_by_name
+            .entry(data.name.clone())
+            .or_default()
+            .push(id);
         self.crates.push(data);
         id
     }
@@ -417,8 +458,15 @@ impl Index {
             owner,
             def: Arc::clone(def),
             model: FnModel::of(&item.attrs),
-            is_async: def.is_async && !item.attrs.iter().any(|attr| attr.name == "main" || attr.name == "test"),
-            is_rewritten: item.attrs.iter().any(|attr| !PLAIN_ATTRIBUTES.contains(&attr.name.as_str())),
+            is_async: def.is_async
+                && !item
+                    .attrs
+                    .iter()
+                    .any(|attr| attr.name == "main" || attr.name == "test"),
+            is_rewritten: item
+                .attrs
+                .iter()
+                .any(|attr| !PLAIN_ATTRIBUTES.contains(&attr.name.as_str())),
             is_model: self.crates[data.krate as usize].is_model,
             is_public: item.is_public,
             is_test: is_test || data.is_test || item.attrs.iter().any(|attr| attr.name == "test"),
@@ -433,7 +481,10 @@ impl Index {
         if data.is_model {
             return exists_in(&item.attrs, data.version.as_ref());
         }
-        let on = item.cfg.as_ref().is_none_or(|predicate| data.cfg.matches(predicate));
+        let on = item
+            .cfg
+            .as_ref()
+            .is_none_or(|predicate| data.cfg.matches(predicate));
         self.n_cfg_skipped += usize::from(!on);
         on
     }

@@ -27,15 +27,28 @@ pub(crate) struct TypeScope {
 
 impl TypeScope {
     pub(crate) fn of_module(module: ModuleId) -> TypeScope {
-        TypeScope { module, self_ty: None, generics: Vec::new() }
+        TypeScope {
+            module,
+            self_ty: None,
+            generics: Vec::new(),
+        }
     }
 
     pub(crate) fn generic(&self, name: &Name) -> Option<&Ty> {
-        self.generics.iter().rev().find(|(known, _)| known == name).map(|(_, ty)| ty)
+        self.generics
+            .iter()
+            .rev()
+            .find(|(known, _)| known == name)
+            .map(|(_, ty)| ty)
     }
 
     pub(crate) fn bind(&mut self, name: &Name, ty: Ty) {
-        match self.generics.iter_mut().rev().find(|(known, _)| known == name) {
+        match self
+            .generics
+            .iter_mut()
+            .rev()
+            .find(|(known, _)| known == name)
+        {
             Some(entry) => entry.1 = ty,
             None => self.generics.push((name.clone(), ty)),
         }
@@ -52,14 +65,20 @@ impl Index {
         let Some(_question) = Question::open().filter(|_| depth <= MAX_DEPTH) else {
             return Ty::Unknown("type nested too deeply");
         };
-        let lower_all =
-            |types: &[TypeRef]| types.iter().map(|ty| self.lower_at(ty, scope, depth + 1)).collect::<Vec<_>>();
+        let lower_all = |types: &[TypeRef]| {
+            types
+                .iter()
+                .map(|ty| self.lower_at(ty, scope, depth + 1))
+                .collect::<Vec<_>>()
+        };
         match ty {
             TypeRef::Path(path) => self.lower_path(path, scope, depth),
             TypeRef::Ref(inner) => Ty::reference(self.lower_at(inner, scope, depth + 1)),
             TypeRef::Tuple(parts) => Ty::Tuple(lower_all(parts).into()),
             TypeRef::Slice(inner) => Ty::Slice(Arc::new(self.lower_at(inner, scope, depth + 1))),
-            TypeRef::Dyn(bounds) | TypeRef::ImplTrait(bounds) => self.bounded(bounds, scope, depth, None),
+            TypeRef::Dyn(bounds) | TypeRef::ImplTrait(bounds) => {
+                self.bounded(bounds, scope, depth, None)
+            }
             TypeRef::Fn { params, ret } => Ty::Callable(Arc::new(CallableTy {
                 params: lower_all(params),
                 ret: self.lower_at(ret, scope, depth + 1),
@@ -82,10 +101,18 @@ impl Index {
                 None => base,
             };
         }
-        let Some(first) = path.segments.first() else { return Ty::Unknown("empty path") };
-        let bound = if first.name == "Self" { scope.self_ty.clone() } else { scope.generic(&first.name).cloned() };
+        let Some(first) = path.segments.first() else {
+            return Ty::Unknown("empty path");
+        };
+        let bound = if first.name == "Self" {
+            scope.self_ty.clone()
+        } else {
+            scope.generic(&first.name).cloned()
+        };
         if let Some(ty) = bound {
-            return path.segments[1..].iter().fold(ty, |ty, segment| self.associated(&ty, &segment.name, depth + 1));
+            return path.segments[1..].iter().fold(ty, |ty, segment| {
+                self.associated(&ty, &segment.name, depth + 1)
+            });
         }
         if path.segments.len() == 1
             && let Some(ty) = primitive(&first.name)
@@ -98,7 +125,11 @@ impl Index {
     fn lower_named(&self, path: &PathRef, scope: &TypeScope, depth: u32) -> Ty {
         let names = segment_names(path);
         let last = path.segments.last().expect("a path has a segment");
-        let args: Vec<Ty> = last.args.iter().map(|arg| self.lower_at(arg, scope, depth + 1)).collect();
+        let args: Vec<Ty> = last
+            .args
+            .iter()
+            .map(|arg| self.lower_at(arg, scope, depth + 1))
+            .collect();
         let Some(resolved) = self.resolve_path(scope.module, path, Namespace::Types) else {
             return Ty::Outside(joined(&names), args.into());
         };
@@ -124,7 +155,11 @@ impl Index {
         for param in params.iter().skip(args.len()) {
             let default = param.default.as_ref();
             let scope = TypeScope::of_module(self.type_data(ty).module);
-            args.push(default.map_or(Ty::Unknown("inferred type argument"), |default| self.lower(default, &scope)));
+            args.push(
+                default.map_or(Ty::Unknown("inferred type argument"), |default| {
+                    self.lower(default, &scope)
+                }),
+            );
         }
         Ty::Adt(ty, args.into())
     }
@@ -148,12 +183,23 @@ impl Index {
 
     fn declare_params_at(&self, generics: &Generics, scope: &mut TypeScope, depth: u32) {
         for param in &generics.params {
-            scope.generics.push((param.name.clone(), Ty::Param(param.name.clone(), Arc::from([]))));
+            scope.generics.push((
+                param.name.clone(),
+                Ty::Param(param.name.clone(), Arc::from([])),
+            ));
         }
         // What a callable yields may be declared after it: `F: Fn() -> Fut, Fut: Future`.
-        let calls = |bounds: &[TypeRef]| bounds.iter().any(|bound| matches!(bound, TypeRef::Fn { .. }));
+        let calls = |bounds: &[TypeRef]| {
+            bounds
+                .iter()
+                .any(|bound| matches!(bound, TypeRef::Fn { .. }))
+        };
         for is_call in [false, true] {
-            for param in generics.params.iter().filter(|param| calls(&param.bounds) == is_call) {
+            for param in generics
+                .params
+                .iter()
+                .filter(|param| calls(&param.bounds) == is_call)
+            {
                 let ty = self.bounded(&param.bounds, scope, depth, Some(&param.name));
                 scope.bind(&param.name, ty);
             }
@@ -161,20 +207,38 @@ impl Index {
     }
 
     /// The type that bounds describe: a callable, or a parameter or object with those traits.
-    fn bounded(&self, bounds: &[TypeRef], scope: &TypeScope, depth: u32, param: Option<&Name>) -> Ty {
-        let lowered: Vec<Bound> = bounds.iter().filter_map(|bound| self.lower_bound(bound, scope, depth + 1)).collect();
+    fn bounded(
+        &self,
+        bounds: &[TypeRef],
+        scope: &TypeScope,
+        depth: u32,
+        param: Option<&Name>,
+    ) -> Ty {
+        let lowered: Vec<Bound> = bounds
+            .iter()
+            .filter_map(|bound| self.lower_bound(bound, scope, depth + 1))
+            .collect();
         if let Some(call) = lowered.iter().find_map(|bound| bound.call.clone()) {
             return Ty::Callable(call);
         }
         let future = self.well_known.future;
         // A trait that asks for a future, and has no functions of its own, is another name for one.
-        let is_name = |own: TraitId| self.trait_data(own).fns.is_empty() && self.asks_for_trait(own, future);
-        let is_future = |bound: &&Bound| bound.of_trait.is_some_and(|own| own == future || is_name(own));
+        let is_name =
+            |own: TraitId| self.trait_data(own).fns.is_empty() && self.asks_for_trait(own, future);
+        let is_future = |bound: &&Bound| {
+            bound
+                .of_trait
+                .is_some_and(|own| own == future || is_name(own))
+        };
         if let Some(bound) = lowered.iter().find(is_future) {
             let output = match bound.bindings.iter().find(|(name, _)| name == "Output") {
                 Some((_, ty)) => ty.clone(),
                 None if bound.of_trait == Some(future) => Ty::Unknown("output of a generic future"),
-                None => self.associated(&Ty::Dyn([bound.clone()].into()), &self.well_known.names.output, depth + 1),
+                None => self.associated(
+                    &Ty::Dyn([bound.clone()].into()),
+                    &self.well_known.names.output,
+                    depth + 1,
+                ),
             };
             return Ty::Future(Arc::new(FutureTy { output, runs: None }));
         }
@@ -187,17 +251,34 @@ impl Index {
     fn lower_bound(&self, bound: &TypeRef, scope: &TypeScope, depth: u32) -> Option<Bound> {
         match bound {
             TypeRef::Fn { params, ret } => {
-                let params = params.iter().map(|ty| self.lower_at(ty, scope, depth)).collect();
+                let params = params
+                    .iter()
+                    .map(|ty| self.lower_at(ty, scope, depth))
+                    .collect();
                 let ret = self.lower_at(ret, scope, depth);
-                let call = Some(Arc::new(CallableTy { params, ret, body: None }));
-                Some(Bound { of_trait: None, path: "Fn".into(), args: Vec::new(), bindings: Vec::new(), call })
+                let call = Some(Arc::new(CallableTy {
+                    params,
+                    ret,
+                    body: None,
+                }));
+                Some(Bound {
+                    of_trait: None,
+                    path: "Fn".into(),
+                    args: Vec::new(),
+                    bindings: Vec::new(),
+                    call,
+                })
             }
             TypeRef::Path(path) => {
                 let last = path.segments.last()?;
                 Some(Bound {
                     of_trait: self.trait_of(scope.module, path),
                     path: joined(&segment_names(path)),
-                    args: last.args.iter().map(|ty| self.lower_at(ty, scope, depth)).collect(),
+                    args: last
+                        .args
+                        .iter()
+                        .map(|ty| self.lower_at(ty, scope, depth))
+                        .collect(),
                     bindings: self.lower_bindings(last, scope, depth),
                     call: None,
                 })
@@ -207,7 +288,11 @@ impl Index {
     }
 
     fn lower_bindings(&self, segment: &Segment, scope: &TypeScope, depth: u32) -> Vec<(Name, Ty)> {
-        segment.bindings.iter().map(|(name, ty)| (name.clone(), self.lower_at(ty, scope, depth))).collect()
+        segment
+            .bindings
+            .iter()
+            .map(|(name, ty)| (name.clone(), self.lower_at(ty, scope, depth)))
+            .collect()
     }
 
     /// What is in scope within an impl, for a receiver of the given type.
@@ -232,13 +317,19 @@ impl Index {
         match ty {
             Ty::Ref(inner) => Some((**inner).clone()),
             Ty::Adt(id, _) => {
-                let found = self.impls_of_type(*id).find(|data| data.of_trait == Some(self.well_known.deref))?;
+                let found = self
+                    .impls_of_type(*id)
+                    .find(|data| data.of_trait == Some(self.well_known.deref))?;
                 let target = found.assoc.get(&self.well_known.names.target)?;
                 Some(self.lower(target, &self.impl_scope(found, ty)))
             }
             Ty::Param(_, bounds) | Ty::Dyn(bounds) => bounds
                 .iter()
-                .filter(|bound| bound.of_trait.is_some_and(|of_trait| self.is_deref(of_trait)))
+                .filter(|bound| {
+                    bound
+                        .of_trait
+                        .is_some_and(|of_trait| self.is_deref(of_trait))
+                })
                 .flat_map(|bound| &bound.bindings)
                 .find(|(name, _)| name == "Target")
                 .map(|(_, ty)| ty.clone()),
@@ -253,7 +344,9 @@ impl Index {
 
     /// The workspace's code for one dereference.
     pub(crate) fn deref_function(&self, ty: &Ty) -> Option<FnId> {
-        let found = self.impls_of_type(ty.head()?).find(|data| data.of_trait == Some(self.well_known.deref))?;
+        let found = self
+            .impls_of_type(ty.head()?)
+            .find(|data| data.of_trait == Some(self.well_known.deref))?;
         found.fns.get(&self.well_known.names.deref).copied()
     }
 
@@ -272,16 +365,24 @@ impl Index {
     }
 
     /// A field as declared, with the type's arguments put in.
-    pub(crate) fn declared_field(&self, id: TypeId, args: &[Ty], name: &Name, variant: Option<u32>) -> Option<Ty> {
+    pub(crate) fn declared_field(
+        &self,
+        id: TypeId,
+        args: &[Ty],
+        name: &Name,
+        variant: Option<u32>,
+    ) -> Option<Ty> {
         let data = self.type_data(id);
         let field = match (&data.shape, variant) {
-            (Shape::Struct(def), _) => def
+            (Shape::Struct(def), _) => def.fields.iter().find(|field| {
+                field.name == *name && self.predicate_holds(data.module, field.cfg.as_ref())
+            })?,
+            (Shape::Enum(def), Some(variant)) => def
+                .variants
+                .get(variant as usize)?
                 .fields
                 .iter()
-                .find(|field| field.name == *name && self.predicate_holds(data.module, field.cfg.as_ref()))?,
-            (Shape::Enum(def), Some(variant)) => {
-                def.variants.get(variant as usize)?.fields.iter().find(|field| field.name == *name)?
-            }
+                .find(|field| field.name == *name)?,
             (Shape::Enum(_), None) => return None,
         };
         let mut scope = TypeScope::of_module(data.module);
@@ -333,14 +434,20 @@ impl Index {
     pub(crate) fn all_generics(&self, data: &FnData) -> Generics {
         let mut all = Generics::default();
         if let Owner::Impl(id) = data.owner {
-            all.params.extend(self.impls[id as usize].def.generics.params.iter().cloned());
+            all.params
+                .extend(self.impls[id as usize].def.generics.params.iter().cloned());
         }
         all.params.extend(data.def.generics.params.iter().cloned());
         all
     }
 
     /// The declared result, once parameters are bound; a future for an `async fn`.
-    pub(crate) fn result_type(&self, data: &FnData, scope: &TypeScope, runs: Option<crate::locks::BodyId>) -> Ty {
+    pub(crate) fn result_type(
+        &self,
+        data: &FnData,
+        scope: &TypeScope,
+        runs: Option<crate::locks::BodyId>,
+    ) -> Ty {
         let output = close(self.lower(&data.def.ret, scope));
         if data.is_async {
             return Ty::Future(Arc::new(FutureTy { output, runs }));
@@ -352,18 +459,25 @@ impl Index {
     pub(crate) fn element(&self, ty: &Ty) -> Ty {
         // The collection may be behind references and smart pointers.
         let behind = self.derefs(ty).filter(|at| !matches!(at, Ty::Ref(_)));
-        let found = behind.map(|at| (self.iterated(&at), at)).find(|(item, _)| !item.is_unknown());
-        let (item, collection) = found.unwrap_or_else(|| (self.iterated(ty.peeled()), ty.peeled().clone()));
+        let found = behind
+            .map(|at| (self.iterated(&at), at))
+            .find(|(item, _)| !item.is_unknown());
+        let (item, collection) =
+            found.unwrap_or_else(|| (self.iterated(ty.peeled()), ty.peeled().clone()));
         match &item {
             // `map[key]` yields the value of the pair, a list of pairs the pair.
-            Ty::Tuple(parts) if parts.len() == 2 && !is_list_of(&collection, &item) => parts[1].peeled().clone(),
+            Ty::Tuple(parts) if parts.len() == 2 && !is_list_of(&collection, &item) => {
+                parts[1].peeled().clone()
+            }
             _ => item.peeled().clone(),
         }
     }
 
     /// What `for x in value` binds.
     pub(crate) fn iterated(&self, ty: &Ty) -> Ty {
-        let Some(_question) = Question::open() else { return Ty::Unknown("type nested too deeply") };
+        let Some(_question) = Question::open() else {
+            return Ty::Unknown("type nested too deeply");
+        };
         let by_ref = matches!(ty, Ty::Ref(_));
         let item = self.derefs(ty).find_map(|at| self.item_of(&at));
         match item.unwrap_or(Ty::Unknown("item of an unknown iterator")) {
@@ -383,9 +497,13 @@ impl Index {
                     .iter()
                     .flat_map(|bound| &bound.bindings)
                     .find(|(name, _)| name == "Item")
-                    .map_or(Ty::Unknown("item of a generic iterator"), |(_, ty)| ty.clone()),
+                    .map_or(Ty::Unknown("item of a generic iterator"), |(_, ty)| {
+                        ty.clone()
+                    }),
             ),
-            Ty::Adt(id, _) if *id == self.well_known.option || *id == self.well_known.result => Some(ty.arg(0)),
+            Ty::Adt(id, _) if *id == self.well_known.option || *id == self.well_known.result => {
+                Some(ty.arg(0))
+            }
             Ty::Adt(id, _) => {
                 if self.type_data(*id).model.family.is_some()
                     && let Some(method) = self.method(ty, &self.well_known.names.iter)
@@ -402,7 +520,9 @@ impl Index {
 
     /// What `.await` yields.
     pub(crate) fn awaited(&self, ty: &Ty) -> Ty {
-        self.derefs(ty).find_map(|at| self.output_of(&at)).unwrap_or(Ty::Unknown("output of an unknown future"))
+        self.derefs(ty)
+            .find_map(|at| self.output_of(&at))
+            .unwrap_or(Ty::Unknown("output of an unknown future"))
     }
 
     /// Whether a value is a future itself: of an `async fn`, or of a type that implements `Future`.
@@ -415,11 +535,15 @@ impl Index {
         match ty {
             Ty::Future(future) => Some(future.output.clone()),
             Ty::Unknown(cause) => Some(Ty::Unknown(cause)),
-            Ty::Adt(id, _) => {
-                self.impls_of_type(*id).filter(|data| data.of_trait == Some(self.well_known.future)).find_map(|data| {
-                    Some(self.lower(data.assoc.get(&self.well_known.names.output)?, &self.impl_scope(data, ty)))
-                })
-            }
+            Ty::Adt(id, _) => self
+                .impls_of_type(*id)
+                .filter(|data| data.of_trait == Some(self.well_known.future))
+                .find_map(|data| {
+                    Some(self.lower(
+                        data.assoc.get(&self.well_known.names.output)?,
+                        &self.impl_scope(data, ty),
+                    ))
+                }),
             _ => None,
         }
     }
@@ -453,8 +577,13 @@ fn ref_item(item: Ty) -> Ty {
 
 /// The arguments of a trait in a bound: `Depot` for a parameter with `AsRef<Depot>`.
 pub(crate) fn bound_args(ty: &Ty, of_trait: TraitId) -> Option<&[Ty]> {
-    let (Ty::Param(_, bounds) | Ty::Dyn(bounds)) = ty else { return None };
-    bounds.iter().find(|bound| bound.of_trait == Some(of_trait)).map(|bound| bound.args.as_slice())
+    let (Ty::Param(_, bounds) | Ty::Dyn(bounds)) = ty else {
+        return None;
+    };
+    bounds
+        .iter()
+        .find(|bound| bound.of_trait == Some(of_trait))
+        .map(|bound| bound.args.as_slice())
 }
 
 /// Parameters that no argument bound mean nothing outside the callee; bounded ones stay, for dispatch.
@@ -469,8 +598,8 @@ fn close(ty: Ty) -> Ty {
 pub(crate) fn primitive(name: &str) -> Option<Ty> {
     Some(match name {
         "str" => Ty::Str,
-        "u8" | "u16" | "u32" | "u64" | "u128" | "usize" | "i8" | "i16" | "i32" | "i64" | "i128" | "isize" | "f32"
-        | "f64" | "bool" | "char" => Ty::Scalar,
+        "u8" | "u16" | "u32" | "u64" | "u128" | "usize" | "i8" | "i16" | "i32" | "i64" | "i128"
+        | "isize" | "f32" | "f64" | "bool" | "char" => Ty::Scalar,
         _ => return None,
     })
 }

@@ -78,10 +78,19 @@ impl Outline {
 fn modules_among(items: &[Item]) -> Vec<Item> {
     let outlined = items.iter().filter_map(|item| {
         let kind = match &item.kind {
-            ItemKind::Module { items: None, path } => ItemKind::Module { items: None, path: path.clone() },
-            ItemKind::Module { items: Some(items), path } => {
+            ItemKind::Module { items: None, path } => ItemKind::Module {
+                items: None,
+                path: path.clone(),
+            },
+            ItemKind::Module {
+                items: Some(items),
+                path,
+            } => {
                 let items = Some(modules_among(items)).filter(|items| !items.is_empty())?;
-                ItemKind::Module { items: Some(items), path: path.clone() }
+                ItemKind::Module {
+                    items: Some(items),
+                    path: path.clone(),
+                }
             }
             ItemKind::BlockScope { id, items } => {
                 let items = Some(modules_among(items)).filter(|items| !items.is_empty())?;
@@ -144,7 +153,10 @@ impl Item {
     /// The items directly within it.
     pub(crate) fn members(&self) -> &[Item] {
         match &self.kind {
-            ItemKind::Module { items: Some(items), .. } | ItemKind::BlockScope { items, .. } => items,
+            ItemKind::Module {
+                items: Some(items), ..
+            }
+            | ItemKind::BlockScope { items, .. } => items,
             ItemKind::Impl(def) => &def.items,
             ItemKind::Trait(def) => &def.items,
             _ => &[],
@@ -418,7 +430,11 @@ pub struct Segment {
 impl Segment {
     /// A segment without arguments.
     pub(crate) fn plain(name: Name) -> Segment {
-        Segment { name, args: ThinVec::new(), bindings: ThinVec::new() }
+        Segment {
+            name,
+            args: ThinVec::new(),
+            bindings: ThinVec::new(),
+        }
     }
 }
 

@@ -25,7 +25,11 @@ pub(crate) fn levels(bodies: &[BuiltBody]) -> Vec<Level> {
     for group in tarjan_scc(&graph) {
         // Those of the group itself have no level yet.
         let callees = group.iter().flat_map(|node| graph.neighbors(*node));
-        let level = callees.filter_map(|callee| level_of[callee.index()]).map(|level| level + 1).max().unwrap_or(0);
+        let level = callees
+            .filter_map(|callee| level_of[callee.index()])
+            .map(|level| level + 1)
+            .max()
+            .unwrap_or(0);
         if levels.len() <= level {
             levels.resize_with(level + 1, Level::default);
         }
@@ -46,7 +50,10 @@ pub(crate) fn levels(bodies: &[BuiltBody]) -> Vec<Level> {
 /// Which body may run which; nodes are positions.
 fn call_graph(bodies: &[BuiltBody]) -> DiGraph<(), ()> {
     let mut graph = DiGraph::with_capacity(bodies.len(), bodies.len());
-    let mut nodes: HashMap<BodyId, NodeIndex> = bodies.iter().map(|body| (body.id, graph.add_node(()))).collect();
+    let mut nodes: HashMap<BodyId, NodeIndex> = bodies
+        .iter()
+        .map(|body| (body.id, graph.add_node(())))
+        .collect();
     for body in bodies {
         let future = body.yields.and_then(|future| nodes.get(&future).copied());
         nodes.extend(future.map(|node| (BodyId::returned_by(body.id.function), node)));

@@ -2,7 +2,10 @@
 //!
 //! Knows nothing of lints or output, and starts no process but `cargo metadata`.
 
-#![allow(clippy::clone_on_copy, reason = "whether a name is `Copy` is its own affair")]
+#![allow(
+    clippy::clone_on_copy,
+    reason = "whether a name is `Copy` is its own affair"
+)]
 
 mod accessors;
 mod alone;
@@ -68,14 +71,15 @@ pub use conditions::Condition;
 pub use coverage::{Cause, Coverage, Receiver, ReceiverKind, Unparsed};
 pub use edit::{Edit, EditError};
 pub use facts::{
-    Assumption, Body, BodyKind, Branch, Call, ChainStep, Construct, Dispatch, Effect, Held, Kept, Point, PointKind,
-    Spawn, TaskOutput,
+    Assumption, Body, BodyKind, Branch, Call, ChainStep, Construct, Dispatch, Effect, Held, Kept,
+    Point, PointKind, Spawn, TaskOutput,
 };
 pub use file_owner::FileOwner;
 pub use gates::Gate;
 pub use ir::{Directive, FileIr, Gap, Name, Outline};
 pub use locks::{
-    AccessPath, Acquisition, BodyId, Extent, LockClass, LockFamily, LockRef, Mode, Projection, Root, Wait,
+    AccessPath, Acquisition, BodyId, Extent, LockClass, LockFamily, LockRef, Mode, Projection,
+    Root, Wait,
 };
 pub use models::{ModelError, Unknown, UserModel};
 pub use objects::Meeting;

@@ -134,9 +134,12 @@ impl AccessPath {
     /// Whether two equal paths of this form surely reach one object.
     #[must_use]
     pub fn is_exact(&self) -> bool {
-        self.projections
-            .iter()
-            .all(|step| matches!(step, Projection::Field(_) | Projection::Guarded | Projection::Getter(_)))
+        self.projections.iter().all(|step| {
+            matches!(
+                step,
+                Projection::Field(_) | Projection::Guarded | Projection::Getter(_)
+            )
+        })
     }
 }
 
@@ -160,7 +163,9 @@ impl fmt::Display for AccessPath {
 }
 
 /// A function body, or a closure or async block within one.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize,
+)]
 pub struct BodyId {
     /// The function, by its position in the workspace's index.
     pub function: u32,
@@ -171,7 +176,10 @@ pub struct BodyId {
 impl BodyId {
     /// The future that a function returns: which of its bodies that runs is known once the function is lowered.
     pub(crate) fn returned_by(function: u32) -> BodyId {
-        BodyId { function, part: u32::MAX }
+        BodyId {
+            function,
+            part: u32::MAX,
+        }
     }
 }
 

@@ -5,7 +5,9 @@ use crate::ir::{Block, Expr, ExprKind, Name, Pat, PathRef, Stmt, StmtKind};
 use crate::walk::{in_block, parts};
 
 /// Methods that lead to an element.
-const LOOK_UPS: [&str; 8] = ["get", "get_mut", "entry", "first", "last", "front", "back", "find"];
+const LOOK_UPS: [&str; 8] = [
+    "get", "get_mut", "entry", "first", "last", "front", "back", "find",
+];
 /// Steps from the value back to `self`. Real ones have a dozen.
 const MAX_STEPS: u32 = 48;
 
@@ -31,7 +33,10 @@ enum Bindings<'a> {
 }
 
 fn in_scope(block: &Block, outer: Option<&Variables<'_>>, n_steps: u32) -> Option<Expr> {
-    let variables = Variables { own: Bindings::Statements(&block.stmts), outer };
+    let variables = Variables {
+        own: Bindings::Statements(&block.stmts),
+        outer,
+    };
     on_self(block.tail.as_deref()?, Some(&variables), n_steps)
 }
 
@@ -39,7 +44,10 @@ fn in_scope(block: &Block, outer: Option<&Variables<'_>>, n_steps: u32) -> Optio
 fn on_self(expr: &Expr, variables: Option<&Variables<'_>>, n_steps: u32) -> Option<Expr> {
     let n_steps = Some(n_steps + 1).filter(|n_steps| *n_steps < MAX_STEPS)?;
     let inner = |base: &Expr| on_self(base, variables, n_steps).map(Box::new);
-    let matched = |pat, scrutinee| Variables { own: Bindings::Matched(pat, scrutinee), outer: variables };
+    let matched = |pat, scrutinee| Variables {
+        own: Bindings::Matched(pat, scrutinee),
+        outer: variables,
+    };
     let kind = match &expr.kind {
         ExprKind::Path(path) => match path.segments.as_slice() {
             [only] if only.name == "self" => expr.kind.clone(),
@@ -47,30 +55,64 @@ fn on_self(expr: &Expr, variables: Option<&Variables<'_>>, n_steps: u32) -> Opti
             _ => return None,
         },
         ExprKind::Ref(base) | ExprKind::Deref(base) => return on_self(base, variables, n_steps),
-        ExprKind::Field { base, name } => ExprKind::Field { base: inner(base)?, name: *name },
-        ExprKind::Index { base, index } => ExprKind::Index { base: inner(base)?, index: index.clone() },
+        ExprKind::Field { base, name } => ExprKind::Field {
+            base: inner(base)?,
+            name: *name,
+        },
+        ExprKind::Index { base, index } => ExprKind::Index {
+            base: inner(base)?,
+            index: index.clone(),
+        },
         ExprKind::Try(base) => ExprKind::Try(inner(base)?),
         ExprKind::Await(base) => ExprKind::Await(inner(base)?),
-        ExprKind::MethodCall { receiver, method, call_range, args, .. } => {
+        ExprKind::MethodCall {
+            receiver,
+            method,
+            call_range,
+            args,
+            ..
+        } => {
             let (receiver, method, call_range) = (inner(receiver)?, *method, *call_range);
-            ExprKind::MethodCall { receiver, method, call_range, turbofish: Vec::new(), args: args.clone() }
+            ExprKind::MethodCall {
+                receiver,
+                method,
+                call_range,
+                turbofish: Vec::new(),
+                args: args.clone(),
+            }
         }
-        ExprKind::Call { callee, args } if args.len() == 1 => {
-            ExprKind::Call { args: vec![*inner(&args[0])?], callee: callee.clone() }
-        }
+        ExprKind::Call { callee, args } if args.len() == 1 => ExprKind::Call {
+            args: vec![*inner(&args[0])?],
+            callee: callee.clone(),
+        },
         ExprKind::Block { block, label: None } => return in_scope(block, variables, n_steps),
         ExprKind::Match { scrutinee, arms } => {
             let mut going_on = arms.iter().filter(|arm| !fails(&arm.body));
-            let (Some(arm), None) = (going_on.next(), going_on.next()) else { return None };
+            let (Some(arm), None) = (going_on.next(), going_on.next()) else {
+                return None;
+            };
             return on_self(&arm.body, Some(&matched(&arm.pat, scrutinee)), n_steps);
         }
-        ExprKind::If { cond, then, otherwise: Some(otherwise) } if fails(otherwise) => {
-            let ExprKind::Let { pat, expr: scrutinee } = &cond.kind else { return None };
+        ExprKind::If {
+            cond,
+            then,
+            otherwise: Some(otherwise),
+        } if fails(otherwise) => {
+            let ExprKind::Let {
+                pat,
+                expr: scrutinee,
+            } = &cond.kind
+            else {
+                return None;
+            };
             return in_scope(then, Some(&matched(pat, scrutinee)), n_steps);
         }
         _ => return None,
     };
-    Some(Expr { range: expr.range, kind })
+    Some(Expr {
+        range: expr.range,
+        kind,
+    })
 }
 
 /// The value that a variable was bound to.
@@ -85,7 +127,10 @@ fn value_of(name: Name, variables: &Variables<'_>, n_steps: u32) -> Option<Expr>
                 if let StmtKind::Let(binding) = &stmt.kind
                     && binds(&binding.pat, name)
                 {
-                    let before = Variables { own: Bindings::Statements(&stmts[..at]), outer: variables.outer };
+                    let before = Variables {
+                        own: Bindings::Statements(&stmts[..at]),
+                        outer: variables.outer,
+                    };
                     let init = binding.init.as_ref().filter(|_| stmt.cfg.is_none())?;
                     return part_of(&binding.pat, on_self(init, Some(&before), n_steps)?);
                 }
@@ -100,19 +145,26 @@ fn part_of(pat: &Pat, value: Expr) -> Option<Expr> {
     match pat {
         Pat::Bind { sub: None, .. } => Some(value),
         Pat::Ref(inner) | Pat::Typed(inner, _) => part_of(inner, value),
-        Pat::TupleStruct { path, elems } if ends_in(path, &["Some", "Ok"]) => {
-            part_of(elems.first()?, Expr { range: value.range, kind: ExprKind::Try(Box::new(value)) })
-        }
+        Pat::TupleStruct { path, elems } if ends_in(path, &["Some", "Ok"]) => part_of(
+            elems.first()?,
+            Expr {
+                range: value.range,
+                kind: ExprKind::Try(Box::new(value)),
+            },
+        ),
         _ => None,
     }
 }
 
 fn binds(pat: &Pat, wanted: Name) -> bool {
     match pat {
-        Pat::Bind { name, sub, .. } => *name == wanted || sub.as_ref().is_some_and(|sub| binds(sub, wanted)),
-        Pat::Tuple(parts) | Pat::Slice(parts) | Pat::Or(parts) | Pat::TupleStruct { elems: parts, .. } => {
-            parts.iter().any(|part| binds(part, wanted))
+        Pat::Bind { name, sub, .. } => {
+            *name == wanted || sub.as_ref().is_some_and(|sub| binds(sub, wanted))
         }
+        Pat::Tuple(parts)
+        | Pat::Slice(parts)
+        | Pat::Or(parts)
+        | Pat::TupleStruct { elems: parts, .. } => parts.iter().any(|part| binds(part, wanted)),
         Pat::Struct { fields, .. } => fields.iter().any(|(_, part)| binds(part, wanted)),
         Pat::Ref(part) | Pat::Typed(part, _) => binds(part, wanted),
         _ => false,
@@ -124,10 +176,19 @@ fn fails(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::Return(_) => true,
         ExprKind::Path(path) => ends_in(path, &["None"]),
-        ExprKind::Call { callee, .. } => matches!(&callee.kind, ExprKind::Path(path) if ends_in(path, &["Err"])),
-        ExprKind::MethodCall { receiver, method, .. } => method == "fail" || fails(receiver),
-        ExprKind::Macro(call) => call.path.last().is_some_and(|name| is_diverging_macro(name)),
-        ExprKind::Block { block, label: None } => in_block(block).last().is_some_and(|last| fails(last)),
+        ExprKind::Call { callee, .. } => {
+            matches!(&callee.kind, ExprKind::Path(path) if ends_in(path, &["Err"]))
+        }
+        ExprKind::MethodCall {
+            receiver, method, ..
+        } => method == "fail" || fails(receiver),
+        ExprKind::Macro(call) => call
+            .path
+            .last()
+            .is_some_and(|name| is_diverging_macro(name)),
+        ExprKind::Block { block, label: None } => {
+            in_block(block).last().is_some_and(|last| fails(last))
+        }
         _ => false,
     }
 }
@@ -136,7 +197,11 @@ fn fails(expr: &Expr) -> bool {
 fn leaves_by_failure(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::Return(value) => value.as_deref().is_some_and(fails),
-        ExprKind::Assign { left, .. } if !matches!(left.kind, ExprKind::Field { .. } | ExprKind::Deref(_)) => false,
+        ExprKind::Assign { left, .. }
+            if !matches!(left.kind, ExprKind::Field { .. } | ExprKind::Deref(_)) =>
+        {
+            false
+        }
         ExprKind::Closure(_) | ExprKind::Async { .. } => true,
         _ => parts(expr).into_iter().all(leaves_by_failure),
     }
@@ -159,7 +224,8 @@ fn is_look_up(step: &ExprKind) -> bool {
 }
 
 fn is_clone(step: &ExprKind) -> bool {
-    let names_clone = |expr: &Expr| matches!(&expr.kind, ExprKind::Path(path) if ends_in(path, &["clone"]));
+    let names_clone =
+        |expr: &Expr| matches!(&expr.kind, ExprKind::Path(path) if ends_in(path, &["clone"]));
     match step {
         ExprKind::MethodCall { method, .. } => method == "clone" || method == "cloned",
         ExprKind::Call { callee, .. } => names_clone(callee),
@@ -168,5 +234,7 @@ fn is_clone(step: &ExprKind) -> bool {
 }
 
 fn ends_in(path: &PathRef, names: &[&str]) -> bool {
-    path.segments.last().is_some_and(|last| names.contains(&last.name.as_str()))
+    path.segments
+        .last()
+        .is_some_and(|last| names.contains(&last.name.as_str()))
 }

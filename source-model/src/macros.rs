@@ -68,7 +68,10 @@ pub(crate) struct FileMacros {
 impl FileMacros {
     /// The definitions of a text that stands alone.
     pub(crate) fn of_text(text: &str) -> FileMacros {
-        FileMacros { own: definitions(text, Path::new("")), ..FileMacros::default() }
+        FileMacros {
+            own: definitions(text, Path::new("")),
+            ..FileMacros::default()
+        }
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -84,7 +87,11 @@ impl FileMacros {
         }
         let mut whole = format!("{:?}\n", (&self.library, &self.externs));
         for reachable in names.into_iter().flat_map(|name| &self.others[name]) {
-            let Reachable { definition, krate, is_used_whole } = reachable;
+            let Reachable {
+                definition,
+                krate,
+                is_used_whole,
+            } = reachable;
             whole += &format!("{:?}\n", (definition, krate, is_used_whole));
         }
         whole
@@ -94,8 +101,15 @@ impl FileMacros {
 impl Macros {
     /// Reads the definitions of all files beside and below the roots of the project's targets.
     pub(crate) fn of(project: &Project) -> Macros {
-        let packages: Arc<[Member]> = project.packages.iter().map(|package| member(project, package)).collect();
-        let mut macros = Macros { packages, ..Macros::default() };
+        let packages: Arc<[Member]> = project
+            .packages
+            .iter()
+            .map(|package| member(project, package))
+            .collect();
+        let mut macros = Macros {
+            packages,
+            ..Macros::default()
+        };
         let files: Vec<PathBuf> = files_of(project).into_iter().collect();
         let read = |path: &PathBuf| {
             let text = std::fs::read(path).ok()?;
@@ -106,8 +120,12 @@ impl Macros {
         };
         let all: Vec<_> = files.par_iter().map(read).collect();
         for (path, found) in files.iter().zip(all) {
-            let Some((found, mentions)) = found else { continue };
-            let Some(package) = macros.package_of(path) else { continue };
+            let Some((found, mentions)) = found else {
+                continue;
+            };
+            let Some(package) = macros.package_of(path) else {
+                continue;
+            };
             macros.mentions.entry(package).or_default().add(mentions);
             macros.add(package, found);
         }
@@ -128,31 +146,50 @@ impl Macros {
 
     /// True if the workspace defines a macro of that name.
     pub(crate) fn defines(&self, name: Name) -> bool {
-        self.by_name.get(&name).is_some_and(|known| !known.is_empty())
+        self.by_name
+            .get(&name)
+            .is_some_and(|known| !known.is_empty())
     }
 
     /// Whether a file defines a macro.
     pub(crate) fn has_any_of(&self, file: &Path) -> bool {
-        self.by_name.values().flatten().any(|known| known.definition.file == file)
+        self.by_name
+            .values()
+            .flatten()
+            .any(|known| known.definition.file == file)
     }
 
     fn add(&mut self, home: usize, found: Vec<Arc<Definition>>) {
         for definition in found {
-            self.by_name.entry(definition.name).or_default().push(Known { definition, home });
+            self.by_name
+                .entry(definition.name)
+                .or_default()
+                .push(Known { definition, home });
         }
     }
 
     /// The package whose folder holds the file.
     fn package_of(&self, file: &Path) -> Option<usize> {
-        let holding = self.packages.iter().enumerate().filter(|(_, package)| file.starts_with(&package.folder));
-        holding.max_by_key(|(_, package)| package.folder.as_os_str().len()).map(|(position, _)| position)
+        let holding = self
+            .packages
+            .iter()
+            .enumerate()
+            .filter(|(_, package)| file.starts_with(&package.folder));
+        holding
+            .max_by_key(|(_, package)| package.folder.as_os_str().len())
+            .map(|(position, _)| position)
     }
 
     /// The definitions that a file can name, and those that these can name in turn.
     pub(crate) fn of_file(&self, file: &Path, text: &str) -> FileMacros {
         let own = definitions(text, file);
-        let mut macros = FileMacros { own, ..FileMacros::default() };
-        let Some(package) = self.package_of(file).filter(|_| !self.by_name.is_empty()) else { return macros };
+        let mut macros = FileMacros {
+            own,
+            ..FileMacros::default()
+        };
+        let Some(package) = self.package_of(file).filter(|_| !self.by_name.is_empty()) else {
+            return macros;
+        };
         let member = &self.packages[package];
         macros.library = member.library;
         macros.externs = member.externs.iter().map(|(name, _)| *name).collect();
@@ -167,7 +204,10 @@ impl Macros {
                 .filter(|known| known.definition.file != file)
                 .filter_map(|known| self.reach(package, file, known))
                 .collect();
-            for called in reachable.iter().flat_map(|reachable| called_names(&reachable.definition.text)) {
+            for called in reachable
+                .iter()
+                .flat_map(|reachable| called_names(&reachable.definition.text))
+            {
                 open.extend(Name::find(called).filter(|called| seen.insert(*called)));
             }
             if !reachable.is_empty() {
@@ -187,40 +227,72 @@ impl Macros {
                 || definition.is_free
                     && (is_above(&definition.file, file)
                         || mentions.is_some_and(|mentions| mentions.uses_module(&definition.file)));
-            return is_visible.then_some(Reachable { definition, krate: None, is_used_whole: true });
+            return is_visible.then_some(Reachable {
+                definition,
+                krate: None,
+                is_used_whole: true,
+            });
         }
         if !definition.is_exported {
             return None;
         }
         let externs = &self.packages[package].externs;
-        let direct = externs.iter().find(|(_, meant)| *meant == home).map(|(name, _)| *name);
+        let direct = externs
+            .iter()
+            .find(|(_, meant)| *meant == home)
+            .map(|(name, _)| *name);
         let krate = direct.or(self.packages[home].library)?;
         let is_used_whole = mentions.is_some_and(|mentions| mentions.uses_crate(krate.as_str()));
-        Some(Reachable { definition, krate: Some(krate), is_used_whole })
+        Some(Reachable {
+            definition,
+            krate: Some(krate),
+            is_used_whole,
+        })
     }
 }
 
 fn member(project: &Project, package: &Package) -> Member {
-    let position = |krate: &Name| project.packages.iter().position(|other| other.library() == Some(krate.as_str()));
+    let position = |krate: &Name| {
+        project
+            .packages
+            .iter()
+            .position(|other| other.library() == Some(krate.as_str()))
+    };
     let externs = package.dependencies.iter();
     Member {
-        folder: package.manifest.parent().and_then(|folder| std::fs::canonicalize(folder).ok()).unwrap_or_default(),
+        folder: package
+            .manifest
+            .parent()
+            .and_then(|folder| std::fs::canonicalize(folder).ok())
+            .unwrap_or_default(),
         library: package.library().map(Into::into),
-        externs: externs.filter_map(|one| Some((one.extern_name, position(&one.crate_name)?))).collect(),
+        externs: externs
+            .filter_map(|one| Some((one.extern_name, position(&one.crate_name)?)))
+            .collect(),
     }
 }
 
 /// The `.rs` files beside and below the roots of targets, without what is below another of those folders twice.
 fn files_of(project: &Project) -> BTreeSet<PathBuf> {
     // The folder of a file that has no package may be anybody's.
-    let (packages, single): (Vec<_>, Vec<_>) =
-        project.packages.iter().partition(|package| !package.manifest.parent().is_some_and(Path::is_file));
+    let (packages, single): (Vec<_>, Vec<_>) = project
+        .packages
+        .iter()
+        .partition(|package| !package.manifest.parent().is_some_and(Path::is_file));
     let roots = packages.iter().flat_map(|package| &package.targets);
-    let folders: BTreeSet<PathBuf> =
-        roots.filter_map(|target| std::fs::canonicalize(target.root.parent()?).ok()).collect();
-    let mut files = single.iter().flat_map(|package| &package.targets).map(|target| target.root.clone()).collect();
+    let folders: BTreeSet<PathBuf> = roots
+        .filter_map(|target| std::fs::canonicalize(target.root.parent()?).ok())
+        .collect();
+    let mut files = single
+        .iter()
+        .flat_map(|package| &package.targets)
+        .map(|target| target.root.clone())
+        .collect();
     for folder in &folders {
-        let is_below_another = folder.ancestors().skip(1).any(|above| folders.contains(above));
+        let is_below_another = folder
+            .ancestors()
+            .skip(1)
+            .any(|above| folders.contains(above));
         if !is_below_another {
             crate::sources::collect_rust_files(folder.clone(), &mut files);
         }
@@ -230,9 +302,16 @@ fn files_of(project: &Project) -> BTreeSet<PathBuf> {
 
 /// Whether a file's modules stand below those of the other, so that its `macro_rules!` are in their textual scope.
 fn is_above(above: &Path, file: &Path) -> bool {
-    let Some(folder) = above.parent() else { return false };
-    let is_folder_root =
-        above.file_name().is_some_and(|name| name == "lib.rs" || name == "main.rs" || name == "mod.rs");
-    let modules = if is_folder_root { folder.to_owned() } else { above.with_extension("") };
+    let Some(folder) = above.parent() else {
+        return false;
+    };
+    let is_folder_root = above
+        .file_name()
+        .is_some_and(|name| name == "lib.rs" || name == "main.rs" || name == "mod.rs");
+    let modules = if is_folder_root {
+        folder.to_owned()
+    } else {
+        above.with_extension("")
+    };
     file.starts_with(modules)
 }

@@ -14,7 +14,9 @@ pub(crate) struct Memo<K, V> {
 
 impl<K, V> Default for Memo<K, V> {
     fn default() -> Self {
-        Memo { known: Mutex::default() }
+        Memo {
+            known: Mutex::default(),
+        }
     }
 }
 

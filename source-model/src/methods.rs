@@ -28,66 +28,123 @@ impl Index {
 
     /// The same for a call of so many arguments: one without arguments is not of a method that needs some, whatever
     /// traits the receiver may have.
-    pub(crate) fn method_taking(&self, receiver: &Ty, name: &Name, n_args: usize) -> Option<MethodMatch> {
-        self.method_where(receiver, name, |function| n_args > 0 || self.fn_data(function).def.params.is_empty())
+    pub(crate) fn method_taking(
+        &self,
+        receiver: &Ty,
+        name: &Name,
+        n_args: usize,
+    ) -> Option<MethodMatch> {
+        self.method_where(receiver, name, |function| {
+            n_args > 0 || self.fn_data(function).def.params.is_empty()
+        })
     }
 
     /// The implementation of a trait in which a function stands.
     pub(crate) fn trait_impl_of(&self, function: FnId) -> Option<&ImplData> {
-        let Owner::Impl(id) = self.fn_data(function).owner else { return None };
+        let Owner::Impl(id) = self.fn_data(function).owner else {
+            return None;
+        };
         Some(&self.impls[id as usize]).filter(|data| data.def.of_trait.is_some())
     }
 
     /// The first method by autoderef that `fits`.
-    pub(crate) fn method_where(&self, receiver: &Ty, name: &Name, fits: impl Fn(FnId) -> bool) -> Option<MethodMatch> {
-        let found = self.method_by(receiver, |ty| self.method_of(ty, name, &fits).filter(|found| fits(found.0)));
-        let blanket = |ty: &Ty| self.method_of_blanket(ty, name).filter(|function| fits(*function));
+    pub(crate) fn method_where(
+        &self,
+        receiver: &Ty,
+        name: &Name,
+        fits: impl Fn(FnId) -> bool,
+    ) -> Option<MethodMatch> {
+        let found = self.method_by(receiver, |ty| {
+            self.method_of(ty, name, &fits)
+                .filter(|found| fits(found.0))
+        });
+        let blanket = |ty: &Ty| {
+            self.method_of_blanket(ty, name)
+                .filter(|function| fits(*function))
+        };
         found.or_else(|| self.method_by(receiver, |ty| Some((blanket(ty)?, None))))
     }
 
-    fn method_by(&self, receiver: &Ty, find: impl Fn(&Ty) -> Option<(FnId, Option<TraitId>)>) -> Option<MethodMatch> {
+    fn method_by(
+        &self,
+        receiver: &Ty,
+        find: impl Fn(&Ty) -> Option<(FnId, Option<TraitId>)>,
+    ) -> Option<MethodMatch> {
         let mut n_derefs = 0;
         self.derefs(receiver).find_map(|at| {
             if let Some((function, through_trait)) = find(&at) {
-                return Some(MethodMatch { function, self_ty: at, n_derefs, through_trait });
+                return Some(MethodMatch {
+                    function,
+                    self_ty: at,
+                    n_derefs,
+                    through_trait,
+                });
             }
             n_derefs += usize::from(!matches!(at, Ty::Ref(_)));
             None
         })
     }
 
-    fn method_of(&self, ty: &Ty, name: &Name, is_wanted: &dyn Fn(FnId) -> bool) -> Option<(FnId, Option<TraitId>)> {
+    fn method_of(
+        &self,
+        ty: &Ty,
+        name: &Name,
+        is_wanted: &dyn Fn(FnId) -> bool,
+    ) -> Option<(FnId, Option<TraitId>)> {
         match ty {
-            Ty::Adt(id, _) => self.method_of_type(*id, ty, name, is_wanted).map(|function| (function, None)),
-            Ty::Slice(_) => {
-                self.method_of_type(self.well_known.slice, ty, name, is_wanted).map(|function| (function, None))
-            }
-            Ty::Str => self.method_of_type(self.well_known.str, ty, name, is_wanted).map(|function| (function, None)),
+            Ty::Adt(id, _) => self
+                .method_of_type(*id, ty, name, is_wanted)
+                .map(|function| (function, None)),
+            Ty::Slice(_) => self
+                .method_of_type(self.well_known.slice, ty, name, is_wanted)
+                .map(|function| (function, None)),
+            Ty::Str => self
+                .method_of_type(self.well_known.str, ty, name, is_wanted)
+                .map(|function| (function, None)),
             Ty::Param(_, bounds) | Ty::Dyn(bounds) => bounds.iter().find_map(|bound| {
                 let of_trait = bound.of_trait?;
-                self.method_of_trait(of_trait, name).map(|(function, of_trait)| (function, Some(of_trait)))
+                self.method_of_trait(of_trait, name)
+                    .map(|(function, of_trait)| (function, Some(of_trait)))
             }),
             _ => None,
         }
     }
 
-    fn method_of_type(&self, id: TypeId, ty: &Ty, name: &Name, is_wanted: &dyn Fn(FnId) -> bool) -> Option<FnId> {
+    fn method_of_type(
+        &self,
+        id: TypeId,
+        ty: &Ty,
+        name: &Name,
+        is_wanted: &dyn Fn(FnId) -> bool,
+    ) -> Option<FnId> {
         let fits = |data: &&ImplData| self.impl_fits(data, ty);
-        let inherent = self.impls_of_type(id).filter(|data| data.def.of_trait.is_none()).filter(fits);
-        let of_traits = self.impls_of_type(id).filter(|data| data.def.of_trait.is_some()).filter(fits);
-        inherent.chain(of_traits).filter_map(|data| data.fns.get(name).copied()).find(|own| is_wanted(*own)).or_else(
-            || {
+        let inherent = self
+            .impls_of_type(id)
+            .filter(|data| data.def.of_trait.is_none())
+            .filter(fits);
+        let of_traits = self
+            .impls_of_type(id)
+            .filter(|data| data.def.of_trait.is_some())
+            .filter(fits);
+        inherent
+            .chain(of_traits)
+            .filter_map(|data| data.fns.get(name).copied())
+            .find(|own| is_wanted(*own))
+            .or_else(|| {
                 self.impls_of_type(id)
                     .filter(fits)
                     .filter_map(|data| data.of_trait)
                     .find_map(|of_trait| self.method_of_trait(of_trait, name).map(|found| found.0))
-            },
-        )
+            })
     }
 
     /// Whether an impl is for the receiver's type: its header's arguments agree with the receiver's.
     pub(crate) fn impl_fits(&self, data: &ImplData, ty: &Ty) -> bool {
-        data.header.args().iter().zip(ty.args()).all(|(written, actual)| self.fits(written, actual.peeled(), 0))
+        data.header
+            .args()
+            .iter()
+            .zip(ty.args())
+            .all(|(written, actual)| self.fits(written, actual.peeled(), 0))
     }
 
     fn fits(&self, written: &Ty, actual: &Ty, depth: u32) -> bool {
@@ -98,12 +155,19 @@ impl Index {
             (Ty::Unknown(_), _) | (_, Ty::Unknown(_) | Ty::Param(..)) => true,
             (Ty::Param(_, bounds), _) => bounds.iter().all(|bound| self.satisfies(actual, bound)),
             (Ty::Adt(written, args), Ty::Adt(actual, others)) => {
-                written == actual && args.iter().zip(others.iter()).all(|(a, b)| self.fits(a, b.peeled(), depth + 1))
+                written == actual
+                    && args
+                        .iter()
+                        .zip(others.iter())
+                        .all(|(a, b)| self.fits(a, b.peeled(), depth + 1))
             }
             (Ty::Outside(written, _), Ty::Outside(actual, _)) => written == actual,
             (Ty::Dyn(wanted), Ty::Dyn(own)) => {
                 let mut wanted = wanted.iter().filter(|bound| !self.is_marker(bound));
-                wanted.all(|bound| own.iter().any(|known| self.is_same_bound(bound, known, depth + 1)))
+                wanted.all(|bound| {
+                    own.iter()
+                        .any(|known| self.is_same_bound(bound, known, depth + 1))
+                })
             }
             // `impl X for Arc<dyn Y>` says nothing of `Arc<Z>`.
             (written, actual) => std::mem::discriminant(written) == std::mem::discriminant(actual),
@@ -121,25 +185,39 @@ impl Index {
     }
 
     fn all_fit(&self, written: &[Ty], actual: &[Ty], depth: u32) -> bool {
-        written.iter().zip(actual).all(|(written, actual)| self.fits(written, actual.peeled(), depth))
+        written
+            .iter()
+            .zip(actual)
+            .all(|(written, actual)| self.fits(written, actual.peeled(), depth))
     }
 
     /// Whether a type may implement a bound. Traits of other crates are taken on trust.
     fn satisfies(&self, actual: &Ty, bound: &Bound) -> bool {
-        let Some(wanted) = bound.of_trait else { return true };
+        let Some(wanted) = bound.of_trait else {
+            return true;
+        };
         if self.crate_of(self.trait_data(wanted).module).is_model {
             return true;
         }
         let implemented = |own: Option<TypeId>| {
-            let is_open = |header: &Ty| matches!(header, Ty::Param(..) | Ty::Future(_) | Ty::Callable(_));
-            self.impls_of_trait(wanted).any(|data| data.self_type == own || is_open(&data.header))
+            let is_open =
+                |header: &Ty| matches!(header, Ty::Param(..) | Ty::Future(_) | Ty::Callable(_));
+            self.impls_of_trait(wanted)
+                .any(|data| data.self_type == own || is_open(&data.header))
         };
         match actual {
             Ty::Adt(id, _) => implemented(Some(*id)),
             Ty::Scalar | Ty::Str | Ty::Tuple(_) | Ty::Outside(..) => implemented(None),
             Ty::Dyn(own) => {
-                let asks = |known: &Bound| known.of_trait.is_none_or(|of_trait| self.asks_for_trait(of_trait, wanted));
-                own.iter().any(asks) || self.impls_of_trait(wanted).any(|data| self.is_header_of(&data.header, actual))
+                let asks = |known: &Bound| {
+                    known
+                        .of_trait
+                        .is_none_or(|of_trait| self.asks_for_trait(of_trait, wanted))
+                };
+                own.iter().any(asks)
+                    || self
+                        .impls_of_trait(wanted)
+                        .any(|data| self.is_header_of(&data.header, actual))
             }
             _ => true,
         }
@@ -147,7 +225,8 @@ impl Index {
 
     /// Whether an impl for a parameter, or for a trait object, is for a trait object.
     fn is_header_of(&self, header: &Ty, actual: &Ty) -> bool {
-        matches!(header, Ty::Param(..)) || matches!(header, Ty::Dyn(_)) && self.fits(header, actual, 0)
+        matches!(header, Ty::Param(..))
+            || matches!(header, Ty::Dyn(_)) && self.fits(header, actual, 0)
     }
 
     /// Whether a trait is another, or asks for it as a supertrait.
@@ -157,7 +236,8 @@ impl Index {
 
     /// A method of a trait or its supertraits.
     fn method_of_trait(&self, of_trait: TraitId, name: &Name) -> Option<(FnId, TraitId)> {
-        self.with_supers(of_trait).find_map(|at| Some((*self.trait_data(at).fns.get(name)?, at)))
+        self.with_supers(of_trait)
+            .find_map(|at| Some((*self.trait_data(at).fns.get(name)?, at)))
     }
 
     /// A trait, then its supertraits.
@@ -173,15 +253,21 @@ impl Index {
         }
         let holds = |data: &ImplData| match &data.header {
             Ty::Param(_, bounds) => {
-                let mut known = bounds.iter().filter(|bound| !self.is_marker(bound)).peekable();
+                let mut known = bounds
+                    .iter()
+                    .filter(|bound| !self.is_marker(bound))
+                    .peekable();
                 let is_bounded = known.peek().is_some();
-                (is_bounded || self.is_of_workspace(ty)) && known.all(|bound| self.surely_satisfies(ty, bound))
+                (is_bounded || self.is_of_workspace(ty))
+                    && known.all(|bound| self.surely_satisfies(ty, bound))
             }
             // The bound made it a future, a callable or a trait object: the same form is wanted.
             other => std::mem::discriminant(other) == std::mem::discriminant(ty),
         };
         self.blanket_impls().find_map(|data| {
-            let of_trait = data.of_trait.and_then(|of_trait| self.trait_data(of_trait).fns.get(name));
+            let of_trait = data
+                .of_trait
+                .and_then(|of_trait| self.trait_data(of_trait).fns.get(name));
             let function = data.fns.get(name).or(of_trait)?;
             holds(data).then_some(*function)
         })
@@ -193,17 +279,22 @@ impl Index {
 
     /// `Send`, `Sized` and the like: a bound that says nothing of methods.
     fn is_marker(&self, bound: &Bound) -> bool {
-        matches!(bound.path.rsplit("::").next(), Some("Send" | "Sync" | "Sized" | "Unpin" | "Copy" | "Clone" | "Debug"))
+        matches!(
+            bound.path.rsplit("::").next(),
+            Some("Send" | "Sync" | "Sized" | "Unpin" | "Copy" | "Clone" | "Debug")
+        )
     }
 
     /// Whether a type implements a bound, by what the index knows.
     fn surely_satisfies(&self, actual: &Ty, bound: &Bound) -> bool {
         match (actual, bound.of_trait) {
-            (Ty::Param(_, own) | Ty::Dyn(own), _) => {
-                own.iter().any(|known| known.of_trait == bound.of_trait && known.path == bound.path)
-            }
+            (Ty::Param(_, own) | Ty::Dyn(own), _) => own
+                .iter()
+                .any(|known| known.of_trait == bound.of_trait && known.path == bound.path),
             (_, None) => false,
-            (Ty::Adt(id, _), Some(wanted)) => self.impls_of_trait(wanted).any(|data| data.self_type == Some(*id)),
+            (Ty::Adt(id, _), Some(wanted)) => self
+                .impls_of_trait(wanted)
+                .any(|data| data.self_type == Some(*id)),
             _ => false,
         }
     }
@@ -212,14 +303,24 @@ impl Index {
     ///
     /// `receiver` is what is known of the type that it is called on. `impl Handler<X> for T` is no `Handler<Y>`, and a
     /// method of a supertrait runs for types that implement the subtrait, too.
-    pub(crate) fn implementations(&self, of_trait: TraitId, function: FnId, receiver: Option<&Ty>) -> Vec<FnId> {
+    pub(crate) fn implementations(
+        &self,
+        of_trait: TraitId,
+        function: FnId,
+        receiver: Option<&Ty>,
+    ) -> Vec<FnId> {
         let name = &self.fn_data(function).name;
-        let args = receiver.and_then(|ty| bound_args(ty, of_trait)).unwrap_or_default();
+        let args = receiver
+            .and_then(|ty| bound_args(ty, of_trait))
+            .unwrap_or_default();
         let bounds = self.bounds_to_meet(of_trait, receiver);
         let mut found: Vec<FnId> = Vec::new();
         let mut default_used = self.impls_of_trait(of_trait).next().is_none();
         let fits = |data: &&ImplData| {
-            self.implements_with(data, args) && bounds.iter().all(|bound| self.satisfies(&data.header, bound))
+            self.implements_with(data, args)
+                && bounds
+                    .iter()
+                    .all(|bound| self.satisfies(&data.header, bound))
         };
         for data in self.impls_of_trait(of_trait).filter(fits) {
             match data.fns.get(name) {
@@ -235,19 +336,38 @@ impl Index {
 
     /// The other bounds of a receiver of which implementations are known. Those that a derive writes are not.
     fn bounds_to_meet<'t>(&self, of_trait: TraitId, receiver: Option<&'t Ty>) -> Vec<&'t Bound> {
-        let Some(Ty::Param(_, bounds) | Ty::Dyn(bounds)) = receiver else { return Vec::new() };
+        let Some(Ty::Param(_, bounds) | Ty::Dyn(bounds)) = receiver else {
+            return Vec::new();
+        };
         let is_known = |of_trait: TraitId| self.impls_of_trait(of_trait).next().is_some();
-        bounds.iter().filter(|bound| bound.of_trait.is_some_and(|own| own != of_trait && is_known(own))).collect()
+        bounds
+            .iter()
+            .filter(|bound| {
+                bound
+                    .of_trait
+                    .is_some_and(|own| own != of_trait && is_known(own))
+            })
+            .collect()
     }
 
     /// Whether an impl is of its trait with these type arguments.
     fn implements_with(&self, data: &ImplData, args: &[Ty]) -> bool {
-        let written = data.def.of_trait.as_ref().and_then(|path| path.segments.last());
-        let Some(written) = written.filter(|last| !last.args.is_empty() && !args.is_empty()) else { return true };
+        let written = data
+            .def
+            .of_trait
+            .as_ref()
+            .and_then(|path| path.segments.last());
+        let Some(written) = written.filter(|last| !last.args.is_empty() && !args.is_empty()) else {
+            return true;
+        };
         let mut scope = TypeScope::of_module(data.module);
         self.declare_params(&data.def.generics, &mut scope);
         scope.self_ty = Some(data.header.clone());
-        let written: Vec<Ty> = written.args.iter().map(|arg| self.lower(arg, &scope)).collect();
+        let written: Vec<Ty> = written
+            .args
+            .iter()
+            .map(|arg| self.lower(arg, &scope))
+            .collect();
         self.all_fit(&written, args, 0)
     }
 
@@ -255,19 +375,40 @@ impl Index {
     /// several: `impl Handler<X> for T` and `impl Handler<Y> for T`.
     pub(crate) fn by_arguments(&self, function: FnId, self_ty: &Ty, given: &[Ty]) -> Vec<FnId> {
         let chosen = self.fn_data(function);
-        let Owner::Impl(id) = chosen.owner else { return Vec::new() };
+        let Owner::Impl(id) = chosen.owner else {
+            return Vec::new();
+        };
         let (own, ty) = (&self.impls[id as usize], self_ty.peeled());
-        let is_generic = own.def.of_trait.iter().flat_map(|path| &path.segments).any(|one| !one.args.is_empty());
-        let (Some(of_trait), Some(head), true) = (own.of_trait, own.self_type, is_generic) else { return Vec::new() };
-        let others =
-            self.impls_of_type(head).filter(|data| data.of_trait == Some(of_trait) && self.impl_fits(data, ty));
-        let found: Vec<FnId> = others.filter_map(|data| data.fns.get(&chosen.name).copied()).collect();
+        let is_generic = own
+            .def
+            .of_trait
+            .iter()
+            .flat_map(|path| &path.segments)
+            .any(|one| !one.args.is_empty());
+        let (Some(of_trait), Some(head), true) = (own.of_trait, own.self_type, is_generic) else {
+            return Vec::new();
+        };
+        let others = self
+            .impls_of_type(head)
+            .filter(|data| data.of_trait == Some(of_trait) && self.impl_fits(data, ty));
+        let found: Vec<FnId> = others
+            .filter_map(|data| data.fns.get(&chosen.name).copied())
+            .collect();
         let takes = |function: &FnId| {
             let data = self.fn_data(*function);
             let scope = self.fn_scope(data, Some(ty));
-            let written: Vec<Ty> = data.def.params.iter().map(|param| self.lower(&param.ty, &scope)).collect();
+            let written: Vec<Ty> = data
+                .def
+                .params
+                .iter()
+                .map(|param| self.lower(&param.ty, &scope))
+                .collect();
             self.all_fit(&written, given, 0)
         };
-        if found.len() > 1 { found.into_iter().filter(takes).collect() } else { Vec::new() }
+        if found.len() > 1 {
+            found.into_iter().filter(takes).collect()
+        } else {
+            Vec::new()
+        }
     }
 }

@@ -59,15 +59,27 @@ pub(crate) const MODELS: &[(&str, &str)] = curated![
 
 /// The curated models in their order, parsed once a process.
 pub(crate) fn parsed_models() -> &'static [EncodedFile] {
-    static PARSED: LazyLock<Vec<EncodedFile>> =
-        LazyLock::new(|| MODELS.iter().map(|(_, text)| encode_file(text, FileMacros::of_text(text))).collect());
-    debug_assert!(PARSED.iter().all(|model| model.outline().is_some_and(|outline| outline.gaps.is_empty())));
+    static PARSED: LazyLock<Vec<EncodedFile>> = LazyLock::new(|| {
+        MODELS
+            .iter()
+            .map(|(_, text)| encode_file(text, FileMacros::of_text(text)))
+            .collect()
+    });
+    debug_assert!(PARSED.iter().all(|model| {
+        model
+            .outline()
+            .is_some_and(|outline| outline.gaps.is_empty())
+    }));
     &PARSED
 }
 
 /// Crates that re-export a modelled crate under another name.
-pub(crate) const ALIASES: &[(&str, &str)] =
-    &[("core", "std"), ("alloc", "std"), ("futures_util", "futures"), ("fxhash", "rustc_hash")];
+pub(crate) const ALIASES: &[(&str, &str)] = &[
+    ("core", "std"),
+    ("alloc", "std"),
+    ("futures_util", "futures"),
+    ("fxhash", "rustc_hash"),
+];
 
 /// A model that the user wrote: it beats a curated one, and the source of the workspace.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -121,12 +133,18 @@ impl UserModel {
             for attr in &item.attrs {
                 let problem = attribute_problem(attr).map(|(problem, unknown)| {
                     let line = self.line_of(item.range);
-                    ModelError { line, problem, unknown }
+                    ModelError {
+                        line,
+                        problem,
+                        unknown,
+                    }
                 });
                 errors.extend(problem);
             }
             match &item.kind {
-                ItemKind::Module { items: Some(items), .. } => self.check_items(items, errors),
+                ItemKind::Module {
+                    items: Some(items), ..
+                } => self.check_items(items, errors),
                 ItemKind::Impl(def) => self.check_items(&def.items, errors),
                 ItemKind::Trait(def) => self.check_items(&def.items, errors),
                 _ => {}
@@ -137,13 +155,29 @@ impl UserModel {
 
 /// The attributes of models.
 const ATTRIBUTES: &[&str] = &[
-    "lock", "guard", "handle", "hollow", "acquire", "spawn", "in_place", "bounded", "same", "element", "put", "take",
-    "clear", "forget", "becomes", "lazy", "version", "yields", "replaces", "ends", "cyclic",
+    "lock", "guard", "handle", "hollow", "acquire", "spawn", "in_place", "bounded", "same",
+    "element", "put", "take", "clear", "forget", "becomes", "lazy", "version", "yields",
+    "replaces", "ends", "cyclic",
 ];
 /// The arguments of those that have some.
-const LOCK_WORDS: &[&str] = &["mutex", "rwlock", "map", "semaphore", "cell", "reentrant", "reader_preferring"];
+const LOCK_WORDS: &[&str] = &[
+    "mutex",
+    "rwlock",
+    "map",
+    "semaphore",
+    "cell",
+    "reentrant",
+    "reader_preferring",
+];
 const GUARD_WORDS: &[&str] = &["blocking", "task"];
-const ACQUIRE_WORDS: &[&str] = &["exclusive", "shared", "try", "recursive", "shard", "iterate"];
+const ACQUIRE_WORDS: &[&str] = &[
+    "exclusive",
+    "shared",
+    "try",
+    "recursive",
+    "shard",
+    "iterate",
+];
 
 /// The words of `#[becomes(..)]`.
 const MODE_WORDS: &[&str] = &["exclusive", "shared"];
@@ -157,18 +191,37 @@ fn attribute_problem(attr: &Attr) -> Option<(String, Option<Unknown>)> {
         "becomes" => MODE_WORDS,
         "version" => {
             let wrong = requirement(&attr.args).is_none();
-            let problem =
-                || ("write `#[version(\">=1.2, <2\")]` with a requirement as cargo reads it".to_owned(), None);
+            let problem = || {
+                (
+                    "write `#[version(\">=1.2, <2\")]` with a requirement as cargo reads it"
+                        .to_owned(),
+                    None,
+                )
+            };
             return wrong.then(problem);
         }
         name if ATTRIBUTES.contains(&name) => return None,
-        name => return Some((format!("unknown attribute `{name}`"), Some((name.to_owned(), ATTRIBUTES)))),
+        name => {
+            return Some((
+                format!("unknown attribute `{name}`"),
+                Some((name.to_owned(), ATTRIBUTES)),
+            ));
+        }
     };
     if attr.args.is_empty() {
-        return Some((format!("`#[{}]` needs one of {}", attr.name, words.join(", ")), None));
+        return Some((
+            format!("`#[{}]` needs one of {}", attr.name, words.join(", ")),
+            None,
+        ));
     }
-    let unknown = attr.args.iter().find(|arg| !words.contains(&arg.as_str()))?;
-    Some((format!("`#[{}]` has no `{unknown}`", attr.name), Some((unknown.to_string(), words))))
+    let unknown = attr
+        .args
+        .iter()
+        .find(|arg| !words.contains(&arg.as_str()))?;
+    Some((
+        format!("`#[{}]` has no `{unknown}`", attr.name),
+        Some((unknown.to_string(), words)),
+    ))
 }
 
 /// Whether an item of a model exists in a version of its library; in the newest where the version is not known.
@@ -181,7 +234,9 @@ pub(crate) fn exists_in(attrs: &[Attr], version: Option<&Version>) -> bool {
 /// `#[version(">=0.13, <0.14")]`: commas split the arguments, quotes surround them.
 fn requirement(args: &[Name]) -> Option<VersionReq> {
     let text = args.iter().map(Name::as_str).collect::<Vec<_>>().join(",");
-    VersionReq::parse(text.trim_matches('"')).ok().filter(|required| !required.comparators.is_empty())
+    VersionReq::parse(text.trim_matches('"'))
+        .ok()
+        .filter(|required| !required.comparators.is_empty())
 }
 
 /// What a model says about a type.
@@ -285,7 +340,10 @@ pub(crate) struct TraitLock {
 }
 
 fn find<'a>(attrs: &'a [Attr], name: &str) -> Option<&'a [Name]> {
-    attrs.iter().find(|attr| attr.name == name).map(|attr| attr.args.as_slice())
+    attrs
+        .iter()
+        .find(|attr| attr.name == name)
+        .map(|attr| attr.args.as_slice())
 }
 
 fn has(args: &[Name], word: &str) -> bool {
@@ -299,8 +357,13 @@ impl TypeModel {
             family: lock.first().and_then(|word| family(word)),
             reentrant: has(lock, "reentrant"),
             reader_preferring: has(lock, "reader_preferring"),
-            guard: find(attrs, "guard")
-                .map(|args| if has(args, "blocking") { GuardModel::Blocking } else { GuardModel::Task }),
+            guard: find(attrs, "guard").map(|args| {
+                if has(args, "blocking") {
+                    GuardModel::Blocking
+                } else {
+                    GuardModel::Task
+                }
+            }),
             handle: find(attrs, "handle").is_some(),
             hollow: find(attrs, "hollow").is_some(),
         }
@@ -343,7 +406,11 @@ impl FnModel {
 }
 
 fn mode(args: &[Name]) -> Mode {
-    if has(args, "exclusive") { Mode::Exclusive } else { Mode::Shared }
+    if has(args, "exclusive") {
+        Mode::Exclusive
+    } else {
+        Mode::Shared
+    }
 }
 
 fn acquire(args: &[Name]) -> AcquireModel {

@@ -79,7 +79,9 @@ pub(crate) const EXPANSION_MARK: char = '\u{b7}';
 impl Name {
     /// The name of a variable as it is written.
     pub(crate) fn as_written(self) -> Name {
-        self.as_str().split_once(EXPANSION_MARK).map_or(self, |(written, _)| written.into())
+        self.as_str()
+            .split_once(EXPANSION_MARK)
+            .map_or(self, |(written, _)| written.into())
     }
 }
 
@@ -87,7 +89,12 @@ impl Name {
 pub(crate) fn joined(names: &[Name]) -> Name {
     match names {
         [only] => *only,
-        _ => names.iter().map(Name::as_str).collect::<Vec<_>>().join("::").into(),
+        _ => names
+            .iter()
+            .map(Name::as_str)
+            .collect::<Vec<_>>()
+            .join("::")
+            .into(),
     }
 }
 
@@ -99,19 +106,33 @@ impl Names {
 
     fn find(&self, text: &str) -> Option<u32> {
         let hash = FxBuildHasher.hash_one(text);
-        let shard = self.shard(hash).lock().unwrap_or_else(PoisonError::into_inner);
-        shard.numbers.find(hash, |number| self.text(*number) == text).copied()
+        let shard = self
+            .shard(hash)
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        shard
+            .numbers
+            .find(hash, |number| self.text(*number) == text)
+            .copied()
     }
 
     fn intern(&self, text: &str) -> u32 {
         let hash = FxBuildHasher.hash_one(text);
-        let mut shard = self.shard(hash).lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(known) = shard.numbers.find(hash, |number| self.text(*number) == text) {
+        let mut shard = self
+            .shard(hash)
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        if let Some(known) = shard
+            .numbers
+            .find(hash, |number| self.text(*number) == text)
+        {
             return *known;
         }
         let kept = shard.keep(text);
         let number = self.number(kept);
-        shard.numbers.insert_unique(hash, number, |number| FxBuildHasher.hash_one(self.text(*number)));
+        shard.numbers.insert_unique(hash, number, |number| {
+            FxBuildHasher.hash_one(self.text(*number))
+        });
         number
     }
 
@@ -120,19 +141,25 @@ impl Names {
         let number = {
             let mut next = self.next.lock().unwrap_or_else(PoisonError::into_inner);
             let number = *next;
-            *next = number.checked_add(1).expect("fewer than four billion names");
+            *next = number
+                .checked_add(1)
+                .expect("fewer than four billion names");
             number
         };
         let (block, at) = place(number);
         let size = (FIRST_BLOCK as usize) << block;
-        let block = self.blocks[block].get_or_init(|| std::iter::repeat_with(OnceLock::new).take(size).collect());
+        let block = self.blocks[block]
+            .get_or_init(|| std::iter::repeat_with(OnceLock::new).take(size).collect());
         block[at].set(text).expect("a number is given once");
         number
     }
 
     fn text(&self, number: u32) -> &'static str {
         let (block, at) = place(number);
-        self.blocks[block].get().and_then(|block| block[at].get()).expect("a number was given")
+        self.blocks[block]
+            .get()
+            .and_then(|block| block[at].get())
+            .expect("a number was given")
     }
 }
 
@@ -141,7 +168,10 @@ fn place(number: u32) -> (usize, usize) {
     let shifted = u64::from(number) + u64::from(FIRST_BLOCK);
     let block = shifted.ilog2() - FIRST_BLOCK.ilog2();
     let start = u64::from(FIRST_BLOCK) << block;
-    (block as usize, usize::try_from(shifted - start).expect("a block fits in memory"))
+    (
+        block as usize,
+        usize::try_from(shifted - start).expect("a block fits in memory"),
+    )
 }
 
 impl Shard {
@@ -189,7 +219,11 @@ impl From<String> for Name {
 
 impl Ord for Name {
     fn cmp(&self, other: &Name) -> Ordering {
-        if self.0 == other.0 { Ordering::Equal } else { self.as_str().cmp(other.as_str()) }
+        if self.0 == other.0 {
+            Ordering::Equal
+        } else {
+            self.as_str().cmp(other.as_str())
+        }
     }
 }
 
@@ -256,7 +290,10 @@ mod tests {
     fn the_order_is_that_of_texts() {
         let mut names = ["order z", "order a", "order m"].map(Name::new);
         names.sort();
-        assert_eq!(names.map(|name| name.as_str()), ["order a", "order m", "order z"]);
+        assert_eq!(
+            names.map(|name| name.as_str()),
+            ["order a", "order m", "order z"]
+        );
     }
 
     #[test]
@@ -270,10 +307,16 @@ mod tests {
 
     #[test]
     fn threads_agree_on_names() {
-        let texts: Vec<String> = (0..5000).map(|n| format!("shared {n} {}", "x".repeat(n))).collect();
+        let texts: Vec<String> = (0..5000)
+            .map(|n| format!("shared {n} {}", "x".repeat(n)))
+            .collect();
         let intern = || texts.iter().map(|text| Name::new(text)).collect::<Vec<_>>();
         let (one, other) = rayon::join(intern, intern);
         assert_eq!(one, other);
-        assert!(one.iter().zip(&texts).all(|(name, text)| name == text.as_str()));
+        assert!(
+            one.iter()
+                .zip(&texts)
+                .all(|(name, text)| name == text.as_str())
+        );
     }
 }

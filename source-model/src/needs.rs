@@ -40,7 +40,10 @@ impl Needs {
     }
 
     pub(crate) fn facts(&self) -> &[Fact] {
-        self.0.as_ref().map(|facts| facts.as_slice()).unwrap_or_default()
+        self.0
+            .as_ref()
+            .map(|facts| facts.as_slice())
+            .unwrap_or_default()
     }
 
     /// Whether the way leads past a flag that lets one through at a time.
@@ -50,7 +53,9 @@ impl Needs {
 
     /// Whether the others need all of this, too.
     pub(crate) fn are_within(&self, others: &Needs) -> bool {
-        self.facts().iter().all(|fact| others.facts().contains(fact))
+        self.facts()
+            .iter()
+            .all(|fact| others.facts().contains(fact))
     }
 
     /// What both need.
@@ -59,9 +64,15 @@ impl Needs {
             return self.clone();
         }
         let both = |fact: &Fact| {
-            let mut others = other.facts().iter().filter(|other| other.place == fact.place);
+            let mut others = other
+                .facts()
+                .iter()
+                .filter(|other| other.place == fact.place);
             let claim = others.find_map(|other| fact.claim.either(&other.claim))?;
-            Some(Fact { place: fact.place.clone(), claim })
+            Some(Fact {
+                place: fact.place.clone(),
+                claim,
+            })
         };
         Needs::of(self.facts().iter().filter_map(both))
     }
@@ -70,7 +81,10 @@ impl Needs {
         if other.are_within(self) || self.facts().len() == MAX_NEEDS {
             return self.clone();
         }
-        let more = other.facts().iter().filter(|fact| !self.facts().contains(fact));
+        let more = other
+            .facts()
+            .iter()
+            .filter(|fact| !self.facts().contains(fact));
         Needs::of(self.facts().iter().chain(more).cloned())
     }
 }
@@ -85,12 +99,18 @@ impl Feasible {
             Root::Static(_) => false,
         };
         let here = Needs::of(known.at_start().filter(is_known_outside));
-        here.0.is_some().then(|| Feasible { here, ..Feasible::default() })
+        here.0.is_some().then(|| Feasible {
+            here,
+            ..Feasible::default()
+        })
     }
 
     /// The same for a point at which a single effect of a callee happens.
     pub(crate) fn only(self, effect: (BodyId, u32)) -> Feasible {
-        Feasible { only: Some(effect), ..self }
+        Feasible {
+            only: Some(effect),
+            ..self
+        }
     }
 
     /// Adds what the effects of a callee need, by their positions.
@@ -105,23 +125,50 @@ impl Feasible {
         let mut last: Option<(&Needs, Option<Needs>)> = None;
         for (at, needs) in needs {
             last.take_if(|(before, _)| *before != needs);
-            let anew = || (needs, seen_by_caller(from, as_called(from, target), call, known, needs));
-            self.within.insert((target, at), last.get_or_insert_with(anew).1.clone());
+            let anew = || {
+                (
+                    needs,
+                    seen_by_caller(from, as_called(from, target), call, known, needs),
+                )
+            };
+            self.within
+                .insert((target, at), last.get_or_insert_with(anew).1.clone());
         }
     }
 
     /// Notes of which type the receiver, and the parameter that is its type, must be for one of several implementations to
     /// run.
-    pub(crate) fn choose(&mut self, (from, target): (BodyId, BodyId), call: &RawCall, known: &Known<'_>) {
-        let Some((_, ty)) = call.given.choices.iter().find(|(function, _)| *function == target.function) else {
+    pub(crate) fn choose(
+        &mut self,
+        (from, target): (BodyId, BodyId),
+        call: &RawCall,
+        known: &Known<'_>,
+    ) {
+        let Some((_, ty)) = call
+            .given
+            .choices
+            .iter()
+            .find(|(function, _)| *function == target.function)
+        else {
             return;
         };
         let callee = as_called(from, target);
-        let root = Root::Param { body: callee, index: 0, name: "self".into() };
-        let receiver = AccessPath { root, projections: Vec::new() };
+        let root = Root::Param {
+            body: callee,
+            index: 0,
+            name: "self".into(),
+        };
+        let receiver = AccessPath {
+            root,
+            projections: Vec::new(),
+        };
         let places = std::iter::once(receiver).chain(call.given.chooser.clone());
-        let needs = Needs::of(places.map(|place| Fact { place, claim: Claim::of_type(*ty) }));
-        self.chosen.insert(target, seen_by_caller(from, callee, call, known, &needs));
+        let needs = Needs::of(places.map(|place| Fact {
+            place,
+            claim: Claim::of_type(*ty),
+        }));
+        self.chosen
+            .insert(target, seen_by_caller(from, callee, call, known, &needs));
     }
 
     /// What a body needs for an effect of a callee; `None` if that cannot happen here.
@@ -130,7 +177,11 @@ impl Feasible {
             return None;
         }
         let all = [self.chosen.get(&target), self.within.get(&(target, at))];
-        all.into_iter().flatten().try_fold(self.here.clone(), |all, needs| Some(all.and(needs.as_ref()?)))
+        all.into_iter()
+            .flatten()
+            .try_fold(self.here.clone(), |all, needs| {
+                Some(all.and(needs.as_ref()?))
+            })
     }
 
     pub(crate) fn here(&self) -> Needs {
@@ -139,12 +190,23 @@ impl Feasible {
 
     /// Whether any effect of a callee cannot happen.
     pub(crate) fn excludes(&self) -> bool {
-        self.only.is_some() || self.within.values().chain(self.chosen.values()).any(Option::is_none)
+        self.only.is_some()
+            || self
+                .within
+                .values()
+                .chain(self.chosen.values())
+                .any(Option::is_none)
     }
 }
 
 /// A callee's needs as facts about the caller's parameters; `None` if the caller knows better.
-fn seen_by_caller(from: BodyId, callee: BodyId, call: &RawCall, known: &Known<'_>, needs: &Needs) -> Option<Needs> {
+fn seen_by_caller(
+    from: BodyId,
+    callee: BodyId,
+    call: &RawCall,
+    known: &Known<'_>,
+    needs: &Needs,
+) -> Option<Needs> {
     let mut open = Vec::new();
     'facts: for fact in needs.facts() {
         let place = match &fact.place.root {
@@ -157,21 +219,37 @@ fn seen_by_caller(from: BodyId, callee: BodyId, call: &RawCall, known: &Known<'_
                         continue 'facts;
                     }
                 }
-                let Some(place) = handed(call, *index, &fact.place) else { continue };
+                let Some(place) = handed(call, *index, &fact.place) else {
+                    continue;
+                };
                 place
             }
             // A closure sees the variables of the function that it stands in.
-            Root::Param { body, .. } | Root::Local { body, .. } if body.function == from.function => fact.place.clone(),
+            Root::Param { body, .. } | Root::Local { body, .. }
+                if body.function == from.function =>
+            {
+                fact.place.clone()
+            }
             _ => continue,
         };
-        if known.claims(&place).any(|claim| claim.contradicts(&fact.claim)) {
+        if known
+            .claims(&place)
+            .any(|claim| claim.contradicts(&fact.claim))
+        {
             return None;
         }
         let is_own = !matches!(&place.root, Root::Local { body, .. } if *body == from);
         // What type a field has, no caller says.
-        let max_fields = if fact.claim.is_of_type() { 0 } else { MAX_FIELDS };
+        let max_fields = if fact.claim.is_of_type() {
+            0
+        } else {
+            MAX_FIELDS
+        };
         if is_own && !known.has_changed(&place) && place.projections.len() <= max_fields {
-            open.push(Fact { place, claim: fact.claim });
+            open.push(Fact {
+                place,
+                claim: fact.claim,
+            });
         }
     }
     Some(Needs::of(open.into_iter()))
@@ -180,7 +258,12 @@ fn seen_by_caller(from: BodyId, callee: BodyId, call: &RawCall, known: &Known<'_
 /// The caller's place for a parameter of the callee, or a field of it.
 fn handed(call: &RawCall, index: u32, place: &AccessPath) -> Option<AccessPath> {
     let argument = || call.args.get(index as usize)?.path.as_ref();
-    let own = call.given.types.iter().find(|(at, _)| *at == index).map(|(_, own)| own);
+    let own = call
+        .given
+        .types
+        .iter()
+        .find(|(at, _)| *at == index)
+        .map(|(_, own)| own);
     let mut path = own.or_else(argument).filter(|path| is_plain(path))?.clone();
     path.projections.extend_from_slice(&place.projections);
     Some(path)

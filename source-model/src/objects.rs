@@ -36,7 +36,11 @@ pub(crate) enum Construction {
     /// A value of a type none of whose fields is seen to lead to a lock.
     Plain(Name),
     /// A function of the workspace makes an object, or gets shared ones.
-    Call { function: u32, object: Option<u32>, args: Box<[Place]> },
+    Call {
+        function: u32,
+        object: Option<u32>,
+        args: Box<[Place]>,
+    },
     /// A field leads elsewhere from here on.
     Assigned { field: LockClass, place: Place },
     /// A semaphore is made for a field.
@@ -44,7 +48,11 @@ pub(crate) enum Construction {
     /// A field gets a pointer to a lock, which is made for it there or comes from elsewhere.
     Pointer { field: LockClass, is_new: bool },
     /// What exists already gets a pointer to an object of that type: both as the body names them.
-    Put { owner: Name, into: AccessPath, given: AccessPath },
+    Put {
+        owner: Name,
+        into: AccessPath,
+        given: AccessPath,
+    },
     /// The body yields this object.
     Returned(AccessPath),
     /// A function is handed around by its name.
@@ -80,7 +88,11 @@ pub enum Meeting {
 impl Objects {
     pub(crate) fn of(index: &Index, bodies: &[BuiltBody]) -> Objects {
         let made = Made::of(bodies);
-        Objects { names: Names::of(&made, index), ways: Ways::of(&made), holdings: Holdings::of(&made) }
+        Objects {
+            names: Names::of(&made, index),
+            ways: Ways::of(&made),
+            holdings: Holdings::of(&made),
+        }
     }
 
     /// A body with each lock under the one name of its object.
@@ -105,7 +117,10 @@ impl Objects {
 
     fn name_call(&self, call: &mut RawCall) {
         for place in &mut call.args {
-            let class = place.class.as_ref().and_then(|class| self.names.of_lock(class));
+            let class = place
+                .class
+                .as_ref()
+                .and_then(|class| self.names.of_lock(class));
             place.class = class.or(place.class.take());
         }
         for (_, runnable) in &mut call.passed {
@@ -121,7 +136,8 @@ impl Workspace {
     #[must_use]
     pub fn may_be_one_lock(&self, first: &LockRef, second: &LockRef) -> bool {
         // What callers decide is another lock for each of them.
-        let is_open = |lock: &LockRef| matches!(lock.class, LockClass::Param { .. }) && lock.path.is_none();
+        let is_open =
+            |lock: &LockRef| matches!(lock.class, LockClass::Param { .. }) && lock.path.is_none();
         if is_open(first) || is_open(second) {
             return false;
         }
@@ -131,14 +147,24 @@ impl Workspace {
     /// How two paths to a lock of one class lead to one object, where they differ.
     #[must_use]
     pub fn meeting(&self, first: &LockRef, second: &LockRef) -> Option<Meeting> {
-        let (Some(path), Some(other)) = (&first.path, &second.path) else { return None };
-        if first.class != second.class { None } else { self.objects.ways.meeting(path, other, &first.class) }
+        let (Some(path), Some(other)) = (&first.path, &second.path) else {
+            return None;
+        };
+        if first.class != second.class {
+            None
+        } else {
+            self.objects.ways.meeting(path, other, &first.class)
+        }
     }
 
     /// True if a symbol pattern fits a lock class, or a field that gets a clone of it.
     #[must_use]
     pub fn has_name(&self, class: &LockClass, pattern: &SymbolPattern) -> bool {
         pattern.matches(&class.to_string())
-            || self.objects.names.others(class).any(|other| pattern.matches(&other.to_string()))
+            || self
+                .objects
+                .names
+                .others(class)
+                .any(|other| pattern.matches(&other.to_string()))
     }
 }

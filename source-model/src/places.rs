@@ -14,13 +14,17 @@ pub(crate) fn field_of(index: &Index, base: &Place, owner: Option<TypeId>, name:
     // A wrapper stands for its lock, and the second part of a pair for the element: what iteration with a key or number
     // yields is what look-up yields.
     let is_lock = base.class.is_some() && owner.is_some_and(|ty| index.is_wrapped_lock(ty, *name));
-    let is_paired = owner.is_none() && *name == "1" && matches!(base.class, Some(LockClass::Element(_)));
+    let is_paired =
+        owner.is_none() && *name == "1" && matches!(base.class, Some(LockClass::Element(_)));
     if is_lock || is_paired {
         return base.clone();
     }
     let path = base.path.clone().and_then(|path| path.stepped_to(*name));
     let class = match (owner, &base.class) {
-        (Some(ty), _) => Some(LockClass::Field { owner: index.type_data(ty).path.clone(), field: name.clone() }),
+        (Some(ty), _) => Some(LockClass::Field {
+            owner: index.type_data(ty).path.clone(),
+            field: name.clone(),
+        }),
         (None, Some(class)) => Some(tuple_part(class, name)),
         (None, None) => None,
     };
@@ -29,10 +33,17 @@ pub(crate) fn field_of(index: &Index, base: &Place, owner: Option<TypeId>, name:
 
 /// A struct made here, by the fields that may lead to a lock. Only one of them can be told from outside.
 pub(crate) fn holder_of<'a>(fields: impl IntoIterator<Item = (Name, &'a Place)>) -> Place {
-    let mut known = fields.into_iter().filter_map(|(name, place)| Some((name, place.path.clone()?)));
-    let (Some((name, mut path)), None) = (known.next(), known.next()) else { return Place::default() };
+    let mut known = fields
+        .into_iter()
+        .filter_map(|(name, place)| Some((name, place.path.clone()?)));
+    let (Some((name, mut path)), None) = (known.next(), known.next()) else {
+        return Place::default();
+    };
     path.projections.push(Projection::Holder(name));
-    Place { path: Some(path), class: None }
+    Place {
+        path: Some(path),
+        class: None,
+    }
 }
 
 /// What a lock guards: another object than the lock, reached through a guard of it.
@@ -46,9 +57,18 @@ pub(crate) fn guarded(mut place: Place) -> Place {
 /// A static of the workspace or a model.
 pub(crate) fn static_of(index: &Index, id: u32) -> (Ty, Place) {
     let data = &index.statics[id as usize];
-    let path = AccessPath { root: Root::Static(data.path), projections: Vec::new() };
+    let path = AccessPath {
+        root: Root::Static(data.path),
+        projections: Vec::new(),
+    };
     let ty = index.lower(&data.def.ty, &TypeScope::of_module(data.module));
-    (ty, Place { path: Some(path), class: Some(LockClass::Static(data.path)) })
+    (
+        ty,
+        Place {
+            path: Some(path),
+            class: Some(LockClass::Static(data.path)),
+        },
+    )
 }
 
 /// An element of a collection.
@@ -70,10 +90,19 @@ pub(crate) fn element_of(place: &Place) -> Place {
 fn tuple_part(class: &LockClass, part: &Name) -> LockClass {
     let extended = |name: &Name| Name::from(format!("{name}.{part}"));
     match class {
-        LockClass::Field { owner, field } => LockClass::Field { owner: owner.clone(), field: extended(field) },
+        LockClass::Field { owner, field } => LockClass::Field {
+            owner: owner.clone(),
+            field: extended(field),
+        },
         LockClass::Static(path) => LockClass::Static(extended(path)),
-        LockClass::Local { function, name } => LockClass::Local { function: function.clone(), name: extended(name) },
-        LockClass::Param { function, name } => LockClass::Param { function: function.clone(), name: extended(name) },
+        LockClass::Local { function, name } => LockClass::Local {
+            function: function.clone(),
+            name: extended(name),
+        },
+        LockClass::Param { function, name } => LockClass::Param {
+            function: function.clone(),
+            name: extended(name),
+        },
         LockClass::Element(of) => LockClass::Element(Arc::new(tuple_part(of, part))),
         LockClass::Accessor(path) => LockClass::Accessor(extended(path)),
     }

@@ -63,8 +63,11 @@ impl Project {
     /// A package for each file, without a manifest.
     pub(crate) fn of_files(root: &Path, files: &[PathBuf], options: &LoadOptions) -> Project {
         let package = |file: &PathBuf| {
-            let name =
-                file.file_stem().unwrap_or_default().to_string_lossy().replace(|c: char| !c.is_alphanumeric(), "_");
+            let name = file
+                .file_stem()
+                .unwrap_or_default()
+                .to_string_lossy()
+                .replace(|c: char| !c.is_alphanumeric(), "_");
             let target = Target {
                 crate_name: crate_name(&name),
                 kind: TargetKind::Lib,
@@ -81,7 +84,10 @@ impl Project {
                 ..PackageDraft::default()
             }
         };
-        let notes = vec!["no target of a package has these files: each is read as a crate of edition 2021".to_owned()];
+        let notes = vec![
+            "no target of a package has these files: each is read as a crate of edition 2021"
+                .to_owned(),
+        ];
         finish(
             Draft {
                 root: root.to_owned(),
@@ -120,7 +126,10 @@ impl Package {
     /// The crate name of the package's library.
     #[must_use]
     pub fn library(&self) -> Option<&str> {
-        self.targets.iter().find(|target| target.kind.is_library()).map(|target| target.crate_name.as_str())
+        self.targets
+            .iter()
+            .find(|target| target.kind.is_library())
+            .map(|target| target.crate_name.as_str())
     }
 }
 
@@ -173,7 +182,10 @@ impl TargetKind {
     /// Whether all of it is test code.
     #[must_use]
     pub fn is_test(self) -> bool {
-        matches!(self, TargetKind::Test | TargetKind::Bench | TargetKind::Example)
+        matches!(
+            self,
+            TargetKind::Test | TargetKind::Bench | TargetKind::Example
+        )
     }
 }
 
@@ -231,7 +243,9 @@ pub enum LoadError {
         message: String,
     },
     /// There is nothing to analyse.
-    #[error("the workspace of `{path}` has no packages; name the manifest of a package or add members{detail}")]
+    #[error(
+        "the workspace of `{path}` has no packages; name the manifest of a package or add members{detail}"
+    )]
     NoPackages {
         /// The manifest.
         path: PathBuf,
@@ -246,8 +260,10 @@ pub enum LoadError {
 /// Finds the workspace of the manifest given, or of the nearest one above the folder.
 pub(crate) fn discover(options: &LoadOptions) -> Result<Project, LoadError> {
     let path = find_manifest(options)?;
-    let text = std::fs::read_to_string(&path)
-        .map_err(|source| LoadError::ManifestUnreadable { path: path.clone(), source })?;
+    let text = std::fs::read_to_string(&path).map_err(|source| LoadError::ManifestUnreadable {
+        path: path.clone(),
+        source,
+    })?;
     let table = parse_manifest(&path, &text)?;
     let mut draft = match metadata::read(&path, options) {
         Ok(draft) => draft,
@@ -257,7 +273,9 @@ pub(crate) fn discover(options: &LoadOptions) -> Result<Project, LoadError> {
         let detail = draft.notes.iter().map(|note| format!("\n{note}")).collect();
         return Err(LoadError::NoPackages { path, detail });
     }
-    draft.packages.sort_by(|a, b| (&a.name, &a.manifest).cmp(&(&b.name, &b.manifest)));
+    draft
+        .packages
+        .sort_by(|a, b| (&a.name, &a.manifest).cmp(&(&b.name, &b.manifest)));
     features::turn_on(&mut draft.packages, options)?;
     Ok(finish(draft, options))
 }
@@ -267,21 +285,28 @@ fn find_manifest(options: &LoadOptions) -> Result<PathBuf, LoadError> {
         Some(given) if given.is_dir() => return Err(LoadError::ManifestIsFolder(given.clone())),
         Some(given) if given.is_file() => given.clone(),
         Some(given) => return Err(LoadError::ManifestMissing(given.clone())),
-        None => nearest_manifest(&options.dir).ok_or_else(|| LoadError::NoManifest(options.dir.clone()))?,
+        None => nearest_manifest(&options.dir)
+            .ok_or_else(|| LoadError::NoManifest(options.dir.clone()))?,
     };
-    std::fs::canonicalize(&found).map_err(|source| LoadError::ManifestUnreadable { path: found, source })
+    std::fs::canonicalize(&found).map_err(|source| LoadError::ManifestUnreadable {
+        path: found,
+        source,
+    })
 }
 
 fn nearest_manifest(dir: &Path) -> Option<PathBuf> {
     let dir = std::path::absolute(dir).ok()?;
-    dir.ancestors().map(|folder| folder.join("Cargo.toml")).find(|path| path.is_file())
+    dir.ancestors()
+        .map(|folder| folder.join("Cargo.toml"))
+        .find(|path| path.is_file())
 }
 
 fn parse_manifest(path: &Path, text: &str) -> Result<toml::Table, LoadError> {
-    text.parse().map_err(|error: toml::de::Error| LoadError::ManifestBroken {
-        path: path.to_owned(),
-        message: error.to_string(),
-    })
+    text.parse()
+        .map_err(|error: toml::de::Error| LoadError::ManifestBroken {
+            path: path.to_owned(),
+            message: error.to_string(),
+        })
 }
 
 /// A workspace as its manifests describe it, before features decide.
@@ -310,7 +335,11 @@ struct PackageDraft {
 
 impl PackageDraft {
     fn library(&self) -> Option<&Name> {
-        self.targets.iter().map(|(target, _)| target).find(|target| target.kind.is_library()).map(|lib| &lib.crate_name)
+        self.targets
+            .iter()
+            .map(|(target, _)| target)
+            .find(|target| target.kind.is_library())
+            .map(|lib| &lib.crate_name)
     }
 }
 
@@ -334,20 +363,51 @@ impl DependencyDraft {
 fn finish(draft: Draft, options: &LoadOptions) -> Project {
     let mut notes = draft.notes;
     let name = project_name(&draft.root, &draft.packages);
-    let n_build_scripts = draft.packages.iter().map(|package| package.n_build_scripts).sum();
-    let dependencies: Vec<_> =
-        draft.packages.iter().map(|package| dependencies(package, &draft.packages, options)).collect();
+    let n_build_scripts = draft
+        .packages
+        .iter()
+        .map(|package| package.n_build_scripts)
+        .sum();
+    let dependencies: Vec<_> = draft
+        .packages
+        .iter()
+        .map(|package| dependencies(package, &draft.packages, options))
+        .collect();
     let mut packages = Vec::new();
     for (mut package, dependencies) in draft.packages.into_iter().zip(dependencies) {
         let targets = targets(&package, options, &mut notes);
         let default_features = features::defaults(&mut package);
-        let PackageDraft { name, id, manifest, features_on: features, is_internal, .. } = package;
-        packages.push(Package { name, id, manifest, dependencies, features, default_features, targets, is_internal });
+        let PackageDraft {
+            name,
+            id,
+            manifest,
+            features_on: features,
+            is_internal,
+            ..
+        } = package;
+        packages.push(Package {
+            name,
+            id,
+            manifest,
+            dependencies,
+            features,
+            default_features,
+            targets,
+            is_internal,
+        });
     }
     let given = options.target_directory.clone().or(draft.target_directory);
     let target_directory = given.unwrap_or_else(|| draft.root.join("target"));
     let locked = locked_versions(&draft.root);
-    Project { root: draft.root, name, packages, notes, n_build_scripts, target_directory, locked }
+    Project {
+        root: draft.root,
+        name,
+        packages,
+        notes,
+        n_build_scripts,
+        target_directory,
+        locked,
+    }
 }
 
 /// What `Cargo.lock` says; nothing where there is none, or none that can be read.
@@ -355,10 +415,20 @@ fn locked_versions(root: &Path) -> BTreeMap<String, Version> {
     let text = std::fs::read_to_string(root.join("Cargo.lock")).unwrap_or_default();
     let table: toml::Table = text.parse().unwrap_or_default();
     let mut locked: BTreeMap<String, Version> = BTreeMap::new();
-    for package in table.get("package").and_then(toml::Value::as_array).into_iter().flatten() {
+    for package in table
+        .get("package")
+        .and_then(toml::Value::as_array)
+        .into_iter()
+        .flatten()
+    {
         let field = |key: &str| package.get(key).and_then(toml::Value::as_str);
-        if let (Some(name), Some(version)) = (field("name"), field("version").and_then(|text| text.parse().ok())) {
-            let newest = locked.entry(name.replace('-', "_")).or_insert_with(|| Version::clone(&version));
+        if let (Some(name), Some(version)) = (
+            field("name"),
+            field("version").and_then(|text| text.parse().ok()),
+        ) {
+            let newest = locked
+                .entry(name.replace('-', "_"))
+                .or_insert_with(|| Version::clone(&version));
             *newest = version.max(newest.clone());
         }
     }
@@ -367,19 +437,44 @@ fn locked_versions(root: &Path) -> BTreeMap<String, Version> {
 
 fn project_name(root: &Path, packages: &[PackageDraft]) -> String {
     let manifest = root.join("Cargo.toml");
-    let folder = || root.file_name().map_or_else(|| "workspace".to_owned(), |name| name.to_string_lossy().into_owned());
-    packages.iter().find(|package| package.manifest == manifest).map_or_else(folder, |package| package.name.clone())
+    let folder = || {
+        root.file_name().map_or_else(
+            || "workspace".to_owned(),
+            |name| name.to_string_lossy().into_owned(),
+        )
+    };
+    packages
+        .iter()
+        .find(|package| package.manifest == manifest)
+        .map_or_else(folder, |package| package.name.clone())
 }
 
-fn dependencies(package: &PackageDraft, members: &[PackageDraft], options: &LoadOptions) -> Vec<Dependency> {
-    let used = package.dependencies.iter().filter(|dependency| options.all_targets || !dependency.is_dev);
+fn dependencies(
+    package: &PackageDraft,
+    members: &[PackageDraft],
+    options: &LoadOptions,
+) -> Vec<Dependency> {
+    let used = package
+        .dependencies
+        .iter()
+        .filter(|dependency| options.all_targets || !dependency.is_dev);
     let named: BTreeSet<Dependency> = used
         .map(|dependency| {
-            let library =
-                members.iter().find(|member| member.name == dependency.package).and_then(PackageDraft::library);
-            let crate_name = library.cloned().unwrap_or_else(|| crate_name(&dependency.package));
-            let extern_name = dependency.rename.as_deref().map_or_else(|| crate_name.clone(), self::crate_name);
-            Dependency { extern_name, crate_name }
+            let library = members
+                .iter()
+                .find(|member| member.name == dependency.package)
+                .and_then(PackageDraft::library);
+            let crate_name = library
+                .cloned()
+                .unwrap_or_else(|| crate_name(&dependency.package));
+            let extern_name = dependency
+                .rename
+                .as_deref()
+                .map_or_else(|| crate_name.clone(), self::crate_name);
+            Dependency {
+                extern_name,
+                crate_name,
+            }
         })
         .collect();
     named.into_iter().collect()
@@ -391,7 +486,10 @@ fn targets(package: &PackageDraft, options: &LoadOptions, notes: &mut Vec<String
         if target.kind.is_test() && !options.all_targets {
             continue;
         }
-        match required.iter().find(|feature| !package.features_on.contains(*feature)) {
+        match required
+            .iter()
+            .find(|feature| !package.features_on.contains(*feature))
+        {
             Some(feature) => notes.push(format!(
                 "target `{}` of package `{}` is not read: it requires the feature `{feature}`",
                 target.crate_name, package.name

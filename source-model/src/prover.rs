@@ -149,14 +149,23 @@ impl<'w> Prover<'w> {
     /// Reads the definitions of a workspace again; functions are read when a question comes to them.
     #[must_use]
     pub fn of(workspace: &'w Workspace) -> Prover<'w> {
-        let (index, unread) = (in_pool(|| Index::build(&workspace.sources)), OnceCell::new());
+        let (index, unread) = (
+            in_pool(|| Index::build(&workspace.sources)),
+            OnceCell::new(),
+        );
         let mut by_name: HashMap<Name, Vec<FnId>> = HashMap::default();
         for (at, data) in index.fns.iter().enumerate() {
-            by_name.entry(data.name).or_default().push(FnId(position(at)));
+            by_name
+                .entry(data.name)
+                .or_default()
+                .push(FnId(position(at)));
         }
         let mut acquired_in = HashMap::default();
         for body in workspace.bodies() {
-            let acquired = body.points.iter().filter(|point| matches!(point.kind, PointKind::Acquire(_)));
+            let acquired = body
+                .points
+                .iter()
+                .filter(|point| matches!(point.kind, PointKind::Acquire(_)));
             acquired_in.extend(acquired.map(|point| (point.span, FnId(body.id.function))));
         }
         Prover {
@@ -185,7 +194,8 @@ impl<'w> Prover<'w> {
 
     /// The paths of all functions of a bare name, in the workspace and in the models.
     pub fn paths_named(&self, name: &str) -> impl Iterator<Item = Name> {
-        self.named(Name::new(name)).map(|function| self.index.fn_data(function).path)
+        self.named(Name::new(name))
+            .map(|function| self.index.fn_data(function).path)
     }
 
     fn named(&self, name: Name) -> impl Iterator<Item = FnId> {
@@ -197,7 +207,10 @@ impl Workspace {
     /// True if a predicate holds for the crate of that name.
     #[must_use]
     pub fn is_on(&self, krate: Name, predicate: &CfgExpr) -> bool {
-        self.sources.crates.iter().any(|source| source.name == krate && source.cfg.matches(predicate))
+        self.sources
+            .crates
+            .iter()
+            .any(|source| source.name == krate && source.cfg.matches(predicate))
     }
 
     /// The default features that are off here, each with its package.

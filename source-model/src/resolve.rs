@@ -25,7 +25,9 @@ pub(crate) struct ResolveMemo {
 
 impl Default for ResolveMemo {
     fn default() -> ResolveMemo {
-        ResolveMemo { shards: std::array::from_fn(|_| Mutex::default()) }
+        ResolveMemo {
+            shards: std::array::from_fn(|_| Mutex::default()),
+        }
     }
 }
 
@@ -41,10 +43,17 @@ impl ResolveMemo {
     ) -> Option<Def> {
         let shard = &self.shards[module.0 as usize % N_SHARDS];
         let key = (module, namespace, name.clone());
-        let known = shard.lock().unwrap_or_else(PoisonError::into_inner).get(&key).cloned();
+        let known = shard
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .get(&key)
+            .cloned();
         known.unwrap_or_else(|| {
             let answer = ask();
-            shard.lock().unwrap_or_else(PoisonError::into_inner).insert(key, answer.clone());
+            shard
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .insert(key, answer.clone());
             answer
         })
     }
@@ -77,12 +86,22 @@ pub(crate) struct Resolved {
 
 impl Index {
     /// Resolves as many segments as name modules and definitions; `Type::method` stops at `Type`.
-    pub(crate) fn resolve(&self, module: ModuleId, segments: &[Name], namespace: Namespace) -> Option<Resolved> {
+    pub(crate) fn resolve(
+        &self,
+        module: ModuleId,
+        segments: &[Name],
+        namespace: Namespace,
+    ) -> Option<Resolved> {
         self.resolve_at(module, segments, namespace, 0)
     }
 
     /// What a written path means: one that starts with `::` starts with a crate's name.
-    pub(crate) fn resolve_path(&self, module: ModuleId, path: &PathRef, namespace: Namespace) -> Option<Resolved> {
+    pub(crate) fn resolve_path(
+        &self,
+        module: ModuleId,
+        path: &PathRef,
+        namespace: Namespace,
+    ) -> Option<Resolved> {
         let names = segment_names(path);
         if path.absolute && !names.is_empty() && self.crate_of(module).edition != Edition::E2015 {
             return self.resolve_extern(module, &names, namespace, 0);
@@ -90,15 +109,37 @@ impl Index {
         self.resolve(module, &names, namespace)
     }
 
-    fn resolve_at(&self, module: ModuleId, segments: &[Name], namespace: Namespace, depth: u32) -> Option<Resolved> {
+    fn resolve_at(
+        &self,
+        module: ModuleId,
+        segments: &[Name],
+        namespace: Namespace,
+        depth: u32,
+    ) -> Option<Resolved> {
         if depth > MAX_DEPTH {
             return None;
         }
         let first = segments.first()?;
-        let here = if segments.len() == 1 { namespace } else { Namespace::Types };
+        let here = if segments.len() == 1 {
+            namespace
+        } else {
+            Namespace::Types
+        };
         match first.as_str() {
-            "crate" | "$crate" => self.walk(Def::Module(self.crate_of(module).root), segments, 1, namespace, depth),
-            "self" => self.walk(Def::Module(self.named_module(module)), segments, 1, namespace, depth),
+            "crate" | "$crate" => self.walk(
+                Def::Module(self.crate_of(module).root),
+                segments,
+                1,
+                namespace,
+                depth,
+            ),
+            "self" => self.walk(
+                Def::Module(self.named_module(module)),
+                segments,
+                1,
+                namespace,
+                depth,
+            ),
             "super" => self.resolve_super(module, segments, namespace, depth),
             _ => {
                 let ask = || self.lookup(module, first, here, depth);
@@ -115,9 +156,18 @@ impl Index {
         }
     }
 
-    fn resolve_super(&self, module: ModuleId, segments: &[Name], namespace: Namespace, depth: u32) -> Option<Resolved> {
+    fn resolve_super(
+        &self,
+        module: ModuleId,
+        segments: &[Name],
+        namespace: Namespace,
+        depth: u32,
+    ) -> Option<Resolved> {
         let mut at = self.named_module(module);
-        let n_supers = segments.iter().take_while(|segment| *segment == "super").count();
+        let n_supers = segments
+            .iter()
+            .take_while(|segment| *segment == "super")
+            .count();
         for _ in 0..n_supers {
             at = self.named_module(self.module(at).parent?);
         }
@@ -125,26 +175,55 @@ impl Index {
     }
 
     /// Follows the rest of a path from a definition.
-    fn walk(&self, start: Def, segments: &[Name], n_used: usize, namespace: Namespace, depth: u32) -> Option<Resolved> {
+    fn walk(
+        &self,
+        start: Def,
+        segments: &[Name],
+        n_used: usize,
+        namespace: Namespace,
+        depth: u32,
+    ) -> Option<Resolved> {
         let mut def = start;
         for (position, segment) in segments.iter().enumerate().skip(n_used) {
-            let here = if position + 1 == segments.len() { namespace } else { Namespace::Types };
+            let here = if position + 1 == segments.len() {
+                namespace
+            } else {
+                Namespace::Types
+            };
             def = match &def {
                 Def::Module(module) => self.lookup_in(*module, segment, here, depth + 1)?,
                 Def::Type(ty) => match self.variant(*ty, segment) {
                     Some(variant) => variant,
-                    None => return Some(Resolved { def, n_used: position }),
+                    None => {
+                        return Some(Resolved {
+                            def,
+                            n_used: position,
+                        });
+                    }
                 },
                 Def::Outside(path) => Def::Outside(format!("{path}::{segment}").into()),
-                _ => return Some(Resolved { def, n_used: position }),
+                _ => {
+                    return Some(Resolved {
+                        def,
+                        n_used: position,
+                    });
+                }
             };
         }
-        Some(Resolved { def, n_used: segments.len() })
+        Some(Resolved {
+            def,
+            n_used: segments.len(),
+        })
     }
 
     fn variant(&self, ty: TypeId, name: &Name) -> Option<Def> {
-        let Shape::Enum(def) = &self.type_data(ty).shape else { return None };
-        let found = def.variants.iter().position(|variant| variant.name == *name)?;
+        let Shape::Enum(def) = &self.type_data(ty).shape else {
+            return None;
+        };
+        let found = def
+            .variants
+            .iter()
+            .position(|variant| variant.name == *name)?;
         Some(Def::Variant(ty, u32::try_from(found).ok()?))
     }
 
@@ -165,7 +244,8 @@ impl Index {
             return Some(own);
         }
         let meant = krate.externs.get(first).unwrap_or(first);
-        let mut known = krate.externs.contains_key(first) || matches!(first.as_str(), "std" | "core" | "alloc");
+        let mut known =
+            krate.externs.contains_key(first) || matches!(first.as_str(), "std" | "core" | "alloc");
         for found in self.crates_named(meant) {
             known = true;
             let from_root = self.walk(Def::Module(found.root), segments, 1, namespace, depth + 1);
@@ -182,7 +262,10 @@ impl Index {
             path.push_str("::");
             path.push_str(segment);
         }
-        Some(Resolved { def: Def::Outside(path.into()), n_used: segments.len() })
+        Some(Resolved {
+            def: Def::Outside(path.into()),
+            n_used: segments.len(),
+        })
     }
 
     /// The crate outside the workspace that a macro's path or import leads to.
@@ -203,7 +286,13 @@ impl Index {
     }
 
     /// A name as seen from within a module: block scopes outwards, then the module, then the prelude.
-    fn lookup(&self, module: ModuleId, name: &Name, namespace: Namespace, depth: u32) -> Option<Def> {
+    fn lookup(
+        &self,
+        module: ModuleId,
+        name: &Name,
+        namespace: Namespace,
+        depth: u32,
+    ) -> Option<Def> {
         let mut at = module;
         loop {
             if let Some(def) = self.lookup_in(at, name, namespace, depth + 1) {
@@ -230,7 +319,12 @@ impl Index {
 
     fn prelude(&self) -> Option<ModuleId> {
         self.crates_named("std").find_map(|std| {
-            match self.module(std.root).names.get(&self.well_known.names.prelude)?.first()? {
+            match self
+                .module(std.root)
+                .names
+                .get(&self.well_known.names.prelude)?
+                .first()?
+            {
                 Def::Module(module) => Some(*module),
                 _ => None,
             }
@@ -238,12 +332,22 @@ impl Index {
     }
 
     /// A name of a module itself: its items, its imports, its globs.
-    fn lookup_in(&self, module: ModuleId, name: &Name, namespace: Namespace, depth: u32) -> Option<Def> {
+    fn lookup_in(
+        &self,
+        module: ModuleId,
+        name: &Name,
+        namespace: Namespace,
+        depth: u32,
+    ) -> Option<Def> {
         if depth > MAX_DEPTH {
             return None;
         }
         let data = self.module(module);
-        if let Some(def) = data.names.get(name).and_then(|defs| defs.iter().find(|def| namespace.accepts(def))) {
+        if let Some(def) = data
+            .names
+            .get(name)
+            .and_then(|defs| defs.iter().find(|def| namespace.accepts(def)))
+        {
             return Some(def.clone());
         }
         for leaf in data.uses.get(name).into_iter().flatten() {
@@ -251,16 +355,31 @@ impl Index {
                 return Some(def);
             }
         }
-        data.globs.iter().find_map(|leaf| self.through_glob(module, leaf, name, namespace, depth + 1))
+        data.globs
+            .iter()
+            .find_map(|leaf| self.through_glob(module, leaf, name, namespace, depth + 1))
     }
 
-    fn import(&self, module: ModuleId, leaf: &UseLeaf, namespace: Namespace, depth: u32) -> Option<Def> {
+    fn import(
+        &self,
+        module: ModuleId,
+        leaf: &UseLeaf,
+        namespace: Namespace,
+        depth: u32,
+    ) -> Option<Def> {
         let resolved = self.resolve_use(module, leaf, namespace, depth)?;
-        (resolved.n_used == leaf.path.len() && namespace.accepts(&resolved.def)).then_some(resolved.def)
+        (resolved.n_used == leaf.path.len() && namespace.accepts(&resolved.def))
+            .then_some(resolved.def)
     }
 
     /// A `use` path: from the module (or the crate root in edition 2015), never through the import itself.
-    fn resolve_use(&self, module: ModuleId, leaf: &UseLeaf, namespace: Namespace, depth: u32) -> Option<Resolved> {
+    fn resolve_use(
+        &self,
+        module: ModuleId,
+        leaf: &UseLeaf,
+        namespace: Namespace,
+        depth: u32,
+    ) -> Option<Resolved> {
         if depth > MAX_DEPTH {
             return None;
         }
@@ -271,11 +390,10 @@ impl Index {
             return self.resolve_extern(module, &leaf.path, namespace, depth);
         }
         if names_itself && !matches!(first.as_str(), "crate" | "self" | "super") {
-            let own = self
-                .module(module)
-                .names
-                .get(first)
-                .and_then(|defs| defs.iter().find(|def| matches!(def, Def::Module(_)) && leaf.path.len() > 1));
+            let own = self.module(module).names.get(first).and_then(|defs| {
+                defs.iter()
+                    .find(|def| matches!(def, Def::Module(_)) && leaf.path.len() > 1)
+            });
             if let Some(def) = own {
                 return self.walk(def.clone(), &leaf.path, 1, namespace, depth);
             }
@@ -284,7 +402,11 @@ impl Index {
             }
         }
         let is_relative = matches!(first.as_str(), "self" | "super");
-        let at = if krate.edition == Edition::E2015 && !is_relative { krate.root } else { module };
+        let at = if krate.edition == Edition::E2015 && !is_relative {
+            krate.root
+        } else {
+            module
+        };
         self.resolve_at(at, &leaf.path, namespace, depth)
     }
 
@@ -305,14 +427,21 @@ impl Index {
             return None;
         }
         match resolved.def {
-            Def::Module(target) if target != module => self.lookup_in(target, name, namespace, depth + 3),
+            Def::Module(target) if target != module => {
+                self.lookup_in(target, name, namespace, depth + 3)
+            }
             Def::Type(ty) => self.variant(ty, name),
             _ => None,
         }
     }
 
     /// The struct or enum that a path names, through aliases of plain types.
-    pub(crate) fn type_of_path(&self, module: ModuleId, path: &PathRef, depth: u32) -> Option<TypeId> {
+    pub(crate) fn type_of_path(
+        &self,
+        module: ModuleId,
+        path: &PathRef,
+        depth: u32,
+    ) -> Option<TypeId> {
         if depth > MAX_DEPTH {
             return None;
         }
@@ -326,7 +455,9 @@ impl Index {
             Def::Alias(alias) => {
                 let data = &self.aliases[alias as usize];
                 match &data.def.ty {
-                    crate::ir::TypeRef::Path(target) => self.type_of_path(data.module, target, depth + 1),
+                    crate::ir::TypeRef::Path(target) => {
+                        self.type_of_path(data.module, target, depth + 1)
+                    }
                     _ => None,
                 }
             }
@@ -336,7 +467,13 @@ impl Index {
 
     /// True if a module has a trait under its own name.
     pub(crate) fn names_trait(&self, module: ModuleId, of_trait: TraitId) -> bool {
-        let name = Name::new(self.trait_data(of_trait).path.rsplit("::").next().unwrap_or_default());
+        let name = Name::new(
+            self.trait_data(of_trait)
+                .path
+                .rsplit("::")
+                .next()
+                .unwrap_or_default(),
+        );
         self.resolve(module, &[name], Namespace::Types).is_some()
     }
 
@@ -350,7 +487,12 @@ impl Index {
             seen.push(at);
             let data = self.module(at);
             let imported = |leaf| self.import(at, leaf, Namespace::Types, 0);
-            if data.uses.values().flatten().any(|leaf| imported(leaf) == Some(Def::Trait(of_trait))) {
+            if data
+                .uses
+                .values()
+                .flatten()
+                .any(|leaf| imported(leaf) == Some(Def::Trait(of_trait)))
+            {
                 return true;
             }
             open.extend(data.parent.filter(|_| data.is_block));

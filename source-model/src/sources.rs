@@ -111,7 +111,8 @@ impl SourceFile {
     /// Its text, read again from disk unless it was given in memory.
     #[must_use]
     pub fn text(&self) -> &str {
-        self.text.get_or_init(|| mount::read_text(&self.absolute).unwrap_or_default().into())
+        self.text
+            .get_or_init(|| mount::read_text(&self.absolute).unwrap_or_default().into())
     }
 
     /// The bytes of its text that a range covers.
@@ -139,53 +140,94 @@ impl Sources {
     pub fn of_files(root: &Path, files: &[PathBuf], options: &LoadOptions) -> Sources {
         Sources::of_project(
             Project::of_files(root, files, options),
-            &LoadOptions { use_cache: false, ..options.clone() },
+            &LoadOptions {
+                use_cache: false,
+                ..options.clone()
+            },
         )
     }
 
     /// Loads every file of a known workspace's crates.
     #[must_use]
     pub fn of_project(project: Project, options: &LoadOptions) -> Sources {
-        let cfgs: Vec<CfgSet> = project.packages.iter().map(|package| cfg_of(&package.features, options)).collect();
+        let cfgs: Vec<CfgSet> = project
+            .packages
+            .iter()
+            .map(|package| cfg_of(&package.features, options))
+            .collect();
         let targets: Vec<_> = project
             .packages
             .iter()
             .enumerate()
-            .flat_map(|(position, package)| package.targets.iter().map(move |target| (position, target)))
+            .flat_map(|(position, package)| {
+                package.targets.iter().map(move |target| (position, target))
+            })
             .collect();
-        let roots = targets.iter().map(|(package, target)| (target.root.clone(), &cfgs[*package])).collect();
-        let cache =
-            if options.use_cache { Cache::open(&project.target_directory, &project.root) } else { Cache::none() };
+        let roots = targets
+            .iter()
+            .map(|(package, target)| (target.root.clone(), &cfgs[*package]))
+            .collect();
+        let cache = if options.use_cache {
+            Cache::open(&project.target_directory, &project.root)
+        } else {
+            Cache::none()
+        };
         let (macros, loaded) = in_pool(|| {
             let macros = Macros::of(&project);
             let loaded = mount::load(roots, &cache, &macros);
             (macros, loaded)
         });
-        Sources { cache: Arc::new(cache), macros: Arc::new(macros), ..assemble(&project, &targets, &cfgs, loaded) }
+        Sources {
+            cache: Arc::new(cache),
+            macros: Arc::new(macros),
+            ..assemble(&project, &targets, &cfgs, loaded)
+        }
     }
 
     /// These sources, analysed with models that the user wrote.
     #[must_use]
     pub fn with_models(self, models: Vec<UserModel>) -> Sources {
-        Sources { models: models.into(), ..self }
+        Sources {
+            models: models.into(),
+            ..self
+        }
     }
 
     /// The sources, to be analysed without some of the conditions that a deadlock has to meet: to measure their worth.
     #[must_use]
     pub fn ignoring(self, conditions: &[Condition]) -> Sources {
-        Sources { ignored: Ignored::of(conditions), ..self }
+        Sources {
+            ignored: Ignored::of(conditions),
+            ..self
+        }
     }
 
     /// Of each file with expanded macros: the files that their definitions are in.
     pub(crate) fn origins(&self) -> FxHashMap<FileId, Vec<Option<FileId>>> {
-        let with_origins = || (0..).map(FileId).zip(&self.files).filter(|(_, file)| !file.outline.origins.is_empty());
-        let is_needed = with_origins().any(|(_, file)| file.outline.origins.iter().any(Option::is_some));
-        let named = if is_needed { self.files.as_slice() } else { &[] };
-        let ids: HashMap<&Path, FileId> =
-            named.iter().enumerate().map(|(position, file)| (file.absolute.as_path(), file_id(position))).collect();
+        let with_origins = || {
+            (0..)
+                .map(FileId)
+                .zip(&self.files)
+                .filter(|(_, file)| !file.outline.origins.is_empty())
+        };
+        let is_needed =
+            with_origins().any(|(_, file)| file.outline.origins.iter().any(Option::is_some));
+        let named = if is_needed {
+            self.files.as_slice()
+        } else {
+            &[]
+        };
+        let ids: HashMap<&Path, FileId> = named
+            .iter()
+            .enumerate()
+            .map(|(position, file)| (file.absolute.as_path(), file_id(position)))
+            .collect();
         let of_file = |(own, file): (FileId, &SourceFile)| {
             let origins = file.outline.origins.iter();
-            let files = origins.map(|path| path.as_ref().map_or(Some(own), |path| ids.get(Path::new(path)).copied()));
+            let files = origins.map(|path| {
+                path.as_ref()
+                    .map_or(Some(own), |path| ids.get(Path::new(path)).copied())
+            });
             (own, files.collect())
         };
         with_origins().map(of_file).collect()
@@ -222,36 +264,72 @@ impl Sources {
         if !self.cache.is_on() {
             return None;
         }
-        let mut whole = format!("{:?}", (&self.project.packages, &self.project.locked, &self.models));
+        let mut whole = format!(
+            "{:?}",
+            (&self.project.packages, &self.project.locked, &self.models)
+        );
         for source in &self.crates {
             let mut links: Vec<_> = source.module_files.iter().collect();
             links.sort_unstable();
-            let links: Vec<_> = links.into_iter().map(|((from, _), to)| (from, to)).collect();
-            let CrateSource { name, package, kind, edition, cfg, root, .. } = source;
+            let links: Vec<_> = links
+                .into_iter()
+                .map(|((from, _), to)| (from, to))
+                .collect();
+            let CrateSource {
+                name,
+                package,
+                kind,
+                edition,
+                cfg,
+                root,
+                ..
+            } = source;
             whole += &format!("{:?}", (name, package, kind, edition, cfg, root, links));
         }
-        let signatures: Vec<u8> = self.files.iter().flat_map(|file| file.outline.signature).collect();
+        let signatures: Vec<u8> = self
+            .files
+            .iter()
+            .flat_map(|file| file.outline.signature)
+            .collect();
         let paths: Vec<&str> = self.files.iter().map(|file| file.path.as_str()).collect();
-        Some(key_of("index", &[whole.as_bytes(), paths.join("\n").as_bytes(), &signatures]))
+        Some(key_of(
+            "index",
+            &[whole.as_bytes(), paths.join("\n").as_bytes(), &signatures],
+        ))
     }
 
     /// What the lowered functions of a file are derived from.
     pub(crate) fn built_key(&self, digest: Key, file: FileId) -> Key {
-        key_of("built", &[&digest, &self.file(file).key, &file.0.to_le_bytes()])
+        key_of(
+            "built",
+            &[&digest, &self.file(file).key, &file.0.to_le_bytes()],
+        )
     }
 
     /// The id of a file by its path relative to the workspace root.
     #[must_use]
     pub fn file_id(&self, path: &str) -> Option<FileId> {
-        let position = self.files.binary_search_by(|file| file.path.as_str().cmp(path)).ok()?;
+        let position = self
+            .files
+            .binary_search_by(|file| file.path.as_str().cmp(path))
+            .ok()?;
         Some(file_id(position))
     }
 }
 
 fn cfg_of(features: &BTreeSet<String>, options: &LoadOptions) -> CfgSet {
-    let with_features = features.iter().fold(CfgSet::host(), |cfg, feature| cfg.with_feature(feature));
-    let given = options.cfgs.iter().fold(with_features, |cfg, flag| cfg.with_flag(flag));
-    if options.all_targets { given.with_flag("test") } else { given }
+    let with_features = features
+        .iter()
+        .fold(CfgSet::host(), |cfg, feature| cfg.with_feature(feature));
+    let given = options
+        .cfgs
+        .iter()
+        .fold(with_features, |cfg, flag| cfg.with_flag(flag));
+    if options.all_targets {
+        given.with_flag("test")
+    } else {
+        given
+    }
 }
 
 fn file_id(position: usize) -> FileId {
@@ -261,7 +339,12 @@ fn file_id(position: usize) -> FileId {
 /// Runs `work` on a pool whose threads have the stack that recursion over nested code needs.
 pub fn in_pool<T: Send>(work: impl FnOnce() -> T + Send) -> T {
     static POOL: OnceLock<Option<rayon::ThreadPool>> = OnceLock::new();
-    let build = || rayon::ThreadPoolBuilder::new().stack_size(STACK_BYTES).build().ok();
+    let build = || {
+        rayon::ThreadPoolBuilder::new()
+            .stack_size(STACK_BYTES)
+            .build()
+            .ok()
+    };
     match POOL.get_or_init(build) {
         Some(pool) => pool.install(work),
         None => work(),
@@ -286,15 +369,26 @@ fn assemble(project: &Project, targets: &Targets<'_>, cfgs: &[CfgSet], loaded: L
         })
         .collect();
     files.sort_by(|a, b| a.path.cmp(&b.path));
-    let ids: HashMap<PathBuf, FileId> =
-        files.iter().enumerate().map(|(position, file)| (file.absolute.clone(), file_id(position))).collect();
+    let ids: HashMap<PathBuf, FileId> = files
+        .iter()
+        .enumerate()
+        .map(|(position, file)| (file.absolute.clone(), file_id(position)))
+        .collect();
     let mut crates = Vec::new();
     let mut n_cfg_skipped_modules = 0;
     for ((package, target), mounted) in targets.iter().zip(loaded.crates) {
-        let Some(root) = mounted.root.and_then(|root| ids.get(&root)) else { continue };
+        let Some(root) = mounted.root.and_then(|root| ids.get(&root)) else {
+            continue;
+        };
         n_cfg_skipped_modules += mounted.n_cfg_skipped;
-        let links = mounted.links.into_iter().map(|(file, range, to)| ((ids[&file], range), ids[&to]));
-        let places = mounted.places.into_iter().map(|(file, place)| (ids[&file], place));
+        let links = mounted
+            .links
+            .into_iter()
+            .map(|(file, range, to)| ((ids[&file], range), ids[&to]));
+        let places = mounted
+            .places
+            .into_iter()
+            .map(|(file, place)| (ids[&file], place));
         crates.push(CrateSource {
             name: target.crate_name.clone(),
             package: *package,
@@ -309,7 +403,11 @@ fn assemble(project: &Project, targets: &Targets<'_>, cfgs: &[CfgSet], loaded: L
     let unread: BTreeSet<Unread> = loaded
         .unread
         .into_iter()
-        .map(|(path, line, reason)| Unread { path: relative(&project.root, &path), line, reason })
+        .map(|(path, line, reason)| Unread {
+            path: relative(&project.root, &path),
+            line,
+            reason,
+        })
         .collect();
     Sources {
         models: Arc::default(),
@@ -327,13 +425,24 @@ fn assemble(project: &Project, targets: &Targets<'_>, cfgs: &[CfgSet], loaded: L
 
 /// A path relative to the root, with `/` on every system.
 fn relative(root: &Path, path: &Path) -> String {
-    let shared = root.components().zip(path.components()).take_while(|(a, b)| a == b).count();
+    let shared = root
+        .components()
+        .zip(path.components())
+        .take_while(|(a, b)| a == b)
+        .count();
     let up = root.components().skip(shared).map(|_| "..".to_owned());
-    let down = path.components().skip(shared).map(|part| part.as_os_str().to_string_lossy().into_owned());
+    let down = path
+        .components()
+        .skip(shared)
+        .map(|part| part.as_os_str().to_string_lossy().into_owned());
     up.chain(down).collect::<Vec<_>>().join("/")
 }
 
-fn n_unreached(project: &Project, ids: &HashMap<PathBuf, FileId>, unread: &BTreeSet<Unread>) -> usize {
+fn n_unreached(
+    project: &Project,
+    ids: &HashMap<PathBuf, FileId>,
+    unread: &BTreeSet<Unread>,
+) -> usize {
     let folders: BTreeSet<PathBuf> = project
         .packages
         .iter()
@@ -343,8 +452,15 @@ fn n_unreached(project: &Project, ids: &HashMap<PathBuf, FileId>, unread: &BTree
     for folder in folders {
         collect_rust_files(folder, &mut found);
     }
-    let is_unread = |path: &Path| unread.iter().any(|file| project.root.join(&file.path) == path);
-    found.iter().filter(|path| !ids.contains_key(*path) && !is_unread(path)).count()
+    let is_unread = |path: &Path| {
+        unread
+            .iter()
+            .any(|file| project.root.join(&file.path) == path)
+    };
+    found
+        .iter()
+        .filter(|path| !ids.contains_key(*path) && !is_unread(path))
+        .count()
 }
 
 /// Symbolic links are not followed, so the walk ends.
@@ -352,11 +468,14 @@ pub(crate) fn collect_rust_files(folder: PathBuf, found: &mut BTreeSet<PathBuf>)
     let mut pending = vec![folder];
     while let Some(folder) = pending.pop() {
         for entry in std::fs::read_dir(folder).into_iter().flatten().flatten() {
-            let Ok(kind) = entry.file_type() else { continue };
+            let Ok(kind) = entry.file_type() else {
+                continue;
+            };
             let path = entry.path();
             if kind.is_dir() {
                 pending.push(path);
-            } else if kind.is_file() && path.extension().is_some_and(|extension| extension == "rs") {
+            } else if kind.is_file() && path.extension().is_some_and(|extension| extension == "rs")
+            {
                 found.insert(path);
             }
         }

@@ -36,12 +36,18 @@ pub(crate) const MAX_CALL: usize = (1 << (32 - COLUMN_BITS)) - 1;
 impl LineCol {
     /// The place as one of another text. A line that is too far down becomes the last that can be said.
     pub(crate) fn of_origin(self, origin: u32) -> LineCol {
-        LineCol { line: self.line.min((1 << LINE_BITS) - 1) | origin << LINE_BITS, ..self }
+        LineCol {
+            line: self.line.min((1 << LINE_BITS) - 1) | origin << LINE_BITS,
+            ..self
+        }
     }
 
     /// The place as one that a call in code led to. A column that is too far to the right becomes the last that can be said.
     pub(crate) fn of_call(self, call: u32) -> LineCol {
-        LineCol { column: self.column.min((1 << COLUMN_BITS) - 1) | call << COLUMN_BITS, ..self }
+        LineCol {
+            column: self.column.min((1 << COLUMN_BITS) - 1) | call << COLUMN_BITS,
+            ..self
+        }
     }
 
     /// The text that the place is in; 0 for the file itself.
@@ -51,12 +57,23 @@ impl LineCol {
 
     /// The call in code that led to a place of a macro's definition; 0 where none did.
     pub(crate) fn call(self) -> usize {
-        if self.origin() == 0 { 0 } else { (self.column >> COLUMN_BITS) as usize }
+        if self.origin() == 0 {
+            0
+        } else {
+            (self.column >> COLUMN_BITS) as usize
+        }
     }
 
     fn plain(self) -> LineCol {
-        let column = if self.origin() == 0 { self.column } else { self.column & ((1 << COLUMN_BITS) - 1) };
-        LineCol { line: self.line & ((1 << LINE_BITS) - 1), column }
+        let column = if self.origin() == 0 {
+            self.column
+        } else {
+            self.column & ((1 << COLUMN_BITS) - 1)
+        };
+        LineCol {
+            line: self.line & ((1 << LINE_BITS) - 1),
+            column,
+        }
     }
 }
 
@@ -64,12 +81,22 @@ impl TextRange {
     /// From one place to another. They may be of different texts; where a macro has turned them round, it is the first.
     pub(crate) fn from_to(start: LineCol, end: LineCol) -> TextRange {
         let range = TextRange { start, end };
-        if range.is_of_one_text() && start > end { range.first() } else { range }
+        if range.is_of_one_text() && start > end {
+            range.first()
+        } else {
+            range
+        }
     }
 
     /// The first place of the range.
     fn first(self) -> TextRange {
-        TextRange { end: LineCol { column: self.start.column.saturating_add(1), ..self.start }, ..self }
+        TextRange {
+            end: LineCol {
+                column: self.start.column.saturating_add(1),
+                ..self.start
+            },
+            ..self
+        }
     }
 
     /// Whether it begins and ends in the same text.
@@ -82,7 +109,10 @@ impl TextRange {
         if !self.is_of_one_text() {
             return self.first().plain();
         }
-        TextRange { start: self.start.plain(), end: self.end.plain() }
+        TextRange {
+            start: self.start.plain(),
+            end: self.end.plain(),
+        }
     }
 
     /// The range from the start of `self` to the end of `other`.
@@ -99,11 +129,35 @@ impl TextRange {
 }
 
 /// A file of the analysed workspace, or of the curated models.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    Default,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Hash,
+    serde::Serialize,
+    serde::Deserialize,
+)]
 pub struct FileId(pub u32);
 
 /// A range of a known file.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    Default,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Hash,
+    serde::Serialize,
+    serde::Deserialize,
+)]
 pub struct Span {
     /// The file.
     pub file: FileId,

@@ -10,14 +10,25 @@ const MAX_PROJECTIONS: usize = 8;
 
 /// The body whose parameters a call's arguments stand for: a future that another function returned names the function's.
 pub(crate) fn as_called(from: BodyId, target: BodyId) -> BodyId {
-    if from.function == target.function { target } else { BodyId { part: 0, ..target } }
+    if from.function == target.function {
+        target
+    } else {
+        BodyId { part: 0, ..target }
+    }
 }
 
 /// An acquisition of a callee with the caller's places put in for its parameters.
-pub(crate) fn substitute(acquisition: &Arc<Acquisition>, args: &[Place], callee: BodyId) -> Arc<Acquisition> {
+pub(crate) fn substitute(
+    acquisition: &Arc<Acquisition>,
+    args: &[Place],
+    callee: BodyId,
+) -> Arc<Acquisition> {
     match lock_through(&acquisition.lock, args, callee) {
         None => Arc::clone(acquisition),
-        Some(lock) => Arc::new(Acquisition { lock, ..(**acquisition).clone() }),
+        Some(lock) => Arc::new(Acquisition {
+            lock,
+            ..(**acquisition).clone()
+        }),
     }
 }
 
@@ -29,11 +40,22 @@ pub(crate) fn lock_through(lock: &LockRef, args: &[Place], callee: BodyId) -> Op
             let unknown = Place::default();
             let place = args.get(*index as usize).unwrap_or(&unknown);
             let class = class_through(&lock.class, path.projections.is_empty(), place);
-            Some(LockRef { class, path: place.path.as_ref().and_then(|base| joined(base, &path.projections)) })
+            Some(LockRef {
+                class,
+                path: place
+                    .path
+                    .as_ref()
+                    .and_then(|base| joined(base, &path.projections)),
+            })
         }
         // A callee's own variables are other objects at every call.
-        Root::Local { body, .. } | Root::Param { body, .. } if callee.part == 0 && body.function == callee.function => {
-            Some(LockRef { class: lock.class.clone(), path: None })
+        Root::Local { body, .. } | Root::Param { body, .. }
+            if callee.part == 0 && body.function == callee.function =>
+        {
+            Some(LockRef {
+                class: lock.class.clone(),
+                path: None,
+            })
         }
         _ => None,
     }
@@ -46,7 +68,9 @@ fn joined(base: &AccessPath, steps: &[Projection]) -> Option<AccessPath> {
     }
     let (mut path, mut steps) = (base.clone(), steps);
     if let (Some(Projection::Holder(_)), [first, rest @ ..]) = (base.projections.last(), steps) {
-        let Projection::Field(name) = first else { return None };
+        let Projection::Field(name) = first else {
+            return None;
+        };
         path = path.stepped_to(*name)?;
         steps = rest;
     }
@@ -56,10 +80,18 @@ fn joined(base: &AccessPath, steps: &[Projection]) -> Option<AccessPath> {
 
 /// A place of a callee with the caller's places put in for its parameters.
 pub(crate) fn place_through(place: &Place, args: &[Place], callee: BodyId) -> Place {
-    let Some(class) = &place.class else { return Place::default() };
-    let lock = LockRef { class: class.clone(), path: place.path.clone() };
+    let Some(class) = &place.class else {
+        return Place::default();
+    };
+    let lock = LockRef {
+        class: class.clone(),
+        path: place.path.clone(),
+    };
     let lock = lock_through(&lock, args, callee).unwrap_or(lock);
-    Place { path: lock.path, class: Some(lock.class) }
+    Place {
+        path: lock.path,
+        class: Some(lock.class),
+    }
 }
 
 fn class_through(class: &LockClass, is_whole: bool, place: &Place) -> LockClass {

@@ -109,14 +109,22 @@ impl Summaries {
         declared: &Arc<Declared>,
         ignored: Ignored,
     ) -> Summaries {
-        let mut summaries = Summaries { ignored, declared: Arc::clone(declared), ..Summaries::default() };
+        let mut summaries = Summaries {
+            ignored,
+            declared: Arc::clone(declared),
+            ..Summaries::default()
+        };
         for body in bodies {
             summaries.items.insert(body.id, body.item.clone());
-            summaries.yields.extend(body.yields.map(|future| (body.id.function, future)));
+            summaries
+                .yields
+                .extend(body.yields.map(|future| (body.id.function, future)));
         }
         for level in levels(bodies) {
             for alone in level.alone.chunks(BODIES_AT_ONCE) {
-                let found = alone.par_iter().map(|at| summaries.found(&objects.named(bodies[*at].decode())));
+                let found = alone
+                    .par_iter()
+                    .map(|at| summaries.found(&objects.named(bodies[*at].decode())));
                 for found in found.collect::<Vec<Found>>() {
                     summaries.put(found);
                 }
@@ -152,7 +160,12 @@ impl Summaries {
         for body in &group {
             self.behind_branches.extend(behind_branches(body));
             let summary = *self.summaries.get(&body.id).cloned().unwrap_or_default();
-            let found = self.kept(body.id, summary, false, solved.remove(&body.id).unwrap_or_default());
+            let found = self.kept(
+                body.id,
+                summary,
+                false,
+                solved.remove(&body.id).unwrap_or_default(),
+            );
             self.put(found);
         }
     }
@@ -169,28 +182,64 @@ impl Summaries {
 
     /// The points of a body, and of its arguments those that an effect is seen through.
     fn kept(&self, body: BodyId, summary: Summary, is_cut_off: bool, mut solved: Solved) -> Found {
-        let acquires = |target| self.summaries.get(target).is_some_and(|summary| !summary.entries.is_empty());
+        let acquires = |target| {
+            self.summaries
+                .get(target)
+                .is_some_and(|summary| !summary.entries.is_empty())
+        };
         let mut args = Vec::new();
         for (at, point) in solved.points.iter().enumerate() {
-            let PointKind::Call(call) = &point.kind else { continue };
+            let PointKind::Call(call) = &point.kind else {
+                continue;
+            };
             if call.targets.iter().any(acquires) {
                 let at = crate::index::position(at);
-                let feasible = solved.feasible.remove(&at).filter(Feasible::excludes).map(Box::new);
-                args.extend(solved.args.remove(&at).map(|places| (at, Handed { places: places.into(), feasible })));
+                let feasible = solved
+                    .feasible
+                    .remove(&at)
+                    .filter(Feasible::excludes)
+                    .map(Box::new);
+                args.extend(solved.args.remove(&at).map(|places| {
+                    (
+                        at,
+                        Handed {
+                            places: places.into(),
+                            feasible,
+                        },
+                    )
+                }));
             }
         }
         solved.points.shrink_to_fit();
-        Found { body, summary, is_cut_off, points: solved.points, args }
+        Found {
+            body,
+            summary,
+            is_cut_off,
+            points: solved.points,
+            args,
+        }
     }
 
     fn put(&mut self, found: Found) {
-        let Found { body, summary, is_cut_off, points, args } = found;
+        let Found {
+            body,
+            summary,
+            is_cut_off,
+            points,
+            args,
+        } = found;
         let behind_flag = |entry: &&Entry| entry.way.length == 0 && entry.needs.take_flag();
-        let spans = summary.entries.iter().filter(behind_flag).map(|entry| entry.acquisition.span);
+        let spans = summary
+            .entries
+            .iter()
+            .filter(behind_flag)
+            .map(|entry| entry.acquisition.span);
         self.behind_flags.extend(spans);
         self.put_summary(body, summary, is_cut_off);
-        self.args.extend(args.into_iter().map(|(at, args)| ((body, at), args)));
-        self.points.extend((!points.is_empty()).then_some((body, points)));
+        self.args
+            .extend(args.into_iter().map(|(at, args)| ((body, at), args)));
+        self.points
+            .extend((!points.is_empty()).then_some((body, points)));
     }
 
     fn put_summary(&mut self, body: BodyId, mut summary: Summary, is_cut_off: bool) {
@@ -239,14 +288,23 @@ impl Summaries {
             match &point.kind {
                 PointKind::Acquire(acquisition) => {
                     let needs = feasible.map(Feasible::here).unwrap_or_default();
-                    let entry = entries.add(Seen::directly(acquisition), Way::here(point.span, given.ended), needs);
+                    let entry = entries.add(
+                        Seen::directly(acquisition),
+                        Way::here(point.span, given.ended),
+                        needs,
+                    );
                     under_guards.extend((!point.held.is_empty()).then_some((point, entry)));
                 }
                 PointKind::Call(call) => {
                     let args = solved.args.get(&at).map(Vec::as_slice).unwrap_or_default();
                     for target in &call.targets {
-                        for (seen, way, needs) in self.through(body, *target, call, args, point.span, feasible) {
-                            let way = Way { ended: given.within(way.ended), ..way };
+                        for (seen, way, needs) in
+                            self.through(body, *target, call, args, point.span, feasible)
+                        {
+                            let way = Way {
+                                ended: given.within(way.ended),
+                                ..way
+                            };
                             let entry = entries.add(seen, way, needs);
                             under_guards.extend((!point.held.is_empty()).then_some((point, entry)));
                         }
@@ -259,7 +317,10 @@ impl Summaries {
         let is_cut_off = solved.is_cut_off || entries.len() > MAX_EFFECTS;
         entries.truncate(MAX_EFFECTS);
         let mut orders = Vec::new();
-        for (point, wanted) in under_guards.into_iter().filter(|(_, wanted)| (*wanted as usize) < MAX_EFFECTS) {
+        for (point, wanted) in under_guards
+            .into_iter()
+            .filter(|(_, wanted)| (*wanted as usize) < MAX_EFFECTS)
+        {
             orders::note(&mut orders, body, point, wanted, &entries);
         }
         let summary = Summary {
@@ -285,7 +346,11 @@ impl Summaries {
         span: Span,
         feasible: Option<&'a Feasible>,
     ) -> impl Iterator<Item = (Seen<'a>, Way, Needs)> + 'a {
-        let entries = self.summaries.get(&target).map(|summary| summary.entries.as_slice()).unwrap_or_default();
+        let entries = self
+            .summaries
+            .get(&target)
+            .map(|summary| summary.entries.as_slice())
+            .unwrap_or_default();
         let assumed = match call.dispatch {
             Dispatch::Trait => Some(Assumption::TraitDispatch),
             Dispatch::Drop => Some(Assumption::Dropped),
@@ -294,7 +359,10 @@ impl Summaries {
         let callee = as_called(from, target);
         entries.iter().enumerate().filter_map(move |(at, entry)| {
             let at = crate::index::position(at);
-            let needs = feasible.map_or_else(|| Some(Needs::default()), |feasible| feasible.of_effect(target, at))?;
+            let needs = feasible.map_or_else(
+                || Some(Needs::default()),
+                |feasible| feasible.of_effect(target, at),
+            )?;
             let way = Way {
                 span,
                 next: Some((target, at)),
@@ -302,9 +370,18 @@ impl Summaries {
                 assumed: assumed.or(entry.way.assumed),
                 ended: entry.way.ended,
             };
-            let is_never_waited = call.is_bounded || (call.dispatch == Dispatch::Drop && self.is_own(target, entry));
-            let wait = if is_never_waited { Wait::Never } else { entry.acquisition.wait };
-            Some((Seen::through(&entry.acquisition, wait, args, callee), way, needs))
+            let is_never_waited =
+                call.is_bounded || (call.dispatch == Dispatch::Drop && self.is_own(target, entry));
+            let wait = if is_never_waited {
+                Wait::Never
+            } else {
+                entry.acquisition.wait
+            };
+            Some((
+                Seen::through(&entry.acquisition, wait, args, callee),
+                way,
+                needs,
+            ))
         })
     }
 
@@ -316,50 +393,81 @@ impl Summaries {
 
     /// The places that a call hands over, if it acquires anything.
     pub(crate) fn handed_over(&self, body: BodyId, at: u32) -> &[Place] {
-        self.args.get(&(body, at)).map(|handed| &*handed.places).unwrap_or_default()
+        self.args
+            .get(&(body, at))
+            .map(|handed| &*handed.places)
+            .unwrap_or_default()
     }
 
     pub(crate) fn returned(&self, body: BodyId) -> &[Returned] {
-        self.summaries.get(&body).map(|summary| summary.returned.as_slice()).unwrap_or_default()
+        self.summaries
+            .get(&body)
+            .map(|summary| summary.returned.as_slice())
+            .unwrap_or_default()
     }
 
     /// The guard of a parameter, if a body returns it: whether on every path, and where in its result.
     pub(crate) fn handed_back(&self, body: BodyId, param: u32) -> Option<(bool, Part)> {
-        let found = self.summaries.get(&body)?.handed_back.iter().find(|(own, ..)| *own == param);
+        let found = self
+            .summaries
+            .get(&body)?
+            .handed_back
+            .iter()
+            .find(|(own, ..)| *own == param);
         found.map(|(_, must, part)| (*must, *part))
     }
 
     /// Where a body calls or polls its parameters, or those of an enclosing function.
     pub(crate) fn callbacks(&self, body: BodyId) -> &[Callback] {
-        self.summaries.get(&body).map(|summary| summary.callbacks.as_slice()).unwrap_or_default()
+        self.summaries
+            .get(&body)
+            .map(|summary| summary.callbacks.as_slice())
+            .unwrap_or_default()
     }
 
     /// Acquisitions of a body under guards, where its callers decide which locks these are.
     pub(crate) fn orders(&self, body: BodyId) -> &[Order] {
-        self.summaries.get(&body).map(|summary| summary.orders.as_slice()).unwrap_or_default()
+        self.summaries
+            .get(&body)
+            .map(|summary| summary.orders.as_slice())
+            .unwrap_or_default()
     }
 
     /// An acquisition of a body by its position.
     pub(crate) fn acquisition(&self, body: BodyId, at: u32) -> Option<&Arc<Acquisition>> {
-        self.summaries.get(&body)?.entries.get(at as usize).map(|entry| &entry.acquisition)
+        self.summaries
+            .get(&body)?
+            .entries
+            .get(at as usize)
+            .map(|entry| &entry.acquisition)
     }
 
     /// Whether what comes out of one of the bodies may run that `Drop` implementation when it goes.
     pub(crate) fn gives(&self, bodies: &[BodyId], drop: FnId) -> bool {
         let may_give = |summary: &Summary| summary.never_returns || summary.gives.contains(&drop);
-        let given = |body: &BodyId| self.summaries.get(body).is_some_and(|summary| may_give(summary));
+        let given = |body: &BodyId| {
+            self.summaries
+                .get(body)
+                .is_some_and(|summary| may_give(summary))
+        };
         !self.asks_for_owners() || bodies.iter().any(given)
     }
 
     /// Whether polling these, and nothing else, surely suspends no task. Of none nothing is known.
     pub(crate) fn run_through(&self, polled: &[BodyId]) -> bool {
-        let runs_through = |body: &BodyId| self.summaries.get(body).is_some_and(|summary| summary.runs_through);
+        let runs_through = |body: &BodyId| {
+            self.summaries
+                .get(body)
+                .is_some_and(|summary| summary.runs_through)
+        };
         !polled.is_empty() && polled.iter().all(runs_through)
     }
 
     /// True if no path through a body returns.
     pub(crate) fn never_returns(&self, body: BodyId) -> bool {
-        self.summaries.get(&body).is_some_and(|summary| summary.never_returns)
+        self.summaries
+            .get(&body)
+            .is_some_and(|summary| summary.never_returns)
     }
 
     /// Whether only the last owner of a value drops it.
@@ -369,8 +477,15 @@ impl Summaries {
 
     /// What the effects of a body need, by their positions: of those that need anything.
     pub(crate) fn needs(&self, body: BodyId) -> impl Iterator<Item = (u32, &Needs)> {
-        let entries = self.summaries.get(&body).map(|summary| summary.entries.as_slice()).unwrap_or_default();
-        let needs = entries.iter().enumerate().filter(|(_, entry)| !entry.needs.facts().is_empty());
+        let entries = self
+            .summaries
+            .get(&body)
+            .map(|summary| summary.entries.as_slice())
+            .unwrap_or_default();
+        let needs = entries
+            .iter()
+            .enumerate()
+            .filter(|(_, entry)| !entry.needs.facts().is_empty());
         needs.map(|(at, entry)| (crate::index::position(at), &entry.needs))
     }
 
@@ -395,7 +510,13 @@ impl Summaries {
         match &point.kind {
             PointKind::Acquire(acquisition) => {
                 let assumed = acquisition.assumption();
-                vec![Effect { acquisition: acquisition.clone(), chain: Vec::new(), assumed, item, ended: 0 }]
+                vec![Effect {
+                    acquisition: acquisition.clone(),
+                    chain: Vec::new(),
+                    assumed,
+                    item,
+                    ended: 0,
+                }]
             }
             PointKind::Call(call) => {
                 let handed = self.args.get(&(body, at));
@@ -403,7 +524,9 @@ impl Summaries {
                 let feasible = handed.and_then(|handed| handed.feasible.as_deref());
                 let mut effects = Vec::new();
                 for target in &call.targets {
-                    for (seen, way, _) in self.through(body, *target, call, args, point.span, feasible) {
+                    for (seen, way, _) in
+                        self.through(body, *target, call, args, point.span, feasible)
+                    {
                         effects.push(self.effect(body, seen.acquisition(), way));
                     }
                 }
@@ -415,17 +538,29 @@ impl Summaries {
 
     /// All acquisitions that running a body performs.
     pub(crate) fn effects_of(&self, body: BodyId) -> Vec<Effect> {
-        let Some(summary) = self.summaries.get(&body) else { return Vec::new() };
+        let Some(summary) = self.summaries.get(&body) else {
+            return Vec::new();
+        };
         let entries = summary.entries.iter();
-        entries.map(|entry| self.effect(body, Arc::clone(&entry.acquisition), entry.way)).collect()
+        entries
+            .map(|entry| self.effect(body, Arc::clone(&entry.acquisition), entry.way))
+            .collect()
     }
 
     fn effect(&self, body: BodyId, acquisition: Arc<Acquisition>, mut way: Way) -> Effect {
         let mut chain = Vec::with_capacity(way.length as usize);
         let (mut at, ended) = (body, way.ended);
         while let Some((callee, next)) = way.next {
-            chain.push(ChainStep { span: way.span, item: self.item(at), callee: self.item(callee) });
-            let Some(found) = self.summaries.get(&callee).and_then(|summary| summary.entries.get(next as usize)) else {
+            chain.push(ChainStep {
+                span: way.span,
+                item: self.item(at),
+                callee: self.item(callee),
+            });
+            let Some(found) = self
+                .summaries
+                .get(&callee)
+                .and_then(|summary| summary.entries.get(next as usize))
+            else {
                 break;
             };
             // A chain through a recursive group is cut rather than followed for ever.
@@ -433,16 +568,29 @@ impl Summaries {
                 break;
             }
             at = callee;
-            way = Way { assumed: way.assumed.or(found.way.assumed), ..found.way };
+            way = Way {
+                assumed: way.assumed.or(found.way.assumed),
+                ..found.way
+            };
         }
         let assumed = way.assumed.or(acquisition.assumption());
-        Effect { acquisition, chain, assumed, item: self.item(at), ended }
+        Effect {
+            acquisition,
+            chain,
+            assumed,
+            item: self.item(at),
+            ended,
+        }
     }
 }
 
 impl Summary {
     fn counts(&self) -> [usize; 6] {
-        let n_needs = self.entries.iter().map(|entry| entry.needs.facts().len()).sum();
+        let n_needs = self
+            .entries
+            .iter()
+            .map(|entry| entry.needs.facts().len())
+            .sum();
         [
             n_needs,
             self.entries.len(),
@@ -455,5 +603,8 @@ impl Summary {
 }
 
 fn members(bodies: &[BuiltBody], group: &[usize], objects: &Objects) -> Vec<RawBody> {
-    group.iter().map(|member| objects.named(bodies[*member].decode())).collect()
+    group
+        .iter()
+        .map(|member| objects.named(bodies[*member].decode()))
+        .collect()
 }

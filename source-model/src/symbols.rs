@@ -16,21 +16,33 @@ impl SymbolPattern {
             Some(rest) => (true, rest),
             None => (false, pattern),
         };
-        SymbolPattern { segments: rest.split("::").map(str::to_owned).collect(), from_crate }
+        SymbolPattern {
+            segments: rest.split("::").map(str::to_owned).collect(),
+            from_crate,
+        }
     }
 
     /// Whether a path fits.
     #[must_use]
     pub fn matches(&self, path: &str) -> bool {
-        if self.segments.last().is_some_and(|last| last != "*" && !path.ends_with(last.as_str())) {
+        if self
+            .segments
+            .last()
+            .is_some_and(|last| last != "*" && !path.ends_with(last.as_str()))
+        {
             return false;
         }
         let path: Vec<&str> = path.split("::").collect();
-        let Some(skipped) = path.len().checked_sub(self.segments.len()) else { return false };
+        let Some(skipped) = path.len().checked_sub(self.segments.len()) else {
+            return false;
+        };
         if self.from_crate && skipped != 1 {
             return false;
         }
-        self.segments.iter().zip(&path[skipped..]).all(|(wanted, segment)| wanted == "*" || wanted == segment)
+        self.segments
+            .iter()
+            .zip(&path[skipped..])
+            .all(|(wanted, segment)| wanted == "*" || wanted == segment)
     }
 
     /// Whether the pattern may fit several paths by design.

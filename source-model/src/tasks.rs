@@ -52,18 +52,30 @@ impl Workspace {
             // `anyhow::Result` is a type like any other.
             TaskOutput::Value | TaskOutput::Unknown => task.as_ref().is_some_and(yields_result),
         };
-        let is_passed = task_id.part == 0 && self.function_of(task_id).is_some_and(|function| passes_error(&function));
+        let is_passed = task_id.part == 0
+            && self
+                .function_of(task_id)
+                .is_some_and(|function| passes_error(&function));
         // A program that ends with its command needs nobody to tell that its terminal has gone.
-        let is_expected =
-            |task: &BodyCode| endings::ends_with_others(&task.code) && self.starts_with_process(spawner.id);
+        let is_expected = |task: &BodyCode| {
+            endings::ends_with_others(&task.code) && self.starts_with_process(spawner.id)
+        };
         let loses_error = |task: &BodyCode| endings::loses_error(&task.code) && !is_expected(task);
         if yields_result && !is_passed && task.as_ref().is_some_and(loses_error) {
             return Some(Unheard::Error);
         }
-        if spawn.loops && self.run_by(task_id).into_iter().any(|body| self.reads_own_channel(body)) {
+        if spawn.loops
+            && self
+                .run_by(task_id)
+                .into_iter()
+                .any(|body| self.reads_own_channel(body))
+        {
             return Some(Unheard::OwnChannel);
         }
-        if spawn.loops && task.is_some_and(|task| endings::receives(&task.code)) && self.writes_files(task_id, 0) {
+        if spawn.loops
+            && task.is_some_and(|task| endings::receives(&task.code))
+            && self.writes_files(task_id, 0)
+        {
             return Some(Unheard::Writes);
         }
         if spawn.runs_forever && self.keeps_others(spawner) {
@@ -75,19 +87,32 @@ impl Workspace {
 
     /// Whether a task, or a function that it surely means to call, panics where something is not as expected.
     fn may_panic(&self, task: BodyId) -> bool {
-        self.run_by(task).into_iter().filter_map(|body| self.code_of(body)).any(|body| endings::may_panic(&body.code))
+        self.run_by(task)
+            .into_iter()
+            .filter_map(|body| self.code_of(body))
+            .any(|body| endings::may_panic(&body.code))
     }
 
     /// Whether the type that starts a task keeps the handles of others.
     fn keeps_others(&self, spawner: &Body) -> bool {
-        let owner = spawner.item.rsplit("::").nth(1).filter(|owner| owner.starts_with(char::is_uppercase));
-        owner.is_some_and(|owner| kept::keeps_handles(&self.sources.file(spawner.span.file).items(), owner))
+        let owner = spawner
+            .item
+            .rsplit("::")
+            .nth(1)
+            .filter(|owner| owner.starts_with(char::is_uppercase));
+        owner.is_some_and(|owner| {
+            kept::keeps_handles(&self.sources.file(spawner.span.file).items(), owner)
+        })
     }
 
     /// The type that keeps the handle of an endless task, where dropping it does not end the task.
     #[must_use]
     pub fn detached_by(&self, spawner: &Body, spawn: &Spawn) -> Option<Name> {
-        let owner = spawner.item.rsplit("::").nth(1).filter(|owner| owner.starts_with(char::is_uppercase))?;
+        let owner = spawner
+            .item
+            .rsplit("::")
+            .nth(1)
+            .filter(|owner| owner.starts_with(char::is_uppercase))?;
         if !spawn.runs_forever
             || self.is_demonstration(spawner)
             || kept::returns_handle(&*self.function_of(spawner.id)?)
@@ -99,42 +124,65 @@ impl Workspace {
 
     /// Whether a body writes files, also through functions that it surely means to call.
     fn writes_files(&self, id: BodyId, depth: u32) -> bool {
-        let calls = self.body(id).points.iter().filter_map(|point| match &point.kind {
-            PointKind::Call(call) => Some(call),
-            _ => None,
-        });
+        let calls = self
+            .body(id)
+            .points
+            .iter()
+            .filter_map(|point| match &point.kind {
+                PointKind::Call(call) => Some(call),
+                _ => None,
+            });
         let is_write = |path: &Name| {
             let (head, last) = path.rsplit_once("::").unwrap_or_default();
-            matches!(head.trim_start_matches("std::").trim_start_matches("tokio::"), "fs" | "fs::File")
-                && matches!(last, "write" | "create" | "create_new" | "copy" | "rename")
+            matches!(
+                head.trim_start_matches("std::")
+                    .trim_start_matches("tokio::"),
+                "fs" | "fs::File"
+            ) && matches!(last, "write" | "create" | "create_new" | "copy" | "rename")
         };
         calls.into_iter().any(|call| {
             call.path.as_ref().is_some_and(is_write)
                 || depth < 3
                     && call.dispatch == Dispatch::Direct
-                    && call.targets.iter().any(|target| self.writes_files(*target, depth + 1))
+                    && call
+                        .targets
+                        .iter()
+                        .any(|target| self.writes_files(*target, depth + 1))
         })
     }
 
     fn is_demonstration(&self, body: &Body) -> bool {
         let path = &self.file(body.span.file).path;
-        body.is_test || path.split('/').any(|folder| DEMONSTRATIONS.contains(&folder))
+        body.is_test
+            || path
+                .split('/')
+                .any(|folder| DEMONSTRATIONS.contains(&folder))
     }
 
     /// A task and the functions that it surely means to call.
     fn run_by(&self, task: BodyId) -> Vec<BodyId> {
-        let calls = self.body(task).points.iter().filter_map(|point| match &point.kind {
-            PointKind::Call(call) if call.dispatch == Dispatch::Direct => Some(call.targets.iter().copied()),
-            _ => None,
-        });
+        let calls = self
+            .body(task)
+            .points
+            .iter()
+            .filter_map(|point| match &point.kind {
+                PointKind::Call(call) if call.dispatch == Dispatch::Direct => {
+                    Some(call.targets.iter().copied())
+                }
+                _ => None,
+            });
         std::iter::once(task).chain(calls.flatten()).collect()
     }
 
     /// Whether a method loops over the messages of a channel whose sender its own object keeps.
     fn reads_own_channel(&self, id: BodyId) -> bool {
         let body = self.body(id);
-        let Some(owner) = body.item.rsplit("::").nth(1) else { return false };
-        let field = self.code_of(id).and_then(|body| owners::read_field(&body.code));
+        let Some(owner) = body.item.rsplit("::").nth(1) else {
+            return false;
+        };
+        let field = self
+            .code_of(id)
+            .and_then(|body| owners::read_field(&body.code));
         field.is_some_and(|field| {
             let items = self.sources.file(body.span.file).items();
             owners::keeps_sender(&items, owner, &field)
@@ -144,23 +192,41 @@ impl Workspace {
     /// Whether a task uses what an object, or the caller of a function, has given it. What works on statics alone, or was
     /// made by the function that starts the program, is as old as the process.
     fn has_owner(&self, spawner: &Body, task: BodyId) -> bool {
-        let is_of_type = spawner.item.rsplit("::").nth(1).is_some_and(|owner| owner.starts_with(char::is_uppercase));
-        let Some(def) = self.function_of(spawner.id) else { return false };
+        let is_of_type = spawner
+            .item
+            .rsplit("::")
+            .nth(1)
+            .is_some_and(|owner| owner.starts_with(char::is_uppercase));
+        let Some(def) = self.function_of(spawner.id) else {
+            return false;
+        };
         let mut given = FxHashSet::default();
-        let objects = def.params.iter().filter(|param| !owners::is_plain(&param.ty));
+        let objects = def
+            .params
+            .iter()
+            .filter(|param| !owners::is_plain(&param.ty));
         objects.for_each(|param| owners::bind(&param.pat, &mut given));
         if task.part == 0 {
             // `spawn(run(queue))`: what it is called with was made here, or given.
             return is_of_type || !given.is_empty();
         }
-        let used = self.code_of(task).map(|task| owners::captured(&task.code)).unwrap_or_default();
-        if is_of_type { !used.is_empty() } else { used.iter().any(|name| given.contains(name)) }
+        let used = self
+            .code_of(task)
+            .map(|task| owners::captured(&task.code))
+            .unwrap_or_default();
+        if is_of_type {
+            !used.is_empty()
+        } else {
+            used.iter().any(|name| given.contains(name))
+        }
     }
 }
 
 /// Whether the error that a function returns is a parameter of its own: it is that of the code that it is given.
 fn passes_error(function: &FnDef) -> bool {
-    let TypeRef::Path(path) = &function.ret else { return false };
+    let TypeRef::Path(path) = &function.ret else {
+        return false;
+    };
     let error = path.segments.last().and_then(|last| last.args.get(1));
     let named = |path: &PathRef| path.segments.last().map(|last| last.name);
     matches!(error, Some(TypeRef::Path(path)) if function.generics.params.iter().any(|one| Some(one.name) == named(path)))
@@ -168,26 +234,37 @@ fn passes_error(function: &FnDef) -> bool {
 
 fn yields_result(task: &BodyCode) -> bool {
     match &task.declared {
-        Some(TypeRef::Path(path)) => path.segments.last().is_some_and(|last| last.name == "Result"),
+        Some(TypeRef::Path(path)) => path
+            .segments
+            .last()
+            .is_some_and(|last| last.name == "Result"),
         _ => endings::yields_ok(&task.code),
     }
 }
 
 /// Tells each spawn whether its task loops: in its own body, or in a function that the body runs.
 pub(crate) fn grade_spawns(bodies: &mut [Body], raw: &[BuiltBody], starts: &BTreeMap<u32, usize>) {
-    let at = |id: BodyId| starts.get(&id.function).map(|start| start + id.part as usize);
+    let at = |id: BodyId| {
+        starts
+            .get(&id.function)
+            .map(|start| start + id.part as usize)
+    };
     let callees: Vec<Vec<usize>> = bodies
         .iter()
         .map(|body| {
             let calls = body.points.iter().filter_map(|point| match &point.kind {
-                PointKind::Call(call) if call.dispatch == Dispatch::Direct => Some(call.targets.iter()),
+                PointKind::Call(call) if call.dispatch == Dispatch::Direct => {
+                    Some(call.targets.iter())
+                }
                 _ => None,
             });
             calls.flatten().filter_map(|target| at(*target)).collect()
         })
         .collect();
     let grade = |spawn: &mut Spawn| {
-        let Some(own) = spawn.body.and_then(at) else { return };
+        let Some(own) = spawn.body.and_then(at) else {
+            return;
+        };
         let mut reached = vec![own];
         reached.extend(&callees[own]);
         spawn.loops = reached.iter().any(|body| raw[*body].has_loop);

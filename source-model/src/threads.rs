@@ -92,7 +92,9 @@ impl Workspace {
         let at = (self.position(first), self.position(second));
         match self.roots().beside(at.0, at.1) {
             Beside::Surely if self.are_phases(at.0, at.1) => Beside::Perhaps,
-            Beside::Surely if self.is_over_before(first, second) || self.is_over_before(second, first) => {
+            Beside::Surely
+                if self.is_over_before(first, second) || self.is_over_before(second, first) =>
+            {
                 Beside::Perhaps
             }
             beside => beside,
@@ -102,14 +104,17 @@ impl Workspace {
     /// Whether a body runs before the one thread is started that another one runs in: they meet only if somebody starts a
     /// second one.
     fn is_over_before(&self, body: BodyId, other: BodyId) -> bool {
-        let thread = self.started_in(other).filter(|thread| !self.is_repeated(*thread));
+        let thread = self
+            .started_in(other)
+            .filter(|thread| !self.is_repeated(*thread));
         thread.is_some_and(|thread| self.is_before(body, thread))
     }
 
     /// Whether two bodies run by turns, in branches of one `join!` or the like: a variable around it is one for both.
     #[must_use]
     pub fn are_joined(&self, first: BodyId, second: BodyId) -> bool {
-        self.roots().are_joined(self.position(first), self.position(second))
+        self.roots()
+            .are_joined(self.position(first), self.position(second))
     }
 
     /// The body with which the task or thread starts that a body runs in, if it only runs in one.
@@ -130,13 +135,15 @@ impl Workspace {
     /// Whether a body only runs on a thread of its own or of a pool for blocking work, on which no task waits to go on.
     #[must_use]
     pub fn is_on_own_thread(&self, body: BodyId) -> bool {
-        self.started_in(body).is_some_and(|start| self.roots().is_thread(start))
+        self.started_in(body)
+            .is_some_and(|start| self.roots().is_thread(start))
     }
 
     /// Whether a body runs once in the life of a process, on the thread that starts it: what it makes is as old.
     pub(crate) fn starts_with_process(&self, body: BodyId) -> bool {
         let roots = self.roots();
-        matches!(roots.of_body(self.position(body)), [ThreadRoot::Main(_)]) && !roots.is_repeated(body)
+        matches!(roots.of_body(self.position(body)), [ThreadRoot::Main(_)])
+            && !roots.is_repeated(body)
     }
 
     /// Whether a body runs in a loop, or is run by what does.
@@ -150,7 +157,9 @@ impl Workspace {
         let roots = self.roots().of_body(self.position(body));
         !roots.is_empty()
             && roots.iter().all(|root| match root {
-                ThreadRoot::Spawned(start) | ThreadRoot::Function(start) => self.gives(*start, body, lock),
+                ThreadRoot::Spawned(start) | ThreadRoot::Function(start) => {
+                    self.gives(*start, body, lock)
+                }
                 ThreadRoot::Receiver(_) => self.is_outside(body, lock),
                 ThreadRoot::Main(_) | ThreadRoot::First(_) | ThreadRoot::Test(_) => false,
             })
@@ -161,14 +170,19 @@ impl Workspace {
         if start == body {
             return is_it(lock);
         }
-        self.summaries.effects_of(start).iter().any(|effect| is_it(&effect.acquisition.lock))
+        self.summaries
+            .effects_of(start)
+            .iter()
+            .any(|effect| is_it(&effect.acquisition.lock))
     }
 
     /// Whether a lock is reached through a parameter or a capture of a body, or a static.
     fn is_outside(&self, body: BodyId, lock: &LockRef) -> bool {
         match lock.path.as_ref().map(|path| &path.root) {
             Some(Root::Static(_)) => true,
-            Some(Root::Param { body: declares, .. }) => *declares == body || !self.is_within(*declares, body),
+            Some(Root::Param { body: declares, .. }) => {
+                *declares == body || !self.is_within(*declares, body)
+            }
             Some(Root::Local { body: declares, .. }) => !self.is_within(*declares, body),
             None => false,
         }
@@ -215,14 +229,18 @@ impl Workspace {
 
     /// Whether a body is started as a task or thread.
     pub(crate) fn is_spawned(&self, body: BodyId) -> bool {
-        self.roots().of_body(self.position(body)).contains(&ThreadRoot::Spawned(body))
+        self.roots()
+            .of_body(self.position(body))
+            .contains(&ThreadRoot::Spawned(body))
     }
 
     /// Whether a `main`, or a task or thread that somebody starts, is seen to come to a body.
     #[must_use]
     pub fn is_seen_to_run(&self, body: BodyId) -> bool {
         let roots = self.roots().of_body(self.position(body));
-        roots.iter().any(|root| matches!(root, ThreadRoot::Main(_) | ThreadRoot::Spawned(_)))
+        roots
+            .iter()
+            .any(|root| matches!(root, ThreadRoot::Main(_) | ThreadRoot::Spawned(_)))
     }
 
     /// Whether anybody in the workspace calls a body, but for tests.
@@ -233,7 +251,10 @@ impl Workspace {
 
     /// Who calls a body on his own thread, outside tests.
     pub(crate) fn callers_of(&self, body: BodyId) -> impl Iterator<Item = BodyId> {
-        self.roots().callers(self.position(body)).iter().map(|caller| self.bodies[*caller as usize].id)
+        self.roots()
+            .callers(self.position(body))
+            .iter()
+            .map(|caller| self.bodies[*caller as usize].id)
     }
 
     fn roots(&self) -> &Roots {
@@ -242,6 +263,8 @@ impl Workspace {
 
     /// Where a body stands among the bodies.
     fn position(&self, id: BodyId) -> usize {
-        self.starts.get(&id.function).map_or(usize::MAX, |start| start + id.part as usize)
+        self.starts
+            .get(&id.function)
+            .map_or(usize::MAX, |start| start + id.part as usize)
     }
 }

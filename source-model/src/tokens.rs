@@ -38,7 +38,11 @@ pub(crate) fn byte_offset(text: &str, place: LineCol) -> usize {
     };
     let line = text[line_start..].split('\n').next().unwrap_or_default();
     let column = place.column.saturating_sub(1) as usize;
-    line_start + line.char_indices().nth(column).map_or(line.len(), |(at, _)| at)
+    line_start
+        + line
+            .char_indices()
+            .nth(column)
+            .map_or(line.len(), |(at, _)| at)
 }
 
 /// The place of a byte.
@@ -46,9 +50,15 @@ pub(crate) fn byte_offset(text: &str, place: LineCol) -> usize {
 pub(crate) fn place_of(text: &str, offset: usize) -> LineCol {
     let before = &text[..offset];
     let line_start = before.rfind('\n').map_or(0, |newline| newline + 1);
-    let columns = before[line_start..].trim_start_matches('\u{feff}').chars().count();
+    let columns = before[line_start..]
+        .trim_start_matches('\u{feff}')
+        .chars()
+        .count();
     let position = |count: usize| u32::try_from(count).unwrap_or(u32::MAX - 1) + 1;
-    LineCol { line: position(before.matches('\n').count()), column: position(columns) }
+    LineCol {
+        line: position(before.matches('\n').count()),
+        column: position(columns),
+    }
 }
 
 /// What a token is, as far as comparing and nesting need to know.
@@ -102,16 +112,26 @@ impl Lexer<'_> {
     }
 
     fn byte(&self, ahead: usize) -> u8 {
-        self.text.as_bytes().get(self.at + ahead).copied().unwrap_or(0)
+        self.text
+            .as_bytes()
+            .get(self.at + ahead)
+            .copied()
+            .unwrap_or(0)
     }
 
     fn next_token(&mut self) -> Option<Token> {
-        self.at +=
-            self.rest().len() - self.rest().trim_start_matches(|c: char| c.is_whitespace() || c == '\u{feff}').len();
+        self.at += self.rest().len()
+            - self
+                .rest()
+                .trim_start_matches(|c: char| c.is_whitespace() || c == '\u{feff}')
+                .len();
         let start = self.at;
         let first = self.rest().chars().next()?;
         let (kind, length) = match first {
-            '/' if self.byte(1) == b'/' => (TokenKind::Comment, self.rest().find('\n').unwrap_or(self.rest().len())),
+            '/' if self.byte(1) == b'/' => (
+                TokenKind::Comment,
+                self.rest().find('\n').unwrap_or(self.rest().len()),
+            ),
             '/' if self.byte(1) == b'*' => (TokenKind::Comment, block_comment(self.rest())),
             '(' | '[' | '{' => (TokenKind::Open, 1),
             ')' | ']' | '}' => (TokenKind::Close, 1),
@@ -122,7 +142,11 @@ impl Lexer<'_> {
             c => (TokenKind::Punct, c.len_utf8()),
         };
         self.at = start + length;
-        Some(Token { kind, start, end: self.at })
+        Some(Token {
+            kind,
+            start,
+            end: self.at,
+        })
     }
 }
 
@@ -152,11 +176,17 @@ fn word(text: &str) -> usize {
 fn raw(text: &str) -> usize {
     let n_hashes = text.bytes().take_while(|byte| *byte == b'#').count();
     if text.as_bytes().get(n_hashes) != Some(&b'"') {
-        return if n_hashes == 1 { 1 + word_length(&text[1..]) } else { 0 };
+        return if n_hashes == 1 {
+            1 + word_length(&text[1..])
+        } else {
+            0
+        };
     }
     let close = format!("\"{}", "#".repeat(n_hashes));
     let body = n_hashes + 1;
-    text[body..].find(&close).map_or(text.len(), |at| body + at + close.len())
+    text[body..]
+        .find(&close)
+        .map_or(text.len(), |at| body + at + close.len())
 }
 
 /// From one quotation mark to the next that is not escaped.
@@ -190,7 +220,11 @@ fn number(text: &str) -> usize {
     }
     // Only digits before the `e`: neither hexadecimal nor the end of a suffix such as `usize`.
     let mantissa = text[..length].strip_suffix(['e', 'E']);
-    let is_decimal = |digits: &str| digits.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'_' | b'.'));
+    let is_decimal = |digits: &str| {
+        digits
+            .bytes()
+            .all(|byte| matches!(byte, b'0'..=b'9' | b'_' | b'.'))
+    };
     if mantissa.is_some_and(is_decimal) && text[length..].starts_with(['+', '-']) {
         length += 1 + word_length(&text[length + 1..]);
     }
@@ -217,7 +251,13 @@ mod tests {
     use super::*;
 
     fn check(text: &str, expected: &str) {
-        let range = TextRange { start: LineCol { line: 1, column: 1 }, end: LineCol { line: u32::MAX, column: 1 } };
+        let range = TextRange {
+            start: LineCol { line: 1, column: 1 },
+            end: LineCol {
+                line: u32::MAX,
+                column: 1,
+            },
+        };
         assert_eq!(normalised_tokens(text, range), expected);
     }
 
@@ -237,17 +277,26 @@ mod tests {
 
     #[test]
     fn lifetimes_are_no_characters() {
-        check("&'a T + 'static; 'b: loop {}", "& 'a T + 'static ; 'b : loop { }");
+        check(
+            "&'a T + 'static; 'b: loop {}",
+            "& 'a T + 'static ; 'b : loop { }",
+        );
     }
 
     #[test]
     fn numbers_end_before_ranges_and_methods() {
-        check("0..10 1.5e-3 2.max(3) 0xEE-1", "0 . . 10 1.5e-3 2 . max ( 3 ) 0xEE - 1");
+        check(
+            "0..10 1.5e-3 2.max(3) 0xEE-1",
+            "0 . . 10 1.5e-3 2 . max ( 3 ) 0xEE - 1",
+        );
     }
 
     #[test]
     fn a_suffix_in_e_is_no_exponent() {
-        check("1usize-1 2_isize+x 1e-3f64 1_0E+2", "1usize - 1 2_isize + x 1e-3f64 1_0E+2");
+        check(
+            "1usize-1 2_isize+x 1e-3f64 1_0E+2",
+            "1usize - 1 2_isize + x 1e-3f64 1_0E+2",
+        );
     }
 
     #[test]
@@ -260,18 +309,44 @@ mod tests {
     #[test]
     fn ranges_count_characters_not_bytes() {
         let text = "\u{feff}äö x\nß y";
-        let range =
-            |line, from, to| TextRange { start: LineCol { line, column: from }, end: LineCol { line, column: to } };
+        let range = |line, from, to| TextRange {
+            start: LineCol { line, column: from },
+            end: LineCol { line, column: to },
+        };
         assert_eq!(&text[byte_range(text, range(1, 4, 5))], "x");
         assert_eq!(&text[byte_range(text, range(2, 3, 4))], "y");
-        assert_eq!(place_of(text, text.find('x').unwrap()), LineCol { line: 1, column: 4 });
-        assert_eq!(place_of(text, text.find('y').unwrap()), LineCol { line: 2, column: 3 });
+        assert_eq!(
+            place_of(text, text.find('x').unwrap()),
+            LineCol { line: 1, column: 4 }
+        );
+        assert_eq!(
+            place_of(text, text.find('y').unwrap()),
+            LineCol { line: 2, column: 3 }
+        );
     }
 
     #[test]
     fn ranges_outside_the_text_are_clamped() {
         let far = LineCol { line: 9, column: 9 };
-        assert_eq!(byte_range("ab", TextRange { start: far, end: far }), 2..2);
-        assert_eq!(byte_range("ab\ncd", TextRange { start: LineCol { line: 1, column: 9 }, end: far }), 2..5);
+        assert_eq!(
+            byte_range(
+                "ab",
+                TextRange {
+                    start: far,
+                    end: far
+                }
+            ),
+            2..2
+        );
+        assert_eq!(
+            byte_range(
+                "ab\ncd",
+                TextRange {
+                    start: LineCol { line: 1, column: 9 },
+                    end: far
+                }
+            ),
+            2..5
+        );
     }
 }

@@ -129,13 +129,19 @@ impl Ty {
 
     /// The argument at `position`, or Unknown.
     pub(crate) fn arg(&self, position: usize) -> Ty {
-        self.args().get(position).cloned().unwrap_or(Ty::Unknown("missing type argument"))
+        self.args()
+            .get(position)
+            .cloned()
+            .unwrap_or(Ty::Unknown("missing type argument"))
     }
 }
 
 /// The names of a path's segments.
 pub(crate) fn segment_names(path: &PathRef) -> Vec<Name> {
-    path.segments.iter().map(|segment| segment.name.clone()).collect()
+    path.segments
+        .iter()
+        .map(|segment| segment.name.clone())
+        .collect()
 }
 
 impl Index {
@@ -143,7 +149,10 @@ impl Index {
     pub(crate) fn declared_name(&self, ty: Option<&Ty>) -> Option<Name> {
         match ty? {
             Ty::Adt(id, _) if !self.is_model_type(*id) => Some(self.type_data(*id).path),
-            Ty::Dyn(bounds) => bounds.iter().find(|bound| bound.of_trait.is_some()).map(|bound| bound.path),
+            Ty::Dyn(bounds) => bounds
+                .iter()
+                .find(|bound| bound.of_trait.is_some())
+                .map(|bound| bound.path),
             _ => None,
         }
     }
@@ -155,7 +164,10 @@ impl Index {
             Ty::Outside(path, _) => path.to_string(),
             Ty::Ref(inner) => format!("&{}", self.show(inner)),
             Ty::Param(name, _) => name.to_string(),
-            Ty::Dyn(bounds) => format!("dyn {}", bounds.first().map_or("_", |bound| bound.path.as_str())),
+            Ty::Dyn(bounds) => format!(
+                "dyn {}",
+                bounds.first().map_or("_", |bound| bound.path.as_str())
+            ),
             Ty::Unknown(_) => "_".to_owned(),
             _ => "value".to_owned(),
         }

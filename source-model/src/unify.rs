@@ -21,7 +21,11 @@ impl Binding<'_> {
     /// Whether the bounds of a parameter have something to say of a type. `T: Add<Output = T> + Sub<Output = T>` leads to
     /// itself from each bound: followed every time, that is a tree.
     fn is_news(&mut self, param: &Name, actual: &Ty, depth: u32) -> bool {
-        match self.read.iter_mut().find(|(known, ty, _)| known == param && ty == actual) {
+        match self
+            .read
+            .iter_mut()
+            .find(|(known, ty, _)| known == param && ty == actual)
+        {
             Some((_, _, before)) if *before <= depth => false,
             Some((_, _, before)) => {
                 *before = depth;
@@ -37,22 +41,52 @@ impl Binding<'_> {
 
 impl Index {
     /// Binds the parameters of `generics` that occur in a written type to the matching parts of an actual one.
-    pub(crate) fn unify(&self, written: &TypeRef, actual: &Ty, scope: &mut TypeScope, generics: &Generics) {
+    pub(crate) fn unify(
+        &self,
+        written: &TypeRef,
+        actual: &Ty,
+        scope: &mut TypeScope,
+        generics: &Generics,
+    ) {
         // Bounds can lead to ever larger types. They are one question, so that what they ask is counted together.
-        let Some(_question) = Question::open() else { return };
-        self.unify_at(written, actual, &mut Binding { scope, generics, read: Vec::new() }, 0);
+        let Some(_question) = Question::open() else {
+            return;
+        };
+        self.unify_at(
+            written,
+            actual,
+            &mut Binding {
+                scope,
+                generics,
+                read: Vec::new(),
+            },
+            0,
+        );
     }
 
     /// As `unify`, of the type that an impl is for: it is that very type, nothing that it dereferences to.
-    pub(crate) fn unify_header(&self, header: &TypeRef, self_ty: &Ty, scope: &mut TypeScope, generics: &Generics) {
+    pub(crate) fn unify_header(
+        &self,
+        header: &TypeRef,
+        self_ty: &Ty,
+        scope: &mut TypeScope,
+        generics: &Generics,
+    ) {
         let is_param = |path: &PathRef| {
             let name = path.segments.last().map(|last| &last.name);
-            path.segments.len() == 1 && generics.params.iter().any(|param| Some(&param.name) == name)
+            path.segments.len() == 1
+                && generics
+                    .params
+                    .iter()
+                    .any(|param| Some(&param.name) == name)
         };
         match (header, self_ty) {
             (TypeRef::Path(path), Ty::Adt(id, actual)) if !is_param(path) => {
                 let written = path.segments.last().map_or(&[][..], |last| &last.args);
-                if self.type_of_path(scope.module, path, 0).is_none_or(|head| head == *id) {
+                if self
+                    .type_of_path(scope.module, path, 0)
+                    .is_none_or(|head| head == *id)
+                {
                     for (arg, actual) in written.iter().zip(actual.iter()) {
                         self.unify(arg, actual, scope, generics);
                     }
@@ -79,18 +113,28 @@ impl Index {
                 }
             }
             (TypeRef::Slice(inner), Ty::Slice(actual)) => self.unify_at(inner, actual, to, depth),
-            (TypeRef::Slice(inner), Ty::Adt(..)) => self.unify_at(inner, &self.iterated(actual), to, depth),
+            (TypeRef::Slice(inner), Ty::Adt(..)) => {
+                self.unify_at(inner, &self.iterated(actual), to, depth)
+            }
             (TypeRef::Dyn(bounds) | TypeRef::ImplTrait(bounds), _) => {
                 self.unify_bounds(bounds, actual, to, depth);
             }
-            (TypeRef::Fn { ret, .. }, Ty::Callable(callable)) => self.unify_at(ret, &callable.ret, to, depth),
+            (TypeRef::Fn { ret, .. }, Ty::Callable(callable)) => {
+                self.unify_at(ret, &callable.ret, to, depth)
+            }
             _ => {}
         }
     }
 
     fn unify_path(&self, path: &PathRef, actual: &Ty, to: &mut Binding<'_>, depth: u32) {
-        let Some(last) = path.segments.last() else { return };
-        let param = to.generics.params.iter().find(|param| path.segments.len() == 1 && param.name == last.name);
+        let Some(last) = path.segments.last() else {
+            return;
+        };
+        let param = to
+            .generics
+            .params
+            .iter()
+            .find(|param| path.segments.len() == 1 && param.name == last.name);
         if let Some(param) = param {
             let known = to.scope.generic(&param.name);
             if known.is_none_or(|ty| is_open(ty, &param.name)) {
@@ -104,7 +148,8 @@ impl Index {
         // `&Arc<T>` given for `T`-like arguments: look through dereferences for the written head.
         let head = self.type_of_path(to.scope.module, path, 0);
         for at in self.derefs(actual.peeled()) {
-            if matches!((&at, head), (Ty::Adt(id, _), Some(head)) if *id == head) || head.is_none() {
+            if matches!((&at, head), (Ty::Adt(id, _), Some(head)) if *id == head) || head.is_none()
+            {
                 for (arg, actual) in last.args.iter().zip(at.args()) {
                     self.unify_at(arg, actual, to, depth);
                 }
@@ -128,11 +173,16 @@ impl Index {
         for (field, actual) in given {
             self.unify(field, actual, &mut scope, generics);
         }
-        let args = generics.params.iter().map(|param| match scope.generic(&param.name) {
-            Some(Ty::Param(name, _)) if *name == param.name => Ty::Unknown("inferred type argument"),
-            Some(ty) => ty.clone(),
-            None => Ty::Unknown("inferred type argument"),
-        });
+        let args = generics
+            .params
+            .iter()
+            .map(|param| match scope.generic(&param.name) {
+                Some(Ty::Param(name, _)) if *name == param.name => {
+                    Ty::Unknown("inferred type argument")
+                }
+                Some(ty) => ty.clone(),
+                None => Ty::Unknown("inferred type argument"),
+            });
         Ty::Adt(id, args.collect())
     }
 
@@ -140,9 +190,16 @@ impl Index {
     fn unify_bounds(&self, bounds: &[TypeRef], actual: &Ty, to: &mut Binding<'_>, depth: u32) {
         for bound in bounds {
             match (bound, actual) {
-                (TypeRef::Fn { ret, .. }, Ty::Callable(callable)) => self.unify_at(ret, &callable.ret, to, depth),
+                (TypeRef::Fn { ret, .. }, Ty::Callable(callable)) => {
+                    self.unify_at(ret, &callable.ret, to, depth)
+                }
                 (TypeRef::Path(path), _) => {
-                    for (name, written) in path.segments.last().into_iter().flat_map(|last| &last.bindings) {
+                    for (name, written) in path
+                        .segments
+                        .last()
+                        .into_iter()
+                        .flat_map(|last| &last.bindings)
+                    {
                         let part = self.associated(actual, name, depth);
                         self.unify_at(written, &part, to, depth);
                     }

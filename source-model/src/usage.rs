@@ -49,19 +49,28 @@ impl Usage {
     pub(crate) fn of(sources: &Sources, index: &Index, bodies: &[BuiltBody]) -> Usage {
         let mut usage = Usage::default();
         let mut names = Vec::new();
-        index.statics.iter().for_each(|data| names_in(&data.def.ty, &mut names));
+        index
+            .statics
+            .iter()
+            .for_each(|data| names_in(&data.def.ty, &mut names));
         usage.in_statics.extend(names);
         let crates = crates_of_programs(&sources.project.packages);
         for body in bodies {
             for made in &body.made {
                 match made {
-                    Construction::Object { owner, .. } | Construction::Plain(owner) if body.is_test => {
+                    Construction::Object { owner, .. } | Construction::Plain(owner)
+                        if body.is_test =>
+                    {
                         usage.made_in_tests.insert(*owner);
                     }
                     _ if body.is_test => {}
                     Construction::Named(function) => drop(usage.named.insert(*function)),
                     Construction::Object { owner, .. } | Construction::Plain(owner) => {
-                        usage.makers.entry(*owner).or_default().insert(body.id.function);
+                        usage
+                            .makers
+                            .entry(*owner)
+                            .or_default()
+                            .insert(body.id.function);
                     }
                     _ => {}
                 }
@@ -89,7 +98,12 @@ impl Usage {
 
 /// The crates of internal packages that a program of the workspace is made of.
 fn crates_of_programs(packages: &[Package]) -> HashSet<&str> {
-    let has_program = |package: &&Package| package.targets.iter().any(|target| target.kind == TargetKind::Bin);
+    let has_program = |package: &&Package| {
+        package
+            .targets
+            .iter()
+            .any(|target| target.kind == TargetKind::Bin)
+    };
     let mut open: Vec<&Package> = packages.iter().filter(has_program).collect();
     let mut crates: HashSet<&str> = HashSet::default();
     let mut seen: HashSet<&str> = HashSet::default();
@@ -98,13 +112,26 @@ fn crates_of_programs(packages: &[Package]) -> HashSet<&str> {
             continue;
         }
         if package.is_internal {
-            crates.extend(package.targets.iter().map(|target| target.crate_name.as_str()));
+            crates.extend(
+                package
+                    .targets
+                    .iter()
+                    .map(|target| target.crate_name.as_str()),
+            );
         }
         let used = |other: &&Package| {
             let library = other.library();
-            package.dependencies.iter().any(|dependency| Some(dependency.crate_name.as_str()) == library)
+            package
+                .dependencies
+                .iter()
+                .any(|dependency| Some(dependency.crate_name.as_str()) == library)
         };
-        open.extend(packages.iter().filter(|other| !seen.contains(other.name.as_str())).filter(used));
+        open.extend(
+            packages
+                .iter()
+                .filter(|other| !seen.contains(other.name.as_str()))
+                .filter(used),
+        );
     }
     crates
 }
@@ -130,8 +157,16 @@ impl Workspace {
             let is_part = |c: char| c == '_' || c.is_alphanumeric();
             !text[..at].ends_with(is_part) && !text[at + name.len()..].starts_with(is_part)
         };
-        let mentions = |text: &str| text.match_indices(name).filter(|(at, _)| is_word(text, *at)).count();
-        self.files().iter().map(|file| mentions(file.text())).sum::<usize>() > 1
+        let mentions = |text: &str| {
+            text.match_indices(name)
+                .filter(|(at, _)| is_word(text, *at))
+                .count()
+        };
+        self.files()
+            .iter()
+            .map(|file| mentions(file.text()))
+            .sum::<usize>()
+            > 1
     }
 
     /// Whether no program makes objects of a type, by its path.
@@ -151,14 +186,25 @@ impl Workspace {
     /// Whether each function that makes a value of a type runs many times: there are many of them.
     #[must_use]
     pub fn is_made_often(&self, ty: &Name) -> bool {
-        let is_repeated = |function: &u32| self.is_repeated(BodyId { function: *function, part: 0 });
-        self.usage.makers.get(ty).is_some_and(|makers| makers.iter().all(is_repeated))
+        let is_repeated = |function: &u32| {
+            self.is_repeated(BodyId {
+                function: *function,
+                part: 0,
+            })
+        };
+        self.usage
+            .makers
+            .get(ty)
+            .is_some_and(|makers| makers.iter().all(is_repeated))
     }
 
     /// The functions with a struct expression of a type, by its path, outside tests.
     pub(crate) fn makers(&self, ty: Name) -> impl Iterator<Item = BodyId> {
         let makers = self.usage.makers.get(&ty).into_iter().flatten();
-        makers.map(|function| BodyId { function: *function, part: 0 })
+        makers.map(|function| BodyId {
+            function: *function,
+            part: 0,
+        })
     }
 
     fn unused(&self) -> &Unused {
@@ -178,9 +224,19 @@ impl Calls {
         let mut calls = Calls::default();
         for body in bodies {
             for point in &body.points {
-                let PointKind::Call(call) = &point.kind else { continue };
-                let others = call.targets.iter().map(|target| target.function).filter(|id| *id != body.id.function);
-                calls.functions.entry(body.id.function).or_default().extend(others);
+                let PointKind::Call(call) = &point.kind else {
+                    continue;
+                };
+                let others = call
+                    .targets
+                    .iter()
+                    .map(|target| target.function)
+                    .filter(|id| *id != body.id.function);
+                calls
+                    .functions
+                    .entry(body.id.function)
+                    .or_default()
+                    .extend(others);
                 if call.dispatch == Dispatch::Unknown {
                     calls.names.insert(call.name);
                 }
@@ -211,7 +267,11 @@ impl Unused {
     fn of(workspace: &Workspace) -> Unused {
         let (usage, bodies) = (&workspace.usage, workspace.bodies());
         let functions = |is_entry: &dyn Fn(&Body) -> bool| {
-            bodies.iter().filter(|body| body.id.part == 0 && is_entry(body)).map(|body| body.id.function).collect()
+            bodies
+                .iter()
+                .filter(|body| body.id.part == 0 && is_entry(body))
+                .map(|body| body.id.function)
+                .collect()
         };
         let calls = Calls::of(bodies.iter().filter(|body| !body.is_test));
         let entries = functions(&|body| {
@@ -227,13 +287,23 @@ impl Unused {
         let tests = functions(&|body| body.is_test);
         let by_name = functions(&|body| !used.contains(&body.id.function) && calls.may_name(body));
         let tested = calls.reached_from([tests, by_name].concat());
-        let unused = bodies.iter().filter(|body| !body.is_test && !used.contains(&body.id.function));
-        let types = usage.makers.iter().filter(|(_, makers)| makers.is_disjoint(&used));
-        let is_made_in_tests =
-            |ty: &Name, makers: &HashSet<u32>| !makers.is_disjoint(&tested) || usage.made_in_tests.contains(ty);
+        let unused = bodies
+            .iter()
+            .filter(|body| !body.is_test && !used.contains(&body.id.function));
+        let types = usage
+            .makers
+            .iter()
+            .filter(|(_, makers)| makers.is_disjoint(&used));
+        let is_made_in_tests = |ty: &Name, makers: &HashSet<u32>| {
+            !makers.is_disjoint(&tested) || usage.made_in_tests.contains(ty)
+        };
         Unused {
-            functions: unused.map(|body| (body.item, tested.contains(&body.id.function))).collect(),
-            types: types.map(|(ty, makers)| (*ty, is_made_in_tests(ty, makers))).collect(),
+            functions: unused
+                .map(|body| (body.item, tested.contains(&body.id.function)))
+                .collect(),
+            types: types
+                .map(|(ty, makers)| (*ty, is_made_in_tests(ty, makers)))
+                .collect(),
         }
     }
 }

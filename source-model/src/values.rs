@@ -13,9 +13,10 @@ pub(crate) fn only_value(block: &Block) -> Option<&Expr> {
 fn is_part_of_self(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::Path(path) => path.segments.len() == 1 && path.segments[0].name == "self",
-        ExprKind::Field { base, .. } | ExprKind::Index { base, .. } | ExprKind::Ref(base) | ExprKind::Deref(base) => {
-            is_part_of_self(base)
-        }
+        ExprKind::Field { base, .. }
+        | ExprKind::Index { base, .. }
+        | ExprKind::Ref(base)
+        | ExprKind::Deref(base) => is_part_of_self(base),
         ExprKind::MethodCall { receiver, args, .. } => args.is_empty() && is_part_of_self(receiver),
         ExprKind::Call { args, .. } => matches!(args.as_slice(), [only] if is_part_of_self(only)),
         _ => false,
@@ -25,7 +26,9 @@ fn is_part_of_self(expr: &Expr) -> bool {
 /// Whether a statement is a `let` after which the block goes on.
 fn binds(stmt: &Stmt) -> bool {
     match &stmt.kind {
-        StmtKind::Let(binding) => binding.otherwise.is_none() && binding.init.as_ref().is_none_or(goes_on),
+        StmtKind::Let(binding) => {
+            binding.otherwise.is_none() && binding.init.as_ref().is_none_or(goes_on)
+        }
         StmtKind::Expr(_) => false,
     }
 }
@@ -40,7 +43,9 @@ fn goes_on(expr: &Expr) -> bool {
         ExprKind::Cast { expr, .. } => goes_on(expr),
         ExprKind::Index { base, index } => goes_on(base) && goes_on(index),
         ExprKind::Binary { left, right, .. } => goes_on(left) && goes_on(right),
-        ExprKind::MethodCall { receiver, args, .. } => goes_on(receiver) && args.iter().all(goes_on),
+        ExprKind::MethodCall { receiver, args, .. } => {
+            goes_on(receiver) && args.iter().all(goes_on)
+        }
         ExprKind::Call { callee, args } => goes_on(callee) && args.iter().all(goes_on),
         _ => false,
     }

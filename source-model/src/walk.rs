@@ -5,16 +5,23 @@ use crate::ir::{Arm, Block, Expr, ExprKind, MacroArgs, SelectBranch, StmtKind};
 /// The expressions directly within another, those of its blocks, arms and macro arguments among them.
 pub(crate) fn parts(expr: &Expr) -> Vec<&Expr> {
     match &expr.kind {
-        ExprKind::If { cond, then, otherwise } => {
+        ExprKind::If {
+            cond,
+            then,
+            otherwise,
+        } => {
             let branches = in_block(then).into_iter().chain(otherwise.as_deref());
             std::iter::once(&**cond).chain(branches).collect()
         }
-        ExprKind::Match { scrutinee, arms } => {
-            std::iter::once(&**scrutinee).chain(arms.iter().flat_map(in_arm)).collect()
+        ExprKind::Match { scrutinee, arms } => std::iter::once(&**scrutinee)
+            .chain(arms.iter().flat_map(in_arm))
+            .collect(),
+        ExprKind::While {
+            cond: head, body, ..
         }
-        ExprKind::While { cond: head, body, .. } | ExprKind::For { iter: head, body, .. } => {
-            std::iter::once(&**head).chain(in_block(body)).collect()
-        }
+        | ExprKind::For {
+            iter: head, body, ..
+        } => std::iter::once(&**head).chain(in_block(body)).collect(),
         ExprKind::Loop { body: block, .. } | ExprKind::Block { block, .. } => in_block(block),
         ExprKind::Async { block, .. } => in_block(block),
         ExprKind::Closure(def) => vec![&def.body],
@@ -61,7 +68,11 @@ fn in_arm(arm: &Arm) -> impl Iterator<Item = &Expr> {
 }
 
 fn in_branch(branch: &SelectBranch) -> impl Iterator<Item = &Expr> {
-    branch.future.iter().chain(&branch.cond).chain([&branch.body])
+    branch
+        .future
+        .iter()
+        .chain(&branch.cond)
+        .chain([&branch.body])
 }
 
 fn in_macro(args: &MacroArgs) -> Vec<&Expr> {
@@ -69,7 +80,9 @@ fn in_macro(args: &MacroArgs) -> Vec<&Expr> {
         MacroArgs::Exprs(exprs) => exprs.iter().collect(),
         MacroArgs::Block(block) => in_block(block),
         MacroArgs::Select(branches) => branches.iter().flat_map(in_branch).collect(),
-        MacroArgs::Matches(arm, scrutinee) => std::iter::once(&**scrutinee).chain(in_arm(arm)).collect(),
+        MacroArgs::Matches(arm, scrutinee) => {
+            std::iter::once(&**scrutinee).chain(in_arm(arm)).collect()
+        }
         MacroArgs::Unread => Vec::new(),
     }
 }
@@ -85,19 +98,37 @@ pub(crate) fn operands(kind: &ExprKind) -> Vec<&Expr> {
         | ExprKind::Unary { base: one, .. }
         | ExprKind::Let { expr: one, .. }
         | ExprKind::Cast { expr: one, .. } => vec![one],
-        ExprKind::MethodCall { receiver: first, args, .. } | ExprKind::Call { callee: first, args } => {
-            std::iter::once(&**first).chain(args).collect()
+        ExprKind::MethodCall {
+            receiver: first,
+            args,
+            ..
         }
+        | ExprKind::Call {
+            callee: first,
+            args,
+        } => std::iter::once(&**first).chain(args).collect(),
         ExprKind::Binary { left, right, .. }
         | ExprKind::Assign { left, right }
         | ExprKind::AssignOp { left, right, .. }
-        | ExprKind::Repeat { value: left, count: right }
-        | ExprKind::Index { base: left, index: right } => vec![left, right],
-        ExprKind::Return(value) | ExprKind::Break { value, .. } => value.iter().map(|value| &**value).collect(),
-        ExprKind::Struct { fields, rest, .. } => {
-            fields.iter().map(|(_, value)| value).chain(rest.iter().map(|rest| &**rest)).collect()
+        | ExprKind::Repeat {
+            value: left,
+            count: right,
         }
-        ExprKind::Tuple(list) | ExprKind::Array(list) | ExprKind::Range(list) => list.iter().collect(),
+        | ExprKind::Index {
+            base: left,
+            index: right,
+        } => vec![left, right],
+        ExprKind::Return(value) | ExprKind::Break { value, .. } => {
+            value.iter().map(|value| &**value).collect()
+        }
+        ExprKind::Struct { fields, rest, .. } => fields
+            .iter()
+            .map(|(_, value)| value)
+            .chain(rest.iter().map(|rest| &**rest))
+            .collect(),
+        ExprKind::Tuple(list) | ExprKind::Array(list) | ExprKind::Range(list) => {
+            list.iter().collect()
+        }
         _ => Vec::new(),
     }
 }

@@ -113,11 +113,17 @@ impl Workspace {
     #[must_use]
     pub fn packages(&self) -> Vec<(String, String)> {
         let folder = |manifest: &Path| {
-            let folder = manifest.parent().and_then(|folder| folder.strip_prefix(self.root()).ok());
-            folder.map(|folder| folder.to_string_lossy().replace('\\', "/")).unwrap_or_default()
+            let folder = manifest
+                .parent()
+                .and_then(|folder| folder.strip_prefix(self.root()).ok());
+            folder
+                .map(|folder| folder.to_string_lossy().replace('\\', "/"))
+                .unwrap_or_default()
         };
         let packages = self.sources.project.packages.iter();
-        packages.map(|package| (package.name.clone(), folder(&package.manifest))).collect()
+        packages
+            .map(|package| (package.name.clone(), folder(&package.manifest)))
+            .collect()
     }
 
     /// A file by its id.
@@ -156,7 +162,10 @@ impl Workspace {
     /// When the id is of another workspace.
     #[must_use]
     pub fn body(&self, id: BodyId) -> &Body {
-        let start = self.starts.get(&id.function).expect("an id of this workspace");
+        let start = self
+            .starts
+            .get(&id.function)
+            .expect("an id of this workspace");
         &self.bodies[start + id.part as usize]
     }
 
@@ -170,9 +179,15 @@ impl Workspace {
     #[must_use]
     pub fn effects(&self, body: &Body, point: &Point) -> Vec<Effect> {
         // The position of an element is how far it is from the first one.
-        let distance = std::ptr::from_ref(point).addr().wrapping_sub(body.points.as_ptr().addr());
+        let distance = std::ptr::from_ref(point)
+            .addr()
+            .wrapping_sub(body.points.as_ptr().addr());
         let at = distance / size_of::<Point>();
-        if !body.points.get(at).is_some_and(|known| std::ptr::eq(known, point)) {
+        if !body
+            .points
+            .get(at)
+            .is_some_and(|known| std::ptr::eq(known, point))
+        {
             return Vec::new();
         }
         self.summaries.effects_at(body.id, position(at), point)
@@ -200,14 +215,20 @@ impl Workspace {
     #[must_use]
     pub fn find_functions(&self, pattern: &str) -> Vec<&Function> {
         let pattern = SymbolPattern::new(pattern);
-        self.functions.iter().filter(|function| pattern.matches(&function.path)).collect()
+        self.functions
+            .iter()
+            .filter(|function| pattern.matches(&function.path))
+            .collect()
     }
 
     /// Lock classes whose path fits a symbol pattern.
     #[must_use]
     pub fn find_locks(&self, pattern: &str) -> Vec<LockClass> {
         let pattern = SymbolPattern::new(pattern);
-        self.lock_classes().into_iter().filter(|class| self.has_name(class, &pattern)).collect()
+        self.lock_classes()
+            .into_iter()
+            .filter(|class| self.has_name(class, &pattern))
+            .collect()
     }
 
     /// What a function runs: its bodies, and through calls. Spawned tasks are other roots.
@@ -223,12 +244,22 @@ impl Workspace {
             reach.bodies.push(id);
             reach.cut_off |= self.summaries.truncated.contains(&id);
             for point in &self.body(id).points {
-                let PointKind::Call(call) = &point.kind else { continue };
+                let PointKind::Call(call) = &point.kind else {
+                    continue;
+                };
                 reach.n_calls += 1;
                 if call.dispatch == Dispatch::Unknown {
-                    reach.unknown_calls.push((point.span, call.name.clone(), self.body(id).item.clone()));
+                    reach.unknown_calls.push((
+                        point.span,
+                        call.name.clone(),
+                        self.body(id).item.clone(),
+                    ));
                 }
-                open.extend(call.targets.iter().filter(|target| self.has(**target) && seen.insert(**target)));
+                open.extend(
+                    call.targets
+                        .iter()
+                        .filter(|target| self.has(**target) && seen.insert(**target)),
+                );
             }
         }
         reach.bodies.sort_unstable();
@@ -257,7 +288,12 @@ impl Workspace {
             }
             false
         };
-        function.bodies.iter().copied().filter(|id| !is_spawned(id)).collect()
+        function
+            .bodies
+            .iter()
+            .copied()
+            .filter(|id| !is_spawned(id))
+            .collect()
     }
 
     fn has(&self, id: BodyId) -> bool {
@@ -267,29 +303,44 @@ impl Workspace {
     /// Whether some function of that bare name acquires the class: a call of it with an unknown target is a doubt.
     #[must_use]
     pub fn may_acquire_by_name(&self, callee: &str, class: &LockClass) -> bool {
-        self.functions.iter().filter(|function| function.path.rsplit("::").next() == Some(callee)).any(|function| {
-            let own = function.bodies.first();
-            own.is_some_and(|body| {
-                self.summaries.effects_of(*body).iter().any(|effect| effect.acquisition.lock.class == *class)
+        self.functions
+            .iter()
+            .filter(|function| function.path.rsplit("::").next() == Some(callee))
+            .any(|function| {
+                let own = function.bodies.first();
+                own.is_some_and(|body| {
+                    self.summaries
+                        .effects_of(*body)
+                        .iter()
+                        .any(|effect| effect.acquisition.lock.class == *class)
+                })
             })
-        })
     }
 
     /// The workspace with functions edited in memory, and how many matches each edit had. Nothing is written.
     ///
     /// # Errors
     /// When a pattern is not found, or the edited file does not parse.
-    pub fn with_edits(&self, edits: &[(&Function, Edit)]) -> Result<(Workspace, Vec<usize>), EditError> {
+    pub fn with_edits(
+        &self,
+        edits: &[(&Function, Edit)],
+    ) -> Result<(Workspace, Vec<usize>), EditError> {
         let mut sources = self.sources.clone();
         let mut matches = Vec::new();
         let mut current: Option<Workspace> = None;
         for (function, edit) in edits {
             // An earlier edit may have moved the function: find it again.
             let located = match &current {
-                Some(workspace) => workspace.functions.iter().find(|known| known.path == function.path).cloned(),
+                Some(workspace) => workspace
+                    .functions
+                    .iter()
+                    .find(|known| known.path == function.path)
+                    .cloned(),
                 None => Some((*function).clone()),
             };
-            let Some(located) = located else { return Err(EditError::FunctionLost(function.path.to_string())) };
+            let Some(located) = located else {
+                return Err(EditError::FunctionLost(function.path.to_string()));
+            };
             let file = located.span.file;
             let text = sources.file(file).text();
             let (edited, n_matches) = apply(text, located.span.range, located.body_range, edit)?;
@@ -312,19 +363,37 @@ fn analyse(sources: Sources) -> Workspace {
     let index = Index::build(&sources);
     let mut built = build(&index, &sources);
     let coverage = coverage(&sources, &index, &mut built);
-    let generic = index.types.iter().filter(|data| !data.generics().params.is_empty());
+    let generic = index
+        .types
+        .iter()
+        .filter(|data| !data.generics().params.is_empty());
     let generic_types = generic.map(|data| data.path).collect();
     let knows_objects = !sources.ignored.has(Condition::Objects);
     let lowered = &built.bodies;
-    let objects = || if knows_objects { Objects::of(&index, lowered) } else { Objects::default() };
+    let objects = || {
+        if knows_objects {
+            Objects::of(&index, lowered)
+        } else {
+            Objects::default()
+        }
+    };
     let ((functions, objects), (threads, usage, gates)) = rayon::join(
         || (functions(&index, lowered), objects()),
-        || (Threads::of(&index, lowered), Usage::of(&sources, &index, lowered), Gates::of(&index, lowered)),
+        || {
+            (
+                Threads::of(&index, lowered),
+                Usage::of(&sources, &index, lowered),
+                Gates::of(&index, lowered),
+            )
+        },
     );
     let ((), cache_notes) = rayon::join(|| drop(index), || sources.keep(&built.entries));
     let raw = built.bodies;
     let mut summaries = Summaries::compute(&raw, &objects, threads.declared(), sources.ignored);
-    let coverage = Coverage { n_effects_cut_off: summaries.truncated.len(), ..coverage };
+    let coverage = Coverage {
+        n_effects_cut_off: summaries.truncated.len(),
+        ..coverage
+    };
     let mut starts = BTreeMap::new();
     let mut bodies = Vec::with_capacity(raw.len());
     for body in &raw {
@@ -384,7 +453,10 @@ fn functions(index: &Index, raw: &[BuiltBody]) -> Vec<Function> {
             is_test: data.is_test,
         }
     };
-    let mut functions: Vec<Function> = raw.chunk_by(|a, b| a.id.function == b.id.function).map(function).collect();
+    let mut functions: Vec<Function> = raw
+        .chunk_by(|a, b| a.id.function == b.id.function)
+        .map(function)
+        .collect();
     functions.sort_by(|a, b| a.path.cmp(&b.path).then(a.span.cmp(&b.span)));
     // A file that two targets include declares its functions twice: once is enough to name them.
     functions.dedup_by(|a, b| a.path == b.path && a.span == b.span);
@@ -394,9 +466,17 @@ fn functions(index: &Index, raw: &[BuiltBody]) -> Vec<Function> {
 fn coverage(sources: &Sources, index: &Index, built: &mut Built) -> Coverage {
     let mut coverage = Coverage {
         n_files: sources.files.len(),
-        n_lines: sources.files.iter().map(|file| file.outline.n_lines as usize).sum(),
+        n_lines: sources
+            .files
+            .iter()
+            .map(|file| file.outline.n_lines as usize)
+            .sum(),
         n_bodies: built.bodies.len(),
-        n_macros_unread: sources.files.iter().map(|file| file.outline.n_macros_unread as usize).sum(),
+        n_macros_unread: sources
+            .files
+            .iter()
+            .map(|file| file.outline.n_macros_unread as usize)
+            .sum(),
         n_cfg_skipped: index.n_cfg_skipped + sources.n_cfg_skipped_modules,
         n_files_unreached: sources.n_unreached_files,
         n_build_scripts: sources.project.n_build_scripts,
@@ -414,7 +494,11 @@ fn coverage(sources: &Sources, index: &Index, built: &mut Built) -> Coverage {
         for gap in &file.outline.gaps {
             let span = index.span(FileId(position(at)), gap.range);
             let (file, line) = (sources.file(span.file).path.clone(), span.range.start.line);
-            coverage.unparsed.push(Unparsed { file, line, reason: gap.reason.clone() });
+            coverage.unparsed.push(Unparsed {
+                file,
+                line,
+                reason: gap.reason.clone(),
+            });
         }
     }
     coverage.unparsed.sort();
@@ -434,7 +518,10 @@ fn add_tally(coverage: &mut Coverage, tally: Tally) {
             ReceiverKind::Unknown(cause) => unknown_receivers.push((cause.as_str(), receiver.span)),
         }
     }
-    let unknown_calls = tally.unknown_calls.iter().map(|(cause, span)| (cause.as_str(), *span));
+    let unknown_calls = tally
+        .unknown_calls
+        .iter()
+        .map(|(cause, span)| (cause.as_str(), *span));
     coverage.n_receivers_unknown = unknown_receivers.len();
     coverage.n_calls_unknown = tally.unknown_calls.len();
     coverage.unknown_receivers = Cause::grouped(unknown_receivers);

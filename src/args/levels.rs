@@ -4,9 +4,19 @@ use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
 use interlock_lints::{Level, find, lints, normalised_id};
 
 const FLAGS: [(&str, char, Level, &str); 3] = [
-    ("allow", 'A', Level::Allow, "Turn a lint off; `all` names every lint"),
+    (
+        "allow",
+        'A',
+        Level::Allow,
+        "Turn a lint off; `all` names every lint",
+    ),
     ("warn", 'W', Level::Warn, "Make a lint warn"),
-    ("deny", 'D', Level::Deny, "Make a lint deny what it is sure of; `-D warnings` is `--fail-on warn`"),
+    (
+        "deny",
+        'D',
+        Level::Deny,
+        "Make a lint deny what it is sure of; `-D warnings` is `--fail-on warn`",
+    ),
 ];
 
 /// The levels that the command line sets.
@@ -22,14 +32,23 @@ impl FromArgMatches for LevelArgs {
         let mut given = Vec::new();
         for (flag, _, level, _) in FLAGS {
             let names = matches.get_many::<String>(flag).into_iter().flatten();
-            given.extend(matches.indices_of(flag).into_iter().flatten().zip(names).map(|(at, name)| (at, name, level)));
+            given.extend(
+                matches
+                    .indices_of(flag)
+                    .into_iter()
+                    .flatten()
+                    .zip(names)
+                    .map(|(at, name)| (at, name, level)),
+            );
         }
         given.sort_unstable();
         let mut args = LevelArgs::default();
         for (_, name, level) in given {
             args.denies_warnings |= name == "warnings";
             args.levels.extend(
-                lints().filter(|lint| name == "all" || name == lint.id).map(|lint| (lint.id.to_owned(), level)),
+                lints()
+                    .filter(|lint| name == "all" || name == lint.id)
+                    .map(|lint| (lint.id.to_owned(), level)),
             );
         }
         Ok(args)
@@ -43,12 +62,21 @@ impl FromArgMatches for LevelArgs {
 impl Args for LevelArgs {
     fn augment_args(command: Command) -> Command {
         command.args(FLAGS.map(|(flag, short, level, help)| {
-            let known = move |name: &str| match normalised_id(name.trim_start_matches("interlock::")) {
-                name if name == "all" || (name == "warnings" && level == Level::Deny) => Ok(name),
-                name => find(&name).map(|_| name),
-            };
-            let arg = Arg::new(flag).long(flag).short(short).value_name("LINT").help(help);
-            arg.action(ArgAction::Append).value_delimiter(',').value_parser(known)
+            let known =
+                move |name: &str| match normalised_id(name.trim_start_matches("interlock::")) {
+                    name if name == "all" || (name == "warnings" && level == Level::Deny) => {
+                        Ok(name)
+                    }
+                    name => find(&name).map(|_| name),
+                };
+            let arg = Arg::new(flag)
+                .long(flag)
+                .short(short)
+                .value_name("LINT")
+                .help(help);
+            arg.action(ArgAction::Append)
+                .value_delimiter(',')
+                .value_parser(known)
         }))
     }
 

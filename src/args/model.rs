@@ -80,9 +80,21 @@ impl ModelBuildArgs {
     pub(crate) fn as_given(&self) -> Vec<String> {
         let path = |path: &PathBuf| path.display().to_string();
         let mut given: Vec<(&str, String)> = Vec::new();
-        given.extend(self.manifest_path.iter().map(|manifest| ("--manifest-path", path(manifest))));
-        given.extend(self.packages.iter().map(|package| ("--package", package.clone())));
-        given.extend(self.features.iter().map(|feature| ("--features", feature.clone())));
+        given.extend(
+            self.manifest_path
+                .iter()
+                .map(|manifest| ("--manifest-path", path(manifest))),
+        );
+        given.extend(
+            self.packages
+                .iter()
+                .map(|package| ("--package", package.clone())),
+        );
+        given.extend(
+            self.features
+                .iter()
+                .map(|feature| ("--features", feature.clone())),
+        );
         given.extend(self.cfgs.iter().map(|cfg| ("--cfg", cfg.clone())));
         given.extend(self.tests.iter().map(|test| ("--test", test.clone())));
         given.extend(self.add_test.iter().map(|test| ("--add-test", path(test))));
@@ -94,15 +106,28 @@ impl ModelBuildArgs {
             ("--overlay", self.overlay),
             ("--keep-std", self.keep_std),
         ];
-        let flags = flags.into_iter().filter(|(_, is_on)| *is_on).map(|(flag, _)| flag.to_owned());
-        flags.chain(given.into_iter().map(|(option, value)| format!("{option} {}", quoted(&value)))).collect()
+        let flags = flags
+            .into_iter()
+            .filter(|(_, is_on)| *is_on)
+            .map(|(flag, _)| flag.to_owned());
+        flags
+            .chain(
+                given
+                    .into_iter()
+                    .map(|(option, value)| format!("{option} {}", quoted(&value))),
+            )
+            .collect()
     }
 }
 
 /// A word as a shell reads it.
 fn quoted(word: &str) -> String {
     let is_plain = |char: char| char.is_ascii_alphanumeric() || "-_./=,:@+".contains(char);
-    if word.chars().all(is_plain) { word.to_owned() } else { format!("'{}'", word.replace('\'', r"'\''")) }
+    if word.chars().all(is_plain) {
+        word.to_owned()
+    } else {
+        format!("'{}'", word.replace('\'', r"'\''"))
+    }
 }
 
 #[derive(Args, Clone, Debug, Default)]
@@ -131,7 +156,11 @@ pub(crate) struct ModelLimitArgs {
 impl Default for ModelLimitArgs {
     /// As clap has them.
     fn default() -> ModelLimitArgs {
-        ModelLimitArgs { budget: Duration::from_secs(60), hang_after: Duration::from_secs(30), memory: 4 << 30 }
+        ModelLimitArgs {
+            budget: Duration::from_secs(60),
+            hang_after: Duration::from_secs(30),
+            memory: 4 << 30,
+        }
     }
 }
 
@@ -185,19 +214,41 @@ pub(crate) struct ModelReplayArgs {
 
 /// A number and its unit.
 fn amount<'a>(text: &'a str, units: &[(&'a str, u64)]) -> Option<u64> {
-    let digits = text.find(|char: char| !char.is_ascii_digit()).unwrap_or(text.len());
+    let digits = text
+        .find(|char: char| !char.is_ascii_digit())
+        .unwrap_or(text.len());
     let (number, unit) = (text[..digits].parse::<u64>().ok()?, text[digits..].trim());
-    let factor = units.iter().find(|(known, _)| known.eq_ignore_ascii_case(unit))?.1;
+    let factor = units
+        .iter()
+        .find(|(known, _)| known.eq_ignore_ascii_case(unit))?
+        .1;
     number.checked_mul(factor).filter(|amount| *amount > 0)
 }
 
 fn duration(text: &str) -> Result<Duration, String> {
-    let ms = amount(text, &[("ms", 1), ("s", 1000), ("", 1000), ("m", 60_000), ("min", 60_000), ("h", 3_600_000)]);
-    ms.map(Duration::from_millis).ok_or_else(|| "write it as 500ms, 90s, 5m or 1h".to_owned())
+    let ms = amount(
+        text,
+        &[
+            ("ms", 1),
+            ("s", 1000),
+            ("", 1000),
+            ("m", 60_000),
+            ("min", 60_000),
+            ("h", 3_600_000),
+        ],
+    );
+    ms.map(Duration::from_millis)
+        .ok_or_else(|| "write it as 500ms, 90s, 5m or 1h".to_owned())
 }
 
 fn size(text: &str) -> Result<u64, String> {
-    let units = [("KiB", 1 << 10), ("MiB", 1 << 20), ("M", 1 << 20), ("GiB", 1 << 30), ("G", 1 << 30)];
+    let units = [
+        ("KiB", 1 << 10),
+        ("MiB", 1 << 20),
+        ("M", 1 << 20),
+        ("GiB", 1 << 30),
+        ("G", 1 << 30),
+    ];
     amount(text, &units).ok_or_else(|| "write it as 512MiB or 2GiB".to_owned())
 }
 
@@ -211,7 +262,15 @@ mod tests {
         assert_eq!(duration("90"), Ok(Duration::from_secs(90)));
         assert_eq!(duration("500ms"), Ok(Duration::from_millis(500)));
         assert_eq!(size("2GiB"), Ok(2 << 30));
-        for wrong in ["", "s", "-1s", "1.5s", "5 parsecs", "0s", "99999999999999999999s"] {
+        for wrong in [
+            "",
+            "s",
+            "-1s",
+            "1.5s",
+            "5 parsecs",
+            "0s",
+            "99999999999999999999s",
+        ] {
             assert!(duration(wrong).is_err(), "{wrong}");
         }
         assert!(size("5").is_err() && size("99999999999GiB").is_err());

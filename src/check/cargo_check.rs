@@ -16,11 +16,23 @@ pub(super) struct Compiled {
 
 /// Runs cargo with one of its own message formats; its stderr is ours.
 pub(super) fn run(args: &CheckArgs, root: &Path, format: &str) -> anyhow::Result<Compiled> {
-    let (own, mut cargo) = (&args.workspace, Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into())));
-    cargo.current_dir(root).args(["check", "--keep-going", "--message-format", format]);
-    cargo.envs(own.options().target_directory.map(|folder| ("CARGO_TARGET_DIR", folder)));
+    let (own, mut cargo) = (
+        &args.workspace,
+        Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into())),
+    );
+    cargo
+        .current_dir(root)
+        .args(["check", "--keep-going", "--message-format", format]);
+    cargo.envs(
+        own.options()
+            .target_directory
+            .map(|folder| ("CARGO_TARGET_DIR", folder)),
+    );
     let flags = [
-        ("--workspace", args.packages.is_empty() || !args.exclude.is_empty()),
+        (
+            "--workspace",
+            args.packages.is_empty() || !args.exclude.is_empty(),
+        ),
         ("--all-targets", own.all_targets),
         ("--all-features", own.all_features),
         ("--no-default-features", own.no_default_features),
@@ -28,13 +40,30 @@ pub(super) fn run(args: &CheckArgs, root: &Path, format: &str) -> anyhow::Result
         ("--offline", own.offline),
         ("--quiet", own.quiet),
     ];
-    cargo.args(flags.iter().filter(|(_, is_on)| *is_on).map(|(flag, _)| flag));
-    for (option, values) in [("--package", &args.packages), ("--exclude", &args.exclude), ("--features", &own.features)]
-    {
+    cargo.args(
+        flags
+            .iter()
+            .filter(|(_, is_on)| *is_on)
+            .map(|(flag, _)| flag),
+    );
+    for (option, values) in [
+        ("--package", &args.packages),
+        ("--exclude", &args.exclude),
+        ("--features", &own.features),
+    ] {
         cargo.args(values.iter().map(|value| format!("{option}={value}")));
     }
-    let output = cargo.stderr(Stdio::inherit()).output().context("failed to start `cargo check`")?;
+    let output = cargo
+        .stderr(Stdio::inherit())
+        .output()
+        .context("failed to start `cargo check`")?;
     let text = String::from_utf8_lossy(&output.stdout);
-    let lines = text.split_inclusive('\n').filter(|line| !line.starts_with(r#"{"reason":"build-finished""#)).collect();
-    Ok(Compiled { lines, is_success: output.status.success() })
+    let lines = text
+        .split_inclusive('\n')
+        .filter(|line| !line.starts_with(r#"{"reason":"build-finished""#))
+        .collect();
+    Ok(Compiled {
+        lines,
+        is_success: output.status.success(),
+    })
 }

@@ -33,7 +33,12 @@ impl Change {
     /// All that the tree has gained since its branch left a revision.
     pub(super) fn since(sources: &Sources, revision: &str) -> anyhow::Result<Change> {
         let (root, ends) = (&sources.project.root, input_ends(sources));
-        let outside = || UsageError(format!("--since needs a git repository, and {} is in none", root.display()));
+        let outside = || {
+            UsageError(format!(
+                "--since needs a git repository, and {} is in none",
+                root.display()
+            ))
+        };
         let top = repository_root(root).ok_or_else(outside)?;
         let base = base_of(top, revision)?;
         let names = |args: &[&str]| -> anyhow::Result<BTreeSet<String>> {
@@ -45,15 +50,32 @@ impl Change {
                 .collect())
         };
         let old = names(&["ls-tree", "-r", "-z", "--name-only", &base])?;
-        let mut changed = names(&["diff", "--no-ext-diff", "--no-renames", "--name-only", "-z", &base, "--"])?;
-        changed.extend(names(&["ls-files", "-z", "--others", "--exclude-standard"])?);
+        let mut changed = names(&[
+            "diff",
+            "--no-ext-diff",
+            "--no-renames",
+            "--name-only",
+            "-z",
+            &base,
+            "--",
+        ])?;
+        changed.extend(names(&[
+            "ls-files",
+            "-z",
+            "--others",
+            "--exclude-standard",
+        ])?);
         let file = |name: &String| {
-            let content =
-                old.contains(name).then(|| output(command(top).args(["cat-file", "blob", &format!("{base}:{name}")])));
+            let content = old.contains(name).then(|| {
+                output(command(top).args(["cat-file", "blob", &format!("{base}:{name}")]))
+            });
             Ok((top.join(name), content.transpose()?))
         };
         let undo = Undo::Files(changed.iter().map(file).collect::<anyhow::Result<_>>()?);
-        Ok(Change { before: format!("commit {base:.10}"), undo })
+        Ok(Change {
+            before: format!("commit {base:.10}"),
+            undo,
+        })
     }
 
     /// The unified diff of a file, or of stdin.
@@ -66,8 +88,15 @@ impl Change {
         read.with_context(|| format!("failed to read the diff {}", file.display()))?;
         let mut diff = with_line_feeds(&as_utf8(bytes));
         diff.extend((!diff.ends_with(b"\n")).then_some(b'\n'));
-        let undo = if diff.trim_ascii().is_empty() { Undo::Files(Vec::new()) } else { Undo::Diff(diff) };
-        Ok(Change { before: "the tree before the diff".to_owned(), undo })
+        let undo = if diff.trim_ascii().is_empty() {
+            Undo::Files(Vec::new())
+        } else {
+            Undo::Diff(diff)
+        };
+        Ok(Change {
+            before: "the tree before the diff".to_owned(),
+            undo,
+        })
     }
 
     /// Runs `work` on the files of the workspace as they were before.
@@ -81,16 +110,24 @@ impl Change {
             .prefix("interlock-before")
             .tempdir()
             .context("failed to make a temporary folder")?;
-        let (root, copy) = (&sources.project.root, TreeCopy::of(sources, folder.path().canonicalize()?)?);
+        let (root, copy) = (
+            &sources.project.root,
+            TreeCopy::of(sources, folder.path().canonicalize()?)?,
+        );
         match &self.undo {
-            Undo::Files(files) => files.iter().try_for_each(|(path, content)| copy.put(path, content.as_deref()))?,
+            Undo::Files(files) => files
+                .iter()
+                .try_for_each(|(path, content)| copy.put(path, content.as_deref()))?,
             Undo::Diff(diff) => copy.revert(sources, diff)?,
         }
         copy.follow_links()?;
         let packages = &sources.project.packages;
         if !packages.iter().any(|package| package.manifest.is_file()) {
-            let files: Vec<PathBuf> =
-                packages.iter().flat_map(|package| &package.targets).map(|own| copy.path(&own.root)).collect();
+            let files: Vec<PathBuf> = packages
+                .iter()
+                .flat_map(|package| &package.targets)
+                .map(|own| copy.path(&own.root))
+                .collect();
             return Ok(work(Sources::of_files(&copy.path(root), &files, options)));
         }
         let mut options = LoadOptions {
@@ -107,7 +144,11 @@ impl Change {
                 Err(LoadError::ManifestMissing(_) | LoadError::NoPackages { .. }) => {
                     return Ok(work(Sources::of_files(root, &[], &options)));
                 }
-                loaded => return loaded.map(work).with_context(|| format!("failed to load {}", self.before)),
+                loaded => {
+                    return loaded
+                        .map(work)
+                        .with_context(|| format!("failed to load {}", self.before));
+                }
             }
         }
     }
@@ -115,11 +156,19 @@ impl Change {
 
 /// The commit at which `HEAD` left a revision. A clean tree that is only behind it is compared with the revision itself.
 fn base_of(top: &Path, revision: &str) -> anyhow::Result<String> {
-    let is_shallow = output(command(top).args(["rev-parse", "--is-shallow-repository"]))?.starts_with(b"true");
+    let is_shallow =
+        output(command(top).args(["rev-parse", "--is-shallow-repository"]))?.starts_with(b"true");
     let hint = "; this clone is shallow: fetch its history (`git fetch --unshallow`, `fetch-depth: 0`, `GIT_DEPTH: 0`)";
-    let wrong = |what: &str| UsageError(format!("--since: `{revision}` {what}{}", if is_shallow { hint } else { "" }));
-    let commit = commit_of(top, revision).ok_or_else(|| wrong("is no revision of this repository"))?;
-    let base = git(top, &["merge-base", &commit, "HEAD"]).ok_or_else(|| wrong("has no commit in common with HEAD"))?;
+    let wrong = |what: &str| {
+        UsageError(format!(
+            "--since: `{revision}` {what}{}",
+            if is_shallow { hint } else { "" }
+        ))
+    };
+    let commit =
+        commit_of(top, revision).ok_or_else(|| wrong("is no revision of this repository"))?;
+    let base = git(top, &["merge-base", &commit, "HEAD"])
+        .ok_or_else(|| wrong("has no commit in common with HEAD"))?;
     let is_behind = Some(&base) == commit_of(top, "HEAD").as_ref()
         && git(top, &["diff", "--no-ext-diff", "--quiet", "HEAD", "--"]).is_some();
     Ok(if is_behind { commit } else { base })
@@ -136,10 +185,20 @@ struct TreeCopy {
 impl TreeCopy {
     fn of(sources: &Sources, folder: PathBuf) -> anyhow::Result<TreeCopy> {
         let root = &sources.project.root;
-        let mut files: BTreeSet<PathBuf> = sources.files.iter().map(|file| file.absolute.clone()).collect();
-        let members =
-            sources.project.packages.iter().filter_map(|package| package.manifest.parent()?.canonicalize().ok());
-        for member in members.filter(|member| !member.starts_with(root)).chain([root.clone()]) {
+        let mut files: BTreeSet<PathBuf> = sources
+            .files
+            .iter()
+            .map(|file| file.absolute.clone())
+            .collect();
+        let members = sources
+            .project
+            .packages
+            .iter()
+            .filter_map(|package| package.manifest.parent()?.canonicalize().ok());
+        for member in members
+            .filter(|member| !member.starts_with(root))
+            .chain([root.clone()])
+        {
             add_inputs(&member, &mut Vec::new(), &mut files);
         }
         let top = repository_root(root).unwrap_or(root);
@@ -147,27 +206,44 @@ impl TreeCopy {
             .ancestors()
             .find(|above| files.iter().all(|file| file.starts_with(above)))
             .context("the workspace is on several drives")?;
-        let copy = TreeCopy { from: from.to_owned(), folder, files };
+        let copy = TreeCopy {
+            from: from.to_owned(),
+            folder,
+            files,
+        };
         copy.files.iter().try_for_each(|file| copy.add(file))?;
         Ok(copy)
     }
 
     fn path(&self, original: &Path) -> PathBuf {
-        self.folder
-            .join("tree")
-            .join(original.strip_prefix(&self.from).expect("`from` is above the repository and the files"))
+        self.folder.join("tree").join(
+            original
+                .strip_prefix(&self.from)
+                .expect("`from` is above the repository and the files"),
+        )
     }
 
     /// Gives the copy of each link what the copy of its target has now.
     fn follow_links(&self) -> anyhow::Result<()> {
-        let targets = self.files.iter().filter_map(|file| Some((file, file.canonicalize().ok()?)));
+        let targets = self
+            .files
+            .iter()
+            .filter_map(|file| Some((file, file.canonicalize().ok()?)));
         let mut links = targets.filter(|(file, real)| *file != real && self.files.contains(real));
-        links.try_for_each(|(link, real)| self.put(link, std::fs::read(self.path(&real)).ok().as_deref()))
+        links.try_for_each(|(link, real)| {
+            self.put(link, std::fs::read(self.path(&real)).ok().as_deref())
+        })
     }
 
     /// A file that cannot be read is missing in both states.
     fn add(&self, file: &Path) -> anyhow::Result<()> {
-        self.put(file, file.is_file().then(|| std::fs::read(file).ok()).flatten().as_deref())
+        self.put(
+            file,
+            file.is_file()
+                .then(|| std::fs::read(file).ok())
+                .flatten()
+                .as_deref(),
+        )
     }
 
     fn put(&self, original: &Path, content: Option<&[u8]>) -> anyhow::Result<()> {
@@ -177,7 +253,10 @@ impl TreeCopy {
                 .and_then(|()| std::fs::write(&path, with_line_feeds(content))),
             // An empty folder that a pattern of `members` matches is an error to cargo.
             None if path.is_file() => std::fs::remove_file(&path).map(|()| {
-                let mut folders = path.ancestors().skip(1).take_while(|above| *above != self.folder);
+                let mut folders = path
+                    .ancestors()
+                    .skip(1)
+                    .take_while(|above| *above != self.folder);
                 folders.find(|above| std::fs::remove_dir(above).is_err());
             }),
             None => Ok(()),
@@ -194,22 +273,43 @@ impl TreeCopy {
         let attempt = |(base, strip): (&Path, &str)| {
             let apply = |options: &[&str]| {
                 let mut git = command(&self.path(base));
-                git.env("GIT_CEILING_DIRECTORIES", &self.folder).args(["-c", "core.autocrlf=false", "apply", strip]);
-                git.args(["--unidiff-zero", "--whitespace=nowarn"])
-                    .args(input_ends(sources).iter().map(|end| format!("--include=*{end}")));
+                git.env("GIT_CEILING_DIRECTORIES", &self.folder).args([
+                    "-c",
+                    "core.autocrlf=false",
+                    "apply",
+                    strip,
+                ]);
+                git.args(["--unidiff-zero", "--whitespace=nowarn"]).args(
+                    input_ends(sources)
+                        .iter()
+                        .map(|end| format!("--include=*{end}")),
+                );
                 output(git.args(options).arg(&file))
             };
             let listed = String::from_utf8_lossy(&apply(&["--numstat", "-z"])?).into_owned();
-            let names = listed.split('\0').filter_map(|line| line.splitn(3, '\t').nth(2)).map(Path::new);
-            let below = |name: &&Path| name.components().all(|part| matches!(part, std::path::Component::Normal(_)));
-            names.filter(below).try_for_each(|name| self.add(&base.join(name)))?;
+            let names = listed
+                .split('\0')
+                .filter_map(|line| line.splitn(3, '\t').nth(2))
+                .map(Path::new);
+            let below = |name: &&Path| {
+                name.components()
+                    .all(|part| matches!(part, std::path::Component::Normal(_)))
+            };
+            names
+                .filter(below)
+                .try_for_each(|name| self.add(&base.join(name)))?;
             apply(&["--reverse"])
         };
         match attempt((top, "-p1")) {
             Err(error)
-                if [(root, "-p1"), (top, "-p0"), (root, "-p0")].into_iter().all(|other| attempt(other).is_err()) =>
+                if [(root, "-p1"), (top, "-p0"), (root, "-p0")]
+                    .into_iter()
+                    .all(|other| attempt(other).is_err()) =>
             {
-                Err(UsageError(format!("--in-diff needs a unified diff that the tree already has: {error:#}")).into())
+                Err(UsageError(format!(
+                    "--in-diff needs a unified diff that the tree already has: {error:#}"
+                ))
+                .into())
             }
             _ => Ok(()),
         }
@@ -218,15 +318,24 @@ impl TreeCopy {
 
 /// Adds the sources and manifests below a folder. `above` are the folders on the way there, to which a link may lead back.
 fn add_inputs(folder: &Path, above: &mut Vec<PathBuf>, files: &mut BTreeSet<PathBuf>) {
-    let is_built =
-        folder.join("CACHEDIR.TAG").exists() || [".git", "node_modules"].iter().any(|name| folder.ends_with(name));
-    let Some(real) =
-        folder.canonicalize().ok().filter(|real| !is_built && !above.iter().any(|own| own.starts_with(real)))
+    let is_built = folder.join("CACHEDIR.TAG").exists()
+        || [".git", "node_modules"]
+            .iter()
+            .any(|name| folder.ends_with(name));
+    let Some(real) = folder
+        .canonicalize()
+        .ok()
+        .filter(|real| !is_built && !above.iter().any(|own| own.starts_with(real)))
     else {
         return;
     };
     above.push(real);
-    for path in std::fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path()) {
+    for path in std::fs::read_dir(folder)
+        .into_iter()
+        .flatten()
+        .flatten()
+        .map(|entry| entry.path())
+    {
         if path.is_dir() {
             add_inputs(&path, above, files);
         } else if is_input(&path.to_string_lossy()) {
@@ -253,6 +362,9 @@ fn is_input(name: &str) -> bool {
 
 /// A diff and a checkout may differ in their line ends.
 fn with_line_feeds(bytes: &[u8]) -> Vec<u8> {
-    let kept = bytes.iter().enumerate().filter(|(at, _)| !bytes[*at..].starts_with(b"\r\n"));
+    let kept = bytes
+        .iter()
+        .enumerate()
+        .filter(|(at, _)| !bytes[*at..].starts_with(b"\r\n"));
     kept.map(|(_, byte)| *byte).collect()
 }

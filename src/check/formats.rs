@@ -42,7 +42,10 @@ pub(super) const FORMATS: [(&str, Format); 11] = [
 impl Format {
     /// True if the document names what could not be read.
     pub(super) fn has_coverage(self) -> bool {
-        !matches!(self, Format::Short | Format::Steps | Format::RustcJson | Format::Github | Format::Gitlab)
+        !matches!(
+            self,
+            Format::Short | Format::Steps | Format::RustcJson | Format::Github | Format::Gitlab
+        )
     }
 }
 
@@ -61,15 +64,39 @@ pub(super) struct Checked<'a> {
 
 impl Checked<'_> {
     pub(super) fn render(&self, target: &Target<Format>, color: Color) -> String {
-        let Checked { workspace, report, fail_on, .. } = *self;
-        let heading = Heading { workspace: workspace.name(), version: env!("CARGO_PKG_VERSION") };
-        let style = HumanStyle { color: target.path.is_none() && wants_color(color), width: width() };
-        let hosted = || RepositoryFiles::of(workspace, repository_root(workspace.root()).unwrap_or(workspace.root()));
-        let remarks: String = self.remarks.iter().map(|remark| reports::visible(remark) + "\n").collect();
+        let Checked {
+            workspace,
+            report,
+            fail_on,
+            ..
+        } = *self;
+        let heading = Heading {
+            workspace: workspace.name(),
+            version: env!("CARGO_PKG_VERSION"),
+        };
+        let style = HumanStyle {
+            color: target.path.is_none() && wants_color(color),
+            width: width(),
+        };
+        let hosted = || {
+            RepositoryFiles::of(
+                workspace,
+                repository_root(workspace.root()).unwrap_or(workspace.root()),
+            )
+        };
+        let remarks: String = self
+            .remarks
+            .iter()
+            .map(|remark| reports::visible(remark) + "\n")
+            .collect();
         match target.format {
-            Format::Human => {
-                reports::overview(report, workspace, style, fail_on, &[&self.remarks[..], &self.advice].concat())
-            }
+            Format::Human => reports::overview(
+                report,
+                workspace,
+                style,
+                fail_on,
+                &[&self.remarks[..], &self.advice].concat(),
+            ),
             Format::Full => reports::overview(report, workspace, style, Level::Note, &self.remarks),
             Format::Short => reports::short(report, workspace) + &remarks,
             Format::Steps => reports::steps_table(report, workspace, style) + &remarks,
@@ -80,10 +107,19 @@ impl Checked<'_> {
             Format::Junit => reports::junit(&self.with_remarks(), heading, workspace, fail_on),
             Format::Markdown => reports::markdown(&self.with_remarks(), heading, workspace),
             Format::RustcJson => {
-                let findings =
-                    reports::rustc_json(report, workspace, HumanStyle { color: color == Color::Always, ..style });
+                let findings = reports::rustc_json(
+                    report,
+                    workspace,
+                    HumanStyle {
+                        color: color == Color::Always,
+                        ..style
+                    },
+                );
                 let is_success = self.outcome == Outcome::Clean;
-                format!("{}{findings}{{\"reason\":\"build-finished\",\"success\":{is_success}}}\n", self.cargo_lines)
+                format!(
+                    "{}{findings}{{\"reason\":\"build-finished\",\"success\":{is_success}}}\n",
+                    self.cargo_lines
+                )
             }
         }
     }

@@ -31,24 +31,36 @@ impl Known {
         args: &CheckArgs,
     ) -> anyhow::Result<Known> {
         let root = &sources.project.root;
-        let accepted = match &args.baseline {
-            Some(file) => Some(
-                baseline::read(file)?.ok_or_else(|| UsageError(format!("there is no baseline {}", file.display())))?,
-            ),
-            None if args.no_baseline => None,
-            None => baseline::read(&root.join(baseline::FILE))?,
-        };
+        let accepted =
+            match &args.baseline {
+                Some(file) => Some(baseline::read(file)?.ok_or_else(|| {
+                    UsageError(format!("there is no baseline {}", file.display()))
+                })?),
+                None if args.no_baseline => None,
+                None => baseline::read(&root.join(baseline::FILE))?,
+            };
         let change = match (&args.since, &args.in_diff) {
             (Some(revision), _) => Change::since(sources, revision)?,
             (None, Some(file)) => Change::of_diff(file)?,
-            (None, None) => return Ok(Known { accepted, earlier: None }),
+            (None, None) => {
+                return Ok(Known {
+                    accepted,
+                    earlier: None,
+                });
+            }
         };
         let earlier = change.with_undone(sources, &args.workspace.options(), |before| {
-            let before =
-                Workspace::analyse(before.with_models(settings.models.clone()).ignoring(&args.workspace.without));
+            let before = Workspace::analyse(
+                before
+                    .with_models(settings.models.clone())
+                    .ignoring(&args.workspace.without),
+            );
             Baseline::of(&before, &levels.run_by_place(&before).findings)
         })?;
-        Ok(Known { accepted, earlier: Some((earlier, change.before)) })
+        Ok(Known {
+            accepted,
+            earlier: Some((earlier, change.before)),
+        })
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -69,42 +81,85 @@ impl Known {
         let (mut old, mut remarks) = (BTreeSet::new(), Vec::new());
         if let Some((earlier, before)) = &self.earlier {
             let positions = earlier.positions_of(&today);
-            let is_old =
-                |at: &usize| positions[*at].is_some_and(|known| findings[*at].level <= earlier.entries[known].level);
+            let is_old = |at: &usize| {
+                positions[*at]
+                    .is_some_and(|known| findings[*at].level <= earlier.entries[known].level)
+            };
             old.extend((0..findings.len()).filter(is_old));
-            remarks.push(format!("compared with {before}: old findings at {} are left out", places(old.len())));
+            remarks.push(format!(
+                "compared with {before}: old findings at {} are left out",
+                places(old.len())
+            ));
             // A function that is missing may be in what was not read.
-            let is_unread = |entry| !workspace.coverage().unparsed.is_empty() && !today.has_functions_of(entry);
-            let stays = |at: &usize| today.has_ring(&earlier.entries[*at]) || is_unread(&earlier.entries[*at]);
+            let is_unread =
+                |entry| !workspace.coverage().unparsed.is_empty() && !today.has_functions_of(entry);
+            let stays = |at: &usize| {
+                today.has_ring(&earlier.entries[*at]) || is_unread(&earlier.entries[*at])
+            };
             let staying = (0..earlier.entries.len()).filter(stays);
-            remarks.extend(gone(earlier, &positions.into_iter().flatten().chain(staying).collect()));
+            remarks.extend(gone(
+                earlier,
+                &positions.into_iter().flatten().chain(staying).collect(),
+            ));
         }
         if let Some(accepted) = &self.accepted {
             let (positions, n_before) = (accepted.positions_of(&today), old.len());
             // To raise a lint's level does not take back what was accepted.
-            let is_set = |finding: &Finding| levels.config_of(workspace, finding).levels.contains_key(finding.lint.id);
-            let is_covered = |entry: &BaselineEntry, finding: &Finding| finding.level <= entry.level || is_set(finding);
+            let is_set = |finding: &Finding| {
+                levels
+                    .config_of(workspace, finding)
+                    .levels
+                    .contains_key(finding.lint.id)
+            };
+            let is_covered = |entry: &BaselineEntry, finding: &Finding| {
+                finding.level <= entry.level || is_set(finding)
+            };
             // A baseline tells equal statements of one function apart by their order alone: any of them may be the new one.
             let statement = |at: usize| {
-                let BaselineEntry { lint, functions, subjects, .. } = &today.entries[at];
-                (lint, functions, subjects, workspace.digest_text(findings[at].primary.span))
+                let BaselineEntry {
+                    lint,
+                    functions,
+                    subjects,
+                    ..
+                } = &today.entries[at];
+                (
+                    lint,
+                    functions,
+                    subjects,
+                    workspace.digest_text(findings[at].primary.span),
+                )
             };
-            let grown: BTreeSet<_> = (0..findings.len()).filter(|at| positions[*at].is_none()).map(statement).collect();
+            let grown: BTreeSet<_> = (0..findings.len())
+                .filter(|at| positions[*at].is_none())
+                .map(statement)
+                .collect();
             old.extend((0..findings.len()).filter(|at| {
-                positions[*at].is_some_and(|known| is_covered(&accepted.entries[known], &findings[*at]))
+                positions[*at]
+                    .is_some_and(|known| is_covered(&accepted.entries[known], &findings[*at]))
                     && !grown.contains(&statement(*at))
             }));
             let n_hidden = old.len() - n_before;
-            remarks.extend(
-                (n_hidden > 0).then(|| {
-                    format!("the baseline hides findings at {}; `--no-baseline` shows them", places(n_hidden))
-                }),
-            );
+            remarks.extend((n_hidden > 0).then(|| {
+                format!(
+                    "the baseline hides findings at {}; `--no-baseline` shows them",
+                    places(n_hidden)
+                )
+            }));
         }
-        *findings =
-            (0..).zip(findings.drain(..)).filter(|(at, _)| !old.contains(at)).map(|(_, finding)| finding).collect();
-        if let Some(known) = self.earlier.as_ref().map(|(earlier, _)| earlier).or(self.accepted.as_ref()) {
-            findings.iter_mut().for_each(|finding| known.point_to_new_places(finding));
+        *findings = (0..)
+            .zip(findings.drain(..))
+            .filter(|(at, _)| !old.contains(at))
+            .map(|(_, finding)| finding)
+            .collect();
+        if let Some(known) = self
+            .earlier
+            .as_ref()
+            .map(|(earlier, _)| earlier)
+            .or(self.accepted.as_ref())
+        {
+            findings
+                .iter_mut()
+                .for_each(|finding| known.point_to_new_places(finding));
         }
         remarks
     }
@@ -113,11 +168,32 @@ impl Known {
 /// Sentences on the findings that the change has removed, the loudest first.
 fn gone(earlier: &Baseline, left: &BTreeSet<usize>) -> Vec<String> {
     let sentence = |(_, entry): (usize, &BaselineEntry)| {
-        let functions: String = entry.functions.iter().map(|function| format!(" `{function}`")).collect();
-        (entry.level, format!("gone with this change: {}[{}]{functions}", entry.level, entry.lint))
+        let functions: String = entry
+            .functions
+            .iter()
+            .map(|function| format!(" `{function}`"))
+            .collect();
+        (
+            entry.level,
+            format!(
+                "gone with this change: {}[{}]{functions}",
+                entry.level, entry.lint
+            ),
+        )
     };
-    let all: BTreeSet<_> =
-        earlier.entries.iter().enumerate().filter(|(at, _)| !left.contains(at)).map(sentence).collect();
-    let more = (all.len() > N_GONE_MAX).then(|| format!("{} more are gone", all.len() - N_GONE_MAX));
-    all.into_iter().rev().take(N_GONE_MAX).map(|(_, sentence)| sentence).chain(more).collect()
+    let all: BTreeSet<_> = earlier
+        .entries
+        .iter()
+        .enumerate()
+        .filter(|(at, _)| !left.contains(at))
+        .map(sentence)
+        .collect();
+    let more =
+        (all.len() > N_GONE_MAX).then(|| format!("{} more are gone", all.len() - N_GONE_MAX));
+    all.into_iter()
+        .rev()
+        .take(N_GONE_MAX)
+        .map(|(_, sentence)| sentence)
+        .chain(more)
+        .collect()
 }

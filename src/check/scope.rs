@@ -21,19 +21,52 @@ pub(super) struct Scope<'a> {
 
 impl<'a> Scope<'a> {
     /// Reads the workspace of the first path, or of the current folder.
-    pub(super) fn read(args: &'a CheckArgs, paths: &[PathBuf]) -> anyhow::Result<(Sources, Settings, Scope<'a>)> {
-        let paths: Vec<PathBuf> = paths.iter().map(|path| resolved(path)).collect::<Result<_, _>>()?;
+    pub(super) fn read(
+        args: &'a CheckArgs,
+        paths: &[PathBuf],
+    ) -> anyhow::Result<(Sources, Settings, Scope<'a>)> {
+        let paths: Vec<PathBuf> = paths
+            .iter()
+            .map(|path| resolved(path))
+            .collect::<Result<_, _>>()?;
         let options = args.workspace.options();
-        let (sources, settings) =
-            if paths.is_empty() { crate::run::read(&options)? } else { read_paths(&paths, &options)? };
-        let names: Vec<&str> = sources.project.packages.iter().map(|package| package.name.as_str()).collect();
-        if let Some(name) = args.packages.iter().chain(&args.exclude).find(|name| !names.contains(&name.as_str())) {
-            return Err(UsageError(format!("no package is called `{name}`{}", suggestion(name, &names))).into());
+        let (sources, settings) = if paths.is_empty() {
+            crate::run::read(&options)?
+        } else {
+            read_paths(&paths, &options)?
+        };
+        let names: Vec<&str> = sources
+            .project
+            .packages
+            .iter()
+            .map(|package| package.name.as_str())
+            .collect();
+        if let Some(name) = args
+            .packages
+            .iter()
+            .chain(&args.exclude)
+            .find(|name| !names.contains(&name.as_str()))
+        {
+            return Err(UsageError(format!(
+                "no package is called `{name}`{}",
+                suggestion(name, &names)
+            ))
+            .into());
         }
-        let is_open =
-            paths.is_empty() && args.packages.is_empty() && args.exclude.is_empty() && options.manifest_path.is_none();
+        let is_open = paths.is_empty()
+            && args.packages.is_empty()
+            && args.exclude.is_empty()
+            && options.manifest_path.is_none();
         let member = member_at(&sources, &options.dir).filter(|_| is_open && !args.whole_workspace);
-        Ok((sources, settings, Scope { args, paths, member }))
+        Ok((
+            sources,
+            settings,
+            Scope {
+                args,
+                paths,
+                member,
+            },
+        ))
     }
 
     /// Removes the findings outside of it, and says so where the user has not asked for that.
@@ -43,34 +76,57 @@ impl<'a> Scope<'a> {
         report.findings.retain(has);
         report.suppressed.retain(|(finding, _)| has(finding));
         let (member, n_more) = (self.member.as_ref()?, n_before - report.findings.len());
-        Some(format!("only the member `{member}` is reported; `--workspace` has {n_more} more"))
+        Some(format!(
+            "only the member `{member}` is reported; `--workspace` has {n_more} more"
+        ))
     }
 
     fn has(&self, finding: &Finding, workspace: &Workspace, packages: &[(String, String)]) -> bool {
         // The innermost package whose folder holds the file.
         let owner = |file| {
-            let holding =
-                packages.iter().filter(|(_, folder)| Path::new(&workspace.file(file).path).starts_with(folder));
-            holding.max_by_key(|(_, folder)| folder.len()).map(|(name, _)| name)
+            let holding = packages
+                .iter()
+                .filter(|(_, folder)| Path::new(&workspace.file(file).path).starts_with(folder));
+            holding
+                .max_by_key(|(_, folder)| folder.len())
+                .map(|(name, _)| name)
         };
-        let CheckArgs { packages: wanted, exclude, whole_workspace, .. } = self.args;
-        let is_wanted =
-            |name: &String| (*whole_workspace || wanted.is_empty() || wanted.contains(name)) && !exclude.contains(name);
+        let CheckArgs {
+            packages: wanted,
+            exclude,
+            whole_workspace,
+            ..
+        } = self.args;
+        let is_wanted = |name: &String| {
+            (*whole_workspace || wanted.is_empty() || wanted.contains(name))
+                && !exclude.contains(name)
+        };
         let is_named = |file| match &self.member {
             Some(member) => owner(file) == Some(member),
             None => {
-                self.paths.is_empty() || self.paths.iter().any(|path| workspace.file(file).absolute.starts_with(path))
+                self.paths.is_empty()
+                    || self
+                        .paths
+                        .iter()
+                        .any(|path| workspace.file(file).absolute.starts_with(path))
             }
         };
         let primary = finding.primary.span.file;
         owner(primary).is_none_or(is_wanted)
-            && finding.steps.iter().map(|step| step.place.span.file).chain([primary]).any(is_named)
+            && finding
+                .steps
+                .iter()
+                .map(|step| step.place.span.file)
+                .chain([primary])
+                .any(is_named)
     }
 }
 
 /// A manifest stands for its folder.
 fn resolved(path: &Path) -> Result<PathBuf, UsageError> {
-    let mut real = path.canonicalize().map_err(|error| UsageError(format!("{}: {error}", path.display())))?;
+    let mut real = path
+        .canonicalize()
+        .map_err(|error| UsageError(format!("{}: {error}", path.display())))?;
     if real.ends_with("Cargo.toml") {
         real.pop();
     }
@@ -79,22 +135,45 @@ fn resolved(path: &Path) -> Result<PathBuf, UsageError> {
 
 /// The workspace that has all the paths; or, where no target has any of them, the files alone.
 fn read_paths(paths: &[PathBuf], options: &LoadOptions) -> anyhow::Result<(Sources, Settings)> {
-    let are_files =
-        paths.iter().all(|path| path.is_file() && path.extension().is_some_and(|extension| extension == "rs"));
-    let folder = paths[0].ancestors().find(|above| above.is_dir()).unwrap_or(&paths[0]);
-    let (sources, settings) = match crate::run::read(&LoadOptions { dir: folder.to_owned(), ..options.clone() }) {
-        Err(error) if are_files && matches!(error.downcast_ref(), Some(LoadError::NoManifest(_))) => {
-            return Ok((Sources::of_files(folder, paths, options), config::load(folder)?));
+    let are_files = paths
+        .iter()
+        .all(|path| path.is_file() && path.extension().is_some_and(|extension| extension == "rs"));
+    let folder = paths[0]
+        .ancestors()
+        .find(|above| above.is_dir())
+        .unwrap_or(&paths[0]);
+    let (sources, settings) = match crate::run::read(&LoadOptions {
+        dir: folder.to_owned(),
+        ..options.clone()
+    }) {
+        Err(error)
+            if are_files && matches!(error.downcast_ref(), Some(LoadError::NoManifest(_))) =>
+        {
+            return Ok((
+                Sources::of_files(folder, paths, options),
+                config::load(folder)?,
+            ));
         }
         read => read?,
     };
-    let unread: Vec<&PathBuf> =
-        paths.iter().filter(|path| !sources.files.iter().any(|file| file.absolute.starts_with(path))).collect();
+    let unread: Vec<&PathBuf> = paths
+        .iter()
+        .filter(|path| {
+            !sources
+                .files
+                .iter()
+                .any(|file| file.absolute.starts_with(path))
+        })
+        .collect();
     match unread.first() {
         None => Ok((sources, settings)),
-        Some(_) if are_files && unread.len() == paths.len() => {
-            Ok((Sources::of_files(&sources.project.root, paths, options), Settings { packages: [].into(), ..settings }))
-        }
+        Some(_) if are_files && unread.len() == paths.len() => Ok((
+            Sources::of_files(&sources.project.root, paths, options),
+            Settings {
+                packages: [].into(),
+                ..settings
+            },
+        )),
         Some(path) => {
             let (path, name) = (path.display(), &sources.project.name);
             Err(UsageError(format!(
@@ -107,8 +186,22 @@ fn read_paths(paths: &[PathBuf], options: &LoadOptions) -> anyhow::Result<(Sourc
 
 /// The member of the nearest manifest, unless that is the workspace's own.
 fn member_at(sources: &Sources, folder: &Path) -> Option<String> {
-    let nearest = folder.ancestors().find(|above| above.join("Cargo.toml").is_file())?.canonicalize().ok()?;
-    let is_there = |manifest: &Path| manifest.canonicalize().is_ok_and(|manifest| manifest.parent() == Some(&nearest));
-    let mut members = sources.project.packages.iter().filter(|_| nearest != sources.project.root);
-    members.find(|package| is_there(&package.manifest)).map(|package| package.name.clone())
+    let nearest = folder
+        .ancestors()
+        .find(|above| above.join("Cargo.toml").is_file())?
+        .canonicalize()
+        .ok()?;
+    let is_there = |manifest: &Path| {
+        manifest
+            .canonicalize()
+            .is_ok_and(|manifest| manifest.parent() == Some(&nearest))
+    };
+    let mut members = sources
+        .project
+        .packages
+        .iter()
+        .filter(|_| nearest != sources.project.root);
+    members
+        .find(|package| is_there(&package.manifest))
+        .map(|package| package.name.clone())
 }

@@ -3,7 +3,9 @@
 #[cfg(any(feature = "model-loom", feature = "model-shuttle"))]
 pub use crate::model::async_lock::{AsyncMutex, AsyncMutexGuard, OwnedSemaphorePermit, Semaphore};
 #[cfg(any(feature = "model-loom", feature = "model-shuttle"))]
-pub use crate::model::lock::{Condvar, Mutex, MutexGuard, RwLock, RwLockReadGuard, RwLockWriteGuard};
+pub use crate::model::lock::{
+    Condvar, Mutex, MutexGuard, RwLock, RwLockReadGuard, RwLockWriteGuard,
+};
 
 #[cfg(not(any(feature = "model-loom", feature = "model-shuttle")))]
 pub use parking_lot::{Condvar, Mutex, MutexGuard, RwLock, RwLockReadGuard, RwLockWriteGuard};

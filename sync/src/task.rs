@@ -59,8 +59,13 @@ pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'stat
 /// threads they take over the tasks that wait for this one.
 #[cfg(not(any(feature = "model-loom", feature = "model-shuttle")))]
 pub fn give_way<T>(work: impl FnOnce() -> T) -> T {
-    let has_others = Handle::try_current().is_ok_and(|handle| handle.runtime_flavor() == RuntimeFlavor::MultiThread);
-    if has_others { tokio::task::block_in_place(work) } else { work() }
+    let has_others = Handle::try_current()
+        .is_ok_and(|handle| handle.runtime_flavor() == RuntimeFlavor::MultiThread);
+    if has_others {
+        tokio::task::block_in_place(work)
+    } else {
+        work()
+    }
 }
 
 /// Runs a closure here. No step: the tasks that wait for this one are others to the scheduler anyway.
@@ -84,7 +89,9 @@ struct Tracked {
 
 impl Default for Tracker {
     fn default() -> Self {
-        Self { state: watch::Sender::new(Tracked::default()) }
+        Self {
+            state: watch::Sender::new(Tracked::default()),
+        }
     }
 }
 

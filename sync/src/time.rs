@@ -5,12 +5,14 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 #[cfg(feature = "model-shuttle")]
 pub use crate::model::time::{
-    Elapsed, Instant, Interval, MissedTickBehavior, Sleep, interval, interval_at, sleep, sleep_until, timeout,
+    Elapsed, Instant, Interval, MissedTickBehavior, Sleep, interval, interval_at, sleep,
+    sleep_until, timeout,
 };
 pub use std::time::Duration;
 #[cfg(not(feature = "model-shuttle"))]
 pub use tokio::time::{
-    Instant, Interval, MissedTickBehavior, Sleep, error::Elapsed, interval, interval_at, sleep, sleep_until, timeout,
+    Instant, Interval, MissedTickBehavior, Sleep, error::Elapsed, interval, interval_at, sleep,
+    sleep_until, timeout,
 };
 
 /// Wall-clock time that follows the timers: nanoseconds since 1970, and virtual where the clock is paused.
@@ -24,7 +26,9 @@ impl WallClock {
     /// The machine's clock.
     #[cfg(not(any(feature = "model-loom", feature = "model-shuttle")))]
     pub fn system() -> Self {
-        let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+        let since = SystemTime::now()
+            .duration_since(UNIX_EPOCH)
+            .unwrap_or_default();
         Self::starting_at(u64::try_from(since.as_nanos()).unwrap_or(u64::MAX))
     }
 
@@ -36,7 +40,10 @@ impl WallClock {
 
     /// A clock that shows this at the moment it is made.
     pub fn starting_at(started_unix_ns: u64) -> Self {
-        Self { started: Instant::now(), started_unix_ns }
+        Self {
+            started: Instant::now(),
+            started_unix_ns,
+        }
     }
 
     /// Nanoseconds since 1970.

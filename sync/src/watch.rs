@@ -59,7 +59,10 @@ impl<T> Deref for Ref<'_, T> {
 #[cfg_attr(any(feature = "model-loom", feature = "model-shuttle"), track_caller)]
 pub fn channel<T>(value: T) -> (Sender<T>, Receiver<T>) {
     let sender = Sender::new(value);
-    let receiver = Receiver { shared: sender.0.0.clone(), seen: 0 };
+    let receiver = Receiver {
+        shared: sender.0.0.clone(),
+        seen: 0,
+    };
     (sender, receiver)
 }
 
@@ -67,8 +70,15 @@ impl<T> Sender<T> {
     /// A channel without receivers yet.
     #[cfg_attr(any(feature = "model-loom", feature = "model-shuttle"), track_caller)]
     pub fn new(value: T) -> Self {
-        let state = State { value, version: 0, is_closed: false };
-        Self(Arc::new(Open(Arc::new(Shared { state: place::lock(state), changed: Notify::new() }))))
+        let state = State {
+            value,
+            version: 0,
+            is_closed: false,
+        };
+        Self(Arc::new(Open(Arc::new(Shared {
+            state: place::lock(state),
+            changed: Notify::new(),
+        }))))
     }
 
     /// Changes the value where the closure says that it did, and says so too.
@@ -177,11 +187,18 @@ impl<T> Receiver<T> {
     /// # Errors
     /// Where every sender is gone and the last value is not as wanted.
     #[cfg_attr(any(feature = "model-loom", feature = "model-shuttle"), track_caller)]
-    pub fn wait_for(&mut self, is_wanted: impl FnMut(&T) -> bool) -> impl Future<Output = Result<Ref<'_, T>, Closed>> {
+    pub fn wait_for(
+        &mut self,
+        is_wanted: impl FnMut(&T) -> bool,
+    ) -> impl Future<Output = Result<Ref<'_, T>, Closed>> {
         self.wait_for_at(place::here(), is_wanted)
     }
 
-    async fn wait_for_at(&mut self, place: Place, mut is_wanted: impl FnMut(&T) -> bool) -> Result<Ref<'_, T>, Closed> {
+    async fn wait_for_at(
+        &mut self,
+        place: Place,
+        mut is_wanted: impl FnMut(&T) -> bool,
+    ) -> Result<Ref<'_, T>, Closed> {
         loop {
             let changed = self.shared.changed.notified();
             {
@@ -201,7 +218,10 @@ impl<T> Receiver<T> {
 
 impl<T> Clone for Receiver<T> {
     fn clone(&self) -> Self {
-        Self { shared: self.shared.clone(), seen: self.seen }
+        Self {
+            shared: self.shared.clone(),
+            seen: self.seen,
+        }
     }
 }
 

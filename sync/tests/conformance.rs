@@ -33,10 +33,15 @@ impl Stage for Threads {
     }
 
     fn map_of_two(share_a_shard: bool) -> MapOfTwo {
-        let map = ConcurrentMap::with_hasher_and_shard_amount(std::hash::BuildHasherDefault::default(), 2);
+        let map = ConcurrentMap::with_hasher_and_shard_amount(
+            std::hash::BuildHasherDefault::default(),
+            2,
+        );
         map.insert(0, 0);
         let held = map.get_mut(&0);
-        let other = (1..).find(|key| map.try_get(key).is_locked() == share_a_shard).unwrap();
+        let other = (1..)
+            .find(|key| map.try_get(key).is_locked() == share_a_shard)
+            .unwrap();
         drop(held);
         map.insert(other, 0);
         let keys: Vec<u32> = map.iter().map(|entry| *entry.key()).collect();
@@ -54,14 +59,17 @@ fn verdict(program: fn(), expected: Verdict) -> Verdict {
     match watched.recv_timeout(PATIENCE[usize::from(expected == Verdict::Ends)]) {
         Ok(()) => Verdict::Ends,
         Err(RecvTimeoutError::Timeout) => Verdict::Hangs,
-        Err(RecvTimeoutError::Disconnected) => std::panic::resume_unwind(running.join().unwrap_err()),
+        Err(RecvTimeoutError::Disconnected) => {
+            std::panic::resume_unwind(running.join().unwrap_err())
+        }
     }
 }
 
 #[test]
 fn the_real_locks_and_the_real_map_hang_where_the_rules_say_so() {
-    let threads = programs::<Threads>()
-        .map(|(name, expected, program)| std::thread::spawn(move || (name, expected, verdict(program, expected))));
+    let threads = programs::<Threads>().map(|(name, expected, program)| {
+        std::thread::spawn(move || (name, expected, verdict(program, expected)))
+    });
     for thread in threads {
         let (name, expected, seen) = thread.join().unwrap();
         assert_eq!(seen, expected, "{name}");

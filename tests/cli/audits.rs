@@ -23,10 +23,17 @@ control = [{ edit = 'append', insert_before = 'log.push(1)', with = 'let again =
 #[test]
 fn a_claim_is_decided_in_every_build() {
     let scratch = Scratch::new("builds");
-    scratch.package(SOURCE).write("audit.toml", format!("[target]\npath = '.'\n{CLAIM}"));
+    scratch
+        .package(SOURCE)
+        .write("audit.toml", format!("[target]\npath = '.'\n{CLAIM}"));
     scratch.run(&["audit", "."]).ends(4, "cfg(metrics)");
-    scratch.run(&["audit", ".", "--cfg", "metrics"]).ends(0, "audit . --cfg metrics");
-    scratch.write("audit.toml", format!("[target]\npath = '.'\n[[target.build]]\ncfg = ['metrics']\n{CLAIM}"));
+    scratch
+        .run(&["audit", ".", "--cfg", "metrics"])
+        .ends(0, "audit . --cfg metrics");
+    scratch.write(
+        "audit.toml",
+        format!("[target]\npath = '.'\n[[target.build]]\ncfg = ['metrics']\n{CLAIM}"),
+    );
     scratch.run(&["audit", "."]).ends(0, "VERIFIED");
     scratch.package(&SOURCE.replace("log.reserve", "node.log.lock().unwrap().reserve"));
     scratch.run(&["audit", "."]).ends(3, "in build 2");
@@ -36,14 +43,29 @@ fn a_claim_is_decided_in_every_build() {
 fn a_report_says_when_the_tree_is_not_the_commit_of_the_manifest() {
     let scratch = Scratch::new("provenance");
     let commit = scratch.package(SOURCE).commit();
-    scratch
-        .write("audit.toml", format!("[target]\nrepository = 'https://example.com/a'\ncommit = '{commit}'\n{CLAIM}"));
+    scratch.write(
+        "audit.toml",
+        format!("[target]\nrepository = 'https://example.com/a'\ncommit = '{commit}'\n{CLAIM}"),
+    );
     let audit = || scratch.run(&["audit", ".", "--target", ".", "--cfg", "metrics"]);
-    let digest = |report: &str| report.lines().find(|line| line.contains("Source read")).unwrap().to_owned();
+    let digest = |report: &str| {
+        report
+            .lines()
+            .find(|line| line.contains("Source read"))
+            .unwrap()
+            .to_owned()
+    };
     let clean = audit();
-    assert!(!clean.ends(0, &commit).err.contains("note:"), "{}", clean.err);
+    assert!(
+        !clean.ends(0, &commit).err.contains("note:"),
+        "{}",
+        clean.err
+    );
     scratch.package(&format!("{SOURCE} fn more() {{}}"));
-    assert_ne!(digest(&audit().ends(0, "uncommitted changes in `src/lib.rs`").out), digest(&clean.out));
+    assert_ne!(
+        digest(&audit().ends(0, "uncommitted changes in `src/lib.rs`").out),
+        digest(&clean.out)
+    );
     let later = scratch.commit();
     audit().ends(0, &format!("the target is at `{later}`"));
 }

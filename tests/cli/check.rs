@@ -3,7 +3,10 @@
 use crate::harness::{Run, Scratch, check_fixture, findings, interlock_in, root};
 
 fn of_lint<'a>(findings: &'a [serde_json::Value], lint: &str) -> Vec<&'a serde_json::Value> {
-    findings.iter().filter(|finding| finding["lint"] == lint).collect()
+    findings
+        .iter()
+        .filter(|finding| finding["lint"] == lint)
+        .collect()
 }
 
 // ---- the main job ----
@@ -14,17 +17,26 @@ fn the_buggy_fixture_shows_its_three_bugs_with_both_places_and_the_call_chain() 
     assert_eq!(run.code, 1, "{}", run.err);
     let findings = findings(&run);
     assert_eq!(findings.len(), 3, "{}", run.out);
-    assert!(findings.iter().all(|finding| finding["level"] == "deny" && finding["certainty"] == "derived"));
+    assert!(
+        findings
+            .iter()
+            .all(|finding| finding["level"] == "deny" && finding["certainty"] == "derived")
+    );
     let sweep = of_lint(&findings, "dashmap-mutation-in-iteration")[0];
     assert_eq!(sweep["primary"]["file"], "src/heartbeats.rs");
     assert_eq!(sweep["steps"][0]["message"], "iterated here");
     let reentrant = of_lint(&findings, "reentrant-lock");
     assert_eq!(reentrant.len(), 2);
-    let steps: Vec<usize> = reentrant.iter().map(|finding| finding["steps"].as_array().unwrap().len()).collect();
+    let steps: Vec<usize> = reentrant
+        .iter()
+        .map(|finding| finding["steps"].as_array().unwrap().len())
+        .collect();
     // The loop locks twice in one function; the monitor comes back through three calls. The last step is the primary place.
     assert_eq!(steps, [2, 5], "{}", run.out);
-    let chain: Vec<&str> =
-        reentrant[1]["steps"].as_array().unwrap()[1..4].iter().map(|step| step["message"].as_str().unwrap()).collect();
+    let chain: Vec<&str> = reentrant[1]["steps"].as_array().unwrap()[1..4]
+        .iter()
+        .map(|step| step["message"].as_str().unwrap())
+        .collect();
     assert_eq!(
         chain,
         [
@@ -69,19 +81,42 @@ fn every_claim_about_the_fixture_is_verified_and_every_control_bites() {
 fn the_committed_report_is_what_the_audit_prints() {
     let run = interlock_in(root(), &["audit", "audits/p0-3-fixture"]);
     // A file cannot name the commit that it is part of.
-    let varies = |line: &&str| ["**Date", "**Commit", "With cargo-interlock"].iter().any(|start| line.contains(start));
-    let run = Run { out: run.out.split_inclusive('\n').filter(|line| !varies(line)).collect(), ..run };
+    let varies = |line: &&str| {
+        ["**Date", "**Commit", "With cargo-interlock"]
+            .iter()
+            .any(|start| line.contains(start))
+    };
+    let run = Run {
+        out: run
+            .out
+            .split_inclusive('\n')
+            .filter(|line| !varies(line))
+            .collect(),
+        ..run
+    };
     let file = root().join("audits/p0-3-fixture/report.md");
     if std::env::var_os("INTERLOCK_BLESS").is_some() {
         std::fs::write(&file, &run.out).unwrap();
     }
     let hint = "run INTERLOCK_BLESS=1 cargo test --test cli, and read the difference";
-    assert!(std::fs::read_to_string(&file).unwrap() == run.out, "{} is out of date: {hint}", file.display());
+    assert!(
+        std::fs::read_to_string(&file).unwrap() == run.out,
+        "{} is out of date: {hint}",
+        file.display()
+    );
 }
 
 #[test]
 fn the_same_claims_are_refuted_by_the_buggy_fixture() {
-    let run = interlock_in(root(), &["audit", "audits/p0-3-fixture", "--target", "fixtures/p0-3-buggy"]);
+    let run = interlock_in(
+        root(),
+        &[
+            "audit",
+            "audits/p0-3-fixture",
+            "--target",
+            "fixtures/p0-3-buggy",
+        ],
+    );
     assert_eq!(run.code, 3, "{}{}", run.out, run.err);
     assert_eq!(run.err.matches("REFUTED").count(), 3, "{}", run.err);
 }
@@ -100,10 +135,20 @@ fn the_graph_is_printed_as_dot_and_as_json() {
     assert_eq!(dot.code, 0, "{}", dot.err);
     assert!(dot.out.starts_with("digraph"), "{}", dot.out);
     assert!(dot.out.contains("raft_node"), "{}", dot.out);
-    let json = interlock_in(root(), &[&["graph", "--format", "json"], &manifest[..]].concat());
+    let json = interlock_in(
+        root(),
+        &[&["graph", "--format", "json"], &manifest[..]].concat(),
+    );
     let graph: serde_json::Value = serde_json::from_str(&json.out).unwrap();
-    assert!(graph["nodes"].as_array().is_some_and(|nodes| !nodes.is_empty()));
-    let unknown = interlock_in(root(), &[&["graph", "--focus", "Cluster::raft_nod"], &manifest[..]].concat());
+    assert!(
+        graph["nodes"]
+            .as_array()
+            .is_some_and(|nodes| !nodes.is_empty())
+    );
+    let unknown = interlock_in(
+        root(),
+        &[&["graph", "--focus", "Cluster::raft_nod"], &manifest[..]].concat(),
+    );
     assert_eq!(unknown.code, 2);
     assert!(unknown.err.contains("did you mean"), "{}", unknown.err);
 }
@@ -112,12 +157,19 @@ fn the_graph_is_printed_as_dot_and_as_json() {
 fn documents_are_written_to_files_as_a_whole() {
     let scratch = Scratch::new("formats");
     let target = format!("markdown={}", scratch.0.join("deep/report.md").display());
-    let run = check_fixture("p0-3-buggy", &["--message-format", &target, "--message-format", "json"]);
+    let run = check_fixture(
+        "p0-3-buggy",
+        &["--message-format", &target, "--message-format", "json"],
+    );
     assert_eq!(run.code, 1, "{}", run.err);
     assert_eq!(findings(&run).len(), 3);
     let folder: Vec<_> = std::fs::read_dir(scratch.0.join("deep")).unwrap().collect();
     assert_eq!(folder.len(), 1, "nothing but the report is left");
-    assert!(std::fs::read_to_string(scratch.0.join("deep/report.md")).unwrap().contains("reentrant-lock"));
+    assert!(
+        std::fs::read_to_string(scratch.0.join("deep/report.md"))
+            .unwrap()
+            .contains("reentrant-lock")
+    );
 }
 
 #[test]
@@ -126,7 +178,11 @@ fn the_report_can_be_narrowed_to_a_package() {
     assert_eq!(run.code, 0, "{}", run.err);
     let run = check_fixture("p0-3-buggy", &["-p", "p0-3-bugy"]);
     assert_eq!(run.code, 2);
-    assert!(run.err.contains("did you mean `p0-3-buggy`?"), "{}", run.err);
+    assert!(
+        run.err.contains("did you mean `p0-3-buggy`?"),
+        "{}",
+        run.err
+    );
 }
 
 #[test]
@@ -140,12 +196,27 @@ fn the_threshold_decides_the_exit_code() {
         "[package]\nname = \"sample\"\nedition = \"2021\"\n[dependencies]\ntokio = \"1\"\n[workspace]\n",
     );
     assert_eq!(interlock_in(&scratch.0, &["check"]).code, 0);
-    assert_eq!(interlock_in(&scratch.0, &["check", "--fail-on", "note"]).code, 1);
-    scratch.write("interlock.toml", "[lints]\ndropped-task-handle = \"deny\"\n");
+    assert_eq!(
+        interlock_in(&scratch.0, &["check", "--fail-on", "note"]).code,
+        1
+    );
+    scratch.write(
+        "interlock.toml",
+        "[lints]\ndropped-task-handle = \"deny\"\n",
+    );
     // A lint's level is the loudest that its findings get: this one stays a warning by its grade.
-    assert_eq!(interlock_in(&scratch.0, &["check", "--fail-on", "warn"]).code, 1);
-    scratch.write("interlock.toml", "[lints]\ndropped-task-handle = \"allow\"\n");
-    assert_eq!(interlock_in(&scratch.0, &["check", "--fail-on", "note"]).code, 0);
+    assert_eq!(
+        interlock_in(&scratch.0, &["check", "--fail-on", "warn"]).code,
+        1
+    );
+    scratch.write(
+        "interlock.toml",
+        "[lints]\ndropped-task-handle = \"allow\"\n",
+    );
+    assert_eq!(
+        interlock_in(&scratch.0, &["check", "--fail-on", "note"]).code,
+        0
+    );
 }
 
 #[test]
@@ -160,7 +231,11 @@ fn explain_and_lints_know_every_lint() {
     }
     let run = interlock_in(root(), &["explain", "reentrant-locks"]);
     assert_eq!(run.code, 2);
-    assert!(run.err.contains("did you mean `reentrant-lock`?"), "{}", run.err);
+    assert!(
+        run.err.contains("did you mean `reentrant-lock`?"),
+        "{}",
+        run.err
+    );
 }
 
 // ---- bad input ----
@@ -170,14 +245,23 @@ fn refuses(scratch: &Scratch, arguments: &[&str], code: i32, says: &str) {
     let run = interlock_in(&scratch.0, &[&["check"], arguments].concat());
     assert_eq!(run.code, code, "{}{}", run.out, run.err);
     assert!(run.err.contains(says), "{says:?} is not in: {}", run.err);
-    assert!(run.out.is_empty(), "nothing half done on stdout: {}", run.out);
+    assert!(
+        run.out.is_empty(),
+        "nothing half done on stdout: {}",
+        run.out
+    );
 }
 
 #[test]
 fn no_manifest_is_an_error_that_names_the_folder() {
     let scratch = Scratch::new("no-manifest");
     refuses(&scratch, &[], 101, "no Cargo.toml in");
-    refuses(&scratch, &["--manifest-path", "absent/Cargo.toml"], 101, "absent/Cargo.toml");
+    refuses(
+        &scratch,
+        &["--manifest-path", "absent/Cargo.toml"],
+        101,
+        "absent/Cargo.toml",
+    );
 }
 
 #[test]
@@ -206,10 +290,18 @@ fn a_workspace_without_code_is_nothing_analysed() {
 /// Every gap is counted and named, and the rest is analysed.
 fn counts_gap(scratch: &Scratch, file: &str, says: &str) {
     let run = interlock_in(&scratch.0, &["check", "--message-format", "json"]);
-    assert_eq!(run.code, 1, "the bug beside the gap is found: {}{}", run.out, run.err);
-    let coverage: serde_json::Value = serde_json::from_str(run.out.lines().last().unwrap()).unwrap();
+    assert_eq!(
+        run.code, 1,
+        "the bug beside the gap is found: {}{}",
+        run.out, run.err
+    );
+    let coverage: serde_json::Value =
+        serde_json::from_str(run.out.lines().last().unwrap()).unwrap();
     let unparsed = coverage["unparsed"].as_array().unwrap();
-    let gap = unparsed.iter().find(|gap| gap["file"] == file).unwrap_or_else(|| panic!("{file} in {unparsed:?}"));
+    let gap = unparsed
+        .iter()
+        .find(|gap| gap["file"] == file)
+        .unwrap_or_else(|| panic!("{file} in {unparsed:?}"));
     assert!(gap["reason"].as_str().unwrap().contains(says), "{gap}");
 }
 
@@ -218,14 +310,18 @@ const BUG: &str = "async fn f() {}\npub fn g() { f(); }\n";
 #[test]
 fn a_file_that_is_not_utf8_is_a_gap() {
     let scratch = Scratch::new("not-utf8");
-    scratch.package(&format!("mod bad;\n{BUG}")).write("src/bad.rs", [0xff, 0xfe, b'f']);
+    scratch
+        .package(&format!("mod bad;\n{BUG}"))
+        .write("src/bad.rs", [0xff, 0xfe, b'f']);
     counts_gap(&scratch, "src/bad.rs", "UTF-8");
 }
 
 #[test]
 fn an_item_that_does_not_parse_is_a_gap() {
     let scratch = Scratch::new("no-parse");
-    scratch.package(&format!("mod bad;\n{BUG}")).write("src/bad.rs", "fn a() {}\nfn b( {}\n");
+    scratch
+        .package(&format!("mod bad;\n{BUG}"))
+        .write("src/bad.rs", "fn a() {}\nfn b( {}\n");
     counts_gap(&scratch, "src/bad.rs", "");
 }
 
@@ -257,7 +353,12 @@ fn a_folder_in_place_of_a_file_is_a_gap() {
 fn an_unknown_key_or_lint_in_the_configuration_is_an_error() {
     let scratch = Scratch::new("config");
     scratch.package(BUG).write("interlock.toml", "[lint]\n");
-    refuses(&scratch, &[], 2, "unknown key `lint`; did you mean `lints`?");
+    refuses(
+        &scratch,
+        &[],
+        2,
+        "unknown key `lint`; did you mean `lints`?",
+    );
     scratch.write("interlock.toml", "[lints]\nunawaited-futures = \"warn\"\n");
     refuses(&scratch, &[], 2, "did you mean `unawaited-future`?");
     scratch.write("interlock.toml", "[lints\n");
@@ -268,7 +369,12 @@ fn an_unknown_key_or_lint_in_the_configuration_is_an_error() {
 fn unknown_arguments_are_usage_errors() {
     let scratch = Scratch::new("arguments");
     scratch.package(BUG);
-    refuses(&scratch, &["--message-format", "jsn"], 2, "did you mean `json`?");
+    refuses(
+        &scratch,
+        &["--message-format", "jsn"],
+        2,
+        "did you mean `json`?",
+    );
     refuses(&scratch, &["--fail-on", "loud"], 2, "is no level");
     assert_eq!(interlock_in(&scratch.0, &["chek"]).code, 2);
 }
@@ -286,13 +392,25 @@ fn an_audit_names_what_is_wrong_with_its_manifest() {
     assert!(missing.err.contains("nowhere.toml"), "{}", missing.err);
     let unknown_key = audit("[target]\npath = \".\"\n[[claims]]\nid = \"a\"\n");
     assert_eq!(unknown_key.code, 2, "{}", unknown_key.err);
-    assert!(unknown_key.err.contains("did you mean `claim`?"), "{}", unknown_key.err);
+    assert!(
+        unknown_key.err.contains("did you mean `claim`?"),
+        "{}",
+        unknown_key.err
+    );
     let claim = "[target]\npath = \".\"\n[[claim]]\nid = \"a\"\ntitle = \"t\"\n[[claim.check]]\n";
-    let unknown_lint = audit(&format!("{claim}kind = \"lint-absent\"\nlint = \"nope\"\nwithin = \"g\"\n"));
+    let unknown_lint = audit(&format!(
+        "{claim}kind = \"lint-absent\"\nlint = \"nope\"\nwithin = \"g\"\n"
+    ));
     assert_eq!(unknown_lint.code, 2, "{}", unknown_lint.err);
-    let unknown_symbol = audit(&format!("{claim}kind = \"call-present\"\ncall = \"f\"\nwithin = \"gg\"\n"));
+    let unknown_symbol = audit(&format!(
+        "{claim}kind = \"call-present\"\ncall = \"f\"\nwithin = \"gg\"\n"
+    ));
     assert_eq!(unknown_symbol.code, 4, "{}", unknown_symbol.err);
-    assert!(unknown_symbol.err.contains("INCONCLUSIVE"), "{}", unknown_symbol.err);
+    assert!(
+        unknown_symbol.err.contains("INCONCLUSIVE"),
+        "{}",
+        unknown_symbol.err
+    );
     assert!(unknown_symbol.err.contains("gg"), "{}", unknown_symbol.err);
 }
 
@@ -305,17 +423,40 @@ pub fn known(m: &Mutex<u8>) { let _guard = m.lock(); }
 pub fn unknown() { let made = other::make(); made.lock(); made.read(); nowhere(); }
 ",
     );
-    let run = interlock_in(&scratch.0, &["check", "--stats", "--message-format", "json"]);
+    let run = interlock_in(
+        &scratch.0,
+        &["check", "--stats", "--message-format", "json"],
+    );
     assert_eq!(run.code, 0, "{}{}", run.out, run.err);
-    let coverage: serde_json::Value = serde_json::from_str(run.out.lines().last().unwrap()).unwrap();
-    assert_eq!(coverage["receivers"], serde_json::json!({ "lock": 1, "other": 0, "unknown": 2 }));
-    for (causes, whole) in [("unknown_receivers", "receivers"), ("unknown_causes", "calls")] {
-        let counts = coverage[causes].as_array().unwrap().iter().map(|cause| cause["count"].as_u64().unwrap());
-        assert_eq!(counts.sum::<u64>(), coverage[whole]["unknown"].as_u64().unwrap());
+    let coverage: serde_json::Value =
+        serde_json::from_str(run.out.lines().last().unwrap()).unwrap();
+    assert_eq!(
+        coverage["receivers"],
+        serde_json::json!({ "lock": 1, "other": 0, "unknown": 2 })
+    );
+    for (causes, whole) in [
+        ("unknown_receivers", "receivers"),
+        ("unknown_causes", "calls"),
+    ] {
+        let counts = coverage[causes]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|cause| cause["count"].as_u64().unwrap());
+        assert_eq!(
+            counts.sum::<u64>(),
+            coverage[whole]["unknown"].as_u64().unwrap()
+        );
     }
-    assert!(run.err.contains("lock-like receivers: 1 locks, 0 others, 2 unknown (33.3 % known)"), "{}", run.err);
     assert!(
-        run.err.contains("       2 result of an outside function (src/lib.rs:3:51, src/lib.rs:3:64)"),
+        run.err
+            .contains("lock-like receivers: 1 locks, 0 others, 2 unknown (33.3 % known)"),
+        "{}",
+        run.err
+    );
+    assert!(
+        run.err
+            .contains("       2 result of an outside function (src/lib.rs:3:51, src/lib.rs:3:64)"),
         "{}",
         run.err
     );
@@ -335,7 +476,11 @@ pub fn both(m: &std::sync::Mutex<u8>) { let _first = m.lock(); let _second = m.l
 ",
     );
     let run = interlock_in(&scratch.0, &["check"]);
-    assert!(!run.out.contains("src/lib.rs:6"), "without a model the type is no lock: {}", run.out);
+    assert!(
+        !run.out.contains("src/lib.rs:6"),
+        "without a model the type is no lock: {}",
+        run.out
+    );
     assert!(run.out.contains("src/lib.rs:7"), "{}", run.out);
     scratch.write(
         "interlock.toml",
@@ -367,11 +512,16 @@ files = ['models/std.rs']
     assert_eq!(run.code, 1, "{}{}", run.out, run.err);
     assert!(run.out.contains("src/lib.rs:6"), "{}", run.out);
     assert!(!run.out.contains("src/lib.rs:7"), "{}", run.out);
-    scratch.write("models/std.rs", "pub mod sync {\n    #[look(mutex)] pub struct Mutex<T>;\n}\n");
+    scratch.write(
+        "models/std.rs",
+        "pub mod sync {\n    #[look(mutex)] pub struct Mutex<T>;\n}\n",
+    );
     let run = interlock_in(&scratch.0, &["check"]);
     assert_eq!(run.code, 2, "{}{}", run.out, run.err);
     assert!(
-        run.err.contains("models/std.rs:2: model of `std`: unknown attribute `look`; did you mean `lock`?"),
+        run.err.contains(
+            "models/std.rs:2: model of `std`: unknown attribute `look`; did you mean `lock`?"
+        ),
         "{}",
         run.err
     );

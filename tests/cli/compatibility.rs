@@ -113,7 +113,8 @@ impl<T> Deref for Ticket<T> { type Target = T; }
 ";
 
 const MANIFEST: &str = "[package]\nname = 'sample'\nedition = '2021'\n[workspace]\n";
-const BUG: &str = "pub fn twice(m: &std::sync::Mutex<u8>) { let _a = m.lock(); let _b = m.lock(); }";
+const BUG: &str =
+    "pub fn twice(m: &std::sync::Mutex<u8>) { let _a = m.lock(); let _b = m.lock(); }";
 
 fn run(scratch: &Scratch, line: &str) -> Run {
     scratch.run(&line.split_whitespace().collect::<Vec<_>>())
@@ -126,7 +127,10 @@ fn read(scratch: &Scratch, file: &str) -> String {
 #[track_caller]
 fn has_fields(object: &serde_json::Value, fields: &str) {
     for field in fields.split_whitespace() {
-        assert!(object.pointer(&format!("/{field}")).is_some(), "no {field} in {object}");
+        assert!(
+            object.pointer(&format!("/{field}")).is_some(),
+            "no {field} in {object}"
+        );
     }
 }
 
@@ -137,15 +141,29 @@ fn check_keeps_its_options_formats_and_exit_codes() {
     run(scratch.package("pub struct Empty;"), "check --no-cache").ends(5, "nothing was analysed");
     assert!(!scratch.0.join("target").exists());
     scratch.package(BUG);
-    for line in ["", "check --manifest-path Cargo.toml", "check -p sample", "check --message-format human"] {
+    for line in [
+        "",
+        "check --manifest-path Cargo.toml",
+        "check -p sample",
+        "check --message-format human",
+    ] {
         run(&scratch, line).ends(1, "deny[reentrant-lock]");
     }
     run(&scratch, "check --exclude sample").ends(0, "");
     run(&scratch, "check --stats").ends(1, "lock-like receivers");
     run(&scratch, "check --fail-on loud").ends(2, "loud");
-    run(&scratch, "check --message-format markdown --message-format json=report.jsonl").ends(1, "# ");
-    assert_eq!(read(&scratch, "report.jsonl"), run(&scratch, "check --message-format json").out);
-    scratch.package(&format!("// interlock: allow(reentrant-lock): another instance\n{BUG}"));
+    run(
+        &scratch,
+        "check --message-format markdown --message-format json=report.jsonl",
+    )
+    .ends(1, "# ");
+    assert_eq!(
+        read(&scratch, "report.jsonl"),
+        run(&scratch, "check --message-format json").out
+    );
+    scratch.package(&format!(
+        "// interlock: allow(reentrant-lock): another instance\n{BUG}"
+    ));
     run(&scratch, "check").ends(0, "");
     scratch.package(&format!("{BUG} // interlock: allow(reentrant-lock)"));
     run(&scratch, "check").ends(1, "suppression-without-reason");
@@ -154,10 +172,21 @@ fn check_keeps_its_options_formats_and_exit_codes() {
 #[test]
 fn features_cfgs_and_targets_choose_the_code() {
     let scratch = Scratch::new("compatible-features");
-    scratch.package(&format!("fn f() {{}} #[cfg(any(loom, feature = \"b\", not(feature = \"a\")))] {BUG}"));
-    scratch.write("Cargo.toml", format!("{MANIFEST}[features]\ndefault = ['a']\na = []\nb = []\n"));
+    scratch.package(&format!(
+        "fn f() {{}} #[cfg(any(loom, feature = \"b\", not(feature = \"a\")))] {BUG}"
+    ));
+    scratch.write(
+        "Cargo.toml",
+        format!("{MANIFEST}[features]\ndefault = ['a']\na = []\nb = []\n"),
+    );
     run(scratch.write("tests/bug.rs", BUG), "check").ends(0, "nothing found");
-    for option in ["--features b", "--all-features", "--no-default-features", "--cfg loom", "--all-targets"] {
+    for option in [
+        "--features b",
+        "--all-features",
+        "--no-default-features",
+        "--cfg loom",
+        "--all-targets",
+    ] {
         run(&scratch, &format!("check {option}")).ends(1, "reentrant-lock");
     }
 }
@@ -165,25 +194,38 @@ fn features_cfgs_and_targets_choose_the_code() {
 #[test]
 fn the_configuration_keeps_its_keys_and_places() {
     let scratch = Scratch::new("compatible-config");
-    scratch
-        .package(BUG)
-        .write("Cargo.toml", format!("{MANIFEST}[workspace.metadata.interlock.lints]\nreentrant-lock = 'warn'"));
+    scratch.package(BUG).write(
+        "Cargo.toml",
+        format!("{MANIFEST}[workspace.metadata.interlock.lints]\nreentrant-lock = 'warn'"),
+    );
     for (level, code) in [("note", 1), ("warn", 1), ("deny", 0)] {
         run(&scratch, &format!("check --fail-on {level}")).ends(code, "reentrant-lock");
     }
     let with = |text: &str| run(scratch.write("interlock.toml", text), "check");
     scratch.package(BUG);
     for (level, code) in [("allow", 0), ("note", 0), ("warn", 1), ("deny", 1)] {
-        with(&format!("fail-on = 'warn'\n[lints]\nreentrant-lock = '{level}'")).ends(code, "");
+        with(&format!(
+            "fail-on = 'warn'\n[lints]\nreentrant-lock = '{level}'"
+        ))
+        .ends(code, "");
     }
     with("[lint]").ends(2, "did you mean");
     let suite = "[[model-suite]]\npackage = 'sample'\ncfg = ['loom']\nfeatures = []\nno-default-features = true\n";
-    with(&format!("{suite}test = ['loom']\n{suite}lib = true\nown-tests = true")).ends(1, "reentrant-lock");
+    with(&format!(
+        "{suite}test = ['loom']\n{suite}lib = true\nown-tests = true"
+    ))
+    .ends(1, "reentrant-lock");
     scratch
-        .package(&BUG.replace("std::sync::Mutex", "store::Cell").replace("lock", "grab"))
+        .package(
+            &BUG.replace("std::sync::Mutex", "store::Cell")
+                .replace("lock", "grab"),
+        )
         .write("models/store.rs", CELL);
     with("").ends(0, "nothing found");
-    with(&format!("[[model]]\ncrate = 'store'\nsource = '''{CELL}'''")).ends(1, "reentrant-lock");
+    with(&format!(
+        "[[model]]\ncrate = 'store'\nsource = '''{CELL}'''"
+    ))
+    .ends(1, "reentrant-lock");
     with("[[model]]\ncrate = 'store'\nfiles = ['models/store.rs']").ends(1, "reentrant-lock");
 }
 
@@ -201,10 +243,22 @@ fn the_json_lines_keep_their_fields() {
     let line = |reason: &str| lines.iter().find(|line| line["reason"] == reason).unwrap();
     assert_eq!(lines[0]["schema"], 1);
     has_fields(line("start"), "version workspace");
-    has_fields(line("finding"), "lint level certainty message fingerprint locks help");
-    has_fields(&line("finding")["primary"], "file line column end_line end_column item");
-    has_fields(&line("finding")["steps"][0], "file line column end_line end_column item message");
-    has_fields(line("suppressed"), "lint level certainty message fingerprint locks primary steps justification");
+    has_fields(
+        line("finding"),
+        "lint level certainty message fingerprint locks help",
+    );
+    has_fields(
+        &line("finding")["primary"],
+        "file line column end_line end_column item",
+    );
+    has_fields(
+        &line("finding")["steps"][0],
+        "file line column end_line end_column item message",
+    );
+    has_fields(
+        line("suppressed"),
+        "lint level certainty message fingerprint locks primary steps justification",
+    );
     has_fields(
         lines.last().unwrap(),
         "files lines unparsed/0/file unparsed/0/line unparsed/0/reason receivers/lock receivers/other receivers/unknown
@@ -220,9 +274,15 @@ fn the_graph_keeps_its_formats_and_fields() {
     let graph = &documents(&run(&scratch, "graph --format json").out)[0];
     assert_eq!(graph["schema"], 1);
     has_fields(graph, "version workspace cycles/0/edges cycles/0/classes");
-    has_fields(&graph["nodes"][0], "id class name family lock_type acquisitions");
+    has_fields(
+        &graph["nodes"][0],
+        "id class name family lock_type acquisitions",
+    );
     let edge = &graph["edges"][0];
-    has_fields(edge, "id from to item places in_cycle gates held_chain chain/0/place chain/0/item chain/0/callee");
+    has_fields(
+        edge,
+        "id from to item places in_cycle gates held_chain chain/0/place chain/0/item chain/0/callee",
+    );
     has_fields(&edge["held"], "place mode operation wait must variable");
     has_fields(&edge["acquired"], "place mode operation wait item assumed");
 }
@@ -231,13 +291,26 @@ fn the_graph_keeps_its_formats_and_fields() {
 fn the_audit_keeps_its_manifest_options_and_exit_codes() {
     let scratch = Scratch::new("compatible-audit");
     let fixture = |name: &str| root().join("fixtures").join(name).display().to_string();
-    let audit = AUDIT.replace("\"../../fixtures/p0-3-fixed\"", &format!("{:?}", fixture("p0-3-fixed")));
+    let audit = AUDIT.replace(
+        "\"../../fixtures/p0-3-fixed\"",
+        &format!("{:?}", fixture("p0-3-fixed")),
+    );
     run(scratch.write("audit.toml", &audit), "audit audit.toml").ends(0, "VERIFIED");
-    assert_eq!(run(&scratch, "audit . --out report/").ends(0, "VERIFIED").out, "");
+    assert_eq!(
+        run(&scratch, "audit . --out report/")
+            .ends(0, "VERIFIED")
+            .out,
+        ""
+    );
     assert!(read(&scratch, "report/report.md").contains("raft-loop-no-second-lock"));
     run(&scratch, "audit . --no-controls").ends(4, "INCONCLUSIVE");
-    scratch.run(&["audit", ".", "--target", &fixture("p0-3-buggy")]).ends(3, "REFUTED");
-    scratch.write("audit.toml", format!("{audit}[[claim]]\nid = 'a'\ntitle = 't'\n[[claim.check]]\nkind = 'test'\n"));
+    scratch
+        .run(&["audit", ".", "--target", &fixture("p0-3-buggy")])
+        .ends(3, "REFUTED");
+    scratch.write(
+        "audit.toml",
+        format!("{audit}[[claim]]\nid = 'a'\ntitle = 't'\n[[claim.check]]\nkind = 'test'\n"),
+    );
     run(&scratch, "audit .").ends(4, "NOT RUN");
     run(&scratch, "audit . --allow-not-run").ends(0, "NOT RUN");
     run(scratch.write("audit.toml", "[[claims]]"), "audit .").ends(2, "claims");
@@ -247,7 +320,12 @@ fn the_audit_keeps_its_manifest_options_and_exit_codes() {
 fn the_options_of_model_still_parse() {
     let scratch = Scratch::new("compatible-model");
     // A missing manifest ends the run after the arguments are read, and before any build.
-    let model = |line: &str| run(&scratch, &format!("model {line} --manifest-path absent/Cargo.toml"));
+    let model = |line: &str| {
+        run(
+            &scratch,
+            &format!("model {line} --manifest-path absent/Cargo.toml"),
+        )
+    };
     for line in [
         "list",
         "run",
@@ -271,11 +349,16 @@ fn a_shard_is_still_merged_into_every_format() {
     let scratch = Scratch::new("compatible-merge");
     scratch.write("0.jsonl", SHARD);
     for format in ["human", "json", "junit", "markdown"] {
-        let line = format!("model run --merge 0.jsonl --message-format {format} --message-format json=all.jsonl");
+        let line = format!(
+            "model run --merge 0.jsonl --message-format {format} --message-format json=all.jsonl"
+        );
         run(&scratch, &line).ends(0, "hand");
     }
     let merged = documents(&read(&scratch, "all.jsonl"));
     for (line_idx, line) in documents(SHARD).iter().enumerate() {
-        line.as_object().unwrap().keys().for_each(|field| has_fields(&merged[line_idx], field));
+        line.as_object()
+            .unwrap()
+            .keys()
+            .for_each(|field| has_fields(&merged[line_idx], field));
     }
 }

@@ -20,8 +20,8 @@ impl Random {
 
 /// What is put between tokens: brackets that do not match, openers of strings and comments, words of the grammar.
 const INSERTED: [&str; 24] = [
-    "{", "}", "(", ")", "[", "]", "<", ">", ";", ",", "'", "\"", "r#\"", "/*", "*/", "//", "fn", "impl", "match", "..",
-    "=>", "::", "#", "\u{0}",
+    "{", "}", "(", ")", "[", "]", "<", ">", ";", ",", "'", "\"", "r#\"", "/*", "*/", "//", "fn",
+    "impl", "match", "..", "=>", "::", "#", "\u{0}",
 ];
 
 /// A damaged copy of `text`; `other` is where spliced pieces come from.
@@ -50,7 +50,11 @@ fn spliced(text: &str, other: &str, random: &mut Random) -> String {
     let at = boundary(text, random);
     let (a, b) = (boundary(other, random), boundary(other, random));
     let piece = &other[a.min(b)..a.max(b)];
-    let rest = if random.below(2) == 0 { "" } else { &text[at..] };
+    let rest = if random.below(2) == 0 {
+        ""
+    } else {
+        &text[at..]
+    };
     format!("{}{piece}{rest}", &text[..at])
 }
 
@@ -61,7 +65,8 @@ fn pieces(text: &str) -> Vec<&str> {
     let mut start = 0;
     let mut previous = None;
     for (at, c) in text.char_indices() {
-        let is_border = previous.is_some_and(|before| kind(before) != kind(c) || !kind(c).0 && !kind(c).1);
+        let is_border =
+            previous.is_some_and(|before| kind(before) != kind(c) || !kind(c).0 && !kind(c).1);
         if is_border {
             pieces.push(&text[start..at]);
             start = at;

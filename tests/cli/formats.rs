@@ -11,41 +11,78 @@ pub fn refund(bank: &Bank) { let _b = bank.b.lock(); /* é */ let _a = bank.a.lo
 ";
 
 fn lost_futures(n_calls: usize) -> String {
-    format!("async fn sync() {{}}\npub fn close() {{\n{}}}\n", "sync();\n".repeat(n_calls))
+    format!(
+        "async fn sync() {{}}\npub fn close() {{\n{}}}\n",
+        "sync();\n".repeat(n_calls)
+    )
 }
 
 fn document(scratch: &Scratch, format: &str) -> String {
-    scratch.run(&["--message-format", format]).ends(1, "").out.clone()
+    scratch
+        .run(&["--message-format", format])
+        .ends(1, "")
+        .out
+        .clone()
 }
 
 #[test]
 fn the_terminal_ends_with_what_matters() {
     let scratch = Scratch::new("terminal");
-    scratch.package(&(RING.to_owned() + &lost_futures(2))).write("interlock.toml", "lints.unawaited-future = 'warn'");
+    scratch
+        .package(&(RING.to_owned() + &lost_futures(2)))
+        .write("interlock.toml", "lints.unawaited-future = 'warn'");
     let text = document(&scratch, "human");
-    let parts =
-        ["src/lib.rs:7:1: warn[", "deny[lock-order", "read: 1 file", "  2     0  unawaited", "3 findings", "baseline"];
-    assert!(parts.map(|part| text.find(part).unwrap_or_else(|| panic!("{part}: {text}"))).is_sorted(), "{text}");
+    let parts = [
+        "src/lib.rs:7:1: warn[",
+        "deny[lock-order",
+        "read: 1 file",
+        "  2     0  unawaited",
+        "3 findings",
+        "baseline",
+    ];
+    assert!(
+        parts
+            .map(|part| text.find(part).unwrap_or_else(|| panic!("{part}: {text}")))
+            .is_sorted(),
+        "{text}"
+    );
     assert!(!text.contains("│ sync();") && document(&scratch, "full").contains("│ sync();"));
     assert_eq!(document(&scratch, "short").lines().count(), 4);
-    assert!(document(&scratch, "junit").contains(r#"tests="4" failures="1" errors="0" skipped="2""#));
-    check_fixture("p0-3-fixed", &["--message-format", "xml"]).ends(2, "sarif, github, gitlab, junit");
+    assert!(
+        document(&scratch, "junit").contains(r#"tests="4" failures="1" errors="0" skipped="2""#)
+    );
+    check_fixture("p0-3-fixed", &["--message-format", "xml"])
+        .ends(2, "sarif, github, gitlab, junit");
 }
 
 #[test]
 fn sarif_has_a_flow_for_each_thread_and_what_github_requires() {
-    let log: Value = serde_json::from_str(&document(Scratch::new("sarif").package(RING), "sarif")).unwrap();
-    for rule in log["runs"][0]["tool"]["driver"]["rules"].as_array().unwrap() {
+    let log: Value =
+        serde_json::from_str(&document(Scratch::new("sarif").package(RING), "sarif")).unwrap();
+    for rule in log["runs"][0]["tool"]["driver"]["rules"]
+        .as_array()
+        .unwrap()
+    {
         for key in ["shortDescription", "fullDescription"] {
-            assert!((1..=1024).contains(&rule[key]["text"].as_str().unwrap().len()), "{key} of {}", rule["id"]);
+            assert!(
+                (1..=1024).contains(&rule[key]["text"].as_str().unwrap().len()),
+                "{key} of {}",
+                rule["id"]
+            );
         }
     }
     let result = &log["runs"][0]["results"][0];
-    assert_eq!(result["locations"][0]["physicalLocation"]["artifactLocation"]["uri"], "src/lib.rs");
+    assert_eq!(
+        result["locations"][0]["physicalLocation"]["artifactLocation"]["uri"],
+        "src/lib.rs"
+    );
     assert!(result["partialFingerprints"]["primaryLocationLineHash"].is_string());
     let threads = result["codeFlows"][0]["threadFlows"].as_array().unwrap();
     assert_eq!(
-        threads.iter().map(|thread| &thread["message"]["text"]).collect::<Vec<_>>(),
+        threads
+            .iter()
+            .map(|thread| &thread["message"]["text"])
+            .collect::<Vec<_>>(),
         ["`sample::pay`", "`sample::refund`"]
     );
 }
@@ -59,30 +96,45 @@ fn code_hosts_get_paths_from_the_root_of_the_repository() {
         .commit();
     let run = |format| scratch.run(&["check", "a,b", "--message-format", format]);
     let github = run("github");
-    github.ends(1, "::error file=a%2Cb/src/lib.rs,line=3,").ends(1, "title=3 more deny findings");
+    github
+        .ends(1, "::error file=a%2Cb/src/lib.rs,line=3,")
+        .ends(1, "title=3 more deny findings");
     assert_eq!(github.out.matches("::error ").count(), 10);
     let issues: Vec<Value> = serde_json::from_str(&run("gitlab").out).unwrap();
-    assert_eq!((issues.len(), issues[0]["location"]["path"].as_str()), (12, Some("a,b/src/lib.rs")));
+    assert_eq!(
+        (issues.len(), issues[0]["location"]["path"].as_str()),
+        (12, Some("a,b/src/lib.rs"))
+    );
     assert_ne!(issues[0]["fingerprint"], issues[1]["fingerprint"]);
 }
 
 #[test]
 fn an_editor_reads_our_diagnostics_with_those_of_the_compiler() {
     let scratch = Scratch::new("editor");
-    let run = scratch.package(&format!("{RING}pub const N: u8 = \"\";")).run(&[
-        "--message-format",
-        "rustc-json",
-        "--also-check",
-    ]);
-    let mut messages: Vec<Message> =
-        Message::parse_stream(run.ends(101, "E0308").out.as_bytes()).map(Result::unwrap).collect();
+    let run = scratch
+        .package(&format!("{RING}pub const N: u8 = \"\";"))
+        .run(&["--message-format", "rustc-json", "--also-check"]);
+    let mut messages: Vec<Message> = Message::parse_stream(run.ends(101, "E0308").out.as_bytes())
+        .map(Result::unwrap)
+        .collect();
     assert!(matches!(messages.pop(), Some(Message::BuildFinished(end)) if !end.success));
-    let [Message::CompilerMessage(theirs), .., Message::CompilerMessage(ours)] = &messages[..] else {
+    let [
+        Message::CompilerMessage(theirs),
+        ..,
+        Message::CompilerMessage(ours),
+    ] = &messages[..]
+    else {
         panic!("{}", run.out)
     };
-    assert_eq!((&ours.package_id, &ours.target.name), (&theirs.package_id, &theirs.target.name));
+    assert_eq!(
+        (&ours.package_id, &ours.target.name),
+        (&theirs.package_id, &theirs.target.name)
+    );
     let span = &ours.message.spans[0];
-    assert_eq!(&RING[span.byte_start as usize..span.byte_end as usize], "lock()");
+    assert_eq!(
+        &RING[span.byte_start as usize..span.byte_end as usize],
+        "lock()"
+    );
     assert_eq!(run.out.matches("build-finished").count(), 1);
 }
 
@@ -91,8 +143,13 @@ fn an_editor_reads_our_diagnostics_with_those_of_the_compiler() {
 fn text_of_the_source_stays_text() {
     let (scratch, name) = (Scratch::new("hostile"), "a\n# b\u{1b}[2J\u{202e}.rs");
     scratch.package(&format!("#[path = {name:?}] pub mod a;"));
-    scratch.write(&format!("src/{name}"), RING.replace('é', "\u{1b}[31m\u{9b}\u{202e}\r# b"));
-    for format in "human full short steps json rustc-json sarif github gitlab junit markdown".split(' ') {
+    scratch.write(
+        &format!("src/{name}"),
+        RING.replace('é', "\u{1b}[31m\u{9b}\u{202e}\r# b"),
+    );
+    for format in
+        "human full short steps json rustc-json sarif github gitlab junit markdown".split(' ')
+    {
         let text = document(&scratch, format);
         assert!(
             !text.contains(['\u{1b}', '\u{9b}', '\u{202e}', '\r']) && !text.contains("\n# b"),
@@ -108,10 +165,23 @@ fn a_link_or_a_pipe_is_written_into() {
     let (link, pipe) = (scratch.0.join("link"), scratch.0.join("pipe"));
     std::os::unix::fs::symlink("real", &link).unwrap();
     document(scratch.package(RING).write("real", "old"), "short=link");
-    assert!(link.is_symlink() && std::fs::read_to_string(scratch.0.join("real")).unwrap().contains("1 deny"));
-    assert!(std::process::Command::new("mkfifo").arg(&pipe).status().unwrap().success());
+    assert!(
+        link.is_symlink()
+            && std::fs::read_to_string(scratch.0.join("real"))
+                .unwrap()
+                .contains("1 deny")
+    );
+    assert!(
+        std::process::Command::new("mkfifo")
+            .arg(&pipe)
+            .status()
+            .unwrap()
+            .success()
+    );
     let reader = std::thread::spawn(move || std::fs::read_to_string(pipe).unwrap());
     document(&scratch, "short=pipe");
     assert!(!scratch.0.join("pipe").is_file() && reader.join().unwrap().contains("1 deny"));
-    scratch.run(&["--message-format", "short=real/below"]).ends(101, "failed to write real/below");
+    scratch
+        .run(&["--message-format", "short=real/below"])
+        .ends(101, "failed to write real/below");
 }

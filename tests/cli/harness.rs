@@ -8,7 +8,8 @@ pub(crate) struct Scratch(pub(crate) PathBuf);
 
 impl Scratch {
     pub(crate) fn new(name: &str) -> Scratch {
-        let folder = std::env::temp_dir().join(format!("interlock-cli-{}-{name}", std::process::id()));
+        let folder =
+            std::env::temp_dir().join(format!("interlock-cli-{}-{name}", std::process::id()));
         let _ = std::fs::remove_dir_all(&folder);
         std::fs::create_dir_all(&folder).unwrap();
         Scratch(folder)
@@ -23,7 +24,10 @@ impl Scratch {
 
     /// A package with one source file.
     pub(crate) fn package(&self, text: &str) -> &Scratch {
-        self.write("Cargo.toml", "[package]\nname = \"sample\"\nedition = \"2021\"\n[workspace]\n");
+        self.write(
+            "Cargo.toml",
+            "[package]\nname = \"sample\"\nedition = \"2021\"\n[workspace]\n",
+        );
         self.write("src/lib.rs", text)
     }
 }
@@ -63,11 +67,17 @@ pub(crate) fn root() -> &'static Path {
 
 pub(crate) fn check_fixture(name: &str, arguments: &[&str]) -> Run {
     let manifest = format!("fixtures/{name}/Cargo.toml");
-    interlock_in(root(), &[&["check", "--manifest-path", &manifest], arguments].concat())
+    interlock_in(
+        root(),
+        &[&["check", "--manifest-path", &manifest], arguments].concat(),
+    )
 }
 
 pub(crate) fn findings(run: &Run) -> Vec<serde_json::Value> {
-    let lines = run.out.lines().map(|line| serde_json::from_str::<serde_json::Value>(line).unwrap());
+    let lines = run
+        .out
+        .lines()
+        .map(|line| serde_json::from_str::<serde_json::Value>(line).unwrap());
     lines.filter(|line| line["reason"] == "finding").collect()
 }
 
@@ -77,15 +87,32 @@ impl Scratch {
     }
 
     pub(crate) fn git(&self, arguments: &[&str]) -> String {
-        let settings = ["-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "commit.gpgsign=false"];
-        let output = Command::new("git").args(settings).args(arguments).current_dir(&self.0).output().unwrap();
-        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        let settings = [
+            "-c",
+            "user.name=test",
+            "-c",
+            "user.email=test@example.com",
+            "-c",
+            "commit.gpgsign=false",
+        ];
+        let output = Command::new("git")
+            .args(settings)
+            .args(arguments)
+            .current_dir(&self.0)
+            .output()
+            .unwrap();
+        assert!(
+            output.status.success(),
+            "{}",
+            String::from_utf8_lossy(&output.stderr)
+        );
         String::from_utf8(output.stdout).unwrap().trim().to_owned()
     }
 
     /// Commits all but the target folder, and returns the commit.
     pub(crate) fn commit(&self) -> String {
-        self.write(".gitignore", "target\n").git(&["init", "-q", "-b", "main"]);
+        self.write(".gitignore", "target\n")
+            .git(&["init", "-q", "-b", "main"]);
         self.git(&["add", "-A"]);
         self.git(&["commit", "-q", "-m", "change"]);
         self.git(&["rev-parse", "HEAD"])

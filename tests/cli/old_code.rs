@@ -2,8 +2,10 @@
 
 use super::harness::{Scratch, findings, interlock_in};
 
-const ROOT: &str = "pub mod store; pub mod caller;\npub struct Node { pub log: std::sync::Mutex<u8> }\n";
-const CALLER: &str = "pub fn commit(node: &crate::Node) { let _held = node.log.lock(); node.flush(); }\n";
+const ROOT: &str =
+    "pub mod store; pub mod caller;\npub struct Node { pub log: std::sync::Mutex<u8> }\n";
+const CALLER: &str =
+    "pub fn commit(node: &crate::Node) { let _held = node.log.lock(); node.flush(); }\n";
 const STORE: &str = "impl crate::Node {
     pub fn flush(&self) {}
     pub fn read(&self) { let _again = self.log.lock(); }
@@ -16,12 +18,18 @@ const STORE: &str = "impl crate::Node {
 
 fn service(name: &str) -> Scratch {
     let scratch = Scratch::new(name);
-    scratch.package(ROOT).write("src/store.rs", STORE).write("src/caller.rs", CALLER);
+    scratch
+        .package(ROOT)
+        .write("src/store.rs", STORE)
+        .write("src/caller.rs", CALLER);
     scratch
 }
 
 fn add_bug(scratch: &Scratch) {
-    scratch.write("src/store.rs", STORE.replace("flush(&self) {}", "flush(&self) { self.through(); }"));
+    scratch.write(
+        "src/store.rs",
+        STORE.replace("flush(&self) {}", "flush(&self) { self.through(); }"),
+    );
 }
 
 /// The functions that hold the lock in what is reported.
@@ -29,7 +37,10 @@ fn holders(scratch: &Scratch, options: &[&str]) -> Vec<String> {
     let run = scratch.run(&[&["--message-format", "json"], options].concat());
     let found = findings(&run);
     assert_eq!(run.code, i32::from(!found.is_empty()), "{}", run.err);
-    found.iter().map(|finding| finding["steps"][0]["item"].as_str().unwrap().to_owned()).collect()
+    found
+        .iter()
+        .map(|finding| finding["steps"][0]["item"].as_str().unwrap().to_owned())
+        .collect()
 }
 
 fn baseline(scratch: &Scratch) -> String {
@@ -42,13 +53,17 @@ fn a_baseline_hides_old_places_and_no_new_one_of_the_same_cause() {
     scratch.run(&["baseline"]).ends(0, "3 places");
     let written = baseline(&scratch);
     assert!(written.lines().is_sorted());
-    scratch.run(&[]).ends(0, "the baseline hides findings at 3 places");
+    scratch
+        .run(&[])
+        .ends(0, "the baseline hides findings at 3 places");
     scratch.run(&["--no-baseline"]).ends(1, "reentrant-lock");
     add_bug(&scratch);
     assert_eq!(holders(&scratch, &[]), ["sample::caller::commit"]);
     scratch.run(&["baseline"]).ends(0, "not added");
     assert_eq!(baseline(&scratch), written);
-    scratch.run(&["baseline", "--accept-new"]).ends(0, "4 places");
+    scratch
+        .run(&["baseline", "--accept-new"])
+        .ends(0, "4 places");
 }
 
 #[test]
@@ -56,7 +71,10 @@ fn a_baseline_survives_a_move_and_shrinks_with_a_fix() {
     let scratch = service("shrinks");
     scratch.run(&["baseline"]);
     scratch.package(&ROOT.replace("store", "disk"));
-    scratch.write("src/disk.rs", format!("\n\n{}", STORE.replace("let _third = self.log.lock();", "")));
+    scratch.write(
+        "src/disk.rs",
+        format!("\n\n{}", STORE.replace("let _third = self.log.lock();", "")),
+    );
     scratch.run(&[]).ends(0, "2 places");
     scratch.run(&["baseline"]).ends(0, "2 places (3 before)");
 }
@@ -71,7 +89,9 @@ fn a_baseline_that_cannot_be_trusted_is_refused() {
     with(format!("{written}oops\n")).ends(2, "line 5 is not");
     with(written.replace("baseline 1", "baseline 2")).ends(2, "format 2");
     with(written.replace(env!("CARGO_PKG_VERSION"), "0.0.9")).ends(0, "written by 0.0.9");
-    scratch.run(&["--baseline", "absent"]).ends(2, "there is no baseline");
+    scratch
+        .run(&["--baseline", "absent"])
+        .ends(2, "there is no baseline");
 }
 
 #[test]
@@ -79,17 +99,25 @@ fn a_change_shows_its_finding_in_a_file_that_it_has_not_touched() {
     let scratch = service("since");
     scratch.commit();
     add_bug(&scratch);
-    assert_eq!(holders(&scratch, &["--since", "HEAD"]), ["sample::caller::commit"]);
+    assert_eq!(
+        holders(&scratch, &["--since", "HEAD"]),
+        ["sample::caller::commit"]
+    );
     for options in [&["diff"][..], &["diff", "--no-prefix", "-U0"]] {
         scratch.write("change.diff", scratch.git(options).replace('\n', "\r\n"));
-        assert_eq!(holders(&scratch, &["--in-diff", "change.diff"]), ["sample::caller::commit"]);
+        assert_eq!(
+            holders(&scratch, &["--in-diff", "change.diff"]),
+            ["sample::caller::commit"]
+        );
     }
     scratch.commit();
     scratch
         .write("src/store.rs", STORE)
         .run(&["--since", "HEAD"])
         .ends(0, "gone with this change: deny[reentrant-lock]");
-    scratch.run(&["--in-diff", "change.diff"]).ends(2, "that the tree already has");
+    scratch
+        .run(&["--in-diff", "change.diff"])
+        .ends(2, "that the tree already has");
 }
 
 #[test]
@@ -103,19 +131,27 @@ fn renamed_files_and_functions_bring_no_finding() {
         .commit();
     let diff = scratch.git(&["diff", "-M", "HEAD~"]);
     assert!(diff.contains("rename from"));
-    scratch.write("change.diff", diff).run(&["--in-diff", "change.diff"]).ends(0, "old findings at 3 places");
-    scratch.run(&["--since", "HEAD~"]).ends(0, "old findings at 3 places");
+    scratch
+        .write("change.diff", diff)
+        .run(&["--in-diff", "change.diff"])
+        .ends(0, "old findings at 3 places");
+    scratch
+        .run(&["--since", "HEAD~"])
+        .ends(0, "old findings at 3 places");
 }
 
 #[test]
 fn a_revision_that_is_not_there_is_named_with_the_cause() {
     let scratch = service("revisions");
     scratch.commit();
-    scratch.run(&["--since", "nowhere"]).ends(2, "`nowhere` is no revision");
+    scratch
+        .run(&["--since", "nowhere"])
+        .ends(2, "`nowhere` is no revision");
     add_bug(&scratch);
     scratch.commit();
     scratch.git(&["clone", "-q", "--depth=1", "--no-local", ".", "shallow"]);
-    interlock_in(&scratch.0.join("shallow"), &["--since", "HEAD~"]).ends(2, "this clone is shallow");
+    interlock_in(&scratch.0.join("shallow"), &["--since", "HEAD~"])
+        .ends(2, "this clone is shallow");
 }
 
 /// The second text has a finding that neither a baseline of the first nor `--since` hides.
@@ -124,24 +160,49 @@ fn check_new(name: &str, before: &str, after: &str, expected: &str) {
     let scratch = Scratch::new(name);
     scratch.package(before).run(&["baseline"]);
     scratch.commit();
-    scratch.package(after).run(&["--message-format", "short"]).ends(1, expected);
-    scratch.run(&["--message-format", "short", "--no-baseline", "--since", "HEAD"]).ends(1, expected);
+    scratch
+        .package(after)
+        .run(&["--message-format", "short"])
+        .ends(1, expected);
+    scratch
+        .run(&[
+            "--message-format",
+            "short",
+            "--no-baseline",
+            "--since",
+            "HEAD",
+        ])
+        .ends(1, expected);
 }
 
 #[test]
 fn a_mended_bug_does_not_stand_for_another() {
-    let with = |calls: &str| format!("async fn log() {{}} async fn sync() {{}} pub async fn close() {{ {calls} }}");
-    check_new("swapped", &with("log(); sync().await;"), &with("log().await; sync();"), "sync`");
+    let with = |calls: &str| {
+        format!("async fn log() {{}} async fn sync() {{}} pub async fn close() {{ {calls} }}")
+    };
+    check_new(
+        "swapped",
+        &with("log(); sync().await;"),
+        &with("log().await; sync();"),
+        "sync`",
+    );
 }
 
 #[test]
 fn a_ring_that_grows_is_reported_at_its_new_place() {
     let order = |name, first, second| {
-        format!("pub fn {name}(s: &S) {{ let _x = s.{first}.lock(); let _y = s.{second}.lock(); }}\n")
+        format!(
+            "pub fn {name}(s: &S) {{ let _x = s.{first}.lock(); let _y = s.{second}.lock(); }}\n"
+        )
     };
     let locks = "pub struct S { a: std::sync::Mutex<u8>, b: std::sync::Mutex<u8> }\n".to_owned();
     let ring = locks + &order("pay", 'a', 'b') + &order("refund", 'b', 'a');
-    check_new("grown", &ring, &(ring.clone() + &order("cancel", 'b', 'a')), "src/lib.rs:4:");
+    check_new(
+        "grown",
+        &ring,
+        &(ring.clone() + &order("cancel", 'b', 'a')),
+        "src/lib.rs:4:",
+    );
 }
 
 #[test]
@@ -154,10 +215,22 @@ fn an_old_double_lock_does_not_excuse_its_like_in_the_same_function() {
     scratch.package(&function(""));
     scratch.run(&["baseline"]).ends(0, "1 place");
     let before = scratch.commit();
-    scratch.package(&function("if is_fast { let c = n.lock(); let d = n.lock(); return; }"));
-    scratch.run(&["--since", &before, "--message-format", "short"]).ends(1, "src/lib.rs:2:");
+    scratch.package(&function(
+        "if is_fast { let c = n.lock(); let d = n.lock(); return; }",
+    ));
+    scratch
+        .run(&["--since", &before, "--message-format", "short"])
+        .ends(1, "src/lib.rs:2:");
     let all = scratch.run(&["--message-format", "json"]);
-    assert!(findings(&all)[0]["steps"].as_array().unwrap().iter().any(|step| step["line"] == 2), "{}", all.out);
+    assert!(
+        findings(&all)[0]["steps"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .any(|step| step["line"] == 2),
+        "{}",
+        all.out
+    );
 }
 
 #[test]
@@ -167,7 +240,11 @@ fn a_file_that_cannot_be_read_is_named_and_mends_nothing() {
     scratch.write("src/store.rs", [b"// caf\xe9\n", STORE.as_bytes()].concat());
     for format in ["short", "steps", "github", "gitlab", "rustc-json"] {
         let run = scratch.run(&["--since", &before, "--message-format", format]);
-        assert!(run.err.contains("not read: src/store.rs:1"), "{format}: {}", run.err);
+        assert!(
+            run.err.contains("not read: src/store.rs:1"),
+            "{format}: {}",
+            run.err
+        );
         assert!(!run.out.contains("gone with this change"), "{}", run.out);
     }
 }

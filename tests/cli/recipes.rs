@@ -32,12 +32,18 @@ fn read(file: &str) -> String {
 }
 
 fn recipe(heading: &str) -> String {
-    read("docs/ci.md").split("\n## ").find(|section| section.starts_with(heading)).unwrap().to_owned()
+    read("docs/ci.md")
+        .split("\n## ")
+        .find(|section| section.starts_with(heading))
+        .unwrap()
+        .to_owned()
 }
 
 /// The rest of the line after the first `key`, without quotes.
 fn value<'a>(text: &'a str, key: &str) -> &'a str {
-    let (_, rest) = text.split_once(key).unwrap_or_else(|| panic!("no {key:?} in:\n{text}"));
+    let (_, rest) = text
+        .split_once(key)
+        .unwrap_or_else(|| panic!("no {key:?} in:\n{text}"));
     rest.lines().next().unwrap().trim_matches([' ', '\'', '"'])
 }
 
@@ -51,7 +57,10 @@ fn action(inputs: &[(&str, &str)]) -> String {
     let (head, script) = text.rsplit_once("run: |\n").unwrap();
     let bindings = inputs.iter().map(|(name, input)| {
         let binding = format!(": ${{{{ inputs.{name} }}}}");
-        let variable = head.lines().find_map(|line| line.strip_suffix(&binding)).unwrap();
+        let variable = head
+            .lines()
+            .find_map(|line| line.strip_suffix(&binding))
+            .unwrap();
         format!("{variable}='{input}'\n")
     });
     bindings.collect::<String>() + script
@@ -60,7 +69,12 @@ fn action(inputs: &[(&str, &str)]) -> String {
 fn bash(scratch: &Scratch, script: &str) -> Run {
     let tool = Path::new(env!("CARGO_BIN_EXE_cargo-interlock"));
     let output = Command::new("bash")
-        .args(["-eo", "pipefail", "-c", &format!("cargo-interlock() {{ \"$TOOL\" \"$@\"; }}\n{script}")])
+        .args([
+            "-eo",
+            "pipefail",
+            "-c",
+            &format!("cargo-interlock() {{ \"$TOOL\" \"$@\"; }}\n{script}"),
+        ])
         .env("TOOL", tool)
         .env("NO_COLOR", "1")
         .current_dir(&scratch.0)
@@ -82,8 +96,13 @@ fn check(name: &str, script: &str, code: i32, artifacts: &[(&str, &str)]) -> Run
         let run = bash(&scratch, script);
         run.ends(code, "");
         for (file, text) in artifacts {
-            let report = std::fs::read_to_string(scratch.0.join(file)).expect("the recipe names what it writes");
-            assert_eq!(report.contains(text), code != 0, "{text:?} in {file}:\n{report}");
+            let report = std::fs::read_to_string(scratch.0.join(file))
+                .expect("the recipe names what it writes");
+            assert_eq!(
+                report.contains(text),
+                code != 0,
+                "{text:?} in {file}:\n{report}"
+            );
         }
         run
     };
@@ -103,7 +122,11 @@ fn the_action_passes_its_inputs_on_as_text() {
     scratch.package(&double_lock()).commit();
     bash(&scratch, &action(&[("since", &clean)])).ends(1, "::error");
     bash(&scratch, &action(&[("since", "HEAD")])).ends(0, "");
-    bash(&scratch, &action(&[("args", "--all-features\n-W all"), ("sarif", "a $b.sarif")])).ends(0, "::warning");
+    bash(
+        &scratch,
+        &action(&[("args", "--all-features\n-W all"), ("sarif", "a $b.sarif")]),
+    )
+    .ends(0, "::warning");
     assert!(scratch.0.join("a $b.sarif").exists());
 }
 
@@ -111,25 +134,47 @@ fn the_action_passes_its_inputs_on_as_text() {
 fn code_scanning_gets_its_sarif() {
     let recipe = recipe("SARIF upload");
     let script = action(&[("sarif", value(&recipe, "sarif:"))]);
-    check("sarif", &script, 1, &[(value(&recipe, "sarif_file:"), "ruleId")]);
+    check(
+        "sarif",
+        &script,
+        1,
+        &[(value(&recipe, "sarif_file:"), "ruleId")],
+    );
 }
 
 #[test]
 fn an_audit_leaves_its_report() {
     let recipe = recipe("Audit report");
-    check("audit", &command(&recipe), 3, &[(value(&recipe, "path:"), "**REFUTED**")]);
+    check(
+        "audit",
+        &command(&recipe),
+        3,
+        &[(value(&recipe, "path:"), "**REFUTED**")],
+    );
 }
 
 #[test]
 fn gitlab_gets_its_code_quality_report() {
     let recipe = recipe("GitLab");
-    check("gitlab", &command(&recipe), 1, &[(value(&recipe, "codequality:"), "check_name")]).ends(1, "reentrant-lock");
+    check(
+        "gitlab",
+        &command(&recipe),
+        1,
+        &[(value(&recipe, "codequality:"), "check_name")],
+    )
+    .ends(1, "reentrant-lock");
 }
 
 #[test]
 fn jenkins_gets_its_junit_report() {
     let recipe = recipe("Jenkins");
-    check("jenkins", &command(&recipe), 1, &[(value(&recipe, "testResults:"), "<failure")]).ends(1, "reentrant-lock");
+    check(
+        "jenkins",
+        &command(&recipe),
+        1,
+        &[(value(&recipe, "testResults:"), "<failure")],
+    )
+    .ends(1, "reentrant-lock");
 }
 
 #[test]

@@ -14,7 +14,11 @@ const LIMIT: Duration = Duration::from_secs(10);
 
 /// How many damaged files, as `INTERLOCK_SCALE` says.
 fn n_mutations() -> usize {
-    if std::env::var("INTERLOCK_SCALE").is_ok_and(|scale| scale == "full") { 2_000 } else { 60 }
+    if std::env::var("INTERLOCK_SCALE").is_ok_and(|scale| scale == "full") {
+        2_000
+    } else {
+        60
+    }
 }
 
 /// This workspace's own Rust files, in order.
@@ -40,7 +44,10 @@ fn n_gaps(text: String, edition: Edition) -> Option<usize> {
         drop(interlock_lints::run(&workspace, &graph, &Config::default()));
         let gaps = &workspace.coverage().unparsed;
         // A panic of the parser is caught there, and must not hide here.
-        assert!(!gaps.iter().any(|gap| gap.reason.contains("panicked")), "{gaps:?}");
+        assert!(
+            !gaps.iter().any(|gap| gap.reason.contains("panicked")),
+            "{gaps:?}"
+        );
         let _ = sender.send(gaps.len());
     });
     receiver.recv_timeout(LIMIT).ok()
@@ -50,19 +57,36 @@ fn n_gaps(text: String, edition: Edition) -> Option<usize> {
 fn damaged_files_neither_panic_nor_hang() {
     let mut files = Vec::new();
     own_files(Path::new(env!("CARGO_MANIFEST_DIR")), &mut files);
-    let texts: Vec<String> = files.iter().map(|path| std::fs::read_to_string(path).unwrap()).collect();
-    let editions = [Edition::E2015, Edition::E2018, Edition::E2021, Edition::E2024];
+    let texts: Vec<String> = files
+        .iter()
+        .map(|path| std::fs::read_to_string(path).unwrap())
+        .collect();
+    let editions = [
+        Edition::E2015,
+        Edition::E2018,
+        Edition::E2021,
+        Edition::E2024,
+    ];
     let mut n_damaged = 0;
     for seed in 0..u64::try_from(n_mutations()).unwrap() {
         let mut random = Random(seed);
         let (a, b) = (random.below(texts.len()), random.below(texts.len()));
         let text = mutated(&texts[a], &texts[b], &mut random);
         let gaps = n_gaps(text, editions[random.below(4)]);
-        let gaps = gaps.unwrap_or_else(|| panic!("seed {seed}: {} with {}", files[a].display(), files[b].display()));
+        let gaps = gaps.unwrap_or_else(|| {
+            panic!(
+                "seed {seed}: {} with {}",
+                files[a].display(),
+                files[b].display()
+            )
+        });
         n_damaged += usize::from(gaps > 0);
     }
     // Mutations that break nothing would prove nothing.
-    assert!(n_damaged * 4 > n_mutations(), "only {n_damaged} files were damaged");
+    assert!(
+        n_damaged * 4 > n_mutations(),
+        "only {n_damaged} files were damaged"
+    );
 }
 
 /// Types that lead to themselves, and chains that double at each step. Most are no Rust that compiles; all can be written.
@@ -87,7 +111,10 @@ fn chains_of_types_that_double_at_each_step_come_to_an_end() {
     let defaults = |i: u32| format!("struct S{}<A = S{i}, B = S{i}>(A, B);\n", i + 1);
     let items = |i: u32| {
         let item = format!("<S{i} as Iterator>::Item");
-        format!("struct S{0}; impl Iterator for S{0} {{ type Item = ({item}, {item}); }}\n", i + 1)
+        format!(
+            "struct S{0}; impl Iterator for S{0} {{ type Item = ({item}, {item}); }}\n",
+            i + 1
+        )
     };
     let steps: [&dyn Fn(u32) -> String; 2] = [&defaults, &items];
     for step in steps {

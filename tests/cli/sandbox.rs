@@ -19,14 +19,16 @@ struct Machine(PathBuf);
 
 impl Machine {
     fn new(name: &str) -> Machine {
-        let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("sandbox-{}-{name}", std::process::id()));
+        let folder = Path::new(env!("CARGO_TARGET_TMPDIR"))
+            .join(format!("sandbox-{}-{name}", std::process::id()));
         let _ = std::fs::remove_dir_all(&folder);
         let machine = Machine(folder);
         for part in ["home", "tmp", "work", "bin", "tree/src"] {
             std::fs::create_dir_all(machine.0.join(part)).unwrap();
         }
         std::fs::write(machine.0.join("tree/src/lib.rs"), SOURCE).unwrap();
-        let manifest = "[package]\nname = \"sample\"\nversion = \"0.1.0\"\nedition = \"2021\"\n[workspace]\n";
+        let manifest =
+            "[package]\nname = \"sample\"\nversion = \"0.1.0\"\nedition = \"2021\"\n[workspace]\n";
         std::fs::write(machine.0.join("tree/Cargo.toml"), manifest).unwrap();
         for program in ["cargo", "rustc", "git", "sh"] {
             machine.program(program);
@@ -70,7 +72,11 @@ impl Machine {
     /// Runs `check`: its exit code and its process.
     fn check(&self) -> (Option<i32>, u32) {
         let mut command = self.command(env!("CARGO_BIN_EXE_cargo-interlock"));
-        let child = command.args(["interlock", "check", "-q", "--manifest-path"]).arg(self.manifest()).spawn().unwrap();
+        let child = command
+            .args(["interlock", "check", "-q", "--manifest-path"])
+            .arg(self.manifest())
+            .spawn()
+            .unwrap();
         let id = child.id();
         (child.wait_with_output().unwrap().status.code(), id)
     }
@@ -119,18 +125,31 @@ fn the_only_process_is_cargo_metadata() {
     let (code, id) = machine.check();
     assert_eq!(code, Some(1), "the finding of the example is there");
     let started = machine.started_by(id);
-    let is_metadata = |line: &String| line.starts_with("cargo metadata ") && line.contains("--no-deps");
-    assert!(started.len() == 1 && started.iter().all(is_metadata), "{started:?}");
+    let is_metadata =
+        |line: &String| line.starts_with("cargo metadata ") && line.contains("--no-deps");
+    assert!(
+        started.len() == 1 && started.iter().all(is_metadata),
+        "{started:?}"
+    );
 }
 
 #[test]
 fn the_log_shows_every_program_that_is_started() {
     let machine = Machine::new("logged");
     for program in ["git", "sh"] {
-        assert!(machine.command(machine.0.join("bin").join(program)).status().unwrap().success());
+        assert!(
+            machine
+                .command(machine.0.join("bin").join(program))
+                .status()
+                .unwrap()
+                .success()
+        );
     }
     let started = machine.started_by(std::process::id());
-    assert_eq!(started.iter().map(|line| line.trim()).collect::<Vec<_>>(), ["git", "sh"]);
+    assert_eq!(
+        started.iter().map(|line| line.trim()).collect::<Vec<_>>(),
+        ["git", "sh"]
+    );
 }
 
 #[test]
@@ -139,15 +158,25 @@ fn nothing_is_written_outside_the_target_folder() {
     let before = machine.files();
     assert_eq!(machine.check().0, Some(1));
     assert_eq!(changed(&before, &machine.files()), Vec::<PathBuf>::new());
-    assert!(machine.0.join("tree/target").exists(), "the facts were kept, so the run could write");
+    assert!(
+        machine.0.join("tree/target").exists(),
+        "the facts were kept, so the run could write"
+    );
     for folder in ["home", "tmp", "work", "tree/src"] {
         std::fs::write(machine.0.join(folder).join("planted"), "").unwrap();
     }
     std::fs::write(machine.manifest(), "").unwrap();
-    assert_eq!(changed(&before, &machine.files()).len(), 5, "the comparison sees new and changed files");
+    assert_eq!(
+        changed(&before, &machine.files()).len(),
+        5,
+        "the comparison sees new and changed files"
+    );
 }
 
-fn changed(before: &BTreeMap<PathBuf, Vec<u8>>, after: &BTreeMap<PathBuf, Vec<u8>>) -> Vec<PathBuf> {
+fn changed(
+    before: &BTreeMap<PathBuf, Vec<u8>>,
+    after: &BTreeMap<PathBuf, Vec<u8>>,
+) -> Vec<PathBuf> {
     let differs = |file: &&PathBuf| before.get(*file) != after.get(*file);
     let mut all: Vec<&PathBuf> = before.keys().chain(after.keys()).filter(differs).collect();
     all.sort();
@@ -158,14 +187,24 @@ fn changed(before: &BTreeMap<PathBuf, Vec<u8>>, after: &BTreeMap<PathBuf, Vec<u8
 #[test]
 fn no_connection_is_opened() {
     let machine = Machine::new("net");
-    let Some(strace) = ["/usr/bin/strace", "/bin/strace"].into_iter().find(|path| Path::new(path).exists()) else {
+    let Some(strace) = ["/usr/bin/strace", "/bin/strace"]
+        .into_iter()
+        .find(|path| Path::new(path).exists())
+    else {
         // The two tests below still hold; this one can only watch where there is something to watch with.
         return;
     };
     let trace = machine.0.join("trace");
     let mut command = machine.command(strace);
-    command.args(["-f", "-e", "trace=network", "-o"]).arg(&trace).arg(env!("CARGO_BIN_EXE_cargo-interlock"));
-    let code = command.args(["interlock", "check", "-q", "--manifest-path"]).arg(machine.manifest()).status().unwrap();
+    command
+        .args(["-f", "-e", "trace=network", "-o"])
+        .arg(&trace)
+        .arg(env!("CARGO_BIN_EXE_cargo-interlock"));
+    let code = command
+        .args(["interlock", "check", "-q", "--manifest-path"])
+        .arg(machine.manifest())
+        .status()
+        .unwrap();
     let trace = std::fs::read_to_string(&trace).unwrap_or_default();
     if !trace.contains("+++ exited with") {
         return; // Watching is not allowed here.
@@ -176,23 +215,33 @@ fn no_connection_is_opened() {
 
 /// Lines of a trace that reach for the network; pairs of sockets between parent and child do not.
 fn connections(trace: &str) -> Vec<&str> {
-    trace.lines().filter(|line| line.contains("AF_INET") || line.contains(" connect(")).collect()
+    trace
+        .lines()
+        .filter(|line| line.contains("AF_INET") || line.contains(" connect("))
+        .collect()
 }
 
 #[test]
 fn a_connection_in_a_trace_is_seen() {
     let trace = "7 socketpair(AF_UNIX, SOCK_SEQPACKET, 0, [3, 4]) = 0\n7 socket(AF_INET, SOCK_STREAM, 0) = 3\n";
-    assert_eq!(connections(trace), ["7 socket(AF_INET, SOCK_STREAM, 0) = 3"]);
+    assert_eq!(
+        connections(trace),
+        ["7 socket(AF_INET, SOCK_STREAM, 0) = 3"]
+    );
 }
 
 #[test]
 fn no_package_that_is_built_in_knows_the_network() {
-    let lock = std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("Cargo.lock")).unwrap();
+    let lock =
+        std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("Cargo.lock")).unwrap();
     let built_in = packages_under("cargo-interlock", &lock);
     assert!(built_in.len() > 20, "{built_in:?}");
     assert_eq!(network_packages(&built_in), Vec::<String>::new());
     // The engine has sockets, so the list and the walk would see one.
-    assert_ne!(network_packages(&packages_under("interlock-engine", &lock)), Vec::<String>::new());
+    assert_ne!(
+        network_packages(&packages_under("interlock-engine", &lock)),
+        Vec::<String>::new()
+    );
 }
 
 /// The packages of a lock file that one of them is built with, itself included.
@@ -201,10 +250,17 @@ fn packages_under(root: &str, lock: &str) -> BTreeSet<String> {
     let packages = lock["package"].as_array().unwrap();
     let mut dependencies: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for package in packages {
-        let listed = package.get("dependencies").and_then(toml::Value::as_array).into_iter().flatten();
+        let listed = package
+            .get("dependencies")
+            .and_then(toml::Value::as_array)
+            .into_iter()
+            .flatten();
         // Two versions of a package count as one: `name version`.
         let names = listed.filter_map(|name| name.as_str()?.split(' ').next());
-        dependencies.entry(package["name"].as_str().unwrap()).or_default().extend(names);
+        dependencies
+            .entry(package["name"].as_str().unwrap())
+            .or_default()
+            .extend(names);
     }
     let (mut found, mut waiting) = (BTreeSet::new(), vec![root]);
     while let Some(name) = waiting.pop() {
@@ -216,7 +272,21 @@ fn packages_under(root: &str, lock: &str) -> BTreeSet<String> {
 }
 
 fn network_packages(packages: &BTreeSet<String>) -> Vec<String> {
-    const KNOWN: [&str; 10] =
-        ["async-std", "curl", "hyper", "mio", "native-tls", "reqwest", "rustls", "socket2", "tokio", "ureq"];
-    packages.iter().filter(|name| KNOWN.contains(&name.as_str())).cloned().collect()
+    const KNOWN: [&str; 10] = [
+        "async-std",
+        "curl",
+        "hyper",
+        "mio",
+        "native-tls",
+        "reqwest",
+        "rustls",
+        "socket2",
+        "tokio",
+        "ureq",
+    ];
+    packages
+        .iter()
+        .filter(|name| KNOWN.contains(&name.as_str()))
+        .cloned()
+        .collect()
 }

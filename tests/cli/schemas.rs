@@ -24,7 +24,10 @@ pub fn start() { step(); } // interlock: allow(unawaited-future): it does nothin
 ";
 
 pub(super) fn documents(text: &str) -> Vec<Value> {
-    serde_json::Deserializer::from_str(text).into_iter().map(Result::unwrap).collect()
+    serde_json::Deserializer::from_str(text)
+        .into_iter()
+        .map(Result::unwrap)
+        .collect()
 }
 
 fn schema(file: &str) -> Value {
@@ -40,7 +43,11 @@ fn closed(file: &str) -> Value {
     let mut schema = schema(file);
     close(&mut schema);
     // A definition may extend another, so it is closed where it is used.
-    schema["$defs"].as_object_mut().unwrap().values_mut().for_each(close_fields);
+    schema["$defs"]
+        .as_object_mut()
+        .unwrap()
+        .values_mut()
+        .for_each(close_fields);
     schema
 }
 
@@ -61,36 +68,68 @@ fn close_fields(schema: &mut Value) {
 
 fn validate(schema: Value, text: &str) -> Result<(), String> {
     let (mut compiler, mut schemas) = (boon::Compiler::new(), boon::Schemas::new());
-    compiler.add_resource("file:///schema.json", schema).unwrap();
-    let schema_idx = compiler.compile("file:///schema.json", &mut schemas).unwrap();
+    compiler
+        .add_resource("file:///schema.json", schema)
+        .unwrap();
+    let schema_idx = compiler
+        .compile("file:///schema.json", &mut schemas)
+        .unwrap();
     assert!(!text.trim().is_empty(), "no document");
-    documents(text)
-        .iter()
-        .try_for_each(|value| schemas.validate(value, schema_idx).map_err(|error| format!("{error:#}")))
+    documents(text).iter().try_for_each(|value| {
+        schemas
+            .validate(value, schema_idx)
+            .map_err(|error| format!("{error:#}"))
+    })
 }
 
 /// Layout and line ends do not count.
 fn digest(schema: &Value) -> String {
     let mut sorted = schema.clone();
     sorted.sort_all_objects();
-    Sha256::digest(sorted.to_string()).iter().take(16).map(|byte| format!("{byte:02x}")).collect()
+    Sha256::digest(sorted.to_string())
+        .iter()
+        .take(16)
+        .map(|byte| format!("{byte:02x}"))
+        .collect()
 }
 
 fn is_published(file: &str, schema: &Value) -> bool {
-    let row = PUBLISHED.iter().find(|(name, revision, _)| *name == file && schema["x-revision"] == *revision);
+    let row = PUBLISHED
+        .iter()
+        .find(|(name, revision, _)| *name == file && schema["x-revision"] == *revision);
     row.is_some_and(|(_, _, pinned)| *pinned == digest(schema))
 }
 
 #[test]
 fn the_command_prints_only_what_the_schemas_declare() {
     let scratch = Scratch::new("schemas");
-    let check = scratch.package(SOURCE).run(&["check", "--message-format", "json"]);
+    let check = scratch
+        .package(SOURCE)
+        .run(&["check", "--message-format", "json"]);
     validate(closed("check-1.json"), &check.out).unwrap();
-    validate(closed("check-1.json"), &check_fixture("p0-3-buggy", &["--message-format", "json"]).out).unwrap();
-    validate(closed("graph-1.json"), &scratch.run(&["graph", "--format", "json"]).ends(0, "callee").out).unwrap();
+    validate(
+        closed("check-1.json"),
+        &check_fixture("p0-3-buggy", &["--message-format", "json"]).out,
+    )
+    .unwrap();
+    validate(
+        closed("graph-1.json"),
+        &scratch
+            .run(&["graph", "--format", "json"])
+            .ends(0, "callee")
+            .out,
+    )
+    .unwrap();
     let shard = "reports/src/expected/models.jsonl";
     for shards in [&[shard][..], &[shard, shard]] {
-        let merge = interlock_in(root(), &[&["model", "run", "--message-format", "json", "--merge"], shards].concat());
+        let merge = interlock_in(
+            root(),
+            &[
+                &["model", "run", "--message-format", "json", "--merge"],
+                shards,
+            ]
+            .concat(),
+        );
         validate(closed("model-1.json"), &merge.out).unwrap();
     }
 }
@@ -113,7 +152,10 @@ fn the_expected_documents_hold_only_what_the_schemas_declare() {
 fn a_missing_field_or_a_wrong_type_is_refused() {
     for (file, document, field) in EXPECTED {
         for wrong in ["\"other\":".to_owned(), format!("{field}[],\"other\":")] {
-            assert!(validate(schema(file), &expected(document).replace(field, &wrong)).is_err(), "{file}: {wrong}");
+            assert!(
+                validate(schema(file), &expected(document).replace(field, &wrong)).is_err(),
+                "{file}: {wrong}"
+            );
         }
     }
 }
@@ -126,7 +168,10 @@ fn an_added_field_or_reason_is_refused_by_the_closed_form_alone() {
     };
     for (file, document, nested) in EXPECTED {
         for field in [nested, "\"workspace\":"] {
-            added(file, &expected(document).replace(field, &format!("\"added\":1,{field}")));
+            added(
+                file,
+                &expected(document).replace(field, &format!("\"added\":1,{field}")),
+            );
         }
     }
     added("check-1.json", r#"{"reason":"added"}"#);

@@ -4,13 +4,17 @@ use std::process::Command;
 
 use super::harness::{Scratch, interlock_in};
 
-const BUG: &str = "pub fn twice(m: &std::sync::Mutex<u8>) {\n    let _a = m.lock();\n    let _b = m.lock();\n}\n";
+const BUG: &str =
+    "pub fn twice(m: &std::sync::Mutex<u8>) {\n    let _a = m.lock();\n    let _b = m.lock();\n}\n";
 
 fn members(name: &str) -> Scratch {
     let scratch = Scratch::new(name);
     scratch.write("Cargo.toml", "[workspace]\nmembers = ['old', 'new']\n");
     for member in ["old", "new"] {
-        scratch.write(&format!("{member}/Cargo.toml"), format!("[package]\nname = '{member}'\nedition = '2021'\n"));
+        scratch.write(
+            &format!("{member}/Cargo.toml"),
+            format!("[package]\nname = '{member}'\nedition = '2021'\n"),
+        );
         scratch.write(&format!("{member}/src/lib.rs"), BUG);
     }
     scratch
@@ -19,51 +23,101 @@ fn members(name: &str) -> Scratch {
 #[test]
 fn the_last_level_wins() {
     let scratch = members("levels");
-    scratch.run(&["-D", "reentrant-lock", "-A", "all"]).ends(0, "nothing found");
-    scratch.run(&["-A", "all", "-W", "reentrant_lock"]).ends(0, "0 deny, 2 warn");
-    scratch.run(&["-W", "reentrant-lock", "-D", "warnings"]).ends(1, "0 deny, 2 warn");
-    scratch.run(&["-A", "reentrant"]).ends(2, "did you mean `reentrant-lock`?");
+    scratch
+        .run(&["-D", "reentrant-lock", "-A", "all"])
+        .ends(0, "nothing found");
+    scratch
+        .run(&["-A", "all", "-W", "reentrant_lock"])
+        .ends(0, "0 deny, 2 warn");
+    scratch
+        .run(&["-W", "reentrant-lock", "-D", "warnings"])
+        .ends(1, "0 deny, 2 warn");
+    scratch
+        .run(&["-A", "reentrant"])
+        .ends(2, "did you mean `reentrant-lock`?");
     scratch.write(
         "old/Cargo.toml",
         "[package]\nname = 'old'\n[package.metadata.interlock.lints]\nreentrant-lock = 'note'",
     );
     scratch.run(&[]).ends(1, "1 deny, 0 warn, 1 note");
-    scratch.run(&["config", "--show"]).ends(0, "[package.old.lints]\nreentrant-lock = \"note\"");
-    scratch.write("interlock.toml", "[package.old.lints]\nreentrant-lock = 'warn'").run(&[]).ends(1, "1 deny, 1 warn");
+    scratch
+        .run(&["config", "--show"])
+        .ends(0, "[package.old.lints]\nreentrant-lock = \"note\"");
+    scratch
+        .write(
+            "interlock.toml",
+            "[package.old.lints]\nreentrant-lock = 'warn'",
+        )
+        .run(&[])
+        .ends(1, "1 deny, 1 warn");
     scratch.run(&["-D", "reentrant-lock"]).ends(1, "2 deny");
-    scratch.write("interlock.toml", "[package.olds.lints]").run(&[]).ends(2, "did you mean `old`?");
+    scratch
+        .write("interlock.toml", "[package.olds.lints]")
+        .run(&[])
+        .ends(2, "did you mean `old`?");
 }
 
 #[test]
 fn a_folder_or_a_path_narrows_the_report() {
     let scratch = members("scope");
     let inside = scratch.0.join("old/src");
-    interlock_in(&inside, &[]).ends(1, "1 finding:").ends(1, "`--workspace` has 1 more");
+    interlock_in(&inside, &[])
+        .ends(1, "1 finding:")
+        .ends(1, "`--workspace` has 1 more");
     interlock_in(&inside, &["--workspace"]).ends(1, "2 findings:");
-    scratch.run(&["check", "new/src/lib.rs"]).ends(1, "1 finding:").ends(1, "new/src/lib.rs:3");
+    scratch
+        .run(&["check", "new/src/lib.rs"])
+        .ends(1, "1 finding:")
+        .ends(1, "new/src/lib.rs:3");
     scratch.run(&["check", "absent.rs"]).ends(2, "absent.rs");
-    Scratch::new("single").write("lone.rs", BUG).run(&["check", "lone.rs"]).ends(1, "lone.rs:3");
+    Scratch::new("single")
+        .write("lone.rs", BUG)
+        .run(&["check", "lone.rs"])
+        .ends(1, "lone.rs:3");
 }
 
 #[test]
 fn init_pins_the_lints_of_this_release() {
     let scratch = members("init");
     scratch.run(&["init"]).ends(0, "interlock.toml");
-    scratch.run(&["init"]).ends(2, "has a configuration already");
+    scratch
+        .run(&["init"])
+        .ends(2, "has a configuration already");
     let shown = scratch.run(&["config", "--show"]);
-    assert!(!shown.ends(0, "# interlock.toml").out.contains("# lints-as-of"), "add the new lint to `RELEASES`");
+    assert!(
+        !shown
+            .ends(0, "# interlock.toml")
+            .out
+            .contains("# lints-as-of"),
+        "add the new lint to `RELEASES`"
+    );
     scratch.run(&[]).ends(1, "2 deny");
-    scratch.write("interlock.toml", "lints-as-of = '0.0'").run(&[]).ends(0, "0 deny, 0 warn, 2 note");
+    scratch
+        .write("interlock.toml", "lints-as-of = '0.0'")
+        .run(&[])
+        .ends(0, "0 deny, 0 warn, 2 note");
     scratch.run(&["config", "--show"]).ends(0, "# lints-as-of");
 }
 
 #[test]
 fn every_kind_of_comment_suppresses_or_is_told() {
     let scratch = Scratch::new("comments");
-    for form in ["//! @\nfn other() {}", "/// @", "/* @ */", "/*\n * @\n */", "// @"] {
-        let with = |words: &str| scratch.package(&format!("{}\n{BUG}", form.replace('@', words))).run(&[]);
+    for form in [
+        "//! @\nfn other() {}",
+        "/// @",
+        "/* @ */",
+        "/*\n * @\n */",
+        "// @",
+    ] {
+        let with = |words: &str| {
+            scratch
+                .package(&format!("{}\n{BUG}", form.replace('@', words)))
+                .run(&[])
+        };
         with("Interlock: Allow(Reentrant_Lock): two objects").ends(0, "1 suppressed");
-        scratch.run(&["-A", "reentrant-lock"]).ends(0, "nothing found");
+        scratch
+            .run(&["-A", "reentrant-lock"])
+            .ends(0, "nothing found");
         with("interlock: allow(reentrant-lock)").ends(1, "suppression-without-reason");
         with("interlock: allow(recursive-read): stale").ends(1, "unused-suppression");
         with("Interlock: a safety device").ends(1, "1 finding:");
@@ -76,11 +130,25 @@ fn utf16(text: &str) -> Vec<u8> {
 
 #[test]
 fn a_configuration_is_read_as_people_save_it() {
-    let (scratch, text) = (members("saved"), "\u{feff}[lints]\r\nReentrant-Lock = 'Warn' # größer\r\n");
-    for bytes in [text.into(), utf16(text), utf16(&text[3..]), text.replace('\n', "").into()] {
-        scratch.write("interlock.toml", bytes).run(&[]).ends(0, "2 warn");
+    let (scratch, text) = (
+        members("saved"),
+        "\u{feff}[lints]\r\nReentrant-Lock = 'Warn' # größer\r\n",
+    );
+    for bytes in [
+        text.into(),
+        utf16(text),
+        utf16(&text[3..]),
+        text.replace('\n', "").into(),
+    ] {
+        scratch
+            .write("interlock.toml", bytes)
+            .run(&[])
+            .ends(0, "2 warn");
     }
-    scratch.write("interlock.toml", b"[lints]\n# gr\xf6\xdfer\n").run(&[]).ends(2, "interlock.toml:2: not valid UTF-8");
+    scratch
+        .write("interlock.toml", b"[lints]\n# gr\xf6\xdfer\n")
+        .run(&[])
+        .ends(2, "interlock.toml:2: not valid UTF-8");
 }
 
 #[test]
@@ -88,18 +156,35 @@ fn unreadable_source_is_named_once_with_its_line() {
     let scratch = Scratch::new("unreadable");
     scratch.package(&format!("mod bad;\n{BUG}"));
     let cases = [
-        (b"\n\n// gr\xf6\xdfer\n".to_vec(), "src/bad.rs:3: not valid UTF-8: save it as UTF-8"),
+        (
+            b"\n\n// gr\xf6\xdfer\n".to_vec(),
+            "src/bad.rs:3: not valid UTF-8: save it as UTF-8",
+        ),
         (utf16("fn f() {}"), "save it as UTF-8"),
-        (b"fn a() {}\n\n\nfn b() { ) }\n".to_vec(), "src/bad.rs:4: a bracket"),
+        (
+            b"fn a() {}\n\n\nfn b() { ) }\n".to_vec(),
+            "src/bad.rs:4: a bracket",
+        ),
     ];
     for (bytes, message) in cases {
-        assert!(!scratch.write("src/bad.rs", bytes).run(&[]).ends(1, message).out.contains("no target reaches"));
+        assert!(
+            !scratch
+                .write("src/bad.rs", bytes)
+                .run(&[])
+                .ends(1, message)
+                .out
+                .contains("no target reaches")
+        );
     }
 }
 
 #[test]
 fn workspaces_that_share_a_target_folder_have_a_cache_each() {
-    let (one, other, shared) = (members("cache-one"), members("cache-other"), Scratch::new("cache-shared"));
+    let (one, other, shared) = (
+        members("cache-one"),
+        members("cache-other"),
+        Scratch::new("cache-shared"),
+    );
     for scratch in [&one, &other, &one] {
         Command::new(env!("CARGO_BIN_EXE_cargo-interlock"))
             .current_dir(&scratch.0)
@@ -107,7 +192,12 @@ fn workspaces_that_share_a_target_folder_have_a_cache_each() {
             .output()
             .unwrap();
     }
-    assert_eq!(std::fs::read_dir(shared.0.join("interlock")).unwrap().count(), 2);
+    assert_eq!(
+        std::fs::read_dir(shared.0.join("interlock"))
+            .unwrap()
+            .count(),
+        2
+    );
 }
 
 #[test]

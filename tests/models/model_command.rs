@@ -14,7 +14,9 @@ pub(crate) struct Run {
 
 /// A folder for what a test writes, and for what the command builds.
 pub(crate) fn scratch(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_TARGET_TMPDIR")).join("model").join(name)
+    Path::new(env!("CARGO_TARGET_TMPDIR"))
+        .join("model")
+        .join(name)
 }
 
 /// Runs `cargo interlock model`.
@@ -31,10 +33,16 @@ pub(crate) fn model(arguments: &[&str]) -> Run {
         .output()
         .unwrap();
     let text = |bytes| String::from_utf8(bytes).unwrap();
-    Run { code: output.status.code().unwrap(), out: text(output.stdout), err: text(output.stderr) }
+    Run {
+        code: output.status.code().unwrap(),
+        out: text(output.stdout),
+        err: text(output.stderr),
+    }
 }
 
 /// JSON lines.
 pub(crate) fn lines(text: &str) -> Vec<Value> {
-    text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+    text.lines()
+        .map(|line| serde_json::from_str(line).unwrap())
+        .collect()
 }

@@ -6,8 +6,16 @@ use std::path::Path;
 use crate::model_command::{Run, lines, model, scratch};
 use serde_json::Value;
 
-const FAULTS: [&str; 3] = ["--manifest-path", "fixtures/model-faults/Cargo.toml", "--quiet"];
-const FIRST: [&str; 3] = ["--manifest-path", "fixtures/first-model/Cargo.toml", "--quiet"];
+const FAULTS: [&str; 3] = [
+    "--manifest-path",
+    "fixtures/model-faults/Cargo.toml",
+    "--quiet",
+];
+const FIRST: [&str; 3] = [
+    "--manifest-path",
+    "fixtures/first-model/Cargo.toml",
+    "--quiet",
+];
 
 fn text(path: &str) -> String {
     std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(path)).unwrap()
@@ -16,8 +24,22 @@ fn text(path: &str) -> String {
 // ---- many steps ----
 
 fn long(format: &str) -> Run {
-    let test = ["run", "--test", "faults", "--features", "model-shuttle", "fails_after_many_steps"];
-    model(&[&test, FAULTS.as_slice(), &["--offline", "--message-format", format]].concat())
+    let test = [
+        "run",
+        "--test",
+        "faults",
+        "--features",
+        "model-shuttle",
+        "fails_after_many_steps",
+    ];
+    model(
+        &[
+            &test,
+            FAULTS.as_slice(),
+            &["--offline", "--message-format", format],
+        ]
+        .concat(),
+    )
 }
 
 #[test]
@@ -25,16 +47,31 @@ fn a_table_of_many_steps_has_an_end_and_says_what_is_left_out() {
     for format in ["human", "markdown", "junit"] {
         let run = long(format);
         assert_eq!(run.code, 1, "{}{}", run.out, run.err);
-        assert!(run.out.lines().count() < 120, "{format}: {} lines", run.out.lines().count());
-        for part in ["STUCK", "src/queue.rs:57", "29938 steps left out", "60 of 30000 steps, 20000 of them quiet"] {
+        assert!(
+            run.out.lines().count() < 120,
+            "{format}: {} lines",
+            run.out.lines().count()
+        );
+        for part in [
+            "STUCK",
+            "src/queue.rs:57",
+            "29938 steps left out",
+            "60 of 30000 steps, 20000 of them quiet",
+        ] {
             assert!(run.out.contains(part), "{format}: {part}: {}", run.out);
         }
     }
     let human = long("human").out;
     let rows: Vec<&str> = human.lines().map(str::trim_start).collect();
-    let row = |number: &str| rows.iter().any(|row| row.starts_with(&format!("{number}  ")));
+    let row = |number: &str| {
+        rows.iter()
+            .any(|row| row.starts_with(&format!("{number}  ")))
+    };
     // Who took the lock that is waited for is told, though that was long ago and quiet.
-    assert!(row("3") && row("29990") && row("30000") && !row("20000"), "{human}");
+    assert!(
+        row("3") && row("29990") && row("30000") && !row("20000"),
+        "{human}"
+    );
 }
 
 #[test]
@@ -42,12 +79,21 @@ fn all_of_many_steps_are_in_a_file_and_results_keep_those_that_matter() {
     let run = long("json");
     let lines = lines(&run.out);
     let failure = &lines.iter().find(|line| line["reason"] == "model").unwrap()["failure"];
-    assert_eq!((&failure["steps_total"], &failure["steps_quiet"]), (&30_000.into(), &20_000.into()));
+    assert_eq!(
+        (&failure["steps_total"], &failure["steps_quiet"]),
+        (&30_000.into(), &20_000.into())
+    );
     let steps = failure["steps"].as_array().unwrap();
-    assert_eq!((steps.len(), &steps[0]["step"], &steps[1]["step"]), (2_000, &3.into(), &28_002.into()));
+    assert_eq!(
+        (steps.len(), &steps[0]["step"], &steps[1]["step"]),
+        (2_000, &3.into(), &28_002.into())
+    );
     assert!(run.out.len() < 1_000_000, "{} bytes", run.out.len());
     let file = failure["steps_file"].as_str().unwrap();
-    assert!(file.ends_with("interlock/replay/fails_after_many_steps.steps.txt"), "{file}");
+    assert!(
+        file.ends_with("interlock/replay/fails_after_many_steps.steps.txt"),
+        "{file}"
+    );
     let table = std::fs::read_to_string(file).unwrap();
     assert_eq!(table.lines().count(), 30_003);
 }
@@ -56,20 +102,31 @@ fn all_of_many_steps_are_in_a_file_and_results_keep_those_that_matter() {
 
 /// The block of a page after these words.
 fn block<'a>(page: &'a str, after: &str) -> &'a str {
-    page.split_once(after).and_then(|(_, rest)| rest.split_once("\n```")).map(|(block, _)| block).unwrap()
+    page.split_once(after)
+        .and_then(|(_, rest)| rest.split_once("\n```"))
+        .map(|(block, _)| block)
+        .unwrap()
 }
 
 /// Without what differs from one machine or one change of the source to the next: times, and digests within tokens.
 fn comparable(text: &str) -> String {
     let line = |line: &str| match line.split_once("replay: ") {
-        Some((start, token)) => format!("{start}replay: {}", token.split("::").next().unwrap_or_default()),
-        None => line.split_whitespace().filter(|word| *word != "s" && !is_seconds(word)).collect::<Vec<_>>().join(" "),
+        Some((start, token)) => format!(
+            "{start}replay: {}",
+            token.split("::").next().unwrap_or_default()
+        ),
+        None => line
+            .split_whitespace()
+            .filter(|word| *word != "s" && !is_seconds(word))
+            .collect::<Vec<_>>()
+            .join(" "),
     };
     text.trim().lines().map(line).collect::<Vec<_>>().join("\n")
 }
 
 fn is_seconds(word: &str) -> bool {
-    word.split_once('.').is_some_and(|(whole, part)| [whole, part].iter().all(|text| text.parse::<u32>().is_ok()))
+    word.split_once('.')
+        .is_some_and(|(whole, part)| [whole, part].iter().all(|text| text.parse::<u32>().is_ok()))
 }
 
 #[test]
@@ -79,16 +136,22 @@ fn the_page_shows_what_the_first_model_shows() {
     assert_eq!(run.code, 1, "{}{}", run.out, run.err);
     let shown = block(&page, "```console\n$ cargo interlock model run\n");
     assert_eq!(comparable(&run.out), comparable(shown), "{}", run.out);
-    for (code, file) in
-        [("use interlock_sync::lock::Mutex;", "src/lib.rs"), ("use interlock_sync::model::{", "tests/models.rs")]
-    {
+    for (code, file) in [
+        ("use interlock_sync::lock::Mutex;", "src/lib.rs"),
+        ("use interlock_sync::model::{", "tests/models.rs"),
+    ] {
         let whole = text(&format!("fixtures/first-model/{file}"));
         let quoted = format!("{code}{}", block(&page, &format!("```rust\n{code}")));
         for line in quoted.lines().filter(|line| !line.trim().is_empty()) {
             assert!(whole.contains(line), "{file} has no line `{line}`");
         }
     }
-    let token = run.out.split("model replay '").nth(1).and_then(|rest| rest.split('\'').next()).unwrap();
+    let token = run
+        .out
+        .split("model replay '")
+        .nth(1)
+        .and_then(|rest| rest.split('\'').next())
+        .unwrap();
     let again = model(&[&["replay", token], FIRST.as_slice()].concat());
     assert_eq!(again.code, 1, "{}{}", again.out, again.err);
     assert!(again.out.contains("STUCK"), "{}", again.out);
@@ -99,11 +162,22 @@ fn a_failure_names_its_locks_and_its_lints() {
     let run = model(&[&["run", "--message-format", "json"], FIRST.as_slice()].concat());
     let lines = lines(&run.out);
     let failure = &lines.iter().find(|line| line["reason"] == "model").unwrap()["failure"];
-    assert_eq!(failure["classes"], serde_json::json!(["bank::Account::balance"]));
+    assert_eq!(
+        failure["classes"],
+        serde_json::json!(["bank::Account::balance"])
+    );
     let steps = failure["steps"].as_array().unwrap();
-    assert!(steps.iter().all(|step| step["class"] == "bank::Account::balance"), "{steps:?}");
+    assert!(
+        steps
+            .iter()
+            .all(|step| step["class"] == "bank::Account::balance"),
+        "{steps:?}"
+    );
     assert_eq!(failure["lints"][0]["id"], "lock-order-inversion");
-    assert_eq!(failure["lints"][0]["because"], "back and main wait for each other");
+    assert_eq!(
+        failure["lints"][0]["because"],
+        "back and main wait for each other"
+    );
 }
 
 // ---- a workspace's own suites ----
@@ -124,7 +198,8 @@ fn bank(name: &str, is_mended: bool, settings: &str) -> String {
             text.push_str("\n[lib]\nname = \"bank\"\n");
         }
         if is_mended && file == "src/lib.rs" {
-            let given = "    let mut from = from.balance.lock();\n    let mut to = to.balance.lock();\n";
+            let given =
+                "    let mut from = from.balance.lock();\n    let mut to = to.balance.lock();\n";
             assert!(text.contains(given), "the fixture has its bug");
             // By their addresses, whichever way the money goes.
             let mended = "    let is_first = std::ptr::from_ref(from) < std::ptr::from_ref(to);\n    \
@@ -140,7 +215,14 @@ fn bank(name: &str, is_mended: bool, settings: &str) -> String {
 }
 
 fn run_bank(manifest: &str) -> (Run, Vec<Value>) {
-    let run = model(&["run", "--quiet", "--manifest-path", manifest, "--message-format", "json"]);
+    let run = model(&[
+        "run",
+        "--quiet",
+        "--manifest-path",
+        manifest,
+        "--message-format",
+        "json",
+    ]);
     let lines = lines(&run.out);
     (run, lines)
 }
@@ -151,26 +233,44 @@ fn locked_in_one_order_the_first_model_is_complete_after_as_many_executions_as_t
     assert_eq!(run.code, 0, "{}{}", run.out, run.err);
     let line = lines.iter().find(|line| line["reason"] == "model").unwrap();
     assert_eq!(line["verdict"]["kind"], "complete", "{line}");
-    let said = format!("the same model is `complete` after {} executions", line["executions"]);
+    let said = format!(
+        "the same model is `complete` after {} executions",
+        line["executions"]
+    );
     assert!(text("docs/models.md").contains(&said), "{said}");
 }
 
 #[test]
 fn a_suite_of_the_settings_is_run_as_it_says() {
-    let suite =
-        |more: &str| format!("[[model-suite]]\npackage = \"bank-suite\"\nfeatures = [\"model-shuttle\"]\n{more}");
+    let suite = |more: &str| {
+        format!("[[model-suite]]\npackage = \"bank-suite\"\nfeatures = [\"model-shuttle\"]\n{more}")
+    };
     let (run, lines) = run_bank(&bank("suite", false, &suite("test = [\"models\"]\n")));
     assert_eq!(run.code, 1, "{}{}", run.out, run.err);
-    let models: Vec<&Value> = lines.iter().filter(|line| line["reason"] == "model").collect();
+    let models: Vec<&Value> = lines
+        .iter()
+        .filter(|line| line["reason"] == "model")
+        .collect();
     assert_eq!(
         (models.len(), &models[0]["name"], &models[0]["kind"]),
         (1, &"opposite_transfers".into(), &"interlock".into())
     );
     // As a test of its own it says pass or fail and nothing else, and it fails.
-    let (run, lines) = run_bank(&bank("suite", false, &suite("test = [\"models\"]\nown-tests = true\n")));
+    let (run, lines) = run_bank(&bank(
+        "suite",
+        false,
+        &suite("test = [\"models\"]\nown-tests = true\n"),
+    ));
     assert_eq!(run.code, 1, "{}{}", run.out, run.err);
-    let own = lines.iter().find(|line| line["kind"] == "own-test").unwrap();
+    let own = lines
+        .iter()
+        .find(|line| line["kind"] == "own-test")
+        .unwrap();
     assert_eq!(own["verdict"]["kind"], "failed");
-    let (run, _) = run_bank(&bank("suite", false, &suite("test = [\"no-such-target\"]\n")));
+    let (run, _) = run_bank(&bank(
+        "suite",
+        false,
+        &suite("test = [\"no-such-target\"]\n"),
+    ));
     assert_eq!(run.code, 101, "{}{}", run.out, run.err);
 }

@@ -28,12 +28,27 @@ fn render(lints: &[&Lint]) -> String {
     let mut text = INTRODUCTION.to_owned();
     text.push_str("\n| lint | level | finds |\n| --- | --- | --- |\n");
     for lint in lints {
-        push(&mut text, format_args!("| [`{}`](#{}) | {} | {} |", lint.id, lint.id, lint.level, lint.summary));
+        push(
+            &mut text,
+            format_args!(
+                "| [`{}`](#{}) | {} | {} |",
+                lint.id, lint.id, lint.level, lint.summary
+            ),
+        );
     }
     for lint in lints {
-        push(&mut text, format_args!("\n## `{}`\n\nLevel: {}. In short: {}.\n", lint.id, lint.level, lint.summary));
+        push(
+            &mut text,
+            format_args!(
+                "\n## `{}`\n\nLevel: {}. In short: {}.\n",
+                lint.id, lint.level, lint.summary
+            ),
+        );
         for line in lint.docs {
-            push(&mut text, format_args!("{}", demoted(line.strip_prefix(' ').unwrap_or(line))));
+            push(
+                &mut text,
+                format_args!("{}", demoted(line.strip_prefix(' ').unwrap_or(line))),
+            );
         }
     }
     text
@@ -45,7 +60,11 @@ fn push(text: &mut String, line: std::fmt::Arguments<'_>) {
 
 /// A heading of a doc comment is one level deeper on the page.
 fn demoted(line: &str) -> String {
-    if line.starts_with("## ") { format!("#{line}") } else { line.to_owned() }
+    if line.starts_with("## ") {
+        format!("#{line}")
+    } else {
+        line.to_owned()
+    }
 }
 
 #[test]
@@ -55,16 +74,27 @@ fn the_page_of_lints_is_up_to_date() {
         std::fs::write(page(), &rendered).expect("docs/ is writable");
     }
     let written = std::fs::read_to_string(page()).unwrap_or_default();
-    let differs = written.lines().zip(rendered.lines()).position(|(old, new)| old != new);
+    let differs = written
+        .lines()
+        .zip(rendered.lines())
+        .position(|(old, new)| old != new);
     let line = differs.unwrap_or_else(|| written.lines().count().min(rendered.lines().count())) + 1;
     let same = written == rendered;
-    assert!(same, "docs/lints.md differs from line {line} on: run INTERLOCK_BLESS=1 cargo test --test repository docs");
+    assert!(
+        same,
+        "docs/lints.md differs from line {line} on: run INTERLOCK_BLESS=1 cargo test --test repository docs"
+    );
 }
 
 #[test]
 fn a_changed_lint_changes_the_page() {
     let known = lints().next().expect("there are lints");
-    let changed = Lint { id: known.id, level: known.level, summary: "something else", docs: known.docs };
+    let changed = Lint {
+        id: known.id,
+        level: known.level,
+        summary: "something else",
+        docs: known.docs,
+    };
     assert_ne!(render(&[known]), render(&[&changed]));
 }
 
@@ -72,7 +102,11 @@ fn a_changed_lint_changes_the_page() {
 fn every_lint_has_its_section() {
     let text = render(&lints().collect::<Vec<_>>());
     for lint in lints() {
-        assert!(text.contains(&format!("\n## `{}`\n", lint.id)), "{}", lint.id);
+        assert!(
+            text.contains(&format!("\n## `{}`\n", lint.id)),
+            "{}",
+            lint.id
+        );
     }
     assert!(!text.contains("\n## What it finds"));
 }

@@ -44,7 +44,11 @@ fn collect(folder: &Path, files: &mut Vec<File>) {
             }
         } else if path.extension().is_some_and(|extension| extension == "rs") {
             let text = std::fs::read_to_string(&path).expect("source is UTF-8");
-            let path = path.strip_prefix(root()).unwrap_or(&path).to_string_lossy().replace('\\', "/");
+            let path = path
+                .strip_prefix(root())
+                .unwrap_or(&path)
+                .to_string_lossy()
+                .replace('\\', "/");
             files.push(File { path, text });
         }
     }
@@ -52,31 +56,53 @@ fn collect(folder: &Path, files: &mut Vec<File>) {
 
 /// Applies a rule to every file; the violations with their files.
 fn violations(rule: impl Fn(&str) -> Vec<String>) -> Vec<String> {
-    let of =
-        |file: &File| rule(&file.text).into_iter().map(|what| format!("{}: {what}", file.path)).collect::<Vec<_>>();
+    let of = |file: &File| {
+        rule(&file.text)
+            .into_iter()
+            .map(|what| format!("{}: {what}", file.path))
+            .collect::<Vec<_>>()
+    };
     own_files().iter().flat_map(of).collect()
 }
 
 #[track_caller]
 fn assert_none(violations: &[String]) {
-    assert!(violations.is_empty(), "{} violations:\n{}", violations.len(), violations.join("\n"));
+    assert!(
+        violations.is_empty(),
+        "{} violations:\n{}",
+        violations.len(),
+        violations.join("\n")
+    );
 }
 
 /// Lines of code whose trimmed text fits, numbered. Attributes and comments stand at the start of their lines.
 fn lines_where(text: &str, fits: impl Fn(&str) -> bool) -> Vec<String> {
-    let numbered = text.lines().enumerate().map(|(at, line)| (at + 1, line.trim()));
-    numbered.filter(|(_, line)| fits(line)).map(|(number, line)| format!("line {number}: {line}")).collect()
+    let numbered = text
+        .lines()
+        .enumerate()
+        .map(|(at, line)| (at + 1, line.trim()));
+    numbered
+        .filter(|(_, line)| fits(line))
+        .map(|(number, line)| format!("line {number}: {line}"))
+        .collect()
 }
 
 // ---- the rules ----
 
 fn header(text: &str) -> String {
-    text.lines().take_while(|line| line.starts_with("//!")).collect::<Vec<_>>().join("\n")
+    text.lines()
+        .take_while(|line| line.starts_with("//!"))
+        .collect::<Vec<_>>()
+        .join("\n")
 }
 
 fn missing_header(text: &str) -> Vec<String> {
     let says_something = !header(text).trim_start_matches("//!").trim().is_empty();
-    if says_something { Vec::new() } else { vec!["does not open with `//!` and what it is".to_owned()] }
+    if says_something {
+        Vec::new()
+    } else {
+        vec!["does not open with `//!` and what it is".to_owned()]
+    }
 }
 
 fn banned_name(path: &str) -> bool {
@@ -87,12 +113,21 @@ fn banned_name(path: &str) -> bool {
 fn too_long(text: &str) -> Vec<String> {
     let n_lines = text.lines().count();
     let is_fine = n_lines <= MAX_FILE_LINES || header(text).contains(EXCUSE);
-    if is_fine { Vec::new() } else { vec![format!("{n_lines} lines, and no `{EXCUSE}..` in its header")] }
+    if is_fine {
+        Vec::new()
+    } else {
+        vec![format!(
+            "{n_lines} lines, and no `{EXCUSE}..` in its header"
+        )]
+    }
 }
 
 /// From the line of `fn` (or an attribute above it) to the closing brace.
 fn long_functions(workspace: &Workspace) -> Vec<String> {
-    let functions = workspace.functions().iter().filter(|function| function.body_range.is_some());
+    let functions = workspace
+        .functions()
+        .iter()
+        .filter(|function| function.body_range.is_some());
     let lengths = functions.map(|function| {
         let range = function.span.range;
         (function, range.end.line - range.start.line + 1)
@@ -100,7 +135,10 @@ fn long_functions(workspace: &Workspace) -> Vec<String> {
     let long = lengths.filter(|(_, n_lines)| *n_lines > MAX_FUNCTION_LINES);
     let described = long.map(|(function, n_lines)| {
         let file = &workspace.file(function.span.file).path;
-        format!("{file}:{}: `{}` has {n_lines} lines", function.span.range.start.line, function.path)
+        format!(
+            "{file}:{}: `{}` has {n_lines} lines",
+            function.span.range.start.line, function.path
+        )
     });
     described.collect()
 }
@@ -116,11 +154,17 @@ fn nameless_panics(text: &str) -> Vec<String> {
 /// `#[allow(..)]` and `#[expect(..)]` without `reason = ".."`.
 fn unreasoned_attributes(text: &str) -> Vec<String> {
     let lines: Vec<&str> = text.lines().map(str::trim).collect();
-    let opens =
-        |line: &str| ["#[allow(", "#![allow(", "#[expect(", "#![expect("].iter().any(|open| line.starts_with(open));
+    let opens = |line: &str| {
+        ["#[allow(", "#![allow(", "#[expect(", "#![expect("]
+            .iter()
+            .any(|open| line.starts_with(open))
+    };
     let mut found = Vec::new();
     for (at, line) in lines.iter().enumerate().filter(|(_, line)| opens(line)) {
-        let end = lines[at..].iter().position(|line| line.ends_with(")]")).map_or(lines.len(), |n| at + n + 1);
+        let end = lines[at..]
+            .iter()
+            .position(|line| line.ends_with(")]"))
+            .map_or(lines.len(), |n| at + n + 1);
         if !lines[at..end].join(" ").contains("reason = \"") {
             found.push(format!("line {}: {line}", at + 1));
         }
@@ -135,24 +179,37 @@ fn empty_expects(text: &str) -> Vec<String> {
 }
 
 fn leftovers(text: &str) -> Vec<String> {
-    lines_where(text, |line| LEFTOVERS.iter().any(|word| line.contains(word)))
+    lines_where(text, |line| {
+        LEFTOVERS.iter().any(|word| line.contains(word))
+    })
 }
 
 /// Documents are written in `reports` only: nothing else derives `Serialize`.
 fn serializing(text: &str) -> Vec<String> {
-    lines_where(text, |line| line.starts_with("#[derive(") && line.replace("Deserialize", "").contains("Serialize"))
+    lines_where(text, |line| {
+        line.starts_with("#[derive(") && line.replace("Deserialize", "").contains("Serialize")
+    })
 }
 
 /// `select!` without `biased;` as its next word: its random start is no choice that a seed or a model makes.
 fn unbiased_selects(text: &str) -> Vec<String> {
-    let code: Vec<(usize, &str)> =
-        text.lines().enumerate().filter(|(_, line)| !line.trim().starts_with("//")).collect();
+    let code: Vec<(usize, &str)> = text
+        .lines()
+        .enumerate()
+        .filter(|(_, line)| !line.trim().starts_with("//"))
+        .collect();
     let is_unbiased = |at: usize| {
         let line = code[at].1;
         line.find(concat!("select", "! {")).is_some_and(|from| {
-            let rest = code[at + 1..].iter().map(|(_, line)| line.trim()).find(|line| !line.is_empty());
-            let first = line[from..].split_once('{').map_or("", |(_, first)| first.trim());
-            !first.starts_with("biased;") && (!first.is_empty() || rest.is_none_or(|rest| !rest.starts_with("biased;")))
+            let rest = code[at + 1..]
+                .iter()
+                .map(|(_, line)| line.trim())
+                .find(|line| !line.is_empty());
+            let first = line[from..]
+                .split_once('{')
+                .map_or("", |(_, first)| first.trim());
+            !first.starts_with("biased;")
+                && (!first.is_empty() || rest.is_none_or(|rest| !rest.starts_with("biased;")))
         })
     };
     (0..code.len())
@@ -170,7 +227,10 @@ fn every_file_says_what_it_is() {
 
 #[test]
 fn files_are_named_by_what_they_hold() {
-    let banned = own_files().into_iter().filter(|file| banned_name(&file.path)).map(|file| file.path);
+    let banned = own_files()
+        .into_iter()
+        .filter(|file| banned_name(&file.path))
+        .map(|file| file.path);
     assert_none(&banned.collect::<Vec<_>>());
 }
 
@@ -181,9 +241,17 @@ fn long_files_say_why() {
 
 #[test]
 fn functions_stay_short() {
-    let options = LoadOptions { dir: root(), all_targets: true, ..LoadOptions::default() };
+    let options = LoadOptions {
+        dir: root(),
+        all_targets: true,
+        ..LoadOptions::default()
+    };
     let workspace = Workspace::load(&options).expect("this workspace can be read");
-    assert!(workspace.functions().len() > 500, "{} functions were seen", workspace.functions().len());
+    assert!(
+        workspace.functions().len() > 500,
+        "{} functions were seen",
+        workspace.functions().len()
+    );
     assert_eq!(workspace.coverage().unparsed, []);
     assert_none(&long_functions(&workspace));
 }
@@ -214,14 +282,23 @@ fn only_reports_serialize() {
     // Private encodings live with their owner: the pack of facts, and what the engine keeps on disk and answers.
     let owners = ["reports/", "source-model/src/", "engine/src/"];
     let is_owned = |violation: &String| owners.iter().any(|owner| violation.starts_with(owner));
-    let elsewhere = violations(serializing).into_iter().filter(|violation| !is_owned(violation));
+    let elsewhere = violations(serializing)
+        .into_iter()
+        .filter(|violation| !is_owned(violation));
     assert_none(&elsewhere.collect::<Vec<_>>());
 }
 
 #[test]
 fn what_is_waited_for_first_is_not_drawn() {
-    let is_modelled = |violation: &String| violation.starts_with("engine/src/") || violation.starts_with("sync/src/");
-    assert_none(&violations(unbiased_selects).into_iter().filter(is_modelled).collect::<Vec<_>>());
+    let is_modelled = |violation: &String| {
+        violation.starts_with("engine/src/") || violation.starts_with("sync/src/")
+    };
+    assert_none(
+        &violations(unbiased_selects)
+            .into_iter()
+            .filter(is_modelled)
+            .collect::<Vec<_>>(),
+    );
 }
 
 /// The twins: each rule sees a violation, and lets the fixed text pass.
@@ -246,21 +323,36 @@ mod twins {
     fn a_long_file_is_caught() {
         let body = "fn f() {}\n".repeat(MAX_FILE_LINES);
         assert_eq!(too_long(&format!("//! Some facts.\n{body}")).len(), 1);
-        assert_eq!(too_long(&format!("//! Some facts. {EXCUSE}it is one list.\n{body}")).len(), 0);
+        assert_eq!(
+            too_long(&format!("//! Some facts. {EXCUSE}it is one list.\n{body}")).len(),
+            0
+        );
         assert_eq!(too_long(&body).len(), 0);
     }
 
     #[test]
     fn a_long_function_is_caught() {
         let function = |n: usize| format!("fn f() {{\n{}}}\n", "    let _x = 1;\n".repeat(n));
-        let of = |text: &str| long_functions(&Workspace::analyse(Sources::of_text("example", Edition::E2024, text)));
-        assert_eq!(of(&function(69)), ["src/lib.rs:1: `example::f` has 71 lines"]);
+        let of = |text: &str| {
+            long_functions(&Workspace::analyse(Sources::of_text(
+                "example",
+                Edition::E2024,
+                text,
+            )))
+        };
+        assert_eq!(
+            of(&function(69)),
+            ["src/lib.rs:1: `example::f` has 71 lines"]
+        );
         assert_eq!(of(&function(68)), Vec::<String>::new());
     }
 
     #[test]
     fn an_ignored_test_is_caught() {
-        assert_eq!(ignored_tests("#[test]\n#[ignore]\nfn t() {}\n"), ["line 2: #[ignore]"]);
+        assert_eq!(
+            ignored_tests("#[test]\n#[ignore]\nfn t() {}\n"),
+            ["line 2: #[ignore]"]
+        );
         assert_eq!(ignored_tests("#[ignore = \"slow\"]\n").len(), 1);
         assert_eq!(ignored_tests("// no #[ignore] here\n").len(), 0);
     }
@@ -268,17 +360,26 @@ mod twins {
     #[test]
     fn a_nameless_panic_is_caught() {
         assert_eq!(nameless_panics("    #[should_panic]\n").len(), 1);
-        assert_eq!(nameless_panics("    #[should_panic(expected = \"stuck\")]\n").len(), 0);
+        assert_eq!(
+            nameless_panics("    #[should_panic(expected = \"stuck\")]\n").len(),
+            0
+        );
     }
 
     #[test]
     fn an_exception_without_a_reason_is_caught() {
         assert_eq!(unreasoned_attributes("#[allow(dead_code)]\n").len(), 1);
         assert_eq!(
-            unreasoned_attributes("#![expect(\n    dead_code,\n)]\nconst R: &str = \"reason = \\\"\";\n").len(),
+            unreasoned_attributes(
+                "#![expect(\n    dead_code,\n)]\nconst R: &str = \"reason = \\\"\";\n"
+            )
+            .len(),
             1
         );
-        assert_eq!(unreasoned_attributes("#[expect(dead_code, reason = \"a twin\")]\n").len(), 0);
+        assert_eq!(
+            unreasoned_attributes("#[expect(dead_code, reason = \"a twin\")]\n").len(),
+            0
+        );
         assert_eq!(empty_expects(concat!("a.expect", "(\"\");\n")).len(), 1);
         assert_eq!(empty_expects("a.expect(\"it was pushed\");\n").len(), 0);
     }
@@ -291,7 +392,9 @@ mod twins {
 
     #[test]
     fn an_unbiased_select_is_caught() {
-        let of = |body: &str| unbiased_selects(&format!("let a = {} {{{body}}};\n", concat!("select", "!"))).len();
+        let of = |body: &str| {
+            unbiased_selects(&format!("let a = {} {{{body}}};\n", concat!("select", "!"))).len()
+        };
         assert_eq!(of("\n    biased;\n    () = a => {}\n"), 0);
         assert_eq!(of(" biased; () = a => {} "), 0);
         assert_eq!(of("\n    () = a => {}\n"), 1);

@@ -25,8 +25,12 @@ fn read(path: impl AsRef<Path>) -> String {
 
 /// The ids of the lines `M01 "M-01" "S-01 S-02" "the bug"`.
 fn bugs(catalogue: &str) -> Vec<String> {
-    let rows = catalogue.lines().filter(|line| line.trim_start().starts_with('M'));
-    rows.filter_map(|row| row.split('"').nth(1)).map(str::to_owned).collect()
+    let rows = catalogue
+        .lines()
+        .filter(|line| line.trim_start().starts_with('M'));
+    rows.filter_map(|row| row.split('"').nth(1))
+        .map(str::to_owned)
+        .collect()
 }
 
 /// The ids of `mutant!(M01)` below a folder.
@@ -37,7 +41,10 @@ fn switches(folder: &Path, found: &mut BTreeSet<String>) {
             switches(&path, found);
         } else {
             let text = read(&path);
-            let names = text.split("mutant!(M").skip(1).filter_map(|rest| Some(rest.split_once(')')?.0));
+            let names = text
+                .split("mutant!(M")
+                .skip(1)
+                .filter_map(|rest| Some(rest.split_once(')')?.0));
             let ids = names.filter(|number| number.chars().all(|c| c.is_ascii_digit()));
             found.extend(ids.map(|number| format!("M-{number}")));
         }
@@ -72,8 +79,16 @@ fn lists(bugs: &[String], at_run_time: &BTreeSet<String>, manifest: &Manifest) -
     }
     let is_static = |id: &String| manifest.claims.iter().any(|claim| claim.id == *id);
     let ids = |has_only: &dyn Fn(&String) -> bool| {
-        let ids: Vec<&str> = bugs.iter().filter(|id| has_only(id)).map(String::as_str).collect();
-        if ids.is_empty() { "none".to_owned() } else { ids.join(" ") }
+        let ids: Vec<&str> = bugs
+            .iter()
+            .filter(|id| has_only(id))
+            .map(String::as_str)
+            .collect();
+        if ids.is_empty() {
+            "none".to_owned()
+        } else {
+            ids.join(" ")
+        }
     };
     let only_run_time = ids(&|id| at_run_time.contains(id) && !is_static(id));
     let only_static = ids(&|id| !at_run_time.contains(id) && is_static(id));
@@ -92,14 +107,21 @@ fn every_bug_has_a_form_and_the_page_lists_them() {
     assert_eq!(bugs.len(), 98);
     let static_ids = manifest.claims.iter().map(|claim| claim.id.clone());
     let with_a_form: BTreeSet<String> = at_run_time.iter().cloned().chain(static_ids).collect();
-    assert_eq!(with_a_form, bugs.iter().cloned().collect(), "ids that have a form, and those of the catalogue");
+    assert_eq!(
+        with_a_form,
+        bugs.iter().cloned().collect(),
+        "ids that have a form, and those of the catalogue"
+    );
     let page = read(PAGE);
     let current = with_lists(&page, &lists(&bugs, &at_run_time, &manifest));
     if std::env::var_os("INTERLOCK_BLESS").is_some_and(|value| value == "1") {
         std::fs::write(root().join(PAGE), current).expect("audits/ is writable");
         return;
     }
-    let stale = page.lines().zip(current.lines()).find(|(old, new)| old != new);
+    let stale = page
+        .lines()
+        .zip(current.lines())
+        .find(|(old, new)| old != new);
     assert_eq!(
         stale, None,
         "run `INTERLOCK_BLESS=1 cargo test --test repository static_mutations` and read what changes"
@@ -111,11 +133,20 @@ fn every_bug_has_a_form_and_the_page_lists_them() {
 fn the_source_is_silent_as_shipped_and_each_static_form_is_seen() {
     let mut audit = Command::new(env!("CARGO_BIN_EXE_cargo-interlock"));
     let report = Path::new(env!("CARGO_TARGET_TMPDIR")).join("static-mutations");
-    audit.args(["interlock", "audit", CONTROLS, "--out"]).arg(report).current_dir(root());
+    audit
+        .args(["interlock", "audit", CONTROLS, "--out"])
+        .arg(report)
+        .current_dir(root());
     let output = audit.output().expect("the command runs");
     let said = String::from_utf8_lossy(&output.stderr);
-    let verdicts: Vec<&str> = said.lines().filter(|line| line.contains(" sites examined, ")).collect();
-    let not_verified: Vec<&&str> = verdicts.iter().filter(|line| !line.starts_with("VERIFIED ")).collect();
+    let verdicts: Vec<&str> = said
+        .lines()
+        .filter(|line| line.contains(" sites examined, "))
+        .collect();
+    let not_verified: Vec<&&str> = verdicts
+        .iter()
+        .filter(|line| !line.starts_with("VERIFIED "))
+        .collect();
     assert!(not_verified.is_empty(), "{not_verified:#?}");
     assert_eq!(verdicts.len(), controls().claims.len(), "{said}");
     assert_eq!(output.status.code(), Some(0), "{said}");

@@ -47,7 +47,12 @@ impl<'m> Checked<'m> {
         let mut checked = Checked::assuming(builds, claim, claim.assumes.clone(), tell);
         let mut needless = Vec::new();
         for assume in &claim.assumes {
-            let others = checked.assumed.iter().filter(|other| *other != assume).cloned().collect();
+            let others = checked
+                .assumed
+                .iter()
+                .filter(|other| *other != assume)
+                .cloned()
+                .collect();
             let without = Checked::assuming(builds, claim, others, &mut |_| ());
             if without.checks == checked.checks && without.doubts == checked.doubts {
                 needless.push(format!(
@@ -58,7 +63,11 @@ impl<'m> Checked<'m> {
             }
         }
         // A check that fails, or finds nothing to look at, needs none.
-        if checked.checks.iter().all(|check| check.outcome.status == Status::Pass) {
+        if checked
+            .checks
+            .iter()
+            .all(|check| check.outcome.status == Status::Pass)
+        {
             checked.remarks.append(&mut needless);
         }
         checked.doubts.extend(pasted(claim, all));
@@ -74,42 +83,92 @@ impl<'m> Checked<'m> {
         assumed: Vec<Assume>,
         tell: &mut dyn FnMut(usize),
     ) -> Checked<'m> {
-        let (trail, mut neighbours, mut checks) = (RefCell::default(), Neighbours::default(), Vec::new());
+        let (trail, mut neighbours, mut checks) =
+            (RefCell::default(), Neighbours::default(), Vec::new());
         let workspaces: Vec<&Workspace> = builds.iter().map(|build| build.workspace).collect();
         for (idx, check) in claim.checks.iter().enumerate() {
             tell(idx);
             let outcomes = builds.iter().enumerate().map(|(at, analysis)| {
-                let inquiry = Inquiry { analysis, assumes: &assumed, builds: &workspaces, trail: &trail };
+                let inquiry = Inquiry {
+                    analysis,
+                    assumes: &assumed,
+                    builds: &workspaces,
+                    trail: &trail,
+                };
                 let outcome = check::run(&inquiry, &check.kind);
                 if outcome.status == Status::Pass {
                     neighbours.add(&inquiry, claim, &check.kind);
                 }
-                if at == 0 { outcome } else { in_build(at + 1, outcome) }
+                if at == 0 {
+                    outcome
+                } else {
+                    in_build(at + 1, outcome)
+                }
             });
-            checks.extend(outcomes.reduce(Outcome::and).map(|outcome| CheckResult { check: check.clone(), outcome }));
+            checks.extend(outcomes.reduce(Outcome::and).map(|outcome| CheckResult {
+                check: check.clone(),
+                outcome,
+            }));
         }
-        if checks.iter().all(|check| check.outcome.status == Status::Pass) {
-            let inquiry = Inquiry { analysis: &builds[0], assumes: &assumed, builds: &workspaces, trail: &trail };
+        if checks
+            .iter()
+            .all(|check| check.outcome.status == Status::Pass)
+        {
+            let inquiry = Inquiry {
+                analysis: &builds[0],
+                assumes: &assumed,
+                builds: &workspaces,
+                trail: &trail,
+            };
             neighbours.add_title(&inquiry, claim);
             neighbours.add_described_lock(&inquiry, claim);
             neighbours.add_default_features(&inquiry);
         }
-        let (remarks, doubts) = (neighbours.twins.into_iter().collect(), neighbours.doubts.into_iter().collect());
-        Checked { claim, checks, trail: trail.into_inner(), controls: Vec::new(), remarks, doubts, assumed }
+        let (remarks, doubts) = (
+            neighbours.twins.into_iter().collect(),
+            neighbours.doubts.into_iter().collect(),
+        );
+        Checked {
+            claim,
+            checks,
+            trail: trail.into_inner(),
+            controls: Vec::new(),
+            remarks,
+            doubts,
+            assumed,
+        }
     }
 
     pub(super) fn result(self, builds: &[Analysis<'_>]) -> ClaimResult {
-        let Checked { claim, checks, trail, controls, remarks, doubts, assumed } = self;
+        let Checked {
+            claim,
+            checks,
+            trail,
+            controls,
+            remarks,
+            doubts,
+            assumed,
+        } = self;
         let workspaces: Vec<&Workspace> = builds.iter().map(|build| build.workspace).collect();
         let verdict = match scope_verdict(workspaces[0], claim, verdict(&checks, &controls)) {
             Verdict::Verified if !doubts.is_empty() => Verdict::Inconclusive(doubts.join("; ")),
             Verdict::Inconclusive(why) => {
                 let advice = mending::for_names(&builds[0], claim);
-                Verdict::Inconclusive([why].into_iter().chain(doubts).chain(advice).collect::<Vec<_>>().join("; "))
+                Verdict::Inconclusive(
+                    [why]
+                        .into_iter()
+                        .chain(doubts)
+                        .chain(advice)
+                        .collect::<Vec<_>>()
+                        .join("; "),
+                )
             }
             verdict => verdict,
         };
-        let (grounds, symbols) = (Grounds::of(&checks, &controls), named_symbols(workspaces[0], claim));
+        let (grounds, symbols) = (
+            Grounds::of(&checks, &controls),
+            named_symbols(workspaces[0], claim),
+        );
         ClaimResult {
             claim: claim.clone(),
             confidence: confidence(&verdict, grounds),
@@ -131,7 +190,10 @@ fn in_build(number: usize, mut outcome: Outcome) -> Outcome {
     let prefix = format!("in build {number}: ");
     match &mut outcome.status {
         Status::Vacuous(why) | Status::Unresolved(why) => why.insert_str(0, &prefix),
-        Status::Fail => outcome.evidence.iter_mut().for_each(|found| found.message.insert_str(0, &prefix)),
+        Status::Fail => outcome
+            .evidence
+            .iter_mut()
+            .for_each(|found| found.message.insert_str(0, &prefix)),
         Status::Pass | Status::NotRun(_) => {}
     }
     outcome
@@ -140,12 +202,26 @@ fn in_build(number: usize, mut outcome: Outcome) -> Outcome {
 fn unread(trail: &Trail) -> Vec<String> {
     let all: Vec<_> = trail.left_out.iter().collect();
     let sentence = |same: &[&(String, String, u32)]| {
-        let places: Vec<String> =
-            same.iter().take(N_PLACES_MAX).map(|(_, file, line)| format!("{file}:{line}")).collect();
-        let more = if same.len() > places.len() { ", .." } else { "" };
-        format!("{} behind `cfg({})`: {}{more}", counted(same.len(), "place"), same[0].0, places.join(", "))
+        let places: Vec<String> = same
+            .iter()
+            .take(N_PLACES_MAX)
+            .map(|(_, file, line)| format!("{file}:{line}"))
+            .collect();
+        let more = if same.len() > places.len() {
+            ", .."
+        } else {
+            ""
+        };
+        format!(
+            "{} behind `cfg({})`: {}{more}",
+            counted(same.len(), "place"),
+            same[0].0,
+            places.join(", ")
+        )
     };
-    all.chunk_by(|one, other| one.0 == other.0).map(sentence).collect()
+    all.chunk_by(|one, other| one.0 == other.0)
+        .map(sentence)
+        .collect()
 }
 
 /// A claim whose scope names something that does not exist is not VERIFIED.
@@ -153,7 +229,10 @@ fn scope_verdict(workspace: &Workspace, claim: &Claim, verdict: Verdict) -> Verd
     if verdict != Verdict::Verified {
         return verdict;
     }
-    let missing = claim.scope.iter().filter_map(|symbol| subject::functions(workspace, symbol).err());
+    let missing = claim
+        .scope
+        .iter()
+        .filter_map(|symbol| subject::functions(workspace, symbol).err());
     match missing.collect::<Vec<_>>() {
         missing if missing.is_empty() => verdict,
         missing => Verdict::Inconclusive(format!("scope: {}", missing.join("; "))),

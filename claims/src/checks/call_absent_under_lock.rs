@@ -15,54 +15,114 @@ use crate::place::{Place, Site};
 use crate::points::{held_of, points, what_happens};
 use crate::traversal::{Reached, bodies_within};
 
-pub(crate) fn check(inquiry: &Inquiry<'_, '_>, call: &str, lock: &Acquisition, functions: &[&Function]) -> Outcome {
+pub(crate) fn check(
+    inquiry: &Inquiry<'_, '_>,
+    call: &str,
+    lock: &Acquisition,
+    functions: &[&Function],
+) -> Outcome {
     let (workspace, class) = (inquiry.analysis.workspace, &lock.lock.class);
     let mut search = Search::default();
     let mut under_lock = Vec::new();
     for (body, point) in points(workspace, functions) {
-        let Some(held) = held_of(point, class) else { continue };
+        let Some(held) = held_of(point, class) else {
+            continue;
+        };
         let what = format!("{} while `{class}` is held", what_happens(point));
-        search.sites.push(Site::new(workspace, point.span, &body.item, what));
+        search
+            .sites
+            .push(Site::new(workspace, point.span, &body.item, what));
         if let Some(name) = fitting(call, point) {
             let primary = Place::new(workspace, point.span, &body.item);
-            let found = Evidence::new(Certainty::Derived, primary, format!("`{name}` runs while `{class}` is held"));
-            search.counterexamples.push(if_held(inquiry, held, held_step(workspace, body, held, found)));
+            let found = Evidence::new(
+                Certainty::Derived,
+                primary,
+                format!("`{name}` runs while `{class}` is held"),
+            );
+            search.counterexamples.push(if_held(
+                inquiry,
+                held,
+                held_step(workspace, body, held, found),
+            ));
         }
         under_lock.extend((held.must || inquiry.is_control()).then_some((body, point)));
     }
     let is_live = |point: &&Point| {
-        let mut live = functions
-            .iter()
-            .flat_map(|function| inquiry.analysis.prover().live_calls(function, &|word| word == "return"));
-        inquiry.is_control() || live.any(|live| live.point.span == point.span && live.doubt.is_none())
+        let mut live = functions.iter().flat_map(|function| {
+            inquiry
+                .analysis
+                .prover()
+                .live_calls(function, &|word| word == "return")
+        });
+        inquiry.is_control()
+            || live.any(|live| live.point.span == point.span && live.doubt.is_none())
     };
     for reached in bodies_within(workspace, &under_lock) {
-        let calls = reached.body.points.iter().filter(|point| fitting(call, point).is_some()).filter(is_live);
+        let calls = reached
+            .body
+            .points
+            .iter()
+            .filter(|point| fitting(call, point).is_some())
+            .filter(is_live);
         let found = calls.filter_map(|point| within_calls(workspace, call, class, &reached, point));
         search.counterexamples.extend(found);
     }
-    search.doubts = inquiry.doubts(functions, Some(lock), Goal::CallUnderOwnGuard(&|subject| may_be(subject, call)));
-    let vacuous = search.sites.is_empty().then(|| format!("nothing happens while `{class}` is held"));
-    search.vouched(|path| inquiry.vouches_for(path)).absence(vacuous.or_else(|| unknown_callee(inquiry, call)))
+    search.doubts = inquiry.doubts(
+        functions,
+        Some(lock),
+        Goal::CallUnderOwnGuard(&|subject| may_be(subject, call)),
+    );
+    let vacuous = search
+        .sites
+        .is_empty()
+        .then(|| format!("nothing happens while `{class}` is held"));
+    search
+        .vouched(|path| inquiry.vouches_for(path))
+        .absence(vacuous.or_else(|| unknown_callee(inquiry, call)))
 }
 
 /// True if a call has the callee's name. The manifest may name its trait, another path to it, or the wrong type.
 pub(crate) fn may_be(subject: &Subject, call: &str) -> bool {
-    let Subject::Call { name, path } = subject else { return false };
+    let Subject::Call { name, path } = subject else {
+        return false;
+    };
     *name == bare_name(call) || path.is_some_and(|path| bare_name(&path) == bare_name(call))
 }
 
 /// A misspelt callee is absent everywhere.
 fn unknown_callee(inquiry: &Inquiry<'_, '_>, call: &str) -> Option<String> {
     let workspace = inquiry.analysis.workspace;
-    let fits =
-        |path| Callee::of(&Subject::Call { name: path, path: Some(path) }).is_some_and(|own| own.fit(call) == Fit::Yes);
-    let is_called =
-        || workspace.bodies().iter().flat_map(|body| &body.points).any(|point| fitting(call, point).is_some());
-    if inquiry.is_control() || inquiry.analysis.prover().paths_named(bare_name(call)).any(fits) || is_called() {
+    let fits = |path| {
+        Callee::of(&Subject::Call {
+            name: path,
+            path: Some(path),
+        })
+        .is_some_and(|own| own.fit(call) == Fit::Yes)
+    };
+    let is_called = || {
+        workspace
+            .bodies()
+            .iter()
+            .flat_map(|body| &body.points)
+            .any(|point| fitting(call, point).is_some())
+    };
+    if inquiry.is_control()
+        || inquiry
+            .analysis
+            .prover()
+            .paths_named(bare_name(call))
+            .any(fits)
+        || is_called()
+    {
         return None;
     }
-    let near = nearest_paths(call, workspace.functions().iter().map(|function| function.path.as_str()));
+    let near = nearest_paths(
+        call,
+        workspace
+            .functions()
+            .iter()
+            .map(|function| function.path.as_str()),
+    );
     Some(format!(
         "nothing declares or calls `{call}`, so the check cannot fail; declare a library's function in a `[[model]]`{}",
         did_you_mean(&near)
@@ -84,10 +144,15 @@ fn within_calls(
     let primary = Place::new(workspace, first.span, &first.item);
     let message = format!("`{name}` runs within a call while `{class}` is held");
     let evidence = Evidence::new(certainty, primary, message).through(workspace, &reached.chain);
-    Some(evidence.because(Place::new(workspace, point.span, &reached.body.item), format!("`{call}` runs here")))
+    Some(evidence.because(
+        Place::new(workspace, point.span, &reached.body.item),
+        format!("`{call}` runs here"),
+    ))
 }
 
 /// The name of the callee at a point, if it is the one of the check.
 fn fitting(call: &str, point: &Point) -> Option<String> {
-    Callee::at(point).filter(|callee| callee.fit(call) == Fit::Yes).map(|callee| callee.name())
+    Callee::at(point)
+        .filter(|callee| callee.fit(call) == Fit::Yes)
+        .map(|callee| callee.name())
 }

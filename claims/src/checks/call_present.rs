@@ -14,45 +14,94 @@ use crate::points::{points, what_happens};
 
 /// Each of several functions must have the call.
 pub(crate) fn check(inquiry: &Inquiry<'_, '_>, call: &str, functions: &[&Function]) -> Outcome {
-    let outcomes = functions.iter().map(|function| of_function(inquiry, call, function));
-    outcomes.reduce(Outcome::and).unwrap_or_else(|| Outcome::without_sites(Status::Vacuous("no function".to_owned())))
+    let outcomes = functions
+        .iter()
+        .map(|function| of_function(inquiry, call, function));
+    outcomes
+        .reduce(Outcome::and)
+        .unwrap_or_else(|| Outcome::without_sites(Status::Vacuous("no function".to_owned())))
 }
 
 fn of_function(inquiry: &Inquiry<'_, '_>, call: &str, function: &Function) -> Outcome {
     let workspace = inquiry.analysis.workspace;
-    let live =
-        inquiry.analysis.prover().live_calls(function, &|word| inquiry.is_control() || inquiry.vouches_for(word));
-    let own = live.iter().filter(|live| live.chain.is_empty() && Callee::at(&live.point).is_some());
-    let mut sites: Vec<Site> =
-        own.map(|live| Site::new(workspace, live.point.span, &live.item, what_happens(&live.point))).collect();
+    let live = inquiry.analysis.prover().live_calls(function, &|word| {
+        inquiry.is_control() || inquiry.vouches_for(word)
+    });
+    let own = live
+        .iter()
+        .filter(|live| live.chain.is_empty() && Callee::at(&live.point).is_some());
+    let mut sites: Vec<Site> = own
+        .map(|live| {
+            Site::new(
+                workspace,
+                live.point.span,
+                &live.item,
+                what_happens(&live.point),
+            )
+        })
+        .collect();
     sites.sort();
     sites.dedup();
     let found = live.iter().filter_map(|live| seen(inquiry, call, live));
-    let (mut doubts, present): (Vec<Evidence>, Vec<Evidence>) = found.partition(Evidence::is_assumed);
+    let (mut doubts, present): (Vec<Evidence>, Vec<Evidence>) =
+        found.partition(Evidence::is_assumed);
     if !present.is_empty() {
-        let places =
-            present.iter().flat_map(|found| found.steps.iter().map(|step| &step.place).chain([&found.primary]));
-        inquiry.trail.borrow_mut().followed.extend(places.map(|place| interlock_source::Name::new(&place.item)));
+        let places = present.iter().flat_map(|found| {
+            found
+                .steps
+                .iter()
+                .map(|step| &step.place)
+                .chain([&found.primary])
+        });
+        inquiry
+            .trail
+            .borrow_mut()
+            .followed
+            .extend(places.map(|place| interlock_source::Name::new(&place.item)));
         // Code of another build may return before it.
         let unread = inquiry.doubts(&[function], None, Goal::Unread);
-        return unresolved(sites.clone(), unread).unwrap_or(Outcome { status: Status::Pass, sites, evidence: present });
+        return unresolved(sites.clone(), unread).unwrap_or(Outcome {
+            status: Status::Pass,
+            sites,
+            evidence: present,
+        });
     }
-    doubts.extend(inquiry.doubts(&[function], None, Goal::CallInAnyTask(&|subject| may_be(subject, call))));
+    doubts.extend(inquiry.doubts(
+        &[function],
+        None,
+        Goal::CallInAnyTask(&|subject| may_be(subject, call)),
+    ));
     if let Some(outcome) = unresolved(sites.clone(), doubts).filter(|_| !inquiry.is_control()) {
         return outcome;
     }
     if !inquiry.is_control() && points(workspace, &[function]).next().is_none() {
         return Outcome::without_sites(Status::Vacuous("the function calls nothing".to_owned()));
     }
-    let absent =
-        Evidence::new(Certainty::Derived, Place::of_function(workspace, function), format!("does not call `{call}`"));
-    Outcome { status: Status::Fail, sites, evidence: vec![absent] }
+    let absent = Evidence::new(
+        Certainty::Derived,
+        Place::of_function(workspace, function),
+        format!("does not call `{call}`"),
+    );
+    Outcome {
+        status: Status::Fail,
+        sites,
+        evidence: vec![absent],
+    }
 }
 
 fn unresolved(sites: Vec<Site>, doubts: Vec<Evidence>) -> Option<Outcome> {
-    let Evidence { primary, message, .. } = doubts.first()?;
-    let why = format!("no path surely reaches the call: {}:{}: {message}", primary.file, primary.range.start.line);
-    Some(Outcome { status: Status::Unresolved(why), sites, evidence: doubts })
+    let Evidence {
+        primary, message, ..
+    } = doubts.first()?;
+    let why = format!(
+        "no path surely reaches the call: {}:{}: {message}",
+        primary.file, primary.range.start.line
+    );
+    Some(Outcome {
+        status: Status::Unresolved(why),
+        sites,
+        evidence: doubts,
+    })
 }
 
 /// The evidence that a live call is, if it may be of the callee.
@@ -61,26 +110,36 @@ fn seen(inquiry: &Inquiry<'_, '_>, call: &str, live: &LiveCall) -> Option<Eviden
     let callee = Callee::at(&live.point).filter(|callee| callee.fit(call) != Fit::No)?;
     let is_own = matches!(&live.point.kind, PointKind::Call(own) if !own.targets.is_empty())
         && inquiry.analysis.prover().paths_named(call).count() == 1;
-    let argument =
-        call.split_once('<').filter(|(ty, _)| !ty.is_empty()).and_then(|(_, rest)| rest.split([',', '<', '>']).next());
+    let argument = call
+        .split_once('<')
+        .filter(|(ty, _)| !ty.is_empty())
+        .and_then(|(_, rest)| rest.split([',', '<', '>']).next());
     let doubt = match live.doubt {
         _ if !callee.is_resolved() => Some("its receiver is not known".to_owned()),
-        _ if bare_name(call) == call && !is_own => {
-            Some(format!("many types have a `{call}`: write `call = \"{}\"`", callee.short_name()))
-        }
-        _ if argument
-            .is_some_and(|wanted| live.receiver_args.first().is_none_or(|own| bare_name(own) != bare_name(wanted))) =>
+        _ if bare_name(call) == call && !is_own => Some(format!(
+            "many types have a `{call}`: write `call = \"{}\"`",
+            callee.short_name()
+        )),
+        _ if argument.is_some_and(|wanted| {
+            live.receiver_args
+                .first()
+                .is_none_or(|own| bare_name(own) != bare_name(wanted))
+        }) =>
         {
             Some("its receiver has another type argument".to_owned())
         }
         doubt => doubt.map(str::to_owned),
     };
     let (certainty, but) = match doubt {
-        Some(doubt) => {
-            (Certainty::Assumed("this call is the one that is meant, and runs".to_owned()), format!(", but {doubt}"))
-        }
+        Some(doubt) => (
+            Certainty::Assumed("this call is the one that is meant, and runs".to_owned()),
+            format!(", but {doubt}"),
+        ),
         None => (Certainty::Derived, String::new()),
     };
     let place = Place::new(workspace, live.point.span, &live.item);
-    Some(Evidence::new(certainty, place, format!("calls `{}`{but}", callee.name())).through(workspace, &live.chain))
+    Some(
+        Evidence::new(certainty, place, format!("calls `{}`{but}", callee.name()))
+            .through(workspace, &live.chain),
+    )
 }

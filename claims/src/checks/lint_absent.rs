@@ -24,21 +24,39 @@ enum Subject {
 }
 
 /// The lints about a thread that comes back to a lock which it has.
-pub(crate) const REENTRIES: [&str; 4] =
-    ["reentrant-lock", "recursive-read", "dashmap-mutation-in-iteration", "dashmap-guard-reentry"];
+pub(crate) const REENTRIES: [&str; 4] = [
+    "reentrant-lock",
+    "recursive-read",
+    "dashmap-mutation-in-iteration",
+    "dashmap-guard-reentry",
+];
 
 pub(crate) fn check(inquiry: &Inquiry<'_, '_>, lint: &str, functions: &[&Function]) -> Outcome {
     let workspace = inquiry.analysis.workspace;
     let subject = Subject::of(lint);
     let mut search = Search::default();
     for (body, point) in points(workspace, functions).filter(|(_, point)| subject.concerns(point)) {
-        search.sites.push(Site::new(workspace, point.span, &body.item, what_happens(point)));
+        search.sites.push(Site::new(
+            workspace,
+            point.span,
+            &body.item,
+            what_happens(point),
+        ));
     }
-    let findings =
-        inquiry.analysis.findings().filter(|(finding, _)| finding.lint.id == lint && touches(finding, functions));
-    let mut vacuous = search.sites.is_empty().then(|| nothing_to_see(workspace, lint, functions));
+    let findings = inquiry
+        .analysis
+        .findings()
+        .filter(|(finding, _)| finding.lint.id == lint && touches(finding, functions));
+    let mut vacuous = search
+        .sites
+        .is_empty()
+        .then(|| nothing_to_see(workspace, lint, functions));
     for (finding, reason) in findings {
-        if inquiry.analysis.original.is_some_and(|original| !is_about_own_lock(original, finding, functions)) {
+        if inquiry
+            .analysis
+            .original
+            .is_some_and(|original| !is_about_own_lock(original, finding, functions))
+        {
             vacuous = Some(format!(
                 "the control's bug is about `{}`, which the function does not use",
                 finding.locks.join("`, `")
@@ -46,13 +64,20 @@ pub(crate) fn check(inquiry: &Inquiry<'_, '_>, lint: &str, functions: &[&Functio
             continue;
         }
         let found = Evidence::of_finding(workspace, finding);
-        let suppressed = reason.map(|reason| format!(" (suppressed: {reason})")).unwrap_or_default();
-        search.counterexamples.push(Evidence { message: found.message + &suppressed, ..found });
+        let suppressed = reason
+            .map(|reason| format!(" (suppressed: {reason})"))
+            .unwrap_or_default();
+        search.counterexamples.push(Evidence {
+            message: found.message + &suppressed,
+            ..found
+        });
     }
     if !inquiry.is_control() {
         search.doubts = doubts(inquiry, lint, functions);
     }
-    search.vouched(|path| inquiry.vouches_for(path)).absence(vacuous)
+    search
+        .vouched(|path| inquiry.vouches_for(path))
+        .absence(vacuous)
 }
 
 /// The question of a lint, asked from above.
@@ -80,9 +105,17 @@ fn doubts(inquiry: &Inquiry<'_, '_>, lint: &str, functions: &[&Function]) -> Vec
 }
 
 /// The lint leaves out the rings whose parties it takes never to meet.
-fn ring_through(inquiry: &Inquiry<'_, '_>, guard: &Acquisition, function: &Function) -> Option<Evidence> {
+fn ring_through(
+    inquiry: &Inquiry<'_, '_>,
+    guard: &Acquisition,
+    function: &Function,
+) -> Option<Evidence> {
     let (graph, class) = (inquiry.analysis.graph(), &guard.lock.class);
-    let is_on_ring = graph.rings().iter().flatten().any(|node| graph.nodes[*node].class == *class);
+    let is_on_ring = graph
+        .rings()
+        .iter()
+        .flatten()
+        .any(|node| graph.nodes[*node].class == *class);
     (is_on_ring && !inquiry.vouches_for(&class.to_string())).then(|| {
         let certainty = Certainty::Assumed("the parties of that ring meet".to_owned());
         let message = format!(
@@ -94,22 +127,37 @@ fn ring_through(inquiry: &Inquiry<'_, '_>, guard: &Acquisition, function: &Funct
 
 /// The reason why a lint has nothing to look at, with the lint that has.
 fn nothing_to_see(workspace: &Workspace, lint: &str, functions: &[&Function]) -> String {
-    let sees = |other: &&str| points(workspace, functions).any(|(_, point)| Subject::of(other).concerns(point));
-    let other = REENTRIES.into_iter().find(sees).filter(|_| REENTRIES.contains(&lint));
-    let advice = other.map(|other| format!(": `{lint}` cannot see its locks, write `lint = \"{other}\"`"));
-    format!("the function has no {} to look at{}", Subject::of(lint).noun(), advice.unwrap_or_default())
+    let sees = |other: &&str| {
+        points(workspace, functions).any(|(_, point)| Subject::of(other).concerns(point))
+    };
+    let other = REENTRIES
+        .into_iter()
+        .find(sees)
+        .filter(|_| REENTRIES.contains(&lint));
+    let advice =
+        other.map(|other| format!(": `{lint}` cannot see its locks, write `lint = \"{other}\"`"));
+    format!(
+        "the function has no {} to look at{}",
+        Subject::of(lint).noun(),
+        advice.unwrap_or_default()
+    )
 }
 
 /// The classes that functions acquire or hold, themselves or in calls.
 pub(crate) fn locks_of(workspace: &Workspace, functions: &[&Function]) -> BTreeSet<String> {
-    let effects = points(workspace, functions).flat_map(|(body, point)| workspace.effects(body, point));
-    effects.map(|effect| effect.acquisition.lock.class.to_string()).collect()
+    let effects =
+        points(workspace, functions).flat_map(|(body, point)| workspace.effects(body, point));
+    effects
+        .map(|effect| effect.acquisition.lock.class.to_string())
+        .collect()
 }
 
 /// A control that brings a lock of its own shows nothing about the function.
 fn is_about_own_lock(original: &Workspace, finding: &Finding, functions: &[&Function]) -> bool {
-    let before: Vec<&Function> =
-        functions.iter().flat_map(|function| original.find_functions(&function.path)).collect();
+    let before: Vec<&Function> = functions
+        .iter()
+        .flat_map(|function| original.find_functions(&function.path))
+        .collect();
     let own = locks_of(original, &before);
     finding.locks.is_empty() || finding.locks.iter().any(|lock| own.contains(lock))
 }
@@ -117,7 +165,11 @@ fn is_about_own_lock(original: &Workspace, finding: &Finding, functions: &[&Func
 pub(crate) fn touches(finding: &Finding, functions: &[&Function]) -> bool {
     let steps = finding.steps.iter().map(|step| step.place.span);
     let mut spans = std::iter::once(finding.primary.span).chain(steps);
-    spans.any(|span| functions.iter().any(|own| own.span.file == span.file && own.span.range.contains(span.range)))
+    spans.any(|span| {
+        functions
+            .iter()
+            .any(|own| own.span.file == span.file && own.span.range.contains(span.range))
+    })
 }
 
 impl Subject {
@@ -129,9 +181,13 @@ impl Subject {
             }
             "reentrant-lock" => Subject::Locks(&[Mutex, RwLock], "mutex and no reader-writer lock"),
             "recursive-read" => Subject::Locks(&[RwLock], "reader-writer lock"),
-            "lock-order-inversion" | "guard-across-await" | "temporary-guard-extended" | "let-underscore-guard" => {
-                Subject::Locks(&[Map, Mutex, RwLock, Semaphore], "acquisition and no held guard")
-            }
+            "lock-order-inversion"
+            | "guard-across-await"
+            | "temporary-guard-extended"
+            | "let-underscore-guard" => Subject::Locks(
+                &[Map, Mutex, RwLock, Semaphore],
+                "acquisition and no held guard",
+            ),
             "unawaited-future" => Subject::Calls,
             "dropped-task-handle" => Subject::Tasks,
             _ => Subject::Anything,
@@ -152,9 +208,15 @@ impl Subject {
         match self {
             Subject::Locks(families, _) => {
                 matches!(&point.kind, PointKind::Acquire(own) if families.contains(&own.family))
-                    || point.held.iter().any(|held| families.contains(&held.acquisition.family))
+                    || point
+                        .held
+                        .iter()
+                        .any(|held| families.contains(&held.acquisition.family))
             }
-            Subject::Calls => matches!(point.kind, PointKind::Call(_) | PointKind::FutureDropped { .. }),
+            Subject::Calls => matches!(
+                point.kind,
+                PointKind::Call(_) | PointKind::FutureDropped { .. }
+            ),
             Subject::Tasks => matches!(point.kind, PointKind::Spawn(_)),
             Subject::Anything => true,
         }

@@ -5,7 +5,8 @@
 
 use interlock_lints::Certainty;
 use interlock_source::{
-    Acquisition, Body, ChainStep, Effect, Function, Goal, Held, LockClass, Point, PointKind, Wait, Workspace,
+    Acquisition, Body, ChainStep, Effect, Function, Goal, Held, LockClass, Point, PointKind, Wait,
+    Workspace,
 };
 
 use crate::doubts::Inquiry;
@@ -14,44 +15,91 @@ use crate::place::{Place, Site};
 use crate::points::{held_of, points, what_happens};
 use crate::traversal::bodies_within;
 
-pub(crate) fn check(inquiry: &Inquiry<'_, '_>, lock: &Acquisition, functions: &[&Function]) -> Outcome {
+pub(crate) fn check(
+    inquiry: &Inquiry<'_, '_>,
+    lock: &Acquisition,
+    functions: &[&Function],
+) -> Outcome {
     let (workspace, class) = (inquiry.analysis.workspace, &lock.lock.class);
     let mut search = Search::default();
     let own: Vec<_> = points(workspace, functions).collect();
     for (body, point) in &own {
         if held_of(point, class).is_some() {
             let what = format!("{} while `{class}` is held", what_happens(point));
-            search.sites.push(Site::new(workspace, point.span, &body.item, what));
-            search.counterexamples.extend(reentries(inquiry, class, body, point));
+            search
+                .sites
+                .push(Site::new(workspace, point.span, &body.item, what));
+            search
+                .counterexamples
+                .extend(reentries(inquiry, class, body, point));
         } else if yields_guard(point, class) {
-            search.sites.push(Site::new(workspace, point.span, &body.item, what_happens(point)));
+            search.sites.push(Site::new(
+                workspace,
+                point.span,
+                &body.item,
+                what_happens(point),
+            ));
         }
     }
-    let is_own = |body: &Body| functions.iter().any(|function| function.bodies.contains(&body.id));
-    for callee in bodies_within(workspace, &own).iter().filter(|callee| !callee.is_assumed && !is_own(callee.body)) {
-        search
-            .counterexamples
-            .extend(callee.body.points.iter().flat_map(|point| reentries(inquiry, class, callee.body, point)));
+    let is_own = |body: &Body| {
+        functions
+            .iter()
+            .any(|function| function.bodies.contains(&body.id))
+    };
+    for callee in bodies_within(workspace, &own)
+        .iter()
+        .filter(|callee| !callee.is_assumed && !is_own(callee.body))
+    {
+        search.counterexamples.extend(
+            callee
+                .body
+                .points
+                .iter()
+                .flat_map(|point| reentries(inquiry, class, callee.body, point)),
+        );
     }
     search.doubts = inquiry.doubts(functions, Some(lock), Goal::Lock(lock));
-    let vacuous = search.sites.is_empty().then(|| format!("the function never holds `{class}`"));
-    search.vouched(|path| inquiry.vouches_for(path)).absence(vacuous)
+    let vacuous = search
+        .sites
+        .is_empty()
+        .then(|| format!("the function never holds `{class}`"));
+    search
+        .vouched(|path| inquiry.vouches_for(path))
+        .absence(vacuous)
 }
 
 fn yields_guard(point: &Point, class: &LockClass) -> bool {
     matches!(&point.kind, PointKind::Acquire(acquisition) if acquisition.lock.class == *class && !acquisition.momentary)
 }
 
-fn reentries(inquiry: &Inquiry<'_, '_>, class: &LockClass, body: &Body, point: &Point) -> Vec<Evidence> {
-    let (workspace, Some(held)) = (inquiry.analysis.workspace, held_of(point, class)) else { return Vec::new() };
+fn reentries(
+    inquiry: &Inquiry<'_, '_>,
+    class: &LockClass,
+    body: &Body,
+    point: &Point,
+) -> Vec<Evidence> {
+    let (workspace, Some(held)) = (inquiry.analysis.workspace, held_of(point, class)) else {
+        return Vec::new();
+    };
     let effects = workspace.effects(body, point).into_iter();
     // The cell may be filled by then: that is the prover's doubt, and no counterexample.
     let runs_once = |step: &ChainStep| {
-        ["get_or_init", "get_or_try_init", "call_once"].iter().any(|name| workspace.text(step.span).starts_with(name))
+        ["get_or_init", "get_or_try_init", "call_once"]
+            .iter()
+            .any(|name| workspace.text(step.span).starts_with(name))
     };
-    let effects = effects.filter(|effect| inquiry.is_control() || !effect.chain.iter().any(runs_once));
+    let effects =
+        effects.filter(|effect| inquiry.is_control() || !effect.chain.iter().any(runs_once));
     let again = effects.filter(|effect| waits_for(effect, class) && effect.is_under(held));
-    again.map(|effect| if_held(inquiry, held, reentry(workspace, body, point, held, &effect))).collect()
+    again
+        .map(|effect| {
+            if_held(
+                inquiry,
+                held,
+                reentry(workspace, body, point, held, &effect),
+            )
+        })
+        .collect()
 }
 
 /// A guard that only some paths hold refutes nothing: no run may take them. A control is noticed all the same.
@@ -59,7 +107,10 @@ pub(crate) fn if_held(inquiry: &Inquiry<'_, '_>, held: &Held, evidence: Evidence
     if held.must || inquiry.is_control() {
         return evidence;
     }
-    Evidence { certainty: Certainty::Assumed("a path is taken on which the guard is held".to_owned()), ..evidence }
+    Evidence {
+        certainty: Certainty::Assumed("a path is taken on which the guard is held".to_owned()),
+        ..evidence
+    }
 }
 
 /// Whether an effect acquires the class and may wait for it.
@@ -67,22 +118,42 @@ pub(crate) fn waits_for(effect: &Effect, class: &LockClass) -> bool {
     effect.acquisition.lock.class == *class && effect.acquisition.wait != Wait::Never
 }
 
-fn reentry(workspace: &Workspace, body: &Body, point: &Point, held: &Held, effect: &Effect) -> Evidence {
+fn reentry(
+    workspace: &Workspace,
+    body: &Body,
+    point: &Point,
+    held: &Held,
+    effect: &Effect,
+) -> Evidence {
     let class = &effect.acquisition.lock.class;
     let on_some_path = if held.must { "" } else { " on some path" };
     let message = format!("`{class}` is acquired while it is held{on_some_path}");
     let primary = Place::new(workspace, point.span, &body.item);
-    let evidence = held_step(workspace, body, held, Evidence::new(certainty(effect), primary, message));
+    let evidence = held_step(
+        workspace,
+        body,
+        held,
+        Evidence::new(certainty(effect), primary, message),
+    );
     let acquired = Place::new(workspace, effect.acquisition.span, &effect.item);
-    evidence.through(workspace, &effect.chain).because(acquired, "acquired again here")
+    evidence
+        .through(workspace, &effect.chain)
+        .because(acquired, "acquired again here")
 }
 
 /// Adds where the guard was acquired, and the calls that it came out of.
-pub(crate) fn held_step(workspace: &Workspace, body: &Body, held: &Held, evidence: Evidence) -> Evidence {
+pub(crate) fn held_step(
+    workspace: &Workspace,
+    body: &Body,
+    held: &Held,
+    evidence: Evidence,
+) -> Evidence {
     let item = held.chain.last().map_or(&body.item, |step| &step.callee);
     let place = Place::new(workspace, held.acquisition.span, item);
     let message = format!("guard of `{}` acquired here", held.acquisition.lock.class);
-    evidence.through(workspace, &held.chain).because(place, message)
+    evidence
+        .through(workspace, &held.chain)
+        .because(place, message)
 }
 
 /// How sure it is that the effect happens.

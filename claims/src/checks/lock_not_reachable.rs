@@ -11,25 +11,41 @@ use crate::outcome::{Evidence, Outcome, Search};
 use crate::place::{Place, Site};
 use crate::points::what_happens;
 
-pub(crate) fn check(inquiry: &Inquiry<'_, '_>, lock: &Acquisition, functions: &[&Function]) -> Outcome {
+pub(crate) fn check(
+    inquiry: &Inquiry<'_, '_>,
+    lock: &Acquisition,
+    functions: &[&Function],
+) -> Outcome {
     let workspace = inquiry.analysis.workspace;
     let mut search = Search::default();
     for function in functions {
         let reach = workspace.reach(function);
         search.sites.extend(sites(workspace, &reach));
-        let effects = reach.effects.iter().filter(|effect| waits_for(effect, &lock.lock.class));
-        search.counterexamples.extend(effects.map(|effect| counterexample(workspace, function, effect)));
+        let effects = reach
+            .effects
+            .iter()
+            .filter(|effect| waits_for(effect, &lock.lock.class));
+        search
+            .counterexamples
+            .extend(effects.map(|effect| counterexample(workspace, function, effect)));
     }
     search.doubts = inquiry.doubts(functions, None, Goal::Lock(lock));
-    let vacuous = search.sites.is_empty().then(|| "the function calls and acquires nothing".to_owned());
-    search.vouched(|path| inquiry.vouches_for(path)).absence(vacuous)
+    let vacuous = search
+        .sites
+        .is_empty()
+        .then(|| "the function calls and acquires nothing".to_owned());
+    search
+        .vouched(|path| inquiry.vouches_for(path))
+        .absence(vacuous)
 }
 
 fn sites(workspace: &Workspace, reach: &Reach) -> Vec<Site> {
     let bodies = reach.bodies.iter().map(|id| workspace.body(*id));
     let points = bodies.flat_map(|body| body.points.iter().map(move |point| (body, point)));
     let looked_at = points.filter(|(_, point)| is_looked_at(point));
-    looked_at.map(|(body, point)| Site::new(workspace, point.span, &body.item, what_happens(point))).collect()
+    looked_at
+        .map(|(body, point)| Site::new(workspace, point.span, &body.item, what_happens(point)))
+        .collect()
 }
 
 fn is_looked_at(point: &Point) -> bool {
@@ -43,7 +59,11 @@ fn counterexample(workspace: &Workspace, function: &Function, effect: &Effect) -
         Some(step) => Place::new(workspace, step.span, &step.item),
         None => acquired.clone(),
     };
-    let message = format!("`{class}` is acquired on a call chain from `{}`", function.path);
-    let evidence = Evidence::new(certainty(effect), primary, message).through(workspace, &effect.chain);
+    let message = format!(
+        "`{class}` is acquired on a call chain from `{}`",
+        function.path
+    );
+    let evidence =
+        Evidence::new(certainty(effect), primary, message).through(workspace, &effect.chain);
     evidence.because(acquired, format!("`{class}` is acquired here"))
 }

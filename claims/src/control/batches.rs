@@ -37,7 +37,10 @@ pub(crate) fn run_all(
 ) -> Vec<ControlResult> {
     let mut batches: Vec<Batch> = Vec::new();
     for (at, trial) in trials.iter().enumerate() {
-        match batches.iter_mut().find(|batch| trials.len() > N_ALONE && batch.admits(trial)) {
+        match batches
+            .iter_mut()
+            .find(|batch| trials.len() > N_ALONE && batch.admits(trial))
+        {
             Some(batch) => batch.add(at, trial),
             None => batches.push(Batch::of(at, trial)),
         }
@@ -46,16 +49,27 @@ pub(crate) fn run_all(
     batches.reverse();
     while let Some(batch) = batches.pop() {
         let workspace = original.workspace.with_texts(&batch.texts);
-        let edited = workspace.as_ref().map(|workspace| Analysis::of(workspace, Some(original.workspace)));
+        let edited = workspace
+            .as_ref()
+            .map(|workspace| Analysis::of(workspace, Some(original.workspace)));
         for (at, trial) in batch.trials.iter().map(|at| (*at, &trials[*at])) {
             announce(at);
             let result = edited.as_ref().map(|edited| run(original, edited, trial));
-            if batch.trials.len() > 1 && result.as_ref().is_none_or(|result| batch.has_helped(trial, result)) {
+            if batch.trials.len() > 1
+                && result
+                    .as_ref()
+                    .is_none_or(|result| batch.has_helped(trial, result))
+            {
                 batches.push(Batch::of(at, trial));
                 continue;
             }
-            let overlap = || ControlVerdict::CouldNotApply("it edits a function and one within that".to_owned());
-            results.insert(at, result.unwrap_or_else(|| without_edits(trial.control, overlap())));
+            let overlap = || {
+                ControlVerdict::CouldNotApply("it edits a function and one within that".to_owned())
+            };
+            results.insert(
+                at,
+                result.unwrap_or_else(|| without_edits(trial.control, overlap())),
+            );
         }
     }
     results.into_values().collect()
@@ -63,7 +77,10 @@ pub(crate) fn run_all(
 
 impl Trial<'_> {
     fn edited(&self) -> impl Iterator<Item = Name> {
-        self.plan.edits.iter().map(|edit| Name::new(&edit.place.item))
+        self.plan
+            .edits
+            .iter()
+            .map(|edit| Name::new(&edit.place.item))
     }
 }
 
@@ -75,8 +92,10 @@ impl Batch {
     }
 
     fn admits(&self, trial: &Trial<'_>) -> bool {
-        let is_apart =
-            || trial.edited().all(|own| !self.followed.contains(&own)) && self.edited.is_disjoint(trial.followed);
+        let is_apart = || {
+            trial.edited().all(|own| !self.followed.contains(&own))
+                && self.edited.is_disjoint(trial.followed)
+        };
         self.texts == trial.plan.texts || is_apart()
     }
 
@@ -84,13 +103,19 @@ impl Batch {
         self.trials.push(at);
         self.texts.extend(trial.plan.texts.clone());
         self.edited.extend(trial.edited());
-        self.followed.extend(trial.edited().chain(trial.followed.iter().copied()));
+        self.followed
+            .extend(trial.edited().chain(trial.followed.iter().copied()));
     }
 
     /// True if a failure goes through a function that another control has edited.
     fn has_helped(&self, trial: &Trial<'_>, result: &ControlResult) -> bool {
-        let places =
-            result.evidence.iter().flat_map(|found| found.steps.iter().map(|step| &step.place).chain([&found.primary]));
+        let places = result.evidence.iter().flat_map(|found| {
+            found
+                .steps
+                .iter()
+                .map(|step| &step.place)
+                .chain([&found.primary])
+        });
         places
             .map(|place| Name::new(&place.item))
             .any(|item| self.edited.contains(&item) && !trial.edited().any(|own| own == item))

@@ -23,7 +23,11 @@ pub(crate) struct Plan {
 
 impl Plan {
     /// Makes the edits one after the other. `followed` are the functions that the claim's checks looked into.
-    pub(crate) fn of(analysis: &Analysis<'_>, control: &Control, followed: &BTreeSet<Name>) -> Result<Plan, String> {
+    pub(crate) fn of(
+        analysis: &Analysis<'_>,
+        control: &Control,
+        followed: &BTreeSet<Name>,
+    ) -> Result<Plan, String> {
         let workspace = analysis.workspace;
         let mut plan = Plan::default();
         for edit in &control.edits {
@@ -34,30 +38,53 @@ impl Plan {
             let mut n_matches = 0;
             for function in functions {
                 let original = workspace.text(function.span);
-                let before = plan.texts.get(&function.span).map_or(original, String::as_str);
-                let (after, matches) = match workspace.edit_text(function, before, &edit_of(&edit.change)) {
-                    Err(error @ EditError::NoMatch(_)) => {
-                        let moved =
-                            moved(analysis, function, &edit.change, followed).filter(|_| control.edits.len() == 1);
-                        let advice =
-                            || for_pattern(workspace, function, &edit.change).map(|advice| format!("; {advice}"));
-                        let (text, line) = moved.ok_or_else(|| format!("{error}{}", advice().unwrap_or_default()))?;
-                        plan.moved = Some(format!("{error}, so its text was put under the guard at line {line}"));
-                        (text, 1)
-                    }
-                    made => made.map_err(|error| error.to_string())?,
-                };
+                let before = plan
+                    .texts
+                    .get(&function.span)
+                    .map_or(original, String::as_str);
+                let (after, matches) =
+                    match workspace.edit_text(function, before, &edit_of(&edit.change)) {
+                        Err(error @ EditError::NoMatch(_)) => {
+                            let moved = moved(analysis, function, &edit.change, followed)
+                                .filter(|_| control.edits.len() == 1);
+                            let advice = || {
+                                for_pattern(workspace, function, &edit.change)
+                                    .map(|advice| format!("; {advice}"))
+                            };
+                            let (text, line) = moved.ok_or_else(|| {
+                                format!("{error}{}", advice().unwrap_or_default())
+                            })?;
+                            plan.moved = Some(format!(
+                                "{error}, so its text was put under the guard at line {line}"
+                            ));
+                            (text, 1)
+                        }
+                        made => made.map_err(|error| error.to_string())?,
+                    };
                 let lines = Excerpt::of(workspace, function.span);
-                let with = |text: &str| Excerpt { text: lines.text.replacen(original, text, 1), ..lines.clone() };
+                let with = |text: &str| Excerpt {
+                    text: lines.text.replacen(original, text, 1),
+                    ..lines.clone()
+                };
                 let (old, new) = changed_lines(&with(before), &with(&after));
                 let place = Place::of_function(workspace, function);
-                plan.edits.push(AppliedEdit { symbol: edit.symbol.clone(), place, matches, before: old, after: new });
+                plan.edits.push(AppliedEdit {
+                    symbol: edit.symbol.clone(),
+                    place,
+                    matches,
+                    before: old,
+                    after: new,
+                });
                 plan.texts.insert(function.span, after);
                 n_matches += matches;
             }
             check_matches(edit, n_matches)?;
         }
-        if plan.edits.is_empty() { Err("the control has no edit".to_owned()) } else { Ok(plan) }
+        if plan.edits.is_empty() {
+            Err("the control has no edit".to_owned())
+        } else {
+            Ok(plan)
+        }
     }
 }
 
@@ -71,24 +98,42 @@ fn moved(
 ) -> Option<(String, u32)> {
     let workspace = analysis.workspace;
     let (_, pattern, with) = change.anchor()?;
-    let has_word = |span: Span, word: &str| workspace.digest_text(span).split(' ').any(|own| own == word);
+    let has_word = |span: Span, word: &str| {
+        workspace
+            .digest_text(span)
+            .split(' ')
+            .any(|own| own == word)
+    };
     let mut guarded = analysis.prover().guarded_code(function).into_iter();
     let at = match with_text(workspace, pattern).as_slice() {
         [callee] if followed.contains(&callee.path) => {
             guarded.rfind(|code| has_word(*code, bare_name(&callee.path)))?
         }
-        [] if !matches!(change, Change::Replace { .. }) && renamed_in(workspace, function, pattern).is_none() => {
+        [] if !matches!(change, Change::Replace { .. })
+            && renamed_in(workspace, function, pattern).is_none() =>
+        {
             let tokens = tokens(pattern);
-            let variable =
-                tokens.split_once(" . ").map(|(variable, _)| variable).filter(|variable| *variable != "self")?;
-            guarded.next().filter(|_| has_word(function.span, variable))?
+            let variable = tokens
+                .split_once(" . ")
+                .map(|(variable, _)| variable)
+                .filter(|variable| *variable != "self")?;
+            guarded
+                .next()
+                .filter(|_| has_word(function.span, variable))?
         }
         _ => return None,
     };
     let file = workspace.file(function.span.file);
     let (whole, code) = (file.bytes(function.span.range), file.bytes(at.range));
-    let (before, after) = (file.text().get(whole.start..code.start)?, file.text().get(code.end..whole.end)?);
-    let text = format!("{before}{{ {}; {} }}{after}", with.trim().trim_end_matches(';'), workspace.text(at));
+    let (before, after) = (
+        file.text().get(whole.start..code.start)?,
+        file.text().get(code.end..whole.end)?,
+    );
+    let text = format!(
+        "{before}{{ {}; {} }}{after}",
+        with.trim().trim_end_matches(';'),
+        workspace.text(at)
+    );
     Some((text, at.range.start.line))
 }
 
@@ -98,14 +143,23 @@ fn check_matches(edit: &ControlEdit, n_matches: usize) -> Result<(), String> {
         return Ok(());
     }
     let expected = counted(edit.matches, "place");
-    Err(format!("the edit of `{}` must change {expected}, it changes {n_matches}", edit.symbol))
+    Err(format!(
+        "the edit of `{}` must change {expected}, it changes {n_matches}",
+        edit.symbol
+    ))
 }
 
 fn edit_of(change: &Change) -> Edit {
     match change.clone() {
         Change::Replace { pattern, with } => Edit::Replace { pattern, with },
-        Change::InsertBefore { pattern, with } => Edit::InsertBefore { pattern, text: with },
-        Change::InsertAfter { pattern, with } => Edit::InsertAfter { pattern, text: with },
+        Change::InsertBefore { pattern, with } => Edit::InsertBefore {
+            pattern,
+            text: with,
+        },
+        Change::InsertAfter { pattern, with } => Edit::InsertAfter {
+            pattern,
+            text: with,
+        },
         Change::InsertAtStart(text) => Edit::InsertAtStart { text },
         Change::InsertAtEnd(text) => Edit::InsertAtEnd { text },
     }

@@ -7,8 +7,8 @@ use toml::de::{DeTable, DeValue};
 
 use super::table::{Document, Located, Table};
 use super::{
-    Assume, Assumed, Build, Change, Check, CheckKind, Claim, Control, ControlEdit, Manifest, ManifestError, Problem,
-    Symbol, Target, TargetSource, sha256,
+    Assume, Assumed, Build, Change, Check, CheckKind, Claim, Control, ControlEdit, Manifest,
+    ManifestError, Problem, Symbol, Target, TargetSource, sha256,
 };
 use crate::nearest::{did_you_mean, nearest};
 
@@ -26,9 +26,13 @@ const KINDS: [&str; 9] = [
 ];
 
 pub(super) fn manifest(file: &str, text: &str) -> Result<Manifest, ManifestError> {
-    let failed = |problems| ManifestError { file: file.to_owned(), problems };
+    let failed = |problems| ManifestError {
+        file: file.to_owned(),
+        problems,
+    };
     let document = Document::new(text);
-    let root = DeTable::parse(text).map_err(|error| failed(vec![syntax_problem(&document, &error)]))?;
+    let root =
+        DeTable::parse(text).map_err(|error| failed(vec![syntax_problem(&document, &error)]))?;
     let (target, claims) = {
         let table = Table::new("the manifest", 1, &document, root.get_ref());
         let parts = (target(&table), claims(&table));
@@ -37,16 +41,23 @@ pub(super) fn manifest(file: &str, text: &str) -> Result<Manifest, ManifestError
     };
     let problems = document.into_problems();
     match target {
-        Some((target, builds)) if problems.is_empty() => {
-            Ok(Manifest { file: file.to_owned(), digest: sha256(text), target, builds, claims })
-        }
+        Some((target, builds)) if problems.is_empty() => Ok(Manifest {
+            file: file.to_owned(),
+            digest: sha256(text),
+            target,
+            builds,
+            claims,
+        }),
         _ => Err(failed(problems)),
     }
 }
 
 fn syntax_problem(document: &Document, error: &toml::de::Error) -> Problem {
     let line = document.line(error.span().unwrap_or(0..0));
-    Problem { line, message: error.message().to_owned() }
+    Problem {
+        line,
+        message: error.message().to_owned(),
+    }
 }
 
 fn target(root: &Table<'_>) -> Option<(Target, Vec<Build>)> {
@@ -54,30 +65,49 @@ fn target(root: &Table<'_>) -> Option<(Target, Vec<Build>)> {
     let source = target_source(&table);
     let others = table.tables("build", "`[[target.build]]`");
     let builds: Vec<Build> = std::iter::once(&table).chain(&others).map(build).collect();
-    Some((Target { source: source?, features: builds[0].features.clone() }, builds))
+    Some((
+        Target {
+            source: source?,
+            features: builds[0].features.clone(),
+        },
+        builds,
+    ))
 }
 
 fn build(table: &Table<'_>) -> Build {
     let no_default_features = table.flag("default_features") == Some(false);
-    let build = Build { features: table.texts("features"), cfgs: table.texts("cfg"), no_default_features };
+    let build = Build {
+        features: table.texts("features"),
+        cfgs: table.texts("cfg"),
+        no_default_features,
+    };
     table.reject_unknown_keys();
     build
 }
 
 fn assume(table: &Table<'_>) -> Option<Assume> {
     let about = match (table.text("call"), table.text("cfg")) {
-        (Some(call), None) if call.value.contains(char::is_alphanumeric) && !call.value.contains('*') => {
+        (Some(call), None)
+            if call.value.contains(char::is_alphanumeric) && !call.value.contains('*') =>
+        {
             Some(Assumed::Call(call.value))
         }
         (None, Some(predicate)) => Some(Assumed::Cfg(predicate.value)),
         _ => None,
     };
     if about.is_none() {
-        table.document.problem(table.line, "`[[claim.assume]]` needs either `call`, a name without `*`, or `cfg`");
+        table.document.problem(
+            table.line,
+            "`[[claim.assume]]` needs either `call`, a name without `*`, or `cfg`",
+        );
     }
     let reason = table.required("reason").value;
     table.reject_unknown_keys();
-    Some(Assume { line: table.line, about: about?, reason })
+    Some(Assume {
+        line: table.line,
+        about: about?,
+        reason,
+    })
 }
 
 fn target_source(table: &Table<'_>) -> Option<TargetSource> {
@@ -107,7 +137,8 @@ fn claims(root: &Table<'_>) -> Vec<Claim> {
         claims.push(claim);
     }
     if claims.is_empty() {
-        root.document.problem(root.line, "the manifest has no `[[claim]]`");
+        root.document
+            .problem(root.line, "the manifest has no `[[claim]]`");
     }
     claims
 }
@@ -126,12 +157,26 @@ fn claim(table: &Table<'_>) -> Claim {
             .into_iter()
             .filter_map(|value| scope(table, value))
             .collect(),
-        checks: table.tables("check", "`[[claim.check]]`").iter().map(check).collect(),
-        controls: table.tables("control", "`[[claim.control]]`").iter().map(control).collect(),
-        assumes: table.tables("assume", "`[[claim.assume]]`").iter().filter_map(assume).collect(),
+        checks: table
+            .tables("check", "`[[claim.check]]`")
+            .iter()
+            .map(check)
+            .collect(),
+        controls: table
+            .tables("control", "`[[claim.control]]`")
+            .iter()
+            .map(control)
+            .collect(),
+        assumes: table
+            .tables("assume", "`[[claim.assume]]`")
+            .iter()
+            .filter_map(assume)
+            .collect(),
     };
     if claim.checks.is_empty() {
-        table.document.problem(table.line, "`[[claim]]` has no `[[claim.check]]`");
+        table
+            .document
+            .problem(table.line, "`[[claim]]` has no `[[claim.check]]`");
     }
     reject_unknown_checks(table, &claim);
     table.reject_unknown_keys();
@@ -140,9 +185,16 @@ fn claim(table: &Table<'_>) -> Claim {
 
 fn reject_unknown_checks(table: &Table<'_>, claim: &Claim) {
     for control in &claim.controls {
-        for check in control.checks.iter().filter(|check| **check >= claim.checks.len()) {
+        for check in control
+            .checks
+            .iter()
+            .filter(|check| **check >= claim.checks.len())
+        {
             let n_checks = claim.checks.len();
-            let message = format!("the control names check {}, the claim has {n_checks}", check + 1);
+            let message = format!(
+                "the control names check {}, the claim has {n_checks}",
+                check + 1
+            );
             table.document.problem(control.line, message);
         }
     }
@@ -152,11 +204,17 @@ fn reject_unknown_checks(table: &Table<'_>, claim: &Claim) {
 fn scope<'a>(claim: &Table<'a>, value: &'a Spanned<DeValue<'a>>) -> Option<Symbol> {
     let line = claim.document.line(value.span());
     if let Some(pattern) = value.get_ref().as_str() {
-        let located = Located { value: pattern.to_owned(), line };
+        let located = Located {
+            value: pattern.to_owned(),
+            line,
+        };
         return Some(counted_symbol(claim, located, None));
     }
     let Some(table) = claim.nested("an entry of `scope`", value) else {
-        claim.document.problem(line, "an entry of `scope` must be a string or `{ symbol = \"..\", matches = n }`");
+        claim.document.problem(
+            line,
+            "an entry of `scope` must be a string or `{ symbol = \"..\", matches = n }`",
+        );
         return None;
     };
     let symbol = table.required("symbol");
@@ -167,10 +225,16 @@ fn scope<'a>(claim: &Table<'a>, value: &'a Spanned<DeValue<'a>>) -> Option<Symbo
 
 fn counted_symbol(table: &Table<'_>, symbol: Located<String>, matches: Option<usize>) -> Symbol {
     if symbol.value.contains('*') && matches.is_none() {
-        let message = format!("`{}` is a pattern: state how many functions it matches, as `matches = n`", symbol.value);
+        let message = format!(
+            "`{}` is a pattern: state how many functions it matches, as `matches = n`",
+            symbol.value
+        );
         table.document.problem(symbol.line, message);
     }
-    Symbol { pattern: symbol.value, matches: matches.unwrap_or(1) }
+    Symbol {
+        pattern: symbol.value,
+        matches: matches.unwrap_or(1),
+    }
 }
 
 fn symbol(table: &Table<'_>, key: &'static str) -> Symbol {
@@ -183,20 +247,33 @@ fn check(table: &Table<'_>) -> Check {
     let kind = table.required("kind");
     let line = table.line;
     let kind = match kind.value.as_str() {
-        "lint-absent" => CheckKind::LintAbsent { lint: lint(table), within: symbol(table, "within") },
-        "lock-not-acquired-while" => {
-            CheckKind::LockNotAcquiredWhile { lock: lock(table), within: symbol(table, "within") }
-        }
-        "lock-not-reachable" => CheckKind::LockNotReachable { lock: lock(table), from: symbol(table, "from") },
+        "lint-absent" => CheckKind::LintAbsent {
+            lint: lint(table),
+            within: symbol(table, "within"),
+        },
+        "lock-not-acquired-while" => CheckKind::LockNotAcquiredWhile {
+            lock: lock(table),
+            within: symbol(table, "within"),
+        },
+        "lock-not-reachable" => CheckKind::LockNotReachable {
+            lock: lock(table),
+            from: symbol(table, "from"),
+        },
         "call-absent-under-lock" => CheckKind::CallAbsentUnderLock {
             call: table.required("call").value,
             lock: lock(table),
             within: symbol(table, "within"),
         },
-        "call-present" => {
-            CheckKind::CallPresent { call: table.required("call").value, within: symbol(table, "within") }
+        "call-present" => CheckKind::CallPresent {
+            call: table.required("call").value,
+            within: symbol(table, "within"),
+        },
+        _ => {
+            return Check {
+                line,
+                kind: other_kind(table, kind),
+            };
         }
-        _ => return Check { line, kind: other_kind(table, kind) },
     };
     table.reject_unknown_keys();
     Check { line, kind }
@@ -226,14 +303,21 @@ fn lint(table: &Table<'_>) -> String {
 fn lock(table: &Table<'_>) -> String {
     let lock = table.required("lock");
     if lock.value.contains('*') {
-        table.document.problem(lock.line, "`lock` names one lock class: it may not contain `*`");
+        table.document.problem(
+            lock.line,
+            "`lock` names one lock class: it may not contain `*`",
+        );
     }
     lock.value
 }
 
 fn control(table: &Table<'_>) -> Control {
     let edits = if table.has("edits") {
-        table.tables("edits", "an entry of `edits`").iter().map(whole_edit).collect()
+        table
+            .tables("edits", "an entry of `edits`")
+            .iter()
+            .map(whole_edit)
+            .collect()
     } else {
         vec![control_edit(table)]
     };
@@ -268,28 +352,51 @@ fn control_edit(table: &Table<'_>) -> Option<ControlEdit> {
     let change = change(table);
     let matches = table.count("matches");
     if symbol.value.contains('*') && matches.is_none() {
-        let message =
-            format!("`{}` is a pattern: state how many places the edit changes, as `matches = n`", symbol.value);
+        let message = format!(
+            "`{}` is a pattern: state how many places the edit changes, as `matches = n`",
+            symbol.value
+        );
         table.document.problem(symbol.line, message);
     }
-    Some(ControlEdit { symbol: symbol.value, change: change?, matches: matches.unwrap_or(1) })
+    Some(ControlEdit {
+        symbol: symbol.value,
+        change: change?,
+        matches: matches.unwrap_or(1),
+    })
 }
 
 fn change(table: &Table<'_>) -> Option<Change> {
-    const KEYS: [&str; 5] = ["replace", "insert_before", "insert_after", "insert_at_start", "insert_at_end"];
+    const KEYS: [&str; 5] = [
+        "replace",
+        "insert_before",
+        "insert_after",
+        "insert_at_start",
+        "insert_at_end",
+    ];
     let present: Vec<&str> = KEYS.into_iter().filter(|key| table.has(key)).collect();
     let [key] = present[..] else {
         let message = format!("an edit needs one of `{}`", KEYS.join("`, `"));
         table.document.problem(table.line, message);
         return None;
     };
-    let text = table.text(KEYS.into_iter().find(|known| *known == key)?)?.value;
+    let text = table
+        .text(KEYS.into_iter().find(|known| *known == key)?)?
+        .value;
     Some(match key {
         "insert_at_start" => Change::InsertAtStart(text),
         "insert_at_end" => Change::InsertAtEnd(text),
-        "replace" => Change::Replace { pattern: text, with: replacement(table) },
-        "insert_before" => Change::InsertBefore { pattern: text, with: table.required("with").value },
-        _ => Change::InsertAfter { pattern: text, with: table.required("with").value },
+        "replace" => Change::Replace {
+            pattern: text,
+            with: replacement(table),
+        },
+        "insert_before" => Change::InsertBefore {
+            pattern: text,
+            with: table.required("with").value,
+        },
+        _ => Change::InsertAfter {
+            pattern: text,
+            with: table.required("with").value,
+        },
     })
 }
 
@@ -298,5 +405,7 @@ fn replacement(table: &Table<'_>) -> String {
     if !table.has("with") {
         table.missing("with");
     }
-    table.any_text("with").map_or(String::new(), |with| with.value)
+    table
+        .any_text("with")
+        .map_or(String::new(), |with| with.value)
 }

@@ -18,7 +18,10 @@ pub(super) struct Document {
 
 impl Document {
     pub(super) fn new(text: &str) -> Self {
-        Document { newlines: text.match_indices('\n').map(|(at, _)| at).collect(), problems: RefCell::default() }
+        Document {
+            newlines: text.match_indices('\n').map(|(at, _)| at).collect(),
+            problems: RefCell::default(),
+        }
     }
 
     pub(super) fn line(&self, span: Range<usize>) -> usize {
@@ -26,7 +29,10 @@ impl Document {
     }
 
     pub(super) fn problem(&self, line: usize, message: impl Into<String>) {
-        self.problems.borrow_mut().push(Problem { line, message: message.into() });
+        self.problems.borrow_mut().push(Problem {
+            line,
+            message: message.into(),
+        });
     }
 
     pub(super) fn into_problems(self) -> Vec<Problem> {
@@ -53,8 +59,19 @@ pub(super) struct Table<'a> {
 }
 
 impl<'a> Table<'a> {
-    pub(super) fn new(what: &'static str, line: usize, document: &'a Document, entries: &'a DeTable<'a>) -> Self {
-        Table { what, line, document, entries, known: RefCell::default() }
+    pub(super) fn new(
+        what: &'static str,
+        line: usize,
+        document: &'a Document,
+        entries: &'a DeTable<'a>,
+    ) -> Self {
+        Table {
+            what,
+            line,
+            document,
+            entries,
+            known: RefCell::default(),
+        }
     }
 
     /// The value of a key; the key is known from here on.
@@ -86,7 +103,8 @@ impl<'a> Table<'a> {
     }
 
     pub(super) fn missing(&self, key: &str) {
-        self.document.problem(self.line, format!("{} has no `{key}`", self.what));
+        self.document
+            .problem(self.line, format!("{} has no `{key}`", self.what));
     }
 
     /// A text, empty or not.
@@ -96,14 +114,18 @@ impl<'a> Table<'a> {
             self.wrong_type(key, value, "a string");
             return None;
         };
-        Some(Located { value: text.to_owned(), line: self.document.line(value.span()) })
+        Some(Located {
+            value: text.to_owned(),
+            line: self.document.line(value.span()),
+        })
     }
 
     /// A text that must say something where it stands.
     pub(super) fn text(&self, key: &'static str) -> Option<Located<String>> {
         let text = self.any_text(key)?;
         if text.value.trim().is_empty() {
-            self.document.problem(text.line, format!("`{key}` of {} is empty", self.what));
+            self.document
+                .problem(text.line, format!("`{key}` of {} is empty", self.what));
         }
         Some(text)
     }
@@ -113,7 +135,10 @@ impl<'a> Table<'a> {
         if !self.has(key) {
             self.missing(key);
         }
-        self.text(key).unwrap_or(Located { value: String::new(), line: self.line })
+        self.text(key).unwrap_or(Located {
+            value: String::new(),
+            line: self.line,
+        })
     }
 
     pub(super) fn count(&self, key: &'static str) -> Option<usize> {
@@ -186,11 +211,20 @@ impl<'a> Table<'a> {
         table
     }
 
-    pub(super) fn nested(&self, what: &'static str, value: &'a Spanned<DeValue<'a>>) -> Option<Table<'a>> {
+    pub(super) fn nested(
+        &self,
+        what: &'static str,
+        value: &'a Spanned<DeValue<'a>>,
+    ) -> Option<Table<'a>> {
         let DeValue::Table(entries) = value.get_ref() else {
             return None;
         };
-        Some(Table::new(what, self.document.line(value.span()), self.document, entries))
+        Some(Table::new(
+            what,
+            self.document.line(value.span()),
+            self.document,
+            entries,
+        ))
     }
 
     /// Notes the keys that nothing asked for.
@@ -205,7 +239,10 @@ impl<'a> Table<'a> {
                 .first()
                 .map_or(String::new(), |near| format!("; did you mean `{near}`?"));
             let line = self.document.line(key.span());
-            self.document.problem(line, format!("unknown key `{name}` in {}{suggestion}", self.what));
+            self.document.problem(
+                line,
+                format!("unknown key `{name}` in {}{suggestion}", self.what),
+            );
         }
     }
 }

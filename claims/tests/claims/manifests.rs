@@ -55,15 +55,23 @@ edits = [
 ]
 "#,
     );
-    assert!(matches!(&manifest.target.source, TargetSource::Commit { commit, .. } if commit == "abc"));
+    assert!(
+        matches!(&manifest.target.source, TargetSource::Commit { commit, .. } if commit == "abc")
+    );
     assert_eq!(manifest.target.features, ["shared-lock"]);
     let claim = &manifest.claims[0];
     assert_eq!((claim.scope[0].matches, claim.scope[1].matches), (1, 2));
-    assert_eq!(claim.checks[1].kind, CheckKind::Unsupported("model".to_owned()));
+    assert_eq!(
+        claim.checks[1].kind,
+        CheckKind::Unsupported("model".to_owned())
+    );
     assert_eq!(claim.checks[0].line, 15);
     assert_eq!(claim.controls[0].checks, [0]);
     assert_eq!(claim.controls[0].edits[0].matches, 2);
-    assert_eq!(claim.controls[1].edits[1].change, Change::InsertAtStart("z();".to_owned()));
+    assert_eq!(
+        claim.controls[1].edits[1].change,
+        Change::InsertAtStart("z();".to_owned())
+    );
     assert_eq!(manifest.digest.len(), 64);
 }
 
@@ -86,7 +94,9 @@ fn an_unknown_check_kind_is_suggested() {
 #[test]
 fn an_unknown_lint_is_suggested() {
     assert_error(
-        &format!("{TARGET}{CLAIM}[[claim.check]]\nkind = 'lint-absent'\nlint = 'reentrant-locks'\nwithin = 'f'\n"),
+        &format!(
+            "{TARGET}{CLAIM}[[claim.check]]\nkind = 'lint-absent'\nlint = 'reentrant-locks'\nwithin = 'f'\n"
+        ),
         "audit.toml:8: no lint is called `reentrant-locks`; did you mean `reentrant-lock`?",
     );
 }
@@ -104,17 +114,26 @@ fn missing_parts_are_named_all_at_once() {
 
 #[test]
 fn a_manifest_without_target_or_claims_says_so() {
-    assert_error("", "audit.toml:1: the manifest has no `[[claim]]`\naudit.toml:1: the manifest has no `target`");
+    assert_error(
+        "",
+        "audit.toml:1: the manifest has no `[[claim]]`\naudit.toml:1: the manifest has no `target`",
+    );
 }
 
 #[test]
 fn a_claim_needs_a_check() {
-    assert_error(&format!("{TARGET}{CLAIM}"), "audit.toml:3: `[[claim]]` has no `[[claim.check]]`");
+    assert_error(
+        &format!("{TARGET}{CLAIM}"),
+        "audit.toml:3: `[[claim]]` has no `[[claim.check]]`",
+    );
 }
 
 #[test]
 fn claim_ids_are_unique() {
-    assert_error(&format!("{TARGET}{CLAIM}{CHECK}{CLAIM}{CHECK}"), "audit.toml:10: claim `a` stands on line 3 already");
+    assert_error(
+        &format!("{TARGET}{CLAIM}{CHECK}{CLAIM}{CHECK}"),
+        "audit.toml:10: claim `a` stands on line 3 already",
+    );
 }
 
 #[test]
@@ -128,7 +147,9 @@ fn a_pattern_states_its_matches() {
 #[test]
 fn a_lock_is_no_pattern() {
     assert_error(
-        &format!("{TARGET}{CLAIM}[[claim.check]]\nkind = 'lock-not-reachable'\nlock = 'S::*'\nfrom = 'f'\n"),
+        &format!(
+            "{TARGET}{CLAIM}[[claim.check]]\nkind = 'lock-not-reachable'\nlock = 'S::*'\nfrom = 'f'\n"
+        ),
         "audit.toml:8: `lock` names one lock class: it may not contain `*`",
     );
 }
@@ -137,8 +158,13 @@ fn a_lock_is_no_pattern() {
 fn an_edit_makes_one_change() {
     let expected = "audit.toml:10: an edit needs one of `replace`, `insert_before`, `insert_after`, \
                     `insert_at_start`, `insert_at_end`";
-    assert_error(&format!("{TARGET}{CLAIM}{CHECK}[[claim.control]]\nedit = 'f'\n"), expected);
-    let two = format!("{TARGET}{CLAIM}{CHECK}[[claim.control]]\nedit = 'f'\nreplace = 'a'\ninsert_at_end = 'b'\n");
+    assert_error(
+        &format!("{TARGET}{CLAIM}{CHECK}[[claim.control]]\nedit = 'f'\n"),
+        expected,
+    );
+    let two = format!(
+        "{TARGET}{CLAIM}{CHECK}[[claim.control]]\nedit = 'f'\nreplace = 'a'\ninsert_at_end = 'b'\n"
+    );
     assert!(Manifest::parse("audit.toml", &two).is_err());
 }
 
@@ -154,7 +180,8 @@ fn a_control_names_checks_that_exist() {
 #[test]
 fn types_are_checked() {
     assert_error(
-        &format!("[target]\npath = 3\n{CLAIM}{CHECK}").replace("within = 'f'", "within = 'f'\nmatches = 0"),
+        &format!("[target]\npath = 3\n{CLAIM}{CHECK}")
+            .replace("within = 'f'", "within = 'f'\nmatches = 0"),
         "audit.toml:1: `[target]` needs either `path`, or `repository` and `commit`\n\
          audit.toml:2: `path` of `[target]` must be a string, not integer\n\
          audit.toml:10: `matches` of `[[claim.check]]` must be a whole number from 1, not integer",

@@ -89,8 +89,15 @@ with = 'let again = S.a.lock();'
 
 fn statements(random: &mut SmallRng, function: usize, depth: u32) -> String {
     // Two in five are of the first kinds, which acquire.
-    let n_kinds = if random.gen_ratio(2, 5) { 7 } else { STATEMENTS.len() };
-    let (form, name) = (STATEMENTS[random.gen_range(0..n_kinds)], random.r#gen::<u32>());
+    let n_kinds = if random.gen_ratio(2, 5) {
+        7
+    } else {
+        STATEMENTS.len()
+    };
+    let (form, name) = (
+        STATEMENTS[random.gen_range(0..n_kinds)],
+        random.r#gen::<u32>(),
+    );
     if depth == 0 || (form.contains('$') && function + 1 == N_FUNCTIONS) {
         return String::new();
     }
@@ -106,18 +113,27 @@ fn statements(random: &mut SmallRng, function: usize, depth: u32) -> String {
 
 fn program(seed: u64) -> String {
     let mut random = SmallRng::seed_from_u64(seed);
-    let functions = (0..N_FUNCTIONS)
-        .map(|at| format!("fn f{at}() {{ {} }}\n", statements(&mut random, at, if at == 0 { 3 } else { 2 })));
+    let functions = (0..N_FUNCTIONS).map(|at| {
+        format!(
+            "fn f{at}() {{ {} }}\n",
+            statements(&mut random, at, if at == 0 { 3 } else { 2 })
+        )
+    });
     functions.collect()
 }
 
 fn verdict(program: &str) -> Verdict {
     let text = format!("use std::sync::Mutex;{ITEMS}{program}");
     let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &text));
-    run(&Manifest::parse("audit.toml", MANIFEST).unwrap(), &workspace, ControlMode::Run, &mut |_| ())
-        .claims
-        .remove(0)
-        .verdict
+    run(
+        &Manifest::parse("audit.toml", MANIFEST).unwrap(),
+        &workspace,
+        ControlMode::Run,
+        &mut |_| (),
+    )
+    .claims
+    .remove(0)
+    .verdict
 }
 
 /// For each program, true if it has locked `State::a` twice.
@@ -135,7 +151,11 @@ fn executed(programs: &[String]) -> Vec<bool> {
         .args([&binary, &source])
         .output()
         .unwrap();
-    assert!(built.status.success(), "{}", String::from_utf8_lossy(&built.stderr));
+    assert!(
+        built.status.success(),
+        "{}",
+        String::from_utf8_lossy(&built.stderr)
+    );
     String::from_utf8(Command::new(binary).output().unwrap().stdout)
         .unwrap()
         .lines()
@@ -145,20 +165,42 @@ fn executed(programs: &[String]) -> Vec<bool> {
 
 #[test]
 fn no_verified_program_locks_twice_and_no_other_is_refuted() {
-    let n_programs = if std::env::var("INTERLOCK_SCALE").is_ok_and(|scale| scale == "full") { 2000 } else { 200 };
+    let n_programs = if std::env::var("INTERLOCK_SCALE").is_ok_and(|scale| scale == "full") {
+        2000
+    } else {
+        200
+    };
     let programs: Vec<String> = (0..n_programs).map(program).collect();
-    let results: Vec<(Verdict, bool)> =
-        programs.iter().map(|program| verdict(program)).zip(executed(&programs)).collect();
-    assert_eq!(results.len(), programs.len());
-    let wrong = results
+    let results: Vec<(Verdict, bool)> = programs
         .iter()
-        .zip(&programs)
-        .filter(|(result, _)| matches!(result, (Verdict::Verified, true) | (Verdict::Refuted, false)));
-    let wrong: Vec<String> = wrong.map(|((verdict, _), program)| format!("{verdict}:\n{program}")).collect();
-    assert!(wrong.is_empty(), "{} wrong verdicts\n{}", wrong.len(), wrong.join("\n"));
+        .map(|program| verdict(program))
+        .zip(executed(&programs))
+        .collect();
+    assert_eq!(results.len(), programs.len());
+    let wrong = results.iter().zip(&programs).filter(|(result, _)| {
+        matches!(
+            result,
+            (Verdict::Verified, true) | (Verdict::Refuted, false)
+        )
+    });
+    let wrong: Vec<String> = wrong
+        .map(|((verdict, _), program)| format!("{verdict}:\n{program}"))
+        .collect();
+    assert!(
+        wrong.is_empty(),
+        "{} wrong verdicts\n{}",
+        wrong.len(),
+        wrong.join("\n")
+    );
     let n_hung = results.iter().filter(|(_, has_hung)| *has_hung).count();
-    let n_verified = results.iter().filter(|(verdict, _)| *verdict == Verdict::Verified).count();
-    assert!(n_hung * 4 > programs.len(), "only {n_hung} programs lock twice");
+    let n_verified = results
+        .iter()
+        .filter(|(verdict, _)| *verdict == Verdict::Verified)
+        .count();
+    assert!(
+        n_hung * 4 > programs.len(),
+        "only {n_hung} programs lock twice"
+    );
     assert!(
         n_verified * 3 > programs.len() - n_hung,
         "only {n_verified} programs are verified, and {n_hung} lock twice"

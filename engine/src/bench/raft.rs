@@ -59,7 +59,15 @@ impl fmt::Display for Measured {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let per_entry = self.n_syncs as f64 / self.n_entries.max(1) as f64;
         let (p50, p99) = (self.p50.as_micros(), self.p99.as_micros());
-        write!(f, "{:>6} {:>12.0} {:>9} {:>9} {:>12.4}", self.window, self.rate(), p50, p99, per_entry)
+        write!(
+            f,
+            "{:>6} {:>12.0} {:>9} {:>9} {:>12.4}",
+            self.window,
+            self.rate(),
+            p50,
+            p99,
+            per_entry
+        )
     }
 }
 
@@ -71,7 +79,9 @@ pub const COLUMNS: &str = "window    entries/s    p50 us    p99 us  syncs/entry"
 /// # Errors
 /// Where raft refuses its configuration.
 pub fn alone(load: Load) -> raft::Result<Measured> {
-    let mut nodes = (1..=N_NODES).map(memory_node).collect::<raft::Result<Vec<_>>>()?;
+    let mut nodes = (1..=N_NODES)
+        .map(memory_node)
+        .collect::<raft::Result<Vec<_>>>()?;
     let (mut messages, mut n_pending, mut n_entries) = (Vec::new(), 0, 0);
     let data = vec![b'x'; load.entry_bytes];
     nodes[0].campaign()?;
@@ -99,7 +109,14 @@ pub fn alone(load: Load) -> raft::Result<Measured> {
         }
     }
     let (p50, p99) = (Duration::ZERO, Duration::ZERO);
-    Ok(Measured { window: load.window, n_entries, duration: started.elapsed(), p50, p99, n_syncs: 0 })
+    Ok(Measured {
+        window: load.window,
+        n_entries,
+        duration: started.elapsed(),
+        p50,
+        p99,
+        n_syncs: 0,
+    })
 }
 
 fn memory_node(id: u64) -> raft::Result<RawNode<MemStorage>> {
@@ -112,7 +129,11 @@ fn memory_node(id: u64) -> raft::Result<RawNode<MemStorage>> {
         ..Config::default()
     };
     let storage = MemStorage::new_with_conf_state(((1..=N_NODES).collect::<Vec<_>>(), Vec::new()));
-    RawNode::new(&config, storage, &slog::Logger::root(slog::Discard, slog::o!()))
+    RawNode::new(
+        &config,
+        storage,
+        &slog::Logger::root(slog::Discard, slog::o!()),
+    )
 }
 
 /// Handles what a node has ready: how many entries with data it applied.
@@ -126,14 +147,21 @@ fn drain_readies(node: &mut RawNode<MemStorage>, messages: &mut Vec<Message>) ->
             tracing::error!(%error, "the log in memory refuses entries");
         }
         if let Some(hard_state) = ready.hs() {
-            node.raft.raft_log.store.wl().set_hardstate(hard_state.clone());
+            node.raft
+                .raft_log
+                .store
+                .wl()
+                .set_hardstate(hard_state.clone());
         }
         messages.extend(ready.take_persisted_messages());
         let mut light = node.advance(ready);
         messages.extend(light.take_messages());
         committed.extend(light.take_committed_entries());
         node.advance_apply();
-        n_applied += committed.iter().filter(|entry| !entry.data.is_empty()).count();
+        n_applied += committed
+            .iter()
+            .filter(|entry| !entry.data.is_empty())
+            .count();
         trim(node);
     }
     n_applied
@@ -181,17 +209,27 @@ pub async fn group(folder: &Path, load: Load) -> io::Result<Measured> {
     let neighbours = Neighbours::default();
     let mut leader_queue = None;
     for server in 1..=N_NODES {
-        let (node, queue) = start(folder, server, neighbours.clone()).await.map_err(io::Error::other)?;
+        let (node, queue) = start(folder, server, neighbours.clone())
+            .await
+            .map_err(io::Error::other)?;
         neighbours.0[usize::try_from(server - 1).unwrap_or(0)].get_or_init(|| node.clone());
         match server {
             1 => leader_queue = Some((node, queue)),
-            _ => drop(interlock_sync::task::spawn(apply(node, queue, watch::Sender::new(0)))),
+            _ => drop(interlock_sync::task::spawn(apply(
+                node,
+                queue,
+                watch::Sender::new(0),
+            ))),
         }
     }
     let (leader, queue) = leader_queue.ok_or_else(|| io::Error::other("there are no nodes"))?;
     let (applied, progress) = watch::channel(0);
     // Ends with its node.
-    drop(interlock_sync::task::spawn(apply(leader.clone(), queue, applied)));
+    drop(interlock_sync::task::spawn(apply(
+        leader.clone(),
+        queue,
+        applied,
+    )));
     lead(&leader).await?;
     let n_syncs = leader.n_syncs();
     let started = Instant::now();
@@ -209,16 +247,36 @@ pub async fn group(folder: &Path, load: Load) -> io::Result<Measured> {
         node.delete().await.map_err(io::Error::other)?;
     }
     latencies.sort_unstable();
-    let at = |share: usize| latencies.get(latencies.len() * share / 100).copied().unwrap_or_default();
+    let at = |share: usize| {
+        latencies
+            .get(latencies.len() * share / 100)
+            .copied()
+            .unwrap_or_default()
+    };
     let n_entries = latencies.len() as u64;
-    Ok(Measured { window: load.window, n_entries, duration, p50: at(50), p99: at(99), n_syncs })
+    Ok(Measured {
+        window: load.window,
+        n_entries,
+        duration,
+        p50: at(50),
+        p99: at(99),
+        n_syncs,
+    })
 }
 
-async fn start(folder: &Path, server: u64, neighbours: Neighbours) -> Result<(Node, ApplyQueue), WriteError> {
+async fn start(
+    folder: &Path,
+    server: u64,
+    neighbours: Neighbours,
+) -> Result<(Node, ApplyQueue), WriteError> {
     let voters = (1..=N_NODES).map(ServerId).collect();
     let own = folder.join(format!("raft-{server}"));
     let options = GroupOptions::new(GroupName::new("bench"), ServerId(server), voters, own);
-    let context = NodeContext { disk: Disk::standard(), network: Arc::new(neighbours), reactions: Arc::new(Silence) };
+    let context = NodeContext {
+        disk: Disk::standard(),
+        network: Arc::new(neighbours),
+        reactions: Arc::new(Silence),
+    };
     Node::start(options, context).await
 }
 
@@ -226,14 +284,18 @@ async fn start(folder: &Path, server: u64, neighbours: Neighbours) -> Result<(No
 async fn apply(node: Node, mut queue: ApplyQueue, applied: watch::Sender<u64>) {
     let mut last_snapshot = 0;
     while let Some(applies) = queue.pop_all().await {
-        let Some(index) = applies.iter().rev().find_map(crate::raft::Apply::index) else { continue };
+        let Some(index) = applies.iter().rev().find_map(crate::raft::Apply::index) else {
+            continue;
+        };
         node.applied(index);
         applied.send_replace(index);
         if index > last_snapshot + 200_000 {
             last_snapshot = index;
             if let Ok(checkpoint) = node.checkpoint(false) {
                 // One that fails leaves a longer log.
-                drop(interlock_sync::task::spawn(checkpoint.install(Bytes::new())));
+                drop(interlock_sync::task::spawn(
+                    checkpoint.install(Bytes::new()),
+                ));
             }
         }
     }
@@ -251,13 +313,24 @@ async fn lead(node: &Node) -> io::Result<()> {
 }
 
 /// One of those who propose: the next entry when the one before is applied. The time that each took.
-async fn work(node: Node, mut applied: watch::Receiver<u64>, load: Load, started: Instant) -> Vec<Duration> {
+async fn work(
+    node: Node,
+    mut applied: watch::Receiver<u64>,
+    load: Load,
+    started: Instant,
+) -> Vec<Duration> {
     let data = Bytes::from(vec![b'x'; load.entry_bytes]);
     let mut latencies = Vec::new();
     while started.elapsed() < load.duration {
         let proposed = Instant::now();
-        let Ok(place) = node.propose(None, data.clone()).await else { return latencies };
-        if applied.wait_for(|applied| *applied >= place.index).await.is_err() {
+        let Ok(place) = node.propose(None, data.clone()).await else {
+            return latencies;
+        };
+        if applied
+            .wait_for(|applied| *applied >= place.index)
+            .await
+            .is_err()
+        {
             return latencies;
         }
         latencies.push(proposed.elapsed());

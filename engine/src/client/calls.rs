@@ -4,8 +4,8 @@ use interlock_sync::time::Duration;
 
 use super::{Answer, Answered, Client, ClientError};
 use crate::api::{
-    AckKind, ConsumerInfo, Delivery, Fetch, FetchEnd, Message, MessageAt, PubAck, Publish, Request, Response,
-    StreamInfo,
+    AckKind, ConsumerInfo, Delivery, Fetch, FetchEnd, Message, MessageAt, PubAck, Publish, Request,
+    Response, StreamInfo,
 };
 use crate::core::config::{ConsumerConfig, StreamConfig};
 use crate::core::names::ServerId;
@@ -84,8 +84,17 @@ impl Client {
     ///
     /// # Errors
     /// Refused, or no answer.
-    pub async fn purge_stream(&self, name: &str, filter: Option<String>, keep: u64) -> Result<u64, ClientError> {
-        let request = Request::StreamPurge { stream: name.to_owned(), filter, keep };
+    pub async fn purge_stream(
+        &self,
+        name: &str,
+        filter: Option<String>,
+        keep: u64,
+    ) -> Result<u64, ClientError> {
+        let request = Request::StreamPurge {
+            stream: name.to_owned(),
+            filter,
+            keep,
+        };
         expect!(self.request(request).await, Response::Removed(n_messages) => n_messages)
     }
 
@@ -93,16 +102,36 @@ impl Client {
     ///
     /// # Errors
     /// Refused, or no answer.
-    pub async fn move_stream(&self, name: &str, peers: Vec<ServerId>) -> Result<StreamInfo, ClientError> {
-        stream(self.request(Request::StreamMove { stream: name.to_owned(), peers }).await)
+    pub async fn move_stream(
+        &self,
+        name: &str,
+        peers: Vec<ServerId>,
+    ) -> Result<StreamInfo, ClientError> {
+        stream(
+            self.request(Request::StreamMove {
+                stream: name.to_owned(),
+                peers,
+            })
+            .await,
+        )
     }
 
     /// Makes another member lead a stream.
     ///
     /// # Errors
     /// Refused, or no answer.
-    pub async fn step_down_stream(&self, name: &str, preferred: Option<ServerId>) -> Result<(), ClientError> {
-        done(self.request(Request::StreamStepDown { stream: name.to_owned(), preferred }).await)
+    pub async fn step_down_stream(
+        &self,
+        name: &str,
+        preferred: Option<ServerId>,
+    ) -> Result<(), ClientError> {
+        done(
+            self.request(Request::StreamStepDown {
+                stream: name.to_owned(),
+                preferred,
+            })
+            .await,
+        )
     }
 
     /// Stores a message.
@@ -110,7 +139,10 @@ impl Client {
     /// # Errors
     /// It is not known to be stored.
     pub async fn publish(&self, publish: Publish) -> Result<PubAck, ClientError> {
-        self.begin(Request::Publish(publish)).await?.published().await
+        self.begin(Request::Publish(publish))
+            .await?
+            .published()
+            .await
     }
 
     /// Reads a message.
@@ -118,7 +150,10 @@ impl Client {
     /// # Errors
     /// Refused, or no answer.
     pub async fn message(&self, stream: &str, at: MessageAt) -> Result<Message, ClientError> {
-        let request = Request::MessageGet { stream: stream.to_owned(), at };
+        let request = Request::MessageGet {
+            stream: stream.to_owned(),
+            at,
+        };
         expect!(self.request(request).await, Response::Message(message) => message)
     }
 
@@ -126,8 +161,15 @@ impl Client {
     ///
     /// # Errors
     /// Refused, or no answer.
-    pub async fn message_direct(&self, stream: &str, at: MessageAt) -> Result<Message, ClientError> {
-        let request = Request::MessageGetDirect { stream: stream.to_owned(), at };
+    pub async fn message_direct(
+        &self,
+        stream: &str,
+        at: MessageAt,
+    ) -> Result<Message, ClientError> {
+        let request = Request::MessageGetDirect {
+            stream: stream.to_owned(),
+            at,
+        };
         expect!(self.request(request).await, Response::Message(message) => message)
     }
 
@@ -135,8 +177,15 @@ impl Client {
     ///
     /// # Errors
     /// Refused, or no answer.
-    pub async fn create_consumer(&self, stream: &str, config: ConsumerConfig) -> Result<ConsumerInfo, ClientError> {
-        let request = Request::ConsumerCreate { stream: stream.to_owned(), config };
+    pub async fn create_consumer(
+        &self,
+        stream: &str,
+        config: ConsumerConfig,
+    ) -> Result<ConsumerInfo, ClientError> {
+        let request = Request::ConsumerCreate {
+            stream: stream.to_owned(),
+            config,
+        };
         expect!(self.request(request).await, Response::Consumer(info) => *info)
     }
 
@@ -145,7 +194,10 @@ impl Client {
     /// # Errors
     /// Refused, or no answer.
     pub async fn delete_consumer(&self, stream: &str, consumer: &str) -> Result<(), ClientError> {
-        let request = Request::ConsumerDelete { stream: stream.to_owned(), consumer: consumer.to_owned() };
+        let request = Request::ConsumerDelete {
+            stream: stream.to_owned(),
+            consumer: consumer.to_owned(),
+        };
         done(self.request(request).await)
     }
 
@@ -161,7 +213,11 @@ impl Client {
         expires: Duration,
     ) -> Result<(Vec<Delivery>, FetchEnd), ClientError> {
         let fetch = Fetch { batch, expires };
-        let request = Request::Fetch { stream: stream.to_owned(), consumer: consumer.to_owned(), fetch };
+        let request = Request::Fetch {
+            stream: stream.to_owned(),
+            consumer: consumer.to_owned(),
+            fetch,
+        };
         expect!(self.request(request).await, Response::Fetched(deliveries, end) => (deliveries, end))
     }
 
@@ -169,8 +225,19 @@ impl Client {
     ///
     /// # Errors
     /// Refused, or no answer.
-    pub async fn ack(&self, stream: &str, consumer: &str, seq: u64, kind: AckKind) -> Result<(), ClientError> {
-        let request = Request::Ack { stream: stream.to_owned(), consumer: consumer.to_owned(), seq, kind };
+    pub async fn ack(
+        &self,
+        stream: &str,
+        consumer: &str,
+        seq: u64,
+        kind: AckKind,
+    ) -> Result<(), ClientError> {
+        let request = Request::Ack {
+            stream: stream.to_owned(),
+            consumer: consumer.to_owned(),
+            seq,
+            kind,
+        };
         done(self.request(request).await)
     }
 }

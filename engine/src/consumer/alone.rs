@@ -25,7 +25,11 @@ impl Consumer {
         if !presence.enter() {
             return;
         }
-        let token = if crate::mutant!(M07) { interlock_sync::token::Token::new() } else { self.member.slot.token() };
+        let token = if crate::mutant!(M07) {
+            interlock_sync::token::Token::new()
+        } else {
+            self.member.slot.token()
+        };
         self.clone().become_leader_alone(&engine).await;
         let mut dirty = self.dirty.subscribe();
         let mut wanted = self.wanted_index.subscribe();
@@ -61,7 +65,8 @@ impl Consumer {
     pub(crate) async fn become_leader_alone(self: Arc<Self>, engine: &Arc<Engine>) {
         if let Err(error) = self.load().await {
             self.fail(&error).await;
-            self.context.react(&format!("consumer {}", self.key), &error);
+            self.context
+                .react(&format!("consumer {}", self.key), &error);
             return;
         }
         if !self.save().await {
@@ -80,7 +85,8 @@ impl Consumer {
             Err(error) => {
                 self.saved.send_modify(|saved| saved.has_failed = true);
                 self.fail(&error).await;
-                self.context.react(&format!("consumer {}", self.key), &error);
+                self.context
+                    .react(&format!("consumer {}", self.key), &error);
                 false
             }
         }
@@ -102,8 +108,11 @@ impl Consumer {
             create_durable(vfs, &folder)?;
             replace_file(vfs, &written, &bytes)
         });
-        saved.await.map_err(|error| WriteError::io("replace", &path, &error))?;
-        self.saved.send_modify(|known| known.index = known.index.max(index));
+        saved
+            .await
+            .map_err(|error| WriteError::io("replace", &path, &error))?;
+        self.saved
+            .send_modify(|known| known.index = known.index.max(index));
         Ok(())
     }
 
@@ -116,7 +125,11 @@ impl Consumer {
         });
         let mut saved = self.saved.subscribe();
         let waiting = saved.wait_for(|seen| seen.index >= index || seen.has_failed);
-        let reached = timeout(SAVE_LIMIT, waiting).await.ok().and_then(Result::ok).map(|seen| *seen);
+        let reached = timeout(SAVE_LIMIT, waiting)
+            .await
+            .ok()
+            .and_then(Result::ok)
+            .map(|seen| *seen);
         match reached {
             Some(seen) if seen.index >= index => Ok(()),
             Some(_) => Err(NoAnswer::NotWritten),
@@ -132,5 +145,9 @@ fn create_durable(vfs: &dyn Vfs, folder: &Path) -> std::io::Result<()> {
         return Ok(());
     }
     vfs.create_folders(folder)?;
-    folder.ancestors().skip(1).take(2).try_for_each(|parent| sync_folder(vfs, parent))
+    folder
+        .ancestors()
+        .skip(1)
+        .take(2)
+        .try_for_each(|parent| sync_folder(vfs, parent))
 }

@@ -24,7 +24,8 @@ impl Consumer {
             self.inner.lock().state.apply_empty(index);
             return Ok(());
         }
-        let entry = ConsumerEntry::decode(data).map_err(|error| WriteError::other(error.to_string()))?;
+        let entry =
+            ConsumerEntry::decode(data).map_err(|error| WriteError::other(error.to_string()))?;
         let actions = self.inner.lock().state.apply(index, entry);
         self.perform(actions);
         Ok(())
@@ -61,8 +62,18 @@ impl Consumer {
         let mut sent: BTreeMap<Origin, Vec<Sent>> = BTreeMap::new();
         for action in actions {
             match action {
-                ConsumerAction::Send { origin, stream_seq, consumer_seq, n_deliveries, .. } => {
-                    let delivery = Sent { stream_seq, consumer_seq, n_deliveries: u64::from(n_deliveries) };
+                ConsumerAction::Send {
+                    origin,
+                    stream_seq,
+                    consumer_seq,
+                    n_deliveries,
+                    ..
+                } => {
+                    let delivery = Sent {
+                        stream_seq,
+                        consumer_seq,
+                        n_deliveries: u64::from(n_deliveries),
+                    };
                     sent.entry(origin).or_default().push(delivery);
                 }
                 ConsumerAction::Offered { origin, .. } => {
@@ -70,13 +81,25 @@ impl Consumer {
                     self.answer(me, origin, Answer::Sent(deliveries));
                 }
                 ConsumerAction::Confirm { origin } => self.answer(me, origin, Answer::Confirmed),
-                ConsumerAction::NotDelivered { origin } => self.answer(me, origin, Answer::NotDelivered),
+                ConsumerAction::NotDelivered { origin } => {
+                    self.answer(me, origin, Answer::NotDelivered)
+                }
                 ConsumerAction::Settled { stream_seq } => self.let_go(stream_seq),
-                ConsumerAction::Exhausted { stream_seq: seq, n_deliveries } => {
-                    self.tell_as_leader(|consumer| Event::DeliveriesExhausted { consumer, seq, n_deliveries });
+                ConsumerAction::Exhausted {
+                    stream_seq: seq,
+                    n_deliveries,
+                } => {
+                    self.tell_as_leader(|consumer| Event::DeliveriesExhausted {
+                        consumer,
+                        seq,
+                        n_deliveries,
+                    });
                 }
                 // What has left the stream nobody has given up.
-                ConsumerAction::Terminated { origin, stream_seq: seq } if origin.is_awaited() => {
+                ConsumerAction::Terminated {
+                    origin,
+                    stream_seq: seq,
+                } if origin.is_awaited() => {
                     self.tell_as_leader(|consumer| Event::MessageGivenUp { consumer, seq });
                 }
                 ConsumerAction::Terminated { .. } => {}

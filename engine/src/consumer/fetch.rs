@@ -81,7 +81,10 @@ impl Consumer {
             }
             inner.n_waiting += 1;
         }
-        let _waiting = Waiting { consumer: self, no_wait: fetch.expires.is_zero() };
+        let _waiting = Waiting {
+            consumer: self,
+            no_wait: fetch.expires.is_zero(),
+        };
         let deadline = Instant::now() + fetch.expires;
         let mut last_seq = stream.watch_last_seq();
         let mut stirred = self.stirred.subscribe();
@@ -90,7 +93,9 @@ impl Consumer {
             stirred.borrow_and_update();
             let (delivered, has_no_room) = match self.offer(&stream, fetch.batch).await? {
                 Offered::Delivered(delivered, has_no_room) => (delivered, has_no_room),
-                Offered::Unreadable(reason) => return Ok(Response::Error(ApiError::cannot_read(reason))),
+                Offered::Unreadable(reason) => {
+                    return Ok(Response::Error(ApiError::cannot_read(reason)));
+                }
             };
             if !delivered.is_empty() {
                 let is_full = delivered.len() as u64 == u64::from(fetch.batch);
@@ -136,7 +141,11 @@ impl Consumer {
     }
 
     /// Offers messages and has the offer applied: what was delivered of it, and whether bytes ended it.
-    async fn offer(self: &Arc<Self>, stream: &Arc<Stream>, batch: u32) -> Result<Offered, NoAnswer> {
+    async fn offer(
+        self: &Arc<Self>,
+        stream: &Arc<Stream>,
+        batch: u32,
+    ) -> Result<Offered, NoAnswer> {
         let _one_at_a_time = self.offering.lock().await;
         self.begin().await?;
         self.skip_what_is_gone(stream).await?;
@@ -151,10 +160,20 @@ impl Consumer {
             });
         }
         let call = self.answers.begin();
-        let origin = Origin { server: self.context.settings.id, proposal: call.number() };
+        let origin = Origin {
+            server: self.context.settings.id,
+            proposal: call.number(),
+        };
         let time_ns = self.context.clock.now_ns();
-        self.propose(ConsumerEntry::Deliver { origin, seqs: offer.seqs, time_ns }).await?;
-        let Some(Answer::Sent(sent)) = call.wait(APPLY_LIMIT).await else { return Err(NoAnswer::Unknown) };
+        self.propose(ConsumerEntry::Deliver {
+            origin,
+            seqs: offer.seqs,
+            time_ns,
+        })
+        .await?;
+        let Some(Answer::Sent(sent)) = call.wait(APPLY_LIMIT).await else {
+            return Err(NoAnswer::Unknown);
+        };
         let last_seq = stream.totals().last_seq;
         let delivery = |one: Sent| {
             Some(Delivery {
@@ -164,7 +183,10 @@ impl Consumer {
                 n_pending: last_seq.saturating_sub(one.stream_seq),
             })
         };
-        Ok(Offered::Delivered(sent.into_iter().filter_map(delivery).collect(), offer.has_no_room))
+        Ok(Offered::Delivered(
+            sent.into_iter().filter_map(delivery).collect(),
+            offer.has_no_room,
+        ))
     }
 
     /// Has the log say where the consumer begins. Who created it hears of it only then.
@@ -196,7 +218,9 @@ impl Consumer {
             }
             Ok(())
         };
-        timeout(APPLY_LIMIT, begun).await.unwrap_or(Err(NoAnswer::Unknown))
+        timeout(APPLY_LIMIT, begun)
+            .await
+            .unwrap_or(Err(NoAnswer::Unknown))
     }
 
     fn next_offer(&self, stream: &Stream, batch: u32) -> Offer {
@@ -204,7 +228,12 @@ impl Consumer {
         let (due, next_seq, room, filter) = {
             let inner = self.inner.lock();
             let state = &inner.state;
-            (state.due(now_ns), state.next_seq(), state.room(), state.config().filter.clone())
+            (
+                state.due(now_ns),
+                state.next_seq(),
+                state.room(),
+                state.config().filter.clone(),
+            )
         };
         let wanted = batch as usize;
         let mut offer = Offer::default();
@@ -258,13 +287,25 @@ impl Consumer {
     }
 
     async fn settle_gone(self: &Arc<Self>, gone: &[u64]) -> Result<(), NoAnswer> {
-        let ack = |seq: &u64| Ack { origin: Origin::NOBODY, stream_seq: *seq, kind: AckKind::Term };
+        let ack = |seq: &u64| Ack {
+            origin: Origin::NOBODY,
+            stream_seq: *seq,
+            kind: AckKind::Term,
+        };
         let acks = gone.iter().map(ack).collect();
-        self.propose(ConsumerEntry::Acks { acks, time_ns: self.context.clock.now_ns() }).await
+        self.propose(ConsumerEntry::Acks {
+            acks,
+            time_ns: self.context.clock.now_ns(),
+        })
+        .await
     }
 
     /// Takes an acknowledgement; answers once it is applied.
-    pub(crate) async fn acknowledge(self: &Arc<Self>, seq: u64, kind: api::AckKind) -> Result<Response, NoAnswer> {
+    pub(crate) async fn acknowledge(
+        self: &Arc<Self>,
+        seq: u64,
+        kind: api::AckKind,
+    ) -> Result<Response, NoAnswer> {
         // The token and not the role: without it the state may still be read.
         let _leadership = self.member.leadership().ok_or(NoAnswer::NotLeader)?;
         let now_ns = self.context.clock.now_ns();
@@ -275,13 +316,27 @@ impl Consumer {
         }
         crate::failpoint!("ack_before_processing");
         let call = self.answers.begin();
-        let origin = Origin { server: self.context.settings.id, proposal: call.number() };
-        let ack = Ack { origin, stream_seq: seq, kind: core_kind(kind) };
+        let origin = Origin {
+            server: self.context.settings.id,
+            proposal: call.number(),
+        };
+        let ack = Ack {
+            origin,
+            stream_seq: seq,
+            kind: core_kind(kind),
+        };
         // Whether it was delivered is the log's to say: a new leader has not applied all of it yet.
         let counts = self.inner.lock().state.config().ack != AckPolicy::None;
         if counts {
-            self.propose(ConsumerEntry::Acks { acks: vec![ack], time_ns: now_ns }).await?;
-            if matches!(call.wait(APPLY_LIMIT).await.ok_or(NoAnswer::Unknown)?, Answer::NotDelivered) {
+            self.propose(ConsumerEntry::Acks {
+                acks: vec![ack],
+                time_ns: now_ns,
+            })
+            .await?;
+            if matches!(
+                call.wait(APPLY_LIMIT).await.ok_or(NoAnswer::Unknown)?,
+                Answer::NotDelivered
+            ) {
                 return Ok(Response::Error(ApiError::NOT_DELIVERED));
             }
             if self.member.node().is_none() {
@@ -299,7 +354,8 @@ impl Consumer {
 impl Offer {
     /// Adds a message, unless it is one too many for an answer. The first one always fits.
     fn add(&mut self, message: Message) -> bool {
-        let n_bytes = message.subject.len() + message.headers.len() + message.payload.len() + DELIVERY_BYTES;
+        let n_bytes =
+            message.subject.len() + message.headers.len() + message.payload.len() + DELIVERY_BYTES;
         self.has_no_room = !self.seqs.is_empty() && self.n_bytes + n_bytes > FETCH_BYTES_MAX;
         if !self.has_no_room {
             self.n_bytes += n_bytes;
@@ -313,7 +369,9 @@ impl Offer {
 fn core_kind(kind: api::AckKind) -> AckKind {
     match kind {
         api::AckKind::Ack => AckKind::Ack,
-        api::AckKind::Nak(delay) => AckKind::Nak { delay_ns: u64::try_from(delay.as_nanos()).unwrap_or(u64::MAX) },
+        api::AckKind::Nak(delay) => AckKind::Nak {
+            delay_ns: u64::try_from(delay.as_nanos()).unwrap_or(u64::MAX),
+        },
         api::AckKind::Progress => AckKind::Progress,
         api::AckKind::Term => AckKind::Term,
     }

@@ -9,8 +9,8 @@ use interlock_sync::token::Token;
 
 use super::Consumer;
 use crate::core::inactivity::{
-    self, Captured, Decision, Event as LoopEvent, Fired, LeaveReason, MetaFacts, RETRY_START, RearmReason, Retry,
-    RetryFacts, Step,
+    self, Captured, Decision, Event as LoopEvent, Fired, LeaveReason, MetaFacts, RETRY_START,
+    RearmReason, Retry, RetryFacts, Step,
 };
 use crate::core::meta::Identity;
 use crate::engine::Engine;
@@ -34,9 +34,13 @@ impl Consumer {
 
     async fn watch_inactivity(self: Arc<Self>, engine: Arc<Engine>, leadership: Token) {
         let mut updates = self.member.updates();
-        let Some(mut wait) = self.facts().threshold.or(Some(Duration::MAX)) else { return };
+        let Some(mut wait) = self.facts().threshold.or(Some(Duration::MAX)) else {
+            return;
+        };
         loop {
-            let due = Instant::now().checked_add(wait).unwrap_or_else(|| Instant::now() + Duration::from_secs(1 << 30));
+            let due = Instant::now()
+                .checked_add(wait)
+                .unwrap_or_else(|| Instant::now() + Duration::from_secs(1 << 30));
             interlock_sync::select! {
                 biased;
                 () = engine.context().quit.cancelled() => return,
@@ -71,8 +75,10 @@ impl Consumer {
         if crate::mutant!(M34) {
             captured.assignment = assigned.clone().map(Arc::new);
         }
-        let meta =
-            engine.has_meta().then(|| MetaFacts { assigned: assigned.as_ref(), is_recovering: engine.is_recovering() });
+        let meta = engine.has_meta().then(|| MetaFacts {
+            assigned: assigned.as_ref(),
+            is_recovering: engine.is_recovering(),
+        });
         match inactivity::decide(&captured, meta) {
             Decision::Done => Timer::End,
             Decision::DeleteLocally => {
@@ -83,7 +89,10 @@ impl Consumer {
                 self.tell_rearm(reason);
                 Timer::Rearm(after)
             }
-            Decision::Propose(identity) => self.propose_until_gone(engine, captured, identity, leadership).await,
+            Decision::Propose(identity) => {
+                self.propose_until_gone(engine, captured, identity, leadership)
+                    .await
+            }
         }
     }
 
@@ -94,7 +103,10 @@ impl Consumer {
             RearmReason::Remapped => "it lives in another group",
             RearmReason::Active => return,
         };
-        self.context.events.tell(Event::RemovalWaits { consumer: self.key.clone(), reason });
+        self.context.events.tell(Event::RemovalWaits {
+            consumer: self.key.clone(),
+            reason,
+        });
     }
 
     /// Proposes, and again, until the meta layer has it or this is no longer the one to ask.
@@ -109,13 +121,20 @@ impl Consumer {
             let bound = u64::try_from(RETRY_START.as_millis()).unwrap_or(u64::MAX);
             self.inner.lock().random.below(bound)
         };
-        let (mut retry, mut step) = Retry::start(captured, identity, Duration::from_millis(jitter_ms));
+        let (mut retry, mut step) =
+            Retry::start(captured, identity, Duration::from_millis(jitter_ms));
         let mut n_proposals = 0;
         loop {
             let wait = match step {
-                Step::Propose { identity: proposed, wait } => {
+                Step::Propose {
+                    identity: proposed,
+                    wait,
+                } => {
                     let consumer = self.key.clone();
-                    self.context.events.tell(Event::RemovalProposed { consumer, n_earlier: n_proposals });
+                    self.context.events.tell(Event::RemovalProposed {
+                        consumer,
+                        n_earlier: n_proposals,
+                    });
                     n_proposals += 1;
                     engine.propose_removal(proposed).await;
                     wait
@@ -123,7 +142,10 @@ impl Consumer {
                 Step::Leave(leave_reason) => {
                     if leave_reason == LeaveReason::ClosedButAssigned {
                         let reason = "it is closed and still assigned";
-                        self.context.events.tell(Event::RemovalWaits { consumer: self.key.clone(), reason });
+                        self.context.events.tell(Event::RemovalWaits {
+                            consumer: self.key.clone(),
+                            reason,
+                        });
                     }
                     return Timer::End;
                 }
@@ -141,7 +163,12 @@ impl Consumer {
         }
     }
 
-    async fn wait_for_event(&self, engine: &Arc<Engine>, leadership: &Token, wait: Duration) -> LoopEvent {
+    async fn wait_for_event(
+        &self,
+        engine: &Arc<Engine>,
+        leadership: &Token,
+        wait: Duration,
+    ) -> LoopEvent {
         if crate::mutant!(M48) {
             // A timer of its own for each round, which nobody stops.
             let _left_behind = self.context.tasks.spawn(sleep(wait));
@@ -158,10 +185,20 @@ impl Consumer {
     fn look_again(&self, engine: &Arc<Engine>, retry: &mut Retry, event: LoopEvent) -> Step {
         let consumer = self.facts();
         let assigned = engine.consumer_assignment(&self.key);
-        let meta =
-            engine.has_meta().then(|| MetaFacts { assigned: assigned.as_ref(), is_recovering: engine.is_recovering() });
+        let meta = engine.has_meta().then(|| MetaFacts {
+            assigned: assigned.as_ref(),
+            is_recovering: engine.is_recovering(),
+        });
         let now_ns = self.context.clock.now_ns();
-        retry.next(event, RetryFacts { is_shutting_down: engine.is_stopping(), consumer: &consumer, meta, now_ns })
+        retry.next(
+            event,
+            RetryFacts {
+                is_shutting_down: engine.is_stopping(),
+                consumer: &consumer,
+                meta,
+                now_ns,
+            },
+        )
     }
 }
 

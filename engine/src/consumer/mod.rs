@@ -37,7 +37,10 @@ pub(crate) use fetch::Sent;
 
 /// The folder of a consumer that has no group to keep its state.
 pub fn folder(context: &Context, assignment: &ConsumerAssignment) -> PathBuf {
-    let name = format!("{}-{}-{}", assignment.stream, assignment.config.name, assignment.created_ns);
+    let name = format!(
+        "{}-{}-{}",
+        assignment.stream, assignment.config.name, assignment.created_ns
+    );
     context.settings.folder.join("consumers").join(name)
 }
 
@@ -99,7 +102,11 @@ struct Inner {
 
 impl Consumer {
     /// A consumer before it has read anything: who drives it alone reads its state, its monitor replays its log.
-    pub fn new(engine: &Arc<Engine>, stream: &Arc<Stream>, assignment: &ConsumerAssignment) -> Arc<Self> {
+    pub fn new(
+        engine: &Arc<Engine>,
+        stream: &Arc<Stream>,
+        assignment: &ConsumerAssignment,
+    ) -> Arc<Self> {
         let context = engine.context().clone();
         let folder = folder(&context, assignment);
         let state = ConsumerState::new(assignment.config.clone());
@@ -154,13 +161,18 @@ impl Consumer {
     /// Takes over what the log of a group held that this server is the last of; then the log goes.
     async fn take_over_log(&self) -> Result<(), WriteError> {
         let group = self.member.group();
-        let lone_log = group.lone_log(self.context.settings.id).filter(|_| self.member.node().is_none());
+        let lone_log = group
+            .lone_log(self.context.settings.id)
+            .filter(|_| self.member.node().is_none());
         let Some(left) = lone_log else { return Ok(()) };
-        let Some(salvaged) = self.context.lone_log(left).await? else { return Ok(()) };
+        let Some(salvaged) = self.context.lone_log(left).await? else {
+            return Ok(());
+        };
         // A crash may have come between the state's file and the log's end: the file is ahead then.
         let applied = self.inner.lock().state.applied();
         if let Some((_, data)) = salvaged.snapshot.filter(|(index, _)| *index > applied) {
-            let state = ConsumerState::decode(&data).map_err(|error| WriteError::other(error.to_string()))?;
+            let state = ConsumerState::decode(&data)
+                .map_err(|error| WriteError::other(error.to_string()))?;
             self.inner.lock().state = state;
         }
         for (index, data) in salvaged.entries {
@@ -185,7 +197,11 @@ impl Consumer {
 
     /// Whether this is its assignment.
     pub(crate) fn is_assigned(&self, assignment: &ConsumerAssignment) -> bool {
-        self.inner.lock().assignment.as_ref().is_some_and(|own| **own == *assignment)
+        self.inner
+            .lock()
+            .assignment
+            .as_ref()
+            .is_some_and(|own| **own == *assignment)
     }
 
     /// Whether it is a server's own.
@@ -228,7 +244,10 @@ impl Consumer {
             self.load().await?;
         }
         let inner = self.inner.lock();
-        Ok(Foundation { applied: inner.state.applied(), snapshot: Bytes::from(inner.state.encode()) })
+        Ok(Foundation {
+            applied: inner.state.applied(),
+            snapshot: Bytes::from(inner.state.encode()),
+        })
     }
 
     /// Takes over an assignment, and with it the threshold: that one is each server's own matter.
@@ -253,9 +272,14 @@ impl Consumer {
         };
         if let Some(config) = wanted
             && self.member.leads()
-            && let Err(reason) = self.propose(ConsumerEntry::Configure(Box::new(config))).await
+            && let Err(reason) = self
+                .propose(ConsumerEntry::Configure(Box::new(config)))
+                .await
         {
-            tracing::debug!("consumer {}: its configuration waits for the next leader: {reason:?}", self.key);
+            tracing::debug!(
+                "consumer {}: its configuration waits for the next leader: {reason:?}",
+                self.key
+            );
         }
     }
 
@@ -291,7 +315,11 @@ impl Consumer {
     pub(crate) fn wants(&self, stream_seq: u64, subject: &str) -> bool {
         let inner = self.inner.lock();
         let state = &inner.state;
-        let fits = state.config().filter.as_ref().is_none_or(|filter| subject::fits(filter, subject));
+        let fits = state
+            .config()
+            .filter
+            .as_ref()
+            .is_none_or(|filter| subject::fits(filter, subject));
         fits && !state.has_settled(stream_seq)
     }
 
@@ -299,13 +327,19 @@ impl Consumer {
     pub(crate) fn has_settled(&self, stream_seq: u64, subject: &str) -> bool {
         let inner = self.inner.lock();
         let state = &inner.state;
-        let fits = state.config().filter.as_ref().is_none_or(|filter| subject::fits(filter, subject));
+        let fits = state
+            .config()
+            .filter
+            .as_ref()
+            .is_none_or(|filter| subject::fits(filter, subject));
         fits && state.has_settled(stream_seq)
     }
 
     /// How many messages it has yet to deliver: those that fit its filter and are still there.
     pub(crate) fn n_pending(&self) -> Result<u64, StoreError> {
-        let Some(stream) = self.stream.upgrade() else { return Ok(0) };
+        let Some(stream) = self.stream.upgrade() else {
+            return Ok(0);
+        };
         let (next_seq, filter) = {
             let inner = self.inner.lock();
             (inner.state.next_seq(), inner.state.config().filter.clone())
@@ -315,11 +349,17 @@ impl Consumer {
 
     /// Its state for clients. What is pending is a bound: [`Self::n_pending`] counts.
     pub(crate) fn info(&self) -> ConsumerInfo {
-        let last_seq = self.stream.upgrade().map_or(0, |stream| stream.totals().last_seq);
+        let last_seq = self
+            .stream
+            .upgrade()
+            .map_or(0, |stream| stream.totals().last_seq);
         let cluster = self.member.cluster_info(self.context.settings.id);
         let inner = self.inner.lock();
         let state = &inner.state;
-        let config = inner.assignment.as_ref().map_or_else(|| state.config().clone(), |own| own.config.clone());
+        let config = inner
+            .assignment
+            .as_ref()
+            .map_or_else(|| state.config().clone(), |own| own.config.clone());
         ConsumerInfo {
             stream: self.key.stream.clone(),
             config,
@@ -338,7 +378,10 @@ impl Consumer {
     pub(crate) async fn fail(&self, error: &WriteError) {
         if self.member.fail(error.clone()).await {
             let source = format!("consumer {}", self.key);
-            self.context.events.tell(Event::WriteError { source, error: error.to_string() });
+            self.context.events.tell(Event::WriteError {
+                source,
+                error: error.to_string(),
+            });
         }
     }
 
@@ -362,12 +405,18 @@ impl Consumer {
     pub(crate) async fn remove(&self, engine: &Engine) {
         self.close(engine).await;
         let folder = self.folder.clone();
-        let removed = self
-            .context
-            .disk
-            .run(&self.folder, move |vfs| if vfs.exists(&folder) { vfs.remove_folder(&folder) } else { Ok(()) });
+        let removed = self.context.disk.run(&self.folder, move |vfs| {
+            if vfs.exists(&folder) {
+                vfs.remove_folder(&folder)
+            } else {
+                Ok(())
+            }
+        });
         if let Err(error) = removed.await {
-            tracing::warn!("consumer {}: its folder stays until the next start: {error}", self.key);
+            tracing::warn!(
+                "consumer {}: its folder stays until the next start: {error}",
+                self.key
+            );
         }
     }
 }
@@ -377,14 +426,23 @@ fn draw_threshold(config: &ConsumerConfig, random: &mut Random) -> Option<Durati
     inactivity::effective_threshold(config, Duration::from_nanos(random.below(bound)))
 }
 
-async fn load(context: &Arc<Context>, folder: PathBuf) -> Result<Option<ConsumerState>, WriteError> {
+async fn load(
+    context: &Arc<Context>,
+    folder: PathBuf,
+) -> Result<Option<ConsumerState>, WriteError> {
     let path = folder.join("state");
     let read = path.clone();
     let bytes = context.disk.run(&path, move |vfs| {
         vfs.create_folders(&folder)?;
-        if vfs.exists(&read) { vfs.open(&read, Open::Read)?.read_from(0).map(Some) } else { Ok(None) }
+        if vfs.exists(&read) {
+            vfs.open(&read, Open::Read)?.read_from(0).map(Some)
+        } else {
+            Ok(None)
+        }
     });
-    let bytes = bytes.await.map_err(|error| WriteError::io("read", &path, &error))?;
+    let bytes = bytes
+        .await
+        .map_err(|error| WriteError::io("read", &path, &error))?;
     let decoded = bytes.map(|bytes| ConsumerState::decode(&bytes)).transpose();
     decoded.map_err(|error| WriteError::other(format!("{}: {error}", path.display())))
 }

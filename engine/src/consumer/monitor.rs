@@ -49,7 +49,10 @@ impl Consumer {
                 Happening::Leads(false) => self.member.end_leadership(),
                 Happening::Updated => self.follow_update(generation).await,
                 Happening::MembersDue => {
-                    generation.engine.seek_leadership(&self.member, &generation.node).await;
+                    generation
+                        .engine
+                        .seek_leadership(&self.member, &generation.node)
+                        .await;
                     self.follow_update(generation).await;
                 }
                 Happening::SnapshotDue => self.take_snapshot(generation, Occasion::Timer).await,
@@ -58,7 +61,11 @@ impl Consumer {
         }
     }
 
-    async fn apply_items(self: &Arc<Self>, generation: &mut Generation, items: Vec<Apply>) -> Result<(), WriteError> {
+    async fn apply_items(
+        self: &Arc<Self>,
+        generation: &mut Generation,
+        items: Vec<Apply>,
+    ) -> Result<(), WriteError> {
         for item in items {
             match item {
                 Apply::RecoveryDone => generation.schedule.recovered(),
@@ -68,7 +75,8 @@ impl Consumer {
                     generation.schedule.count(data.len());
                 }
                 Apply::Snapshot { data, .. } => {
-                    let state = ConsumerState::decode(&data).map_err(|error| WriteError::other(error.to_string()))?;
+                    let state = ConsumerState::decode(&data)
+                        .map_err(|error| WriteError::other(error.to_string()))?;
                     self.inner.lock().state = state;
                     self.wants_others();
                 }
@@ -102,12 +110,26 @@ impl Consumer {
     }
 
     async fn take_snapshot(&self, generation: &mut Generation, occasion: Occasion) {
-        let Generation { node, schedule, engine, .. } = generation;
-        let Verdict::Take { forced } = schedule.judge(occasion, node, 0) else { return };
+        let Generation {
+            node,
+            schedule,
+            engine,
+            ..
+        } = generation;
+        let Verdict::Take { forced } = schedule.judge(occasion, node, 0) else {
+            return;
+        };
         match node.checkpoint(forced) {
             Ok(checkpoint) => {
                 let (index, data) = self.snapshot();
-                schedule.install(engine.context(), checkpoint, data, Covered { index, clfs: 0 }).await;
+                schedule
+                    .install(
+                        engine.context(),
+                        checkpoint,
+                        data,
+                        Covered { index, clfs: 0 },
+                    )
+                    .await;
             }
             Err(refused) => schedule.failed(&refused.to_string()),
         }
@@ -122,7 +144,9 @@ impl Consumer {
         self.member.end_leadership();
         match leave {
             Leave::Told if generation.shuts_down() => {
-                let verdict = generation.schedule.judge(Occasion::Shutdown, &generation.node, 0);
+                let verdict = generation
+                    .schedule
+                    .judge(Occasion::Shutdown, &generation.node, 0);
                 if matches!(verdict, Verdict::Take { .. }) {
                     // Best effort: without it the next start replays the log.
                     let _installed = generation.node.install_forced(self.snapshot().1).await;

@@ -125,36 +125,64 @@ fixed! {
 impl ApiError {
     /// The publisher expected another last sequence.
     pub fn wrong_last_sequence(last_seq: u64) -> Self {
-        Self { code: 400, err_code: 10071, description: format!("wrong last sequence: {last_seq}").into() }
+        Self {
+            code: 400,
+            err_code: 10071,
+            description: format!("wrong last sequence: {last_seq}").into(),
+        }
     }
 
     /// The publisher expected another last message id.
     pub fn wrong_last_message_id(last: &str) -> Self {
-        Self { code: 400, err_code: 10070, description: format!("wrong last msg ID: {last}").into() }
+        Self {
+            code: 400,
+            err_code: 10070,
+            description: format!("wrong last msg ID: {last}").into(),
+        }
     }
 
     /// The configuration of a consumer or a stream cannot be.
     pub fn invalid_config(reason: impl fmt::Display) -> Self {
-        Self { code: 500, err_code: 10052, description: reason.to_string().into() }
+        Self {
+            code: 500,
+            err_code: 10052,
+            description: reason.to_string().into(),
+        }
     }
 
     /// A restore came to nothing: the stream is not there.
     pub fn restore_failed(reason: impl fmt::Display) -> Self {
-        Self { code: 500, err_code: 10062, description: format!("restore failed: {reason}").into() }
+        Self {
+            code: 500,
+            err_code: 10062,
+            description: format!("restore failed: {reason}").into(),
+        }
     }
 
     /// A message is there and cannot be read. The number is the engine's own.
     pub fn cannot_read(reason: impl fmt::Display) -> Self {
-        Self { code: 500, err_code: 19003, description: format!("cannot read: {reason}").into() }
+        Self {
+            code: 500,
+            err_code: 19003,
+            description: format!("cannot read: {reason}").into(),
+        }
     }
 
     /// Removing messages failed.
     pub fn purge_failed(reason: impl fmt::Display) -> Self {
-        Self { code: 500, err_code: 10110, description: reason.to_string().into() }
+        Self {
+            code: 500,
+            err_code: 10110,
+            description: reason.to_string().into(),
+        }
     }
 
     /// Removing one message failed.
     pub fn delete_failed(reason: impl fmt::Display) -> Self {
-        Self { code: 500, err_code: 10057, description: reason.to_string().into() }
+        Self {
+            code: 500,
+            err_code: 10057,
+            description: reason.to_string().into(),
+        }
     }
 }

@@ -58,7 +58,9 @@ impl RaftGroup {
         if !self.is_replicated() {
             Some(&self.name)
         } else {
-            self.grown_from.as_ref().filter(|_| self.is_founded_by(server))
+            self.grown_from
+                .as_ref()
+                .filter(|_| self.is_founded_by(server))
         }
     }
 
@@ -112,7 +114,10 @@ pub struct ConsumerAssignment {
 impl ConsumerAssignment {
     /// Its key.
     pub fn key(&self) -> ConsumerKey {
-        ConsumerKey { stream: self.stream.clone(), name: self.config.name.clone() }
+        ConsumerKey {
+            stream: self.stream.clone(),
+            name: self.config.name.clone(),
+        }
     }
 }
 
@@ -167,10 +172,20 @@ pub enum Step {
 /// What this server does when an entity's placement changes from `old` to `new`.
 ///
 /// `exists` says whether the entity runs here.
-pub fn plan(me: ServerId, old: Option<Placement<'_>>, new: Option<Placement<'_>>, exists: bool) -> Vec<Step> {
+pub fn plan(
+    me: ServerId,
+    old: Option<Placement<'_>>,
+    new: Option<Placement<'_>>,
+    exists: bool,
+) -> Vec<Step> {
     let Some(new) = new else {
         return if exists {
-            vec![Step::DeleteNode, Step::StopSlot, Step::Delete, Step::ClearGroupNode]
+            vec![
+                Step::DeleteNode,
+                Step::StopSlot,
+                Step::Delete,
+                Step::ClearGroupNode,
+            ]
         } else {
             vec![]
         };
@@ -181,7 +196,12 @@ pub fn plan(me: ServerId, old: Option<Placement<'_>>, new: Option<Placement<'_>>
         (false, true) => create(me, new.group),
         (true, false) => remove_here(),
         (true, true) if is_another => {
-            let mut steps = vec![Step::DeleteNode, Step::StopSlot, Step::Delete, Step::ClearGroupNode];
+            let mut steps = vec![
+                Step::DeleteNode,
+                Step::StopSlot,
+                Step::Delete,
+                Step::ClearGroupNode,
+            ];
             steps.extend(create(me, new.group));
             steps
         }
@@ -194,10 +214,21 @@ fn create(me: ServerId, group: &RaftGroup) -> Vec<Step> {
         vec![Step::CreateEntity, Step::LinkAssignment, Step::LeadAlone]
     } else if group.is_founded_by(me) {
         // What the group begins with is the entity's.
-        vec![Step::CreateEntity, Step::EndAlone, Step::CreateGroup, Step::LinkAssignment, Step::SpawnMonitor]
+        vec![
+            Step::CreateEntity,
+            Step::EndAlone,
+            Step::CreateGroup,
+            Step::LinkAssignment,
+            Step::SpawnMonitor,
+        ]
     } else {
         // The store is opened at the index of the group's snapshot.
-        vec![Step::CreateGroup, Step::CreateEntity, Step::LinkAssignment, Step::SpawnMonitor]
+        vec![
+            Step::CreateGroup,
+            Step::CreateEntity,
+            Step::LinkAssignment,
+            Step::SpawnMonitor,
+        ]
     }
 }
 
@@ -213,7 +244,8 @@ fn remove_here() -> Vec<Step> {
 
 fn change(old: Option<&RaftGroup>, new: &RaftGroup) -> Vec<Step> {
     let was_replicated = old.is_some_and(RaftGroup::is_replicated);
-    let is_same = old.is_some_and(|old| old.name == new.name) || (crate::mutant!(M04) && was_replicated);
+    let is_same =
+        old.is_some_and(|old| old.name == new.name) || (crate::mutant!(M04) && was_replicated);
     match (was_replicated, new.is_replicated()) {
         (_, true) if is_same && was_replicated => vec![Step::LinkAssignment, Step::UpdateConfig],
         (false, false) => vec![Step::LinkAssignment, Step::UpdateConfig],
@@ -233,7 +265,12 @@ fn remap() -> Vec<Step> {
         steps.push(Step::StopSlot);
     }
     steps.push(Step::ClearGroupNode);
-    steps.extend([Step::LinkAssignment, Step::CreateGroup, Step::LinkAssignment, Step::SpawnMonitor]);
+    steps.extend([
+        Step::LinkAssignment,
+        Step::CreateGroup,
+        Step::LinkAssignment,
+        Step::SpawnMonitor,
+    ]);
     steps
 }
 
@@ -254,7 +291,13 @@ fn scale_down() -> Vec<Step> {
     if !crate::mutant!(M03) {
         steps.push(Step::StopSlot);
     }
-    steps.extend([Step::StopCatchup, Step::Persist, Step::DeleteGroup, Step::LinkAssignment, Step::LeadAlone]);
+    steps.extend([
+        Step::StopCatchup,
+        Step::Persist,
+        Step::DeleteGroup,
+        Step::LinkAssignment,
+        Step::LeadAlone,
+    ]);
     steps
 }
 
@@ -266,7 +309,10 @@ mod tests {
     const ME: ServerId = ServerId(1);
 
     fn group(name: &str, peers: &[u64]) -> RaftGroup {
-        RaftGroup::fresh(GroupName::new(name), peers.iter().copied().map(ServerId).collect())
+        RaftGroup::fresh(
+            GroupName::new(name),
+            peers.iter().copied().map(ServerId).collect(),
+        )
     }
 
     fn at(group: &RaftGroup, created_ns: u64) -> Option<Placement<'_>> {
@@ -277,13 +323,24 @@ mod tests {
     fn a_new_stream_of_three_gets_its_group_before_its_monitor() {
         let new = group("g1", &[1, 2, 3]);
         let steps = plan(ME, None, at(&new, 1), false);
-        assert_eq!(steps, [Step::CreateGroup, Step::CreateEntity, Step::LinkAssignment, Step::SpawnMonitor]);
+        assert_eq!(
+            steps,
+            [
+                Step::CreateGroup,
+                Step::CreateEntity,
+                Step::LinkAssignment,
+                Step::SpawnMonitor
+            ]
+        );
     }
 
     #[test]
     fn a_stream_of_one_leads_alone() {
         let new = group("g1", &[1]);
-        assert_eq!(plan(ME, None, at(&new, 1), false), [Step::CreateEntity, Step::LinkAssignment, Step::LeadAlone]);
+        assert_eq!(
+            plan(ME, None, at(&new, 1), false),
+            [Step::CreateEntity, Step::LinkAssignment, Step::LeadAlone]
+        );
     }
 
     #[test]
@@ -332,23 +389,40 @@ mod tests {
     #[test]
     fn a_server_that_leaves_removes_its_copy_and_node() {
         let (old, new) = (group("g1", &[1, 2, 3]), group("g1", &[2, 3, 4]));
-        let expected = [Step::StepDown, Step::DeleteNode, Step::ClearGroupNode, Step::StopSlot, Step::RemoveHere];
+        let expected = [
+            Step::StepDown,
+            Step::DeleteNode,
+            Step::ClearGroupNode,
+            Step::StopSlot,
+            Step::RemoveHere,
+        ];
         assert_eq!(plan(ME, at(&old, 1), at(&new, 1), true), expected);
     }
 
     #[test]
     fn a_deletion_deletes_and_a_new_one_of_the_name_replaces() {
         let (old, new) = (group("g1", &[1, 2, 3]), group("g2", &[1]));
-        let deletion = [Step::DeleteNode, Step::StopSlot, Step::Delete, Step::ClearGroupNode];
+        let deletion = [
+            Step::DeleteNode,
+            Step::StopSlot,
+            Step::Delete,
+            Step::ClearGroupNode,
+        ];
         assert_eq!(plan(ME, at(&old, 1), None, true), deletion);
         let replaced = plan(ME, at(&old, 1), at(&new, 2), true);
         assert_eq!(replaced[..4], deletion);
-        assert_eq!(replaced[4..], [Step::CreateEntity, Step::LinkAssignment, Step::LeadAlone]);
+        assert_eq!(
+            replaced[4..],
+            [Step::CreateEntity, Step::LinkAssignment, Step::LeadAlone]
+        );
     }
 
     #[test]
     fn a_change_of_configuration_stops_nothing() {
         let old = group("g1", &[1, 2, 3]);
-        assert_eq!(plan(ME, at(&old, 1), at(&old, 1), true), [Step::LinkAssignment, Step::UpdateConfig]);
+        assert_eq!(
+            plan(ME, at(&old, 1), at(&old, 1), true),
+            [Step::LinkAssignment, Step::UpdateConfig]
+        );
     }
 }

@@ -57,12 +57,21 @@ impl Collector {
 
     /// Adds a message of a batch: the batch that this abandons, and what it has led to.
     pub fn add(&mut self, index: u64, publish: Publish) -> (Option<OpenBatch>, Collected) {
-        let Some(part) = publish.batch.clone() else { return (self.take(), Collected::Orphan(publish)) };
-        let continues = |open: &OpenBatch| open.id == part.id && usize::try_from(part.seq) == Ok(open.parts.len() + 1);
+        let Some(part) = publish.batch.clone() else {
+            return (self.take(), Collected::Orphan(publish));
+        };
+        let continues = |open: &OpenBatch| {
+            open.id == part.id && usize::try_from(part.seq) == Ok(open.parts.len() + 1)
+        };
         match self.open.take() {
             Some(open) if continues(&open) => (None, self.extend(open, publish, part.commit)),
             abandoned if part.seq == 1 => {
-                let open = OpenBatch { id: part.id, start_index: index, parts: Vec::new(), n_bytes: 0 };
+                let open = OpenBatch {
+                    id: part.id,
+                    start_index: index,
+                    parts: Vec::new(),
+                    n_bytes: 0,
+                };
                 (abandoned, self.extend(open, publish, part.commit))
             }
             abandoned => (abandoned, Collected::Orphan(publish)),
@@ -132,10 +141,16 @@ impl fmt::Display for AbandonReason {
 }
 
 /// Why a new batch is refused, or nothing.
-pub fn refuse_new(id: &str, n_staged_in_stream: usize, n_staged_on_server: usize) -> Option<ApiError> {
+pub fn refuse_new(
+    id: &str,
+    n_staged_in_stream: usize,
+    n_staged_on_server: usize,
+) -> Option<ApiError> {
     if id.is_empty() || id.len() > 64 {
         Some(ApiError::BATCH_ID_INVALID)
-    } else if n_staged_in_stream >= MAX_STAGED_PER_STREAM || n_staged_on_server >= MAX_STAGED_PER_SERVER {
+    } else if n_staged_in_stream >= MAX_STAGED_PER_STREAM
+        || n_staged_on_server >= MAX_STAGED_PER_SERVER
+    {
         Some(ApiError::TOO_MANY_BATCHES)
     } else {
         None
@@ -175,7 +190,11 @@ pub struct Staging {
 
 impl Default for Staging {
     fn default() -> Self {
-        Self { n_messages: 0, n_bytes: 0, phase: Phase::Collecting }
+        Self {
+            n_messages: 0,
+            n_bytes: 0,
+            phase: Phase::Collecting,
+        }
     }
 }
 
@@ -204,7 +223,11 @@ impl Staging {
 
     /// The timer has fired. It does nothing once the last message has stopped it.
     pub fn timer_fired(&mut self) -> Staged {
-        if self.phase == Phase::Collecting { self.abandon(AbandonReason::Timeout) } else { Staged::Ended }
+        if self.phase == Phase::Collecting {
+            self.abandon(AbandonReason::Timeout)
+        } else {
+            Staged::Ended
+        }
     }
 
     /// What is staged was flushed, or could not be. The caller logs the cause.
@@ -260,23 +283,47 @@ mod tests {
             staging.message(1, 10, false);
             staging
         };
-        assert_eq!(staged().timer_fired(), Staged::Abandon(AbandonReason::Timeout));
-        assert_eq!(staged().message(3, 10, false), Staged::Abandon(AbandonReason::Incomplete));
-        assert_eq!(staged().give_up(), Staged::Abandon(AbandonReason::Incomplete));
+        assert_eq!(
+            staged().timer_fired(),
+            Staged::Abandon(AbandonReason::Timeout)
+        );
+        assert_eq!(
+            staged().message(3, 10, false),
+            Staged::Abandon(AbandonReason::Incomplete)
+        );
+        assert_eq!(
+            staged().give_up(),
+            Staged::Abandon(AbandonReason::Incomplete)
+        );
         let mut large = Staging::default();
         let last = (1..=1001).map(|seq| large.message(seq, 10, false)).last();
-        assert_eq!((last, MAX_MESSAGES), (Some(Staged::Abandon(AbandonReason::Large)), 1000));
+        assert_eq!(
+            (last, MAX_MESSAGES),
+            (Some(Staged::Abandon(AbandonReason::Large)), 1000)
+        );
         let mut heavy = staged();
-        assert_eq!(heavy.message(2, MAX_BYTES, false), Staged::Abandon(AbandonReason::Large));
+        assert_eq!(
+            heavy.message(2, MAX_BYTES, false),
+            Staged::Abandon(AbandonReason::Large)
+        );
         let mut failing = staged();
         failing.message(2, 10, true);
         let error = WriteError::other("flush 1.stage: EIO");
-        assert_eq!(failing.flushed(Err(&error)), Staged::Abandon(AbandonReason::FlushError));
-        assert_eq!(AbandonReason::FlushError.error(), ApiError::BATCH_INCOMPLETE);
+        assert_eq!(
+            failing.flushed(Err(&error)),
+            Staged::Abandon(AbandonReason::FlushError)
+        );
+        assert_eq!(
+            AbandonReason::FlushError.error(),
+            ApiError::BATCH_INCOMPLETE
+        );
         let mut misreported = staged();
         misreported.message(2, 10, true);
         crate::mutation::set(Some(crate::mutation::Mutation::M89));
-        assert_eq!(misreported.flushed(Err(&error)), Staged::Abandon(AbandonReason::Timeout));
+        assert_eq!(
+            misreported.flushed(Err(&error)),
+            Staged::Abandon(AbandonReason::Timeout)
+        );
         crate::mutation::set(None);
     }
 
@@ -286,6 +333,9 @@ mod tests {
         assert_eq!(refuse_new("x", 50, 50), Some(ApiError::TOO_MANY_BATCHES));
         assert_eq!(refuse_new("x", 0, 1000), Some(ApiError::TOO_MANY_BATCHES));
         assert_eq!(refuse_new("", 0, 0), Some(ApiError::BATCH_ID_INVALID));
-        assert_eq!(refuse_new(&"x".repeat(65), 0, 0), Some(ApiError::BATCH_ID_INVALID));
+        assert_eq!(
+            refuse_new(&"x".repeat(65), 0, 0),
+            Some(ApiError::BATCH_ID_INVALID)
+        );
     }
 }

@@ -79,7 +79,13 @@ pub struct Extent {
 
 impl Extent {
     fn empty() -> Self {
-        Self { first_seq: 1, last_seq: 0, deleted: Ranges::default(), n_messages: 0, bytes: 0 }
+        Self {
+            first_seq: 1,
+            last_seq: 0,
+            deleted: Ranges::default(),
+            n_messages: 0,
+            bytes: 0,
+        }
     }
 
     /// Whether a message of this sequence lives.
@@ -90,7 +96,10 @@ impl Extent {
     /// The first living sequence at or behind `from`.
     pub fn next_live(&self, from: u64) -> Option<u64> {
         let candidate = from.max(self.first_seq);
-        let live = self.deleted.end_of_range_with(candidate).map_or(candidate, |end| end + 1);
+        let live = self
+            .deleted
+            .end_of_range_with(candidate)
+            .map_or(candidate, |end| end + 1);
         (live <= self.last_seq).then_some(live)
     }
 
@@ -101,7 +110,10 @@ impl Extent {
 
     /// Living sequences that the store does not have: what a catch-up must bring.
     pub fn missing(&self, view: &dyn StoreView) -> Vec<RangeInclusive<u64>> {
-        let missing: Ranges = self.live().filter(|seq| view.facts(*seq).is_none()).collect();
+        let missing: Ranges = self
+            .live()
+            .filter(|seq| view.facts(*seq).is_none())
+            .collect();
         missing.iter().collect()
     }
 }
@@ -115,7 +127,10 @@ pub struct Contents {
 
 impl Default for Contents {
     fn default() -> Self {
-        Self { extent: Extent::empty(), subjects: BTreeMap::new() }
+        Self {
+            extent: Extent::empty(),
+            subjects: BTreeMap::new(),
+        }
     }
 }
 
@@ -130,8 +145,14 @@ impl Contents {
             let facts = view.facts(seq).ok_or(LostMessage { seq })?;
             contents.count(seq, &facts);
         }
-        debug_assert_eq!(contents.extent.n_messages, extent.n_messages, "the snapshot counted other messages");
-        debug_assert_eq!(contents.extent.bytes, extent.bytes, "the snapshot counted other bytes");
+        debug_assert_eq!(
+            contents.extent.n_messages, extent.n_messages,
+            "the snapshot counted other messages"
+        );
+        debug_assert_eq!(
+            contents.extent.bytes, extent.bytes,
+            "the snapshot counted other bytes"
+        );
         contents.extent = extent;
         Ok(contents)
     }
@@ -143,20 +164,30 @@ impl Contents {
 
     /// Living messages of a subject.
     pub fn n_of_subject(&self, subject: &str) -> u64 {
-        self.subjects.get(subject).map_or(0, |of_subject| of_subject.n_messages)
+        self.subjects
+            .get(subject)
+            .map_or(0, |of_subject| of_subject.n_messages)
     }
 
     /// The last living sequence of a subject; 0 for none.
     pub fn last_of_subject(&self, subject: &str) -> u64 {
-        self.subjects.get(subject).map_or(0, |of_subject| of_subject.last_seq)
+        self.subjects
+            .get(subject)
+            .map_or(0, |of_subject| of_subject.last_seq)
     }
 
     /// The first living sequence of a subject.
     ///
     /// # Errors
     /// Where that cannot be read.
-    pub fn first_of_subject(&self, subject: &str, view: &dyn StoreView) -> Result<Option<u64>, LostMessage> {
-        let Some(of_subject) = self.subjects.get(subject) else { return Ok(None) };
+    pub fn first_of_subject(
+        &self,
+        subject: &str,
+        view: &dyn StoreView,
+    ) -> Result<Option<u64>, LostMessage> {
+        let Some(of_subject) = self.subjects.get(subject) else {
+            return Ok(None);
+        };
         let mut from = of_subject.first_from;
         while let Some(seq) = view.next_of_subject(subject, from)? {
             if self.extent.is_live(seq) {
@@ -169,7 +200,9 @@ impl Contents {
 
     /// The subjects with their numbers of living messages, in order.
     pub fn subjects(&self) -> impl Iterator<Item = (&str, u64)> {
-        self.subjects.iter().map(|(subject, of_subject)| (&**subject, of_subject.n_messages))
+        self.subjects
+            .iter()
+            .map(|(subject, of_subject)| (&**subject, of_subject.n_messages))
     }
 
     /// Takes a message in, as the next sequence.
@@ -185,7 +218,9 @@ impl Contents {
         if self.extent.n_messages == 0 {
             self.extent.first_seq = seq;
         } else {
-            self.extent.deleted.push_range(self.extent.last_seq + 1..=seq - 1);
+            self.extent
+                .deleted
+                .push_range(self.extent.last_seq + 1..=seq - 1);
         }
         self.extent.last_seq = seq;
         self.count(seq, facts);
@@ -208,8 +243,15 @@ impl Contents {
     fn count(&mut self, seq: u64, facts: &Facts) {
         self.extent.n_messages += 1;
         self.extent.bytes += facts.bytes;
-        let new = || OfSubject { n_messages: 0, first_from: seq, last_seq: seq };
-        let of_subject = self.subjects.entry(facts.subject.clone()).or_insert_with(new);
+        let new = || OfSubject {
+            n_messages: 0,
+            first_from: seq,
+            last_seq: seq,
+        };
+        let of_subject = self
+            .subjects
+            .entry(facts.subject.clone())
+            .or_insert_with(new);
         of_subject.n_messages += 1;
         of_subject.last_seq = seq;
     }
@@ -236,7 +278,12 @@ impl Contents {
         Ok(true)
     }
 
-    fn remove_from_subject(&mut self, seq: u64, subject: &str, view: &dyn StoreView) -> Result<(), LostMessage> {
+    fn remove_from_subject(
+        &mut self,
+        seq: u64,
+        subject: &str,
+        view: &dyn StoreView,
+    ) -> Result<(), LostMessage> {
         let lost = LostMessage { seq };
         let before = self.subjects.get(subject).ok_or(lost)?;
         if before.n_messages == 1 {
@@ -244,7 +291,11 @@ impl Contents {
             return Ok(());
         }
         let is_last = before.last_seq == seq;
-        let last_seq = if is_last { self.live_before(subject, seq, view)?.ok_or(lost)? } else { before.last_seq };
+        let last_seq = if is_last {
+            self.live_before(subject, seq, view)?.ok_or(lost)?
+        } else {
+            before.last_seq
+        };
         let of_subject = self.subjects.get_mut(subject).ok_or(lost)?;
         of_subject.n_messages -= 1;
         of_subject.last_seq = last_seq;
@@ -254,7 +305,12 @@ impl Contents {
         Ok(())
     }
 
-    fn live_before(&self, subject: &str, seq: u64, view: &dyn StoreView) -> Result<Option<u64>, LostMessage> {
+    fn live_before(
+        &self,
+        subject: &str,
+        seq: u64,
+        view: &dyn StoreView,
+    ) -> Result<Option<u64>, LostMessage> {
         let mut below = seq;
         while let Some(found) = view.previous_of_subject(subject, below)? {
             if self.extent.is_live(found) {
@@ -269,7 +325,14 @@ impl Contents {
     pub fn clear(&mut self) -> u64 {
         let last_seq = self.extent.last_seq;
         let n_messages = self.extent.n_messages;
-        *self = Self { extent: Extent { first_seq: last_seq + 1, last_seq, ..Extent::empty() }, ..Self::default() };
+        *self = Self {
+            extent: Extent {
+                first_seq: last_seq + 1,
+                last_seq,
+                ..Extent::empty()
+            },
+            ..Self::default()
+        };
         n_messages
     }
 }

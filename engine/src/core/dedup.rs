@@ -42,7 +42,11 @@ impl Dedup {
     pub fn remember(&mut self, msg_id: &str, seq: u64, time_ns: u64) {
         let earlier = self.by_id.insert(msg_id.to_owned(), seq);
         debug_assert_eq!(earlier, None, "a duplicate was stored");
-        self.order.push_back(Remembered { msg_id: msg_id.to_owned(), seq, time_ns });
+        self.order.push_back(Remembered {
+            msg_id: msg_id.to_owned(),
+            seq,
+            time_ns,
+        });
         self.n_bytes += msg_id.len() + ID_BYTES;
         while self.n_bytes > WINDOW_BYTES {
             self.forget_oldest();
@@ -50,7 +54,9 @@ impl Dedup {
     }
 
     fn forget_oldest(&mut self) {
-        let Some(oldest) = self.order.pop_front() else { return };
+        let Some(oldest) = self.order.pop_front() else {
+            return;
+        };
         self.by_id.remove(&oldest.msg_id);
         self.n_bytes -= oldest.msg_id.len() + ID_BYTES;
     }
@@ -59,7 +65,11 @@ impl Dedup {
     pub fn forget_before(&mut self, now_ns: u64, window: Duration) {
         let window_ns = u64::try_from(window.as_nanos()).unwrap_or(u64::MAX);
         let bound_ns = now_ns.saturating_sub(window_ns);
-        while self.order.front().is_some_and(|oldest| oldest.time_ns < bound_ns) {
+        while self
+            .order
+            .front()
+            .is_some_and(|oldest| oldest.time_ns < bound_ns)
+        {
             self.forget_oldest();
         }
     }
@@ -71,9 +81,19 @@ impl Dedup {
 
     /// The window that remembers this, oldest first.
     pub fn from_vec(remembered: Vec<Remembered>) -> Self {
-        let by_id = remembered.iter().map(|one| (one.msg_id.clone(), one.seq)).collect();
-        let n_bytes = remembered.iter().map(|one| one.msg_id.len() + ID_BYTES).sum();
-        Self { by_id, order: remembered.into(), n_bytes }
+        let by_id = remembered
+            .iter()
+            .map(|one| (one.msg_id.clone(), one.seq))
+            .collect();
+        let n_bytes = remembered
+            .iter()
+            .map(|one| one.msg_id.len() + ID_BYTES)
+            .sum();
+        Self {
+            by_id,
+            order: remembered.into(),
+            n_bytes,
+        }
     }
 
     /// How many ids it remembers.
@@ -106,7 +126,10 @@ mod tests {
         let n_held = WINDOW_BYTES / (100 + ID_BYTES);
         let mut dedup = Dedup::default();
         (0..n_held + 2).for_each(|n| dedup.remember(&id(n), n as u64, 1));
-        assert_eq!((dedup.seq_of(&id(1)), dedup.seq_of(&id(2))), (None, Some(2)));
+        assert_eq!(
+            (dedup.seq_of(&id(1)), dedup.seq_of(&id(2))),
+            (None, Some(2))
+        );
         assert_eq!((dedup.to_vec().len(), dedup.by_id.len()), (n_held, n_held));
         assert_eq!(Dedup::from_vec(dedup.to_vec()), dedup);
     }

@@ -28,7 +28,10 @@ pub struct Origin {
 
 impl Origin {
     /// Nobody waits.
-    pub const NOBODY: Self = Self { server: ServerId(0), proposal: 0 };
+    pub const NOBODY: Self = Self {
+        server: ServerId(0),
+        proposal: 0,
+    };
 
     /// Whether a client waits for the outcome.
     pub fn is_awaited(self) -> bool {
@@ -85,7 +88,12 @@ pub struct Publish {
 
 impl Publish {
     /// A message without conditions.
-    pub fn plain(origin: Origin, subject: impl AsRef<str>, payload: impl Into<Bytes>, time_ns: u64) -> Self {
+    pub fn plain(
+        origin: Origin,
+        subject: impl AsRef<str>,
+        payload: impl Into<Bytes>,
+        time_ns: u64,
+    ) -> Self {
         Self {
             origin,
             subject: subject.as_ref().into(),
@@ -104,7 +112,8 @@ impl Publish {
     /// What it counts towards the stream's bytes: all that is stored of it, its id and the id's length included.
     pub fn stored_bytes(&self) -> u64 {
         let n_id = self.msg_id.as_ref().map_or(0, String::len);
-        (ID_LENGTH_BYTES + n_id + self.subject.len() + self.headers.len() + self.payload.len()) as u64
+        (ID_LENGTH_BYTES + n_id + self.subject.len() + self.headers.len() + self.payload.len())
+            as u64
     }
 
     /// What the client sent.
@@ -249,11 +258,17 @@ pub trait Encoded: Serialize + DeserializeOwned {
         }
         let (&found, body) = rest.split_first().ok_or(DecodeError::Empty)?;
         if found != Self::FAMILY {
-            return Err(DecodeError::Family { found, expected: Self::FAMILY });
+            return Err(DecodeError::Family {
+                found,
+                expected: Self::FAMILY,
+            });
         }
         match postcard::take_from_bytes(body) {
             Ok((entry, [])) => Ok(entry),
-            Ok((_, surplus)) => Err(DecodeError::Malformed(format!("{} bytes behind it", surplus.len()))),
+            Ok((_, surplus)) => Err(DecodeError::Malformed(format!(
+                "{} bytes behind it",
+                surplus.len()
+            ))),
             Err(error) => Err(DecodeError::Malformed(error.to_string())),
         }
     }
@@ -273,10 +288,18 @@ mod tests {
 
     #[test]
     fn entries_come_back_as_they_were() {
-        let publish = StreamEntry::Publish(Publish::plain(Origin::NOBODY, "orders.eu", &b"new"[..], 7));
+        let publish =
+            StreamEntry::Publish(Publish::plain(Origin::NOBODY, "orders.eu", &b"new"[..], 7));
         assert_eq!(StreamEntry::decode(&publish.encode()), Ok(publish));
-        let ack = Ack { origin: Origin::NOBODY, stream_seq: 1, kind: AckKind::Nak { delay_ns: 5 } };
-        let acks = ConsumerEntry::Acks { acks: vec![ack], time_ns: 9 };
+        let ack = Ack {
+            origin: Origin::NOBODY,
+            stream_seq: 1,
+            kind: AckKind::Nak { delay_ns: 5 },
+        };
+        let acks = ConsumerEntry::Acks {
+            acks: vec![ack],
+            time_ns: 9,
+        };
         assert_eq!(ConsumerEntry::decode(&acks.encode()), Ok(acks));
     }
 
@@ -284,15 +307,30 @@ mod tests {
     fn the_unknown_is_an_error_and_no_panic() {
         let bytes = StreamEntry::Expire { before_ns: 1 }.encode();
         assert_eq!(StreamEntry::decode(&[]), Err(DecodeError::Empty));
-        assert_eq!(StreamEntry::decode(&[2, b'S', 0]), Err(DecodeError::Version(2)));
-        assert_eq!(ConsumerEntry::decode(&bytes), Err(DecodeError::Family { found: b'S', expected: b'C' }));
-        let malformed = |bytes: &[u8]| matches!(StreamEntry::decode(bytes), Err(DecodeError::Malformed(_)));
-        assert!(malformed(&[1, b'S', 99]), "a kind that this build does not know");
+        assert_eq!(
+            StreamEntry::decode(&[2, b'S', 0]),
+            Err(DecodeError::Version(2))
+        );
+        assert_eq!(
+            ConsumerEntry::decode(&bytes),
+            Err(DecodeError::Family {
+                found: b'S',
+                expected: b'C'
+            })
+        );
+        let malformed =
+            |bytes: &[u8]| matches!(StreamEntry::decode(bytes), Err(DecodeError::Malformed(_)));
+        assert!(
+            malformed(&[1, b'S', 99]),
+            "a kind that this build does not know"
+        );
         assert!(malformed(&bytes[..bytes.len() - 1]), "cut off");
         assert!(malformed(&[bytes.as_slice(), &[0]].concat()), "longer");
         for length in 0..64_u8 {
-            let noise: Vec<u8> =
-                [1, b'S'].into_iter().chain((0..length).map(|n| n.wrapping_mul(151) ^ length)).collect();
+            let noise: Vec<u8> = [1, b'S']
+                .into_iter()
+                .chain((0..length).map(|n| n.wrapping_mul(151) ^ length))
+                .collect();
             let _decoded_or_error = StreamEntry::decode(&noise);
         }
     }

@@ -30,7 +30,11 @@ pub struct Identity {
 impl Identity {
     /// The identity of an assignment.
     pub fn of(assignment: &ConsumerAssignment) -> Self {
-        Self { key: assignment.key(), created_ns: assignment.created_ns, group: assignment.group.name.clone() }
+        Self {
+            key: assignment.key(),
+            created_ns: assignment.created_ns,
+            group: assignment.group.name.clone(),
+        }
     }
 
     /// The same consumer in another group: it was remapped.
@@ -80,7 +84,12 @@ pub struct Settled {
 }
 
 impl Settled {
-    fn settle(&self, created_ns: u64, group: &mut super::assignment::RaftGroup, revision: &mut u64) -> bool {
+    fn settle(
+        &self,
+        created_ns: u64,
+        group: &mut super::assignment::RaftGroup,
+        revision: &mut u64,
+    ) -> bool {
         let is_meant = created_ns == self.created_ns && group.name == self.group;
         let is_target = group.target.as_ref() == Some(&self.peers) && *revision == self.revision;
         if is_meant && is_target {
@@ -118,17 +127,23 @@ pub struct DecodeError {
 /// # Panics
 /// Never: the types encoded here hold nothing that cannot be encoded.
 pub fn encode<T: Serialize>(value: &T) -> Vec<u8> {
-    postcard::to_extend(value, vec![FORMAT]).expect("maps of known length, numbers and text can be encoded")
+    postcard::to_extend(value, vec![FORMAT])
+        .expect("maps of known length, numbers and text can be encoded")
 }
 
 /// Decodes what [`encode`] wrote.
 ///
 /// # Errors
 /// Another version, or bytes that are no such value.
-pub fn decode<'a, T: Deserialize<'a>>(what: &'static str, bytes: &'a [u8]) -> Result<T, DecodeError> {
+pub fn decode<'a, T: Deserialize<'a>>(
+    what: &'static str,
+    bytes: &'a [u8],
+) -> Result<T, DecodeError> {
     let error = |reason: String| DecodeError { what, reason };
     match bytes.split_first() {
-        Some((&FORMAT, body)) => postcard::from_bytes(body).map_err(|cause| error(cause.to_string())),
+        Some((&FORMAT, body)) => {
+            postcard::from_bytes(body).map_err(|cause| error(cause.to_string()))
+        }
         Some((version, _)) => Err(error(format!("version {version} is not {FORMAT}"))),
         None => Err(error("it is empty".to_owned())),
     }
@@ -146,7 +161,13 @@ pub struct AssignedStream {
 impl AssignedStream {
     /// Whether none of its consumers lives elsewhere than on these servers.
     pub fn consumers_live_in(&self, servers: &[super::names::ServerId]) -> bool {
-        self.consumers.values().all(|consumer| consumer.group.peers.iter().all(|peer| servers.contains(peer)))
+        self.consumers.values().all(|consumer| {
+            consumer
+                .group
+                .peers
+                .iter()
+                .all(|peer| servers.contains(peer))
+        })
     }
 }
 
@@ -168,7 +189,9 @@ struct Streams {
 impl From<Streams> for Assignments {
     fn from(Streams { streams }: Streams) -> Self {
         let mut subjects = Subjects::default();
-        streams.values().for_each(|stream| subjects.insert(&stream.assignment.config));
+        streams
+            .values()
+            .for_each(|stream| subjects.insert(&stream.assignment.config));
         Self { streams, subjects }
     }
 }
@@ -250,42 +273,71 @@ impl Assignments {
             return Err(Refused::StreamExists);
         }
         self.refuse_overlap(&new)?;
-        let stream = AssignedStream { assignment: new.clone(), consumers: BTreeMap::new() };
+        let stream = AssignedStream {
+            assignment: new.clone(),
+            consumers: BTreeMap::new(),
+        };
         self.subjects.insert(&new.config);
         self.streams.insert(new.config.name.clone(), stream);
-        Ok(vec![Changed::Stream { old: None, new: Some(new) }])
+        Ok(vec![Changed::Stream {
+            old: None,
+            new: Some(new),
+        }])
     }
 
     fn refuse_overlap(&self, new: &StreamAssignment) -> Result<(), Refused> {
         let mut others = self.streams.values();
         let overlaps = others.any(|other| streams_overlap(&new.config, &other.assignment.config));
-        if overlaps { Err(Refused::StreamsOverlap) } else { Ok(()) }
+        if overlaps {
+            Err(Refused::StreamsOverlap)
+        } else {
+            Ok(())
+        }
     }
 
     fn update_stream(&mut self, new: StreamAssignment) -> Result<Vec<Changed>, Refused> {
         self.refuse_overlap(&new)?;
         let known = self.streams.get_mut(&new.config.name);
-        let known = known.filter(|known| known.assignment.created_ns == new.created_ns).ok_or(Refused::NoStream)?;
+        let known = known
+            .filter(|known| known.assignment.created_ns == new.created_ns)
+            .ok_or(Refused::NoStream)?;
         if known.assignment.revision != new.revision {
             return Err(Refused::Outdated);
         }
-        let new = StreamAssignment { revision: new.revision + 1, ..new };
+        let new = StreamAssignment {
+            revision: new.revision + 1,
+            ..new
+        };
         let old = std::mem::replace(&mut known.assignment, new.clone());
         self.subjects.remove(&old.config);
         self.subjects.insert(&new.config);
-        Ok(vec![Changed::Stream { old: Some(old), new: Some(new) }])
+        Ok(vec![Changed::Stream {
+            old: Some(old),
+            new: Some(new),
+        }])
     }
 
     fn remove_stream(&mut self, name: &str, created_ns: u64) -> Result<Vec<Changed>, Refused> {
-        if self.streams.get(name).is_none_or(|known| known.assignment.created_ns != created_ns) {
+        if self
+            .streams
+            .get(name)
+            .is_none_or(|known| known.assignment.created_ns != created_ns)
+        {
             return Err(Refused::NoStream);
         }
         let removed = self.streams.remove(name).ok_or(Refused::NoStream)?;
         self.subjects.remove(&removed.assignment.config);
         let consumers = removed.consumers.into_values();
-        let mut changed: Vec<Changed> =
-            consumers.map(|consumer| Changed::Consumer { old: Some(consumer), new: None }).collect();
-        changed.push(Changed::Stream { old: Some(removed.assignment), new: None });
+        let mut changed: Vec<Changed> = consumers
+            .map(|consumer| Changed::Consumer {
+                old: Some(consumer),
+                new: None,
+            })
+            .collect();
+        changed.push(Changed::Stream {
+            old: Some(removed.assignment),
+            new: None,
+        });
         Ok(changed)
     }
 
@@ -293,7 +345,9 @@ impl Assignments {
         let stream = self.streams.get_mut(&new.stream).ok_or(Refused::NoStream)?;
         // It was meant for the servers that the stream had then.
         let of_stream = &stream.assignment.group;
-        let is_at_home = |server| of_stream.has(server) || of_stream.target.iter().flatten().any(|to| *to == server);
+        let is_at_home = |server| {
+            of_stream.has(server) || of_stream.target.iter().flatten().any(|to| *to == server)
+        };
         if !new.group.peers.iter().all(|server| is_at_home(*server)) && new.group.target.is_none() {
             return Err(Refused::Outdated);
         }
@@ -309,13 +363,24 @@ impl Assignments {
         if refuse_consumer(&stream.assignment.config, &new.config, others).is_some() {
             return Err(Refused::ConsumersOverlap);
         }
-        let new = ConsumerAssignment { revision: new.revision + 1, ..new };
-        let old = stream.consumers.insert(new.config.name.clone(), new.clone());
-        Ok(vec![Changed::Consumer { old, new: Some(new) }])
+        let new = ConsumerAssignment {
+            revision: new.revision + 1,
+            ..new
+        };
+        let old = stream
+            .consumers
+            .insert(new.config.name.clone(), new.clone());
+        Ok(vec![Changed::Consumer {
+            old,
+            new: Some(new),
+        }])
     }
 
     fn settle(&mut self, settled: &Settled) -> Result<Vec<Changed>, Refused> {
-        let stream = self.streams.get_mut(&settled.stream).ok_or(Refused::NoStream)?;
+        let stream = self
+            .streams
+            .get_mut(&settled.stream)
+            .ok_or(Refused::NoStream)?;
         match &settled.consumer {
             None => {
                 // Another consumer may have come to a server that the stream leaves since the stream's leader looked.
@@ -323,25 +388,46 @@ impl Assignments {
                     return Err(Refused::Outdated);
                 }
                 let old = stream.assignment.clone();
-                let StreamAssignment { group, revision, .. } = &mut stream.assignment;
+                let StreamAssignment {
+                    group, revision, ..
+                } = &mut stream.assignment;
                 let is_settled = settled.settle(old.created_ns, group, revision);
                 let new = stream.assignment.clone();
-                let changed = Changed::Stream { old: Some(old), new: Some(new) };
-                if is_settled { Ok(vec![changed]) } else { Err(Refused::NoStream) }
+                let changed = Changed::Stream {
+                    old: Some(old),
+                    new: Some(new),
+                };
+                if is_settled {
+                    Ok(vec![changed])
+                } else {
+                    Err(Refused::NoStream)
+                }
             }
             Some(name) => {
                 let consumer = stream.consumers.get_mut(name).ok_or(Refused::NoConsumer)?;
                 let old = consumer.clone();
-                let ConsumerAssignment { group, revision, .. } = &mut *consumer;
+                let ConsumerAssignment {
+                    group, revision, ..
+                } = &mut *consumer;
                 let is_settled = settled.settle(old.created_ns, group, revision);
-                let changed = Changed::Consumer { old: Some(old), new: Some(consumer.clone()) };
-                if is_settled { Ok(vec![changed]) } else { Err(Refused::NoConsumer) }
+                let changed = Changed::Consumer {
+                    old: Some(old),
+                    new: Some(consumer.clone()),
+                };
+                if is_settled {
+                    Ok(vec![changed])
+                } else {
+                    Err(Refused::NoConsumer)
+                }
             }
         }
     }
 
     fn remove_consumer(&mut self, identity: &Identity) -> Result<Vec<Changed>, Refused> {
-        let stream = self.streams.get_mut(&identity.key.stream).ok_or(Refused::NoConsumer)?;
+        let stream = self
+            .streams
+            .get_mut(&identity.key.stream)
+            .ok_or(Refused::NoConsumer)?;
         let known = stream.consumers.get(&identity.key.name);
         if known.is_none_or(|known| known.created_ns != identity.created_ns) {
             return Err(Refused::NoConsumer);
@@ -359,23 +445,35 @@ impl Assignments {
             let after = self.streams.get(name);
             for (consumer, assignment) in &before.consumers {
                 if after.is_none_or(|after| !after.consumers.contains_key(consumer)) {
-                    removed.push(Changed::Consumer { old: Some(assignment.clone()), new: None });
+                    removed.push(Changed::Consumer {
+                        old: Some(assignment.clone()),
+                        new: None,
+                    });
                 }
             }
             if after.is_none() {
-                removed.push(Changed::Stream { old: Some(before.assignment.clone()), new: None });
+                removed.push(Changed::Stream {
+                    old: Some(before.assignment.clone()),
+                    new: None,
+                });
             }
         }
         for (name, after) in &self.streams {
             let before = old.streams.get(name);
             let old_assignment = before.map(|before| before.assignment.clone());
             if old_assignment.as_ref() != Some(&after.assignment) {
-                changed.push(Changed::Stream { old: old_assignment, new: Some(after.assignment.clone()) });
+                changed.push(Changed::Stream {
+                    old: old_assignment,
+                    new: Some(after.assignment.clone()),
+                });
             }
             for (consumer, assignment) in &after.consumers {
                 let known = before.and_then(|before| before.consumers.get(consumer));
                 if known != Some(assignment) {
-                    changed.push(Changed::Consumer { old: known.cloned(), new: Some(assignment.clone()) });
+                    changed.push(Changed::Consumer {
+                        old: known.cloned(),
+                        new: Some(assignment.clone()),
+                    });
                 }
             }
         }
@@ -393,13 +491,25 @@ mod tests {
 
     fn stream(name: &str, created_ns: u64) -> StreamAssignment {
         let group = RaftGroup::fresh(GroupName::new(format!("S-{name}")), vec![ServerId(1)]);
-        let config = StreamConfig { name: name.to_owned(), ..StreamConfig::default() };
-        StreamAssignment { config, created_ns, group, asker: Asker::default(), revision: 0 }
+        let config = StreamConfig {
+            name: name.to_owned(),
+            ..StreamConfig::default()
+        };
+        StreamAssignment {
+            config,
+            created_ns,
+            group,
+            asker: Asker::default(),
+            revision: 0,
+        }
     }
 
     fn consumer(stream: &str, name: &str, created_ns: u64, group: &str) -> ConsumerAssignment {
         let group = RaftGroup::fresh(GroupName::new(group), vec![ServerId(1)]);
-        let config = ConsumerConfig { name: name.to_owned(), ..ConsumerConfig::default() };
+        let config = ConsumerConfig {
+            name: name.to_owned(),
+            ..ConsumerConfig::default()
+        };
         ConsumerAssignment {
             stream: stream.to_owned(),
             config,
@@ -412,13 +522,20 @@ mod tests {
 
     fn with_consumer() -> Assignments {
         let mut assignments = Assignments::default();
-        assignments.apply(MetaChange::AssignStream(stream("T", 1))).expect("nothing is there");
-        assignments.apply(MetaChange::AssignConsumer(consumer("T", "C", 2, "g1"))).expect("T is there");
+        assignments
+            .apply(MetaChange::AssignStream(stream("T", 1)))
+            .expect("nothing is there");
+        assignments
+            .apply(MetaChange::AssignConsumer(consumer("T", "C", 2, "g1")))
+            .expect("T is there");
         assignments
     }
 
     fn first_revision() -> ConsumerAssignment {
-        ConsumerAssignment { revision: 1, ..consumer("T", "C", 2, "g1") }
+        ConsumerAssignment {
+            revision: 1,
+            ..consumer("T", "C", 2, "g1")
+        }
     }
 
     #[test]
@@ -441,14 +558,23 @@ mod tests {
         let mut overlapping = stream("U", 5);
         let subject = vec!["x".to_owned()];
         overlapping.config.subjects.clone_from(&subject);
-        assignments.apply(MetaChange::AssignStream(overlapping.clone())).expect("nobody takes x");
+        assignments
+            .apply(MetaChange::AssignStream(overlapping.clone()))
+            .expect("nobody takes x");
         let mut second = stream("V", 6);
         second.config.subjects = subject;
-        assert_eq!(assignments.apply(MetaChange::AssignStream(second)), Err(Refused::StreamsOverlap));
+        assert_eq!(
+            assignments.apply(MetaChange::AssignStream(second)),
+            Err(Refused::StreamsOverlap)
+        );
         let mut queue = stream("Q", 7);
         queue.config.retention = Retention::WorkQueue;
-        assignments.apply(MetaChange::AssignStream(queue)).expect("nothing is there");
-        assignments.apply(MetaChange::AssignConsumer(consumer("Q", "C", 8, "g"))).expect("it is the first one");
+        assignments
+            .apply(MetaChange::AssignStream(queue))
+            .expect("nothing is there");
+        assignments
+            .apply(MetaChange::AssignConsumer(consumer("Q", "C", 8, "g")))
+            .expect("it is the first one");
         let refused = assignments.apply(MetaChange::AssignConsumer(consumer("Q", "D", 9, "h")));
         assert_eq!(refused, Err(Refused::ConsumersOverlap));
     }
@@ -456,10 +582,15 @@ mod tests {
     #[test]
     fn members_that_were_seen_of_an_earlier_revision_do_not_count() {
         let mut assignments = Assignments::default();
-        assignments.apply(MetaChange::AssignStream(stream("T", 1))).expect("nothing is there");
+        assignments
+            .apply(MetaChange::AssignStream(stream("T", 1)))
+            .expect("nothing is there");
         let target = vec![ServerId(2)];
         let aim = |revision| {
-            let mut aimed = StreamAssignment { revision, ..stream("T", 1) };
+            let mut aimed = StreamAssignment {
+                revision,
+                ..stream("T", 1)
+            };
             aimed.group.target = Some(target.clone());
             MetaChange::UpdateStream(aimed)
         };
@@ -482,7 +613,10 @@ mod tests {
     #[test]
     fn a_stream_does_not_leave_a_server_that_a_consumer_came_to() {
         let mut assignments = with_consumer();
-        let mut leaving = StreamAssignment { revision: 0, ..stream("T", 1) };
+        let mut leaving = StreamAssignment {
+            revision: 0,
+            ..stream("T", 1)
+        };
         leaving.group.peers = vec![ServerId(1), ServerId(2)];
         leaving.group.target = Some(vec![ServerId(2)]);
         assert!(assignments.apply(MetaChange::UpdateStream(leaving)).is_ok());
@@ -497,7 +631,11 @@ mod tests {
         assert_eq!(assignments.apply(settled.clone()), Err(Refused::Outdated));
         let mut follows = first_revision();
         follows.group.peers = vec![ServerId(2)];
-        assert!(assignments.apply(MetaChange::AssignConsumer(follows)).is_ok());
+        assert!(
+            assignments
+                .apply(MetaChange::AssignConsumer(follows))
+                .is_ok()
+        );
         assert!(assignments.apply(settled).is_ok());
     }
 
@@ -505,28 +643,48 @@ mod tests {
     fn a_delayed_removal_does_not_hit_a_consumer_made_since() {
         let mut assignments = with_consumer();
         let old = Identity::of(&consumer("T", "C", 2, "g1"));
-        assignments.apply(MetaChange::RemoveConsumer(old.clone())).expect("C is there");
-        assignments.apply(MetaChange::AssignConsumer(consumer("T", "C", 3, "g2"))).expect("T is there");
-        assert_eq!(assignments.apply(MetaChange::RemoveConsumer(old)), Err(Refused::NoConsumer));
+        assignments
+            .apply(MetaChange::RemoveConsumer(old.clone()))
+            .expect("C is there");
+        assignments
+            .apply(MetaChange::AssignConsumer(consumer("T", "C", 3, "g2")))
+            .expect("T is there");
+        assert_eq!(
+            assignments.apply(MetaChange::RemoveConsumer(old)),
+            Err(Refused::NoConsumer)
+        );
     }
 
     #[test]
     fn a_delayed_change_does_not_bring_a_consumer_back() {
         let mut assignments = with_consumer();
         let removal = Identity::of(&consumer("T", "C", 2, "g1"));
-        assignments.apply(MetaChange::RemoveConsumer(removal)).expect("C is there");
-        assert_eq!(assignments.apply(MetaChange::AssignConsumer(first_revision())), Err(Refused::NoConsumer));
+        assignments
+            .apply(MetaChange::RemoveConsumer(removal))
+            .expect("C is there");
+        assert_eq!(
+            assignments.apply(MetaChange::AssignConsumer(first_revision())),
+            Err(Refused::NoConsumer)
+        );
     }
 
     #[test]
     fn a_remapped_consumer_is_the_same_one() {
         let mut assignments = with_consumer();
         let old = Identity::of(&consumer("T", "C", 2, "g1"));
-        let remapped = ConsumerAssignment { revision: 1, ..consumer("T", "C", 2, "g2") };
-        assignments.apply(MetaChange::AssignConsumer(remapped)).expect("T is there");
+        let remapped = ConsumerAssignment {
+            revision: 1,
+            ..consumer("T", "C", 2, "g2")
+        };
+        assignments
+            .apply(MetaChange::AssignConsumer(remapped))
+            .expect("T is there");
         let removed = assignments.apply(MetaChange::RemoveConsumer(old));
         let expected = Changed::Consumer {
-            old: Some(ConsumerAssignment { revision: 2, ..consumer("T", "C", 2, "g2") }),
+            old: Some(ConsumerAssignment {
+                revision: 2,
+                ..consumer("T", "C", 2, "g2")
+            }),
             new: None,
         };
         assert_eq!(removed, Ok(vec![expected]));
@@ -535,10 +693,19 @@ mod tests {
     #[test]
     fn a_stream_goes_after_its_consumers() {
         let mut assignments = with_consumer();
-        let removal = MetaChange::RemoveStream { name: "T".to_owned(), created_ns: 1 };
+        let removal = MetaChange::RemoveStream {
+            name: "T".to_owned(),
+            created_ns: 1,
+        };
         let expected = vec![
-            Changed::Consumer { old: Some(first_revision()), new: None },
-            Changed::Stream { old: Some(stream("T", 1)), new: None },
+            Changed::Consumer {
+                old: Some(first_revision()),
+                new: None,
+            },
+            Changed::Stream {
+                old: Some(stream("T", 1)),
+                new: None,
+            },
         ];
         assert_eq!(assignments.apply(removal.clone()), Ok(expected));
         assert_eq!(assignments.apply(removal), Err(Refused::NoStream));
@@ -548,11 +715,22 @@ mod tests {
     fn a_snapshot_is_the_difference_to_what_was() {
         let mut assignments = with_consumer();
         let mut later = Assignments::default();
-        later.apply(MetaChange::AssignStream(stream("U", 5))).expect("nothing is there");
+        later
+            .apply(MetaChange::AssignStream(stream("U", 5)))
+            .expect("nothing is there");
         let expected = vec![
-            Changed::Consumer { old: Some(first_revision()), new: None },
-            Changed::Stream { old: Some(stream("T", 1)), new: None },
-            Changed::Stream { old: None, new: Some(stream("U", 5)) },
+            Changed::Consumer {
+                old: Some(first_revision()),
+                new: None,
+            },
+            Changed::Stream {
+                old: Some(stream("T", 1)),
+                new: None,
+            },
+            Changed::Stream {
+                old: None,
+                new: Some(stream("U", 5)),
+            },
         ];
         assert_eq!(assignments.replace(later.clone()), expected);
         assert_eq!(assignments.replace(later), []);
@@ -561,7 +739,10 @@ mod tests {
     #[test]
     fn another_version_is_an_error_and_no_guess() {
         let bytes = encode(&with_consumer());
-        assert_eq!(decode::<Assignments>("snapshot", &bytes), Ok(with_consumer()));
+        assert_eq!(
+            decode::<Assignments>("snapshot", &bytes),
+            Ok(with_consumer())
+        );
         let mut newer = bytes.clone();
         newer[0] = 2;
         assert!(decode::<Assignments>("snapshot", &newer).is_err());

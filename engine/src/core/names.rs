@@ -72,7 +72,18 @@ mod tests {
 
     #[test]
     fn names_that_would_leave_their_folder_are_refused() {
-        for name in ["", "a.b", "a b", "../x", "a/b", "a\\b", "x*", "x>", "a\tb", &"x".repeat(129)] {
+        for name in [
+            "",
+            "a.b",
+            "a b",
+            "../x",
+            "a/b",
+            "a\\b",
+            "x*",
+            "x>",
+            "a\tb",
+            &"x".repeat(129),
+        ] {
             assert!(refuse_name(name).is_some(), "{name:?}");
         }
         for name in ["ORDERS", "a-b_c", "ünïcode", &"x".repeat(128)] {

@@ -12,7 +12,11 @@ pub struct Ranges(BTreeMap<u64, u64>);
 impl Ranges {
     /// Adds a number. True where it was not there.
     pub fn insert(&mut self, number: u64) -> bool {
-        let before = self.0.range(..=number).next_back().map(|(start, end)| (*start, *end));
+        let before = self
+            .0
+            .range(..=number)
+            .next_back()
+            .map(|(start, end)| (*start, *end));
         if before.is_some_and(|(_, end)| end >= number) {
             return false;
         }
@@ -20,7 +24,10 @@ impl Ranges {
             Some((start, end)) if end + 1 == number => start,
             _ => number,
         };
-        let end = number.checked_add(1).and_then(|next| self.0.remove(&next)).unwrap_or(number);
+        let end = number
+            .checked_add(1)
+            .and_then(|next| self.0.remove(&next))
+            .unwrap_or(number);
         self.0.insert(start, end);
         true
     }
@@ -39,12 +46,19 @@ impl Ranges {
 
     /// Whether the number is there.
     pub fn contains(&self, number: u64) -> bool {
-        self.0.range(..=number).next_back().is_some_and(|(_, end)| *end >= number)
+        self.0
+            .range(..=number)
+            .next_back()
+            .is_some_and(|(_, end)| *end >= number)
     }
 
     /// The end of the range that has this number.
     pub fn end_of_range_with(&self, number: u64) -> Option<u64> {
-        self.0.range(..=number).next_back().map(|(_, end)| *end).filter(|end| *end >= number)
+        self.0
+            .range(..=number)
+            .next_back()
+            .map(|(_, end)| *end)
+            .filter(|end| *end >= number)
     }
 
     /// Takes away all numbers below this one.
@@ -97,7 +111,9 @@ mod tests {
     fn it_holds_what_a_set_of_numbers_holds() {
         // All orders of eight numbers, by a fixed walk: 5 is a generator modulo 23.
         for start in 1..23_u64 {
-            let order: Vec<u64> = std::iter::successors(Some(start), |last| Some(last * 5 % 23)).take(15).collect();
+            let order: Vec<u64> = std::iter::successors(Some(start), |last| Some(last * 5 % 23))
+                .take(15)
+                .collect();
             let mut plain = BTreeSet::new();
             let mut ranges = Ranges::default();
             for number in order {
@@ -109,7 +125,10 @@ mod tests {
             for bound in 0..25 {
                 let mut cut = ranges.clone();
                 cut.remove_below(bound);
-                assert!((0..25).all(|number| cut.contains(number) == (number >= bound && plain.contains(&number))));
+                assert!(
+                    (0..25).all(|number| cut.contains(number)
+                        == (number >= bound && plain.contains(&number)))
+                );
             }
         }
     }

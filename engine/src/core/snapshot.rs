@@ -31,9 +31,21 @@ struct Triggers {
 impl Kind {
     fn triggers(self) -> Triggers {
         match self {
-            Self::Stream => Triggers { n_entries: 65_536, bytes: 8 * MIB, apart: Duration::ZERO },
-            Self::Consumer => Triggers { n_entries: 1024, bytes: 64 * 1024, apart: Duration::from_secs(10) },
-            Self::Meta => Triggers { n_entries: u64::MAX, bytes: 8 * MIB, apart: Duration::from_secs(30) },
+            Self::Stream => Triggers {
+                n_entries: 65_536,
+                bytes: 8 * MIB,
+                apart: Duration::ZERO,
+            },
+            Self::Consumer => Triggers {
+                n_entries: 1024,
+                bytes: 64 * 1024,
+                apart: Duration::from_secs(10),
+            },
+            Self::Meta => Triggers {
+                n_entries: u64::MAX,
+                bytes: 8 * MIB,
+                apart: Duration::from_secs(30),
+            },
         }
     }
 }
@@ -113,7 +125,10 @@ pub struct Snapshots {
 impl Snapshots {
     /// No failures yet.
     pub fn new(kind: Kind) -> Self {
-        Self { kind, n_failures: 0 }
+        Self {
+            kind,
+            n_failures: 0,
+        }
     }
 
     /// Failures in a row.
@@ -138,11 +153,16 @@ impl Snapshots {
             Occasion::Shutdown if !crate::mutant!(M16) => None,
             Occasion::Shutdown => self.reason_to_wait().or_else(|| busy(facts)),
             Occasion::Timer | Occasion::Requested => busy(facts),
-            Occasion::Drained => self.reason_to_wait().or_else(|| self.not_due(facts)).or_else(|| busy(facts)),
+            Occasion::Drained => self
+                .reason_to_wait()
+                .or_else(|| self.not_due(facts))
+                .or_else(|| busy(facts)),
         };
         match skip {
             Some(reason) => Verdict::Skip(reason),
-            None => Verdict::Take { forced: occasion == Occasion::Shutdown || self.n_failures > 0 },
+            None => Verdict::Take {
+                forced: occasion == Occasion::Shutdown || self.n_failures > 0,
+            },
         }
     }
 
@@ -197,7 +217,11 @@ mod tests {
     const FORCE: Verdict = Verdict::Take { forced: true };
 
     fn grown(n_entries: u64, bytes: u64) -> Facts {
-        Facts { n_entries, bytes, ..Facts::default() }
+        Facts {
+            n_entries,
+            bytes,
+            ..Facts::default()
+        }
     }
 
     fn skip(reason: SkipReason) -> Verdict {
@@ -208,20 +232,67 @@ mod tests {
     fn growth_of_the_log_asks_for_a_snapshot() {
         let far = Some(Duration::from_secs(31));
         let cases = [
-            (Kind::Stream, grown(65_535, 8 * MIB), skip(SkipReason::TooLittle)),
+            (
+                Kind::Stream,
+                grown(65_535, 8 * MIB),
+                skip(SkipReason::TooLittle),
+            ),
             (Kind::Stream, grown(65_536, 1), TAKE),
             (Kind::Stream, grown(1, 8 * MIB + 1), TAKE),
-            (Kind::Stream, Facts { clfs_grew: true, ..grown(1, 1) }, TAKE),
-            (Kind::Consumer, Facts { clfs_grew: true, ..grown(1, 1) }, skip(SkipReason::TooLittle)),
+            (
+                Kind::Stream,
+                Facts {
+                    clfs_grew: true,
+                    ..grown(1, 1)
+                },
+                TAKE,
+            ),
+            (
+                Kind::Consumer,
+                Facts {
+                    clfs_grew: true,
+                    ..grown(1, 1)
+                },
+                skip(SkipReason::TooLittle),
+            ),
             (Kind::Consumer, grown(1024, 0), skip(SkipReason::TooLittle)),
             (Kind::Consumer, grown(1024, 1), TAKE),
-            (Kind::Consumer, Facts { since_last: Some(Duration::ZERO), ..grown(1024, 1) }, skip(SkipReason::TooSoon)),
-            (Kind::Consumer, Facts { since_last: far, ..grown(1, 64 * 1024 + 1) }, TAKE),
-            (Kind::Meta, grown(1_000_000, 8 * MIB), skip(SkipReason::TooLittle)),
-            (Kind::Meta, Facts { since_last: far, ..grown(1, 8 * MIB + 1) }, TAKE),
+            (
+                Kind::Consumer,
+                Facts {
+                    since_last: Some(Duration::ZERO),
+                    ..grown(1024, 1)
+                },
+                skip(SkipReason::TooSoon),
+            ),
+            (
+                Kind::Consumer,
+                Facts {
+                    since_last: far,
+                    ..grown(1, 64 * 1024 + 1)
+                },
+                TAKE,
+            ),
+            (
+                Kind::Meta,
+                grown(1_000_000, 8 * MIB),
+                skip(SkipReason::TooLittle),
+            ),
+            (
+                Kind::Meta,
+                Facts {
+                    since_last: far,
+                    ..grown(1, 8 * MIB + 1)
+                },
+                TAKE,
+            ),
         ];
         for (kind, facts, expected) in cases {
-            assert_eq!(Snapshots::new(kind).judge(Occasion::Drained, &facts), expected, "{kind:?} {facts:?}");
+            assert_eq!(
+                Snapshots::new(kind).judge(Occasion::Drained, &facts),
+                expected,
+                "{kind:?} {facts:?}"
+            );
         }
     }
 
@@ -229,28 +300,69 @@ mod tests {
     fn the_timer_takes_whatever_is_new() {
         let snapshots = Snapshots::new(Kind::Stream);
         assert_eq!(snapshots.judge(Occasion::Timer, &grown(1, 1)), TAKE);
-        assert_eq!(snapshots.judge(Occasion::Timer, &grown(0, 0)), skip(SkipReason::NothingNew));
+        assert_eq!(
+            snapshots.judge(Occasion::Timer, &grown(0, 0)),
+            skip(SkipReason::NothingNew)
+        );
         let jitter = Duration::from_secs(7);
         assert_eq!(snapshots.timer(jitter), Duration::from_secs(127));
-        assert_eq!(Snapshots::new(Kind::Meta).timer(jitter), Duration::from_secs(60));
+        assert_eq!(
+            Snapshots::new(Kind::Meta).timer(jitter),
+            Duration::from_secs(60)
+        );
     }
 
     #[test]
     fn a_follower_that_asks_is_given_one() {
         let judge = |facts: Facts| Snapshots::new(Kind::Stream).judge(Occasion::Requested, &facts);
-        assert_eq!(judge(Facts { since_last: Some(Duration::ZERO), ..grown(1, 1) }), TAKE);
+        assert_eq!(
+            judge(Facts {
+                since_last: Some(Duration::ZERO),
+                ..grown(1, 1)
+            }),
+            TAKE
+        );
         assert_eq!(judge(grown(0, 0)), TAKE);
-        assert_eq!(judge(Facts { is_in_progress: true, ..grown(1, 1) }), skip(SkipReason::InProgress));
+        assert_eq!(
+            judge(Facts {
+                is_in_progress: true,
+                ..grown(1, 1)
+            }),
+            skip(SkipReason::InProgress)
+        );
     }
 
     #[test]
     fn states_that_forbid_it_do_so_on_every_occasion() {
-        for occasion in [Occasion::Drained, Occasion::Timer, Occasion::Requested, Occasion::Shutdown] {
+        for occasion in [
+            Occasion::Drained,
+            Occasion::Timer,
+            Occasion::Requested,
+            Occasion::Shutdown,
+        ] {
             let judge = |facts: Facts| Snapshots::new(Kind::Stream).judge(occasion, &facts);
             let large = grown(100_000, 9 * MIB);
-            assert_eq!(judge(Facts { is_recovering: true, ..large }), skip(SkipReason::Recovering));
-            assert_eq!(judge(Facts { is_closed: true, ..large }), skip(SkipReason::NodeUnusable));
-            assert_eq!(judge(Facts { has_write_error: true, ..large }), skip(SkipReason::NodeUnusable));
+            assert_eq!(
+                judge(Facts {
+                    is_recovering: true,
+                    ..large
+                }),
+                skip(SkipReason::Recovering)
+            );
+            assert_eq!(
+                judge(Facts {
+                    is_closed: true,
+                    ..large
+                }),
+                skip(SkipReason::NodeUnusable)
+            );
+            assert_eq!(
+                judge(Facts {
+                    has_write_error: true,
+                    ..large
+                }),
+                skip(SkipReason::NodeUnusable)
+            );
         }
     }
 
@@ -260,10 +372,19 @@ mod tests {
         let large = grown(100_000, 9 * MIB);
         assert_eq!(snapshots.judge(Occasion::Timer, &large), TAKE);
         assert_eq!(snapshots.failed(), Some(TIMER_AFTER_FAILURE));
-        assert_eq!(snapshots.judge(Occasion::Drained, &large), skip(SkipReason::WaitsForTimer));
+        assert_eq!(
+            snapshots.judge(Occasion::Drained, &large),
+            skip(SkipReason::WaitsForTimer)
+        );
         assert_eq!(snapshots.judge(Occasion::Timer, &large), FORCE);
-        let writing = Facts { is_in_progress: true, ..large };
-        assert_eq!(snapshots.judge(Occasion::Timer, &writing), skip(SkipReason::InProgress));
+        let writing = Facts {
+            is_in_progress: true,
+            ..large
+        };
+        assert_eq!(
+            snapshots.judge(Occasion::Timer, &writing),
+            skip(SkipReason::InProgress)
+        );
         let waits: Vec<_> = (0..4).map(|_| snapshots.failed()).collect();
         assert_eq!(waits, [None; 4]);
         assert_eq!(snapshots.judge(Occasion::Timer, &large), FORCE);
@@ -275,10 +396,16 @@ mod tests {
     fn a_shutdown_takes_it_whatever_happened_before() {
         let mut snapshots = Snapshots::new(Kind::Consumer);
         snapshots.failed();
-        let busy = Facts { is_in_progress: true, ..grown(1, 1) };
+        let busy = Facts {
+            is_in_progress: true,
+            ..grown(1, 1)
+        };
         assert_eq!(snapshots.judge(Occasion::Shutdown, &busy), FORCE);
         crate::mutation::set(Some(crate::mutation::Mutation::M16));
-        assert_eq!(snapshots.judge(Occasion::Shutdown, &busy), skip(SkipReason::WaitsForTimer));
+        assert_eq!(
+            snapshots.judge(Occasion::Shutdown, &busy),
+            skip(SkipReason::WaitsForTimer)
+        );
         crate::mutation::set(None);
     }
 }

@@ -90,14 +90,25 @@ mod tests {
         for refused in ["", "a..b", ".a", "a.", "a.*", ">", &"a".repeat(5000)] {
             assert!(refuse_subject(refused).is_some(), "{refused}");
         }
-        for (filter, is_refused) in [("a.*.>", false), (">", false), ("a..*", true), ("a.>.b", true), ("", true)] {
+        for (filter, is_refused) in [
+            ("a.*.>", false),
+            (">", false),
+            ("a..*", true),
+            ("a.>.b", true),
+            ("", true),
+        ] {
             assert_eq!(refuse_filter(filter).is_some(), is_refused, "{filter}");
         }
     }
 
     #[test]
     fn filters_overlap_where_a_subject_fits_both() {
-        let cases = [("a.*", "*.b", true), ("a.>", "a.b.c", true), ("a.>", "a", false), ("a.b", "a.c", false)];
+        let cases = [
+            ("a.*", "*.b", true),
+            ("a.>", "a.b.c", true),
+            ("a.>", "a", false),
+            ("a.b", "a.c", false),
+        ];
         for (left, right, expected) in cases {
             assert_eq!(overlap(left, right), expected, "{left} {right}");
             assert_eq!(overlap(right, left), expected, "{right} {left}");

@@ -59,7 +59,9 @@ impl Node {
             None => self.ends = None,
             Some(">") => self.takes_rest = None,
             Some(token) => {
-                let Some(node) = self.next.get_mut(token) else { return };
+                let Some(node) = self.next.get_mut(token) else {
+                    return;
+                };
                 node.forget(tokens);
                 if *node == Self::default() {
                     self.next.remove(token);
@@ -74,8 +76,11 @@ impl Node {
             Some((token, rest)) => (token, Some(rest)),
             None => (subject, None),
         };
-        let mut candidates = [token, "*"].into_iter().filter_map(|candidate| self.next.get(candidate));
-        let found = candidates.find_map(|node| rest.map_or(node.ends.as_deref(), |rest| node.find(rest)));
+        let mut candidates = [token, "*"]
+            .into_iter()
+            .filter_map(|candidate| self.next.get(candidate));
+        let found =
+            candidates.find_map(|node| rest.map_or(node.ends.as_deref(), |rest| node.find(rest)));
         found.or(self.takes_rest.as_deref())
     }
 }
@@ -89,31 +94,54 @@ mod tests {
     use crate::core::subject::{fits, overlap};
 
     fn stream(name: &str, subjects: &[&str]) -> StreamConfig {
-        let subjects = subjects.iter().map(|subject| (*subject).to_owned()).collect();
-        StreamConfig { name: name.to_owned(), subjects, ..StreamConfig::default() }
+        let subjects = subjects
+            .iter()
+            .map(|subject| (*subject).to_owned())
+            .collect();
+        StreamConfig {
+            name: name.to_owned(),
+            subjects,
+            ..StreamConfig::default()
+        }
     }
 
     #[test]
     fn a_subject_is_found_by_literal_star_and_rest() {
         let mut subjects = Subjects::default();
-        let all = [stream("A", &["a", "a.b.>"]), stream("B", &["a.*", "b.*.c"]), stream("C", &["b.x.d", "c.>"])];
+        let all = [
+            stream("A", &["a", "a.b.>"]),
+            stream("B", &["a.*", "b.*.c"]),
+            stream("C", &["b.x.d", "c.>"]),
+        ];
         all.iter().for_each(|config| subjects.insert(config));
         let found = |subject: &str| subjects.stream_of(subject);
-        assert_eq!((found("a"), found("a.b.c"), found("a.b")), (Some("A"), Some("A"), Some("B")));
-        assert_eq!((found("b.x.c"), found("b.x.d"), found("b.x.e")), (Some("B"), Some("C"), None));
-        assert_eq!((found("c.d.e"), found("c"), found("d")), (Some("C"), None, None));
+        assert_eq!(
+            (found("a"), found("a.b.c"), found("a.b")),
+            (Some("A"), Some("A"), Some("B"))
+        );
+        assert_eq!(
+            (found("b.x.c"), found("b.x.d"), found("b.x.e")),
+            (Some("B"), Some("C"), None)
+        );
+        assert_eq!(
+            (found("c.d.e"), found("c"), found("d")),
+            (Some("C"), None, None)
+        );
     }
 
     #[test]
     fn it_says_what_a_look_at_each_stream_says() {
         let mut random = Random::split(1, "subjects");
         for _ in 0..300 {
-            let mut draw =
-                |choices: &[&'static str]| choices[usize::try_from(random.below(choices.len() as u64)).unwrap()];
+            let mut draw = |choices: &[&'static str]| {
+                choices[usize::try_from(random.below(choices.len() as u64)).unwrap()]
+            };
             let (mut subjects, mut streams) = (Subjects::default(), Vec::<StreamConfig>::new());
             for name in ["A", "B", "C", "D", "E"] {
                 let filter = [draw(&["a", "b", "*"]), draw(&[".a", ".b", ".*", ".>", ""])].concat();
-                let is_free = streams.iter().all(|other| !overlap(&other.subjects[0], &filter));
+                let is_free = streams
+                    .iter()
+                    .all(|other| !overlap(&other.subjects[0], &filter));
                 if is_free {
                     streams.push(stream(name, &[&filter]));
                     subjects.insert(&streams[streams.len() - 1]);
@@ -122,8 +150,12 @@ mod tests {
             if let Some(gone) = (streams.len() > 1).then(|| streams.remove(0)) {
                 subjects.remove(&gone);
             }
-            for subject in ["a", "b", "a.a", "a.b", "b.a", "b.b", "a.a.a", "c", "c.a", "c.c.c"] {
-                let looked = streams.iter().find(|config| fits(&config.subjects[0], subject));
+            for subject in [
+                "a", "b", "a.a", "a.b", "b.a", "b.b", "a.a.a", "c", "c.a", "c.c.c",
+            ] {
+                let looked = streams
+                    .iter()
+                    .find(|config| fits(&config.subjects[0], subject));
                 assert_eq!(
                     subjects.stream_of(subject),
                     looked.map(|config| config.name.as_str()),

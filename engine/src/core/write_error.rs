@@ -64,12 +64,18 @@ impl WriteError {
     /// The error of an operation on a path, in the operation's words ("write", "sync", "rename").
     pub fn io(operation: &str, path: &std::path::Path, error: &io::Error) -> Self {
         let text = format!("{operation} {}: {error}", path.display());
-        Self { class: ErrorClass::of_write(error), text: text.into() }
+        Self {
+            class: ErrorClass::of_write(error),
+            text: text.into(),
+        }
     }
 
     /// An error that is not the disk's: an entry that cannot be decoded, a checksum that differs.
     pub fn other(text: impl AsRef<str>) -> Self {
-        Self { class: ErrorClass::Other, text: text.as_ref().into() }
+        Self {
+            class: ErrorClass::Other,
+            text: text.as_ref().into(),
+        }
     }
 
     /// The same failure in another class: a missing file of a live store is a loss, a race is not.
@@ -124,7 +130,11 @@ mod tests {
     #[test]
     fn classes_follow_the_error_and_not_its_text() {
         for (errno, class, latches) in CASES {
-            let error = WriteError::io("write", Path::new("1.blk"), &Error::from_raw_os_error(errno));
+            let error = WriteError::io(
+                "write",
+                Path::new("1.blk"),
+                &Error::from_raw_os_error(errno),
+            );
             assert_eq!(error.class(), class, "errno {errno}");
             assert_eq!(error.class().latches(), latches, "errno {errno}");
         }

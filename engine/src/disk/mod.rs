@@ -130,7 +130,8 @@ pub fn replace_file(vfs: &dyn Vfs, path: &Path, bytes: &[u8]) -> io::Result<()> 
         let _removed = vfs.remove_file(&beside);
         return Err(error);
     }
-    path.parent().map_or(Ok(()), |folder| sync_folder(vfs, folder))
+    path.parent()
+        .map_or(Ok(()), |folder| sync_folder(vfs, folder))
 }
 
 fn write_beside(vfs: &dyn Vfs, beside: &Path, bytes: &[u8]) -> io::Result<()> {
@@ -149,7 +150,10 @@ pub struct Disk {
 impl Disk {
     /// The machine's disk. Calls block threads kept for that.
     pub fn standard() -> Self {
-        Self { vfs: Arc::new(StandardVfs), blocks: true }
+        Self {
+            vfs: Arc::new(StandardVfs),
+            blocks: true,
+        }
     }
 
     /// A file system of one's own whose calls block, as the machine's do.
@@ -168,7 +172,11 @@ impl Disk {
     }
 
     /// Does work that may block, on this path, and waits for it without blocking the caller's thread.
-    pub async fn run<T: Send + 'static>(&self, path: &Path, work: impl FnOnce(&dyn Vfs) -> T + Send + 'static) -> T {
+    pub async fn run<T: Send + 'static>(
+        &self,
+        path: &Path,
+        work: impl FnOnce(&dyn Vfs) -> T + Send + 'static,
+    ) -> T {
         while let Some(released) = self.vfs.stalled(path) {
             released.await;
         }

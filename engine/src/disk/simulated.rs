@@ -65,17 +65,29 @@ pub struct Fault {
 impl Fault {
     /// A fault that strikes each time.
     pub fn always(operation: Operation, path: &str, errno: i32) -> Self {
-        Self { operation, path: path.to_owned(), errno, when: When::Always, short: false }
+        Self {
+            operation,
+            path: path.to_owned(),
+            errno,
+            when: When::Always,
+            short: false,
+        }
     }
 
     /// The same at the n-th matching call only.
     pub fn nth(self, n: u64) -> Self {
-        Self { when: When::Nth(n), ..self }
+        Self {
+            when: When::Nth(n),
+            ..self
+        }
     }
 
     /// The same with half of the bytes written first.
     pub fn short(self) -> Self {
-        Self { short: true, ..self }
+        Self {
+            short: true,
+            ..self
+        }
     }
 
     fn fits(&self, operation: Operation, path: &Path) -> bool {
@@ -137,7 +149,10 @@ impl SimulatedDisk {
 
     /// Makes tasks that touch paths with this text wait.
     pub fn stall(&self, path: &str) {
-        self.state.lock().stalls.insert(path.to_owned(), watch::Sender::new(true));
+        self.state
+            .lock()
+            .stalls
+            .insert(path.to_owned(), watch::Sender::new(true));
     }
 
     /// Lets them go on.
@@ -171,7 +186,12 @@ impl SimulatedDisk {
     pub fn power_off(&self, random: &mut Random) {
         let mut state = self.state.lock();
         state.is_off = true;
-        let State { inodes, live, durable, .. } = &mut *state;
+        let State {
+            inodes,
+            live,
+            durable,
+            ..
+        } = &mut *state;
         // A change of a folder that was not synced may have reached the disk all the same.
         let paths: BTreeSet<PathBuf> = live.keys().chain(durable.keys()).cloned().collect();
         for path in paths {
@@ -193,8 +213,11 @@ impl SimulatedDisk {
     pub fn after_power_loss(&self, random: &mut Random) -> Self {
         self.power_off(random);
         let state = self.state.lock();
-        let copy =
-            |inode: &Inode| Inode { live: inode.live.clone(), durable: inode.durable.clone(), ..Inode::default() };
+        let copy = |inode: &Inode| Inode {
+            live: inode.live.clone(),
+            durable: inode.durable.clone(),
+            ..Inode::default()
+        };
         let survived = State {
             inodes: state.inodes.iter().map(copy).collect(),
             live: state.live.clone(),
@@ -204,7 +227,9 @@ impl SimulatedDisk {
             ..State::default()
         };
         drop(state);
-        Self { state: Arc::new(Mutex::new(survived)) }
+        Self {
+            state: Arc::new(Mutex::new(survived)),
+        }
     }
 
     /// Ends a power loss.
@@ -215,7 +240,11 @@ impl SimulatedDisk {
     /// Paths of all files, and their live contents.
     pub fn files(&self) -> BTreeMap<PathBuf, Vec<u8>> {
         let state = self.state.lock();
-        state.live.iter().map(|(path, inode)| (path.clone(), state.inodes[*inode].live.clone())).collect()
+        state
+            .live
+            .iter()
+            .map(|(path, inode)| (path.clone(), state.inodes[*inode].live.clone()))
+            .collect()
     }
 
     /// Changes bytes of a file behind its owner's back, live and durable.
@@ -239,13 +268,15 @@ impl Inode {
             self.live.resize(end, 0);
         }
         self.live[position..end].copy_from_slice(bytes);
-        self.dirty.extend(position / SECTOR_BYTES..end.div_ceil(SECTOR_BYTES));
+        self.dirty
+            .extend(position / SECTOR_BYTES..end.div_ceil(SECTOR_BYTES));
     }
 
     fn sync(&mut self) {
         self.durable.resize(self.live.len(), 0);
         for sector in std::mem::take(&mut self.dirty) {
-            let [start, end] = [sector, sector + 1].map(|at| (at * SECTOR_BYTES).min(self.live.len()));
+            let [start, end] =
+                [sector, sector + 1].map(|at| (at * SECTOR_BYTES).min(self.live.len()));
             self.durable[start..end].copy_from_slice(&self.live[start..end]);
         }
     }
@@ -281,11 +312,19 @@ impl State {
 
     /// Folders move at once and durably, as they are made.
     fn rename_folder(&mut self, from: &Path, to: &Path) {
-        let moved = |path: &Path| path.strip_prefix(from).map_or_else(|_| path.to_owned(), |rest| to.join(rest));
+        let moved = |path: &Path| {
+            path.strip_prefix(from)
+                .map_or_else(|_| path.to_owned(), |rest| to.join(rest))
+        };
         self.folders = self.folders.iter().map(|folder| moved(folder)).collect();
-        self.live = std::mem::take(&mut self.live).into_iter().map(|(path, inode)| (moved(&path), inode)).collect();
-        self.durable =
-            std::mem::take(&mut self.durable).into_iter().map(|(path, inode)| (moved(&path), inode)).collect();
+        self.live = std::mem::take(&mut self.live)
+            .into_iter()
+            .map(|(path, inode)| (moved(&path), inode))
+            .collect();
+        self.durable = std::mem::take(&mut self.durable)
+            .into_iter()
+            .map(|(path, inode)| (moved(&path), inode))
+            .collect();
     }
 
     fn strike(&mut self, operation: Operation, path: &Path) -> Option<Fault> {
@@ -305,14 +344,21 @@ impl State {
 
 impl Vfs for SimulatedDisk {
     fn open(&self, path: &Path, how: Open) -> io::Result<Arc<dyn VfsFile>> {
-        let operation = if how == Open::Read { Operation::Read } else { Operation::Create };
+        let operation = if how == Open::Read {
+            Operation::Read
+        } else {
+            Operation::Create
+        };
         let mut state = self.state.lock();
         state.enter(operation, path)?;
         let inode = match (state.live.get(path).copied(), how) {
             (Some(inode), _) => inode,
             (None, Open::Read | Open::Write) => return Err(io::ErrorKind::NotFound.into()),
             (None, Open::Create | Open::Truncate) => {
-                if path.parent().is_some_and(|folder| !state.folders.contains(folder)) {
+                if path
+                    .parent()
+                    .is_some_and(|folder| !state.folders.contains(folder))
+                {
                     return Err(io::ErrorKind::NotFound.into());
                 }
                 state.inodes.push(Inode::default());
@@ -325,7 +371,11 @@ impl Vfs for SimulatedDisk {
             state.inodes[inode].live.clear();
             state.inodes[inode].dirty.insert(0);
         }
-        Ok(Arc::new(SimulatedFile { disk: self.clone(), path: path.to_owned(), inode }))
+        Ok(Arc::new(SimulatedFile {
+            disk: self.clone(),
+            path: path.to_owned(),
+            inode,
+        }))
     }
 
     fn list(&self, folder: &Path) -> io::Result<Vec<PathBuf>> {
@@ -335,7 +385,10 @@ impl Vfs for SimulatedDisk {
             return Err(io::ErrorKind::NotFound.into());
         }
         let all = state.live.keys().chain(&state.folders);
-        let inside: BTreeSet<PathBuf> = all.filter(|path| path.parent() == Some(folder)).cloned().collect();
+        let inside: BTreeSet<PathBuf> = all
+            .filter(|path| path.parent() == Some(folder))
+            .cloned()
+            .collect();
         Ok(inside.into_iter().collect())
     }
 
@@ -362,7 +415,11 @@ impl Vfs for SimulatedDisk {
     fn remove_file(&self, path: &Path) -> io::Result<()> {
         let mut state = self.state.lock();
         state.enter(Operation::Remove, path)?;
-        state.live.remove(path).map(|_| ()).ok_or_else(|| io::ErrorKind::NotFound.into())
+        state
+            .live
+            .remove(path)
+            .map(|_| ())
+            .ok_or_else(|| io::ErrorKind::NotFound.into())
     }
 
     fn remove_folder(&self, folder: &Path) -> io::Result<()> {
@@ -382,9 +439,15 @@ impl Vfs for SimulatedDisk {
         state.enter(Operation::SyncFolder, folder)?;
         let State { live, durable, .. } = &mut *state;
         durable.retain(|path, _| path.parent() != Some(folder));
-        let inside = live.iter().filter(|(path, _)| path.parent() == Some(folder));
+        let inside = live
+            .iter()
+            .filter(|(path, _)| path.parent() == Some(folder));
         durable.extend(inside.map(|(path, inode)| (path.clone(), *inode)));
-        if state.lacks_folder_syncs { Err(io::ErrorKind::Unsupported.into()) } else { Ok(()) }
+        if state.lacks_folder_syncs {
+            Err(io::ErrorKind::Unsupported.into())
+        } else {
+            Ok(())
+        }
     }
 
     fn exists(&self, path: &Path) -> bool {
@@ -395,7 +458,10 @@ impl Vfs for SimulatedDisk {
     fn stalled(&self, path: &Path) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>> {
         let state = self.state.lock();
         let path = path.to_string_lossy();
-        let stall = state.stalls.iter().find(|(text, _)| path.contains(text.as_str()));
+        let stall = state
+            .stalls
+            .iter()
+            .find(|(text, _)| path.contains(text.as_str()));
         let mut stalled = stall.map(|(_, sender)| sender.subscribe())?;
         Some(Box::pin(async move {
             // The error is the signal: the sender went.
@@ -469,7 +535,11 @@ impl VfsFile for SimulatedFile {
     }
 
     fn reserve(&self, bytes: u64) -> io::Result<()> {
-        if self.length()? < bytes { self.set_len(bytes) } else { Ok(()) }
+        if self.length()? < bytes {
+            self.set_len(bytes)
+        } else {
+            Ok(())
+        }
     }
 }
 
@@ -482,7 +552,8 @@ mod tests {
 
     fn with_folder() -> SimulatedDisk {
         let disk = SimulatedDisk::default();
-        disk.create_folders(Path::new("/d")).expect("no fault is set");
+        disk.create_folders(Path::new("/d"))
+            .expect("no fault is set");
         disk
     }
 
@@ -497,9 +568,18 @@ mod tests {
             disk.power_off(&mut random);
             disk.power_on();
             disk.heal();
-            let bytes = disk.open(path, Open::Read).and_then(|file| file.read_from(0)).expect("one of the two");
-            assert!(bytes == vec![1; 2000] || bytes == vec![2; 2000], "seed {seed}: torn");
-            assert!(replaced.is_err() || bytes == vec![2; 2000], "seed {seed}: lost");
+            let bytes = disk
+                .open(path, Open::Read)
+                .and_then(|file| file.read_from(0))
+                .expect("one of the two");
+            assert!(
+                bytes == vec![1; 2000] || bytes == vec![2; 2000],
+                "seed {seed}: torn"
+            );
+            assert!(
+                replaced.is_err() || bytes == vec![2; 2000],
+                "seed {seed}: lost"
+            );
         }
     }
 
@@ -508,8 +588,12 @@ mod tests {
         let mut lost = 0;
         for seed in 0..100 {
             let disk = with_folder();
-            let file = disk.open(Path::new("/d/f"), Open::Create).expect("no fault is set");
-            file.write_all_at(&[1; 1024], 0).and_then(|()| file.sync()).expect("no fault is set");
+            let file = disk
+                .open(Path::new("/d/f"), Open::Create)
+                .expect("no fault is set");
+            file.write_all_at(&[1; 1024], 0)
+                .and_then(|()| file.sync())
+                .expect("no fault is set");
             disk.sync_folder(Path::new("/d")).expect("no fault is set");
             file.write_all_at(&[2; 1024], 512).expect("no fault is set");
             disk.power_off(&mut Random::from_seed(seed));

@@ -84,7 +84,9 @@ impl VfsFile for StandardFile {
         let zeros = vec![0; 256 * 1024];
         let mut position = self.0.metadata()?.len();
         while position < bytes {
-            let n_bytes = zeros.len().min(usize::try_from(bytes - position).unwrap_or(usize::MAX));
+            let n_bytes = zeros
+                .len()
+                .min(usize::try_from(bytes - position).unwrap_or(usize::MAX));
             self.0.write_all_at(&zeros[..n_bytes], position)?;
             position += n_bytes as u64;
         }

@@ -19,7 +19,12 @@ impl Engine {
 
     /// Has a change decided and carried out, as the meta monitor does.
     pub async fn decide(self: &Arc<Self>, change: MetaChange) {
-        self.apply_entry(MetaEntry { origin: self.me(), proposal: 0, change }).await;
+        self.apply_entry(MetaEntry {
+            origin: self.me(),
+            proposal: 0,
+            change,
+        })
+        .await;
     }
 
     /// Has changes decided that this server learns at once, by a snapshot for one: what is yet to be carried out.
@@ -30,7 +35,9 @@ impl Engine {
     pub fn learn(&self, changes: Vec<MetaChange>) -> Vec<Changed> {
         let mut assignments = self.assignments();
         for change in changes {
-            assignments.apply(change).expect("a model decides what can be done");
+            assignments
+                .apply(change)
+                .expect("a model decides what can be done");
         }
         self.state.write().assignments.replace(assignments)
     }

@@ -6,7 +6,9 @@ use bytes::Bytes;
 use interlock_sync::time::Duration;
 
 use super::{Engine, meta};
-use crate::core::meta::{Assignments, DecodeError, Identity, MetaChange, MetaEntry, Refused, decode, encode};
+use crate::core::meta::{
+    Assignments, DecodeError, Identity, MetaChange, MetaEntry, Refused, decode, encode,
+};
 use crate::core::names::{GroupName, ServerId};
 use crate::core::write_error::WriteError;
 use crate::disk::{Open, replace_file};
@@ -43,9 +45,16 @@ impl Engine {
             return self.change_standalone(change).await;
         }
         let call = self.changes.begin();
-        let entry = MetaEntry { origin: self.me(), proposal: call.number(), change };
-        let data = encode_readable(&entry).map_err(|error| ChangeError::Unavailable(error.to_string()))?;
-        let Some(node) = self.meta() else { return Err(ChangeError::Unavailable("it is shut down".to_owned())) };
+        let entry = MetaEntry {
+            origin: self.me(),
+            proposal: call.number(),
+            change,
+        };
+        let data =
+            encode_readable(&entry).map_err(|error| ChangeError::Unavailable(error.to_string()))?;
+        let Some(node) = self.meta() else {
+            return Err(ChangeError::Unavailable("it is shut down".to_owned()));
+        };
         let proposed = node.propose(None, data).await;
         proposed.map_err(|error| match error {
             ProposeError::NotLeader { leader } => ChangeError::NotLeader(leader),
@@ -62,19 +71,33 @@ impl Engine {
     /// Proposes the removal of a consumer, here or through the leader. Nobody learns whether it arrived: the evidence is
     /// the meta layer's map.
     pub async fn propose_removal(self: &Arc<Self>, identity: Identity) {
-        self.propose_change(MetaChange::RemoveConsumer(identity)).await;
+        self.propose_change(MetaChange::RemoveConsumer(identity))
+            .await;
     }
 
     /// Proposes a change, here or through the leader, that nobody waits for.
     pub(crate) async fn propose_change(self: &Arc<Self>, change: MetaChange) {
-        let entry = MetaEntry { origin: self.me(), proposal: 0, change };
+        let entry = MetaEntry {
+            origin: self.me(),
+            proposal: 0,
+            change,
+        };
         let Some(node) = self.meta() else { return };
         let data = match encode_readable(&entry) {
             Ok(data) => data,
             Err(error) => return tracing::error!(%error, "a change is not proposed"),
         };
-        if let Err(ProposeError::NotLeader { leader: Some(leader) }) = node.propose(None, data.clone()).await {
-            self.context.network.send(leader, PeerFrame::Proposal { group: GroupName::new(meta::GROUP), data });
+        if let Err(ProposeError::NotLeader {
+            leader: Some(leader),
+        }) = node.propose(None, data.clone()).await
+        {
+            self.context.network.send(
+                leader,
+                PeerFrame::Proposal {
+                    group: GroupName::new(meta::GROUP),
+                    data,
+                },
+            );
         }
     }
 
@@ -82,7 +105,9 @@ impl Engine {
         let _one_at_a_time = self.standalone.lock().await;
         let mut next = self.assignments();
         let all_changed = next.apply(change).map_err(ChangeError::Refused)?;
-        self.save_standalone(&next).await.map_err(|error| ChangeError::Unavailable(error.to_string()))?;
+        self.save_standalone(&next)
+            .await
+            .map_err(|error| ChangeError::Unavailable(error.to_string()))?;
         self.state.write().assignments = next;
         for changed in all_changed {
             self.carry_out(changed).await;
@@ -94,7 +119,11 @@ impl Engine {
         let path = self.context.settings.folder.join("assignments");
         let bytes = encode(assignments);
         let written = path.clone();
-        let saved = self.context.disk.run(&path, move |vfs| replace_file(vfs, &written, &bytes)).await;
+        let saved = self
+            .context
+            .disk
+            .run(&path, move |vfs| replace_file(vfs, &written, &bytes))
+            .await;
         saved.map_err(|error| {
             let error = WriteError::io("replace", &path, &error);
             self.context.react("assignments", &error);
@@ -112,9 +141,15 @@ impl Engine {
         let read = path.clone();
         let bytes = self.context.disk.run(&path, move |vfs| {
             vfs.create_folders(&folder)?;
-            if vfs.exists(&read) { vfs.open(&read, Open::Read)?.read_from(0).map(Some) } else { Ok(None) }
+            if vfs.exists(&read) {
+                vfs.open(&read, Open::Read)?.read_from(0).map(Some)
+            } else {
+                Ok(None)
+            }
         });
-        let bytes = bytes.await.map_err(|error| WriteError::io("read", &path, &error))?;
+        let bytes = bytes
+            .await
+            .map_err(|error| WriteError::io("read", &path, &error))?;
         if let Some(bytes) = bytes {
             let assignments = decode::<Assignments>("assignments", &bytes)
                 .map_err(|error| WriteError::other(format!("{}: {error}", path.display())))?;

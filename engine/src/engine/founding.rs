@@ -43,10 +43,15 @@ impl Engine {
                 }
                 stream.persist().await?;
             }
-            Some(Running::Consumer(consumer)) => consumer.member().write_error.get().map_or(Ok(()), Err)?,
+            Some(Running::Consumer(consumer)) => {
+                consumer.member().write_error.get().map_or(Ok(()), Err)?
+            }
             None => {}
         }
-        match entity.new_group().and_then(|group| group.grown_from.as_ref()) {
+        match entity
+            .new_group()
+            .and_then(|group| group.grown_from.as_ref())
+        {
             Some(name) => self.end_alone(name).await,
             None => Ok(()),
         }
@@ -61,14 +66,19 @@ impl Engine {
         entity: &Entity,
         running: Option<&Running>,
     ) -> Result<(), WriteError> {
-        let Some(group) = entity.new_group() else { return Ok(()) };
+        let Some(group) = entity.new_group() else {
+            return Ok(());
+        };
         if self.node(&group.name).is_some() {
             return Ok(());
         }
         if running.is_some() && self.has_failed_to_found(&group.name) {
-            self.remove_unfounded(&group.name).await.inspect_err(|_| self.note_unfounded(&group.name))?;
+            self.remove_unfounded(&group.name)
+                .await
+                .inspect_err(|_| self.note_unfounded(&group.name))?;
         }
-        let founds = running.is_some() && group.is_founded_by(self.me()) && !self.has_log(group).await?;
+        let founds =
+            running.is_some() && group.is_founded_by(self.me()) && !self.has_log(group).await?;
         if let (true, Some(Running::Stream(stream))) = (founds, running) {
             // Also where an earlier attempt has failed: what a group is founded on is durable (O-21).
             stream.persist().await.inspect_err(|_| {
@@ -90,7 +100,10 @@ impl Engine {
                 self.note_unfounded(&group.name);
             }
         })?;
-        let entry = TableEntry { node, queue: Some(queue) };
+        let entry = TableEntry {
+            node,
+            queue: Some(queue),
+        };
         let mut state = self.state.write();
         state.nodes.insert(group.name.clone(), entry);
         state.unfounded.remove(&group.name);
@@ -102,11 +115,14 @@ impl Engine {
         let names = group.predecessors.iter().chain([&group.name]);
         let places: Vec<_> = names.map(|name| self.context.group_folder(name)).collect();
         let folder = self.context.group_folder(&group.name);
-        let looking = self
-            .context
-            .disk
-            .run(&folder, move |vfs| places.iter().try_fold(false, |found, place| Ok(found || has_begun(vfs, place)?)));
-        looking.await.map_err(|error: std::io::Error| WriteError::io("list", &folder, &error))
+        let looking = self.context.disk.run(&folder, move |vfs| {
+            places
+                .iter()
+                .try_fold(false, |found, place| Ok(found || has_begun(vfs, place)?))
+        });
+        looking
+            .await
+            .map_err(|error: std::io::Error| WriteError::io("list", &folder, &error))
     }
 
     /// Starts the node of a group, which begins as its assignment says; one that has a folder goes on from there.
@@ -121,13 +137,22 @@ impl Engine {
         let context = &self.context;
         let settings = &context.settings;
         let folder = context.group_folder(&group.name);
-        self.refuse_ended(self.context.group_tombstone(&group.name)).await?;
+        self.refuse_ended(self.context.group_tombstone(&group.name))
+            .await?;
         self.inherit(&group.predecessors, folder.clone()).await?;
-        let applied = foundation.as_ref().map_or(0, |foundation| foundation.applied);
+        let applied = foundation
+            .as_ref()
+            .map_or(0, |foundation| foundation.applied);
         let is_founded_here = group.is_founded_by(settings.id);
-        let snapshot = foundation.filter(|_| is_founded_here).map(|found| (found.applied.max(1), found.snapshot));
+        let snapshot = foundation
+            .filter(|_| is_founded_here)
+            .map(|found| (found.applied.max(1), found.snapshot));
         // Who joins begins without members, and learns of them from the leader.
-        let voters = if group.founders.contains(&settings.id) { group.founders.clone() } else { Vec::new() };
+        let voters = if group.founders.contains(&settings.id) {
+            group.founders.clone()
+        } else {
+            Vec::new()
+        };
         let options = GroupOptions {
             host: settings.host,
             timing: settings.timing.clone(),
@@ -136,8 +161,11 @@ impl Engine {
             snapshot,
             ..GroupOptions::new(group.name.clone(), settings.id, voters, folder)
         };
-        let node_context =
-            NodeContext { disk: context.disk.clone(), network: context.clone(), reactions: context.clone() };
+        let node_context = NodeContext {
+            disk: context.disk.clone(),
+            network: context.clone(),
+            reactions: context.clone(),
+        };
         Node::start(options, node_context).await
     }
 
@@ -145,9 +173,20 @@ impl Engine {
     /// with an old state of the meta layer may be told to do that; it waits until the meta layer has caught up.
     async fn refuse_ended(&self, tombstone: PathBuf) -> Result<(), WriteError> {
         let looked_for = tombstone.clone();
-        if self.context.disk.run(&tombstone, move |vfs| vfs.exists(&looked_for)).await {
-            let name = tombstone.file_name().unwrap_or_default().to_string_lossy().into_owned();
-            return Err(WriteError::other(format!("{name} has ended on this server, and has not been replaced yet")));
+        if self
+            .context
+            .disk
+            .run(&tombstone, move |vfs| vfs.exists(&looked_for))
+            .await
+        {
+            let name = tombstone
+                .file_name()
+                .unwrap_or_default()
+                .to_string_lossy()
+                .into_owned();
+            return Err(WriteError::other(format!(
+                "{name} has ended on this server, and has not been replaced yet"
+            )));
         }
         Ok(())
     }
@@ -166,7 +205,9 @@ impl Engine {
     /// # Errors
     /// The disk's.
     pub(super) async fn end_alone(&self, group: &GroupName) -> Result<(), WriteError> {
-        self.context.note_ended(self.context.alone_tombstone(group)).await
+        self.context
+            .note_ended(self.context.alone_tombstone(group))
+            .await
     }
 
     /// Notes durably that a group ends on this server, before anything of it goes.
@@ -174,7 +215,9 @@ impl Engine {
     /// # Errors
     /// The disk's.
     pub(super) async fn end_group(&self, group: &GroupName) -> Result<(), WriteError> {
-        self.context.note_ended(self.context.group_tombstone(group)).await
+        self.context
+            .note_ended(self.context.group_tombstone(group))
+            .await
     }
 
     /// The log of the latest predecessor that is here becomes the group's: the members are the same, so nothing that was
@@ -183,16 +226,29 @@ impl Engine {
         if predecessors.is_empty() {
             return Ok(());
         }
-        let place = |name: &GroupName| (self.context.group_folder(name), self.context.group_tombstone(name));
+        let place = |name: &GroupName| {
+            (
+                self.context.group_folder(name),
+                self.context.group_tombstone(name),
+            )
+        };
         let predecessors: Vec<(PathBuf, PathBuf)> = predecessors.iter().rev().map(place).collect();
         let path = to.clone();
         let renamed = self.context.disk.run(&path, move |vfs| {
             for (from, tombstone) in predecessors.iter().filter(|(from, _)| vfs.exists(from)) {
                 make_durably(vfs, tombstone)?;
-                if vfs.exists(&to) { vfs.remove_folder(from)? } else { vfs.rename(from, &to)? }
+                if vfs.exists(&to) {
+                    vfs.remove_folder(from)?
+                } else {
+                    vfs.rename(from, &to)?
+                }
             }
-            to.parent().filter(|parent| vfs.exists(parent)).map_or(Ok(()), |parent| sync_folder(vfs, parent))
+            to.parent()
+                .filter(|parent| vfs.exists(parent))
+                .map_or(Ok(()), |parent| sync_folder(vfs, parent))
         });
-        renamed.await.map_err(|error| WriteError::io("rename", &path, &error))
+        renamed
+            .await
+            .map_err(|error| WriteError::io("rename", &path, &error))
     }
 }

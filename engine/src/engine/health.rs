@@ -20,7 +20,11 @@ struct Assigned {
 impl Engine {
     /// What health is judged by.
     pub fn health_facts(&self) -> EngineFacts {
-        let assets = self.assigned_here().iter().map(|assigned| self.asset_facts(assigned)).collect();
+        let assets = self
+            .assigned_here()
+            .iter()
+            .map(|assigned| self.asset_facts(assigned))
+            .collect();
         if self.context.settings.is_clustered() {
             EngineFacts::Clustered(self.meta_facts(), assets)
         } else {
@@ -29,7 +33,12 @@ impl Engine {
     }
 
     fn meta_facts(&self) -> MetaFacts {
-        let Some(node) = self.meta() else { return MetaFacts { is_closed: true, ..MetaFacts::default() } };
+        let Some(node) = self.meta() else {
+            return MetaFacts {
+                is_closed: true,
+                ..MetaFacts::default()
+            };
+        };
         let status = node.status();
         MetaFacts {
             write_error: node.write_error().map(|error| error.report()),
@@ -57,7 +66,11 @@ impl Engine {
                     created_ns: stream.assignment.created_ns,
                 });
             }
-            for consumer in stream.consumers.values().filter(|consumer| consumer.group.has(me)) {
+            for consumer in stream
+                .consumers
+                .values()
+                .filter(|consumer| consumer.group.has(me))
+            {
                 assets.push(Assigned {
                     asset: AssetKey::Consumer(consumer.key()),
                     stream: name.clone(),
@@ -84,22 +97,32 @@ impl Engine {
                 })
             }
             #[cfg(feature = "mutation")]
-            AssetKey::Consumer(key) if crate::mutant!(M92) => self.stream(&key.stream).and_then(|stream| {
-                stream.with_consumer(&key.name, |consumer| EntityFacts {
-                    is_catching_up: consumer.info().n_pending > u64::from(u32::MAX),
-                    ..entity_facts(consumer.member())
+            AssetKey::Consumer(key) if crate::mutant!(M92) => {
+                self.stream(&key.stream).and_then(|stream| {
+                    stream.with_consumer(&key.name, |consumer| EntityFacts {
+                        is_catching_up: consumer.info().n_pending > u64::from(u32::MAX),
+                        ..entity_facts(consumer.member())
+                    })
                 })
-            }),
-            AssetKey::Consumer(key) => self.consumer(key).map(|consumer| entity_facts(consumer.member())),
+            }
+            AssetKey::Consumer(key) => self
+                .consumer(key)
+                .map(|consumer| entity_facts(consumer.member())),
         };
-        let age_ns = self.context.clock.now_ns().saturating_sub(assigned.created_ns);
+        let age_ns = self
+            .context
+            .clock
+            .now_ns()
+            .saturating_sub(assigned.created_ns);
         AssetFacts {
             stream: assigned.stream.clone(),
             consumer: assigned.consumer.clone(),
             n_replicas: assigned.group.peers.len(),
             age: Duration::from_nanos(age_ns),
             assignment_error: self.assignment_error(&assigned.asset),
-            node: self.node(&assigned.group.name).map(|node| node_facts(&node)),
+            node: self
+                .node(&assigned.group.name)
+                .map(|node| node_facts(&node)),
             entity,
         }
     }

@@ -32,7 +32,12 @@ enum Move {
     HandOver(ServerId),
 }
 
-fn next_move(me: ServerId, wanted: &[ServerId], status: &Status, is_whole: impl Fn(ServerId) -> bool) -> Move {
+fn next_move(
+    me: ServerId,
+    wanted: &[ServerId],
+    status: &Status,
+    is_whole: impl Fn(ServerId) -> bool,
+) -> Move {
     let wanted: BTreeSet<ServerId> = wanted.iter().copied().collect();
     let voters: BTreeSet<ServerId> = status.voters.iter().copied().collect();
     let learners: BTreeSet<ServerId> = status.learners.iter().copied().collect();
@@ -45,11 +50,15 @@ fn next_move(me: ServerId, wanted: &[ServerId], status: &Status, is_whole: impl 
     }
     let has_almost_all = |server: &ServerId| {
         let peer = status.peers.iter().find(|peer| peer.server == *server);
-        let has_log = || peer.is_some_and(|peer| peer.heard && peer.matched + ALMOST >= status.commit);
+        let has_log =
+            || peer.is_some_and(|peer| peer.heard && peer.matched + ALMOST >= status.commit);
         *server == me || voters.contains(server) && has_log() || has_log() && is_whole(*server)
     };
-    let unknown: Vec<ServerId> =
-        wanted.iter().filter(|server| !voters.contains(server) && !learners.contains(server)).copied().collect();
+    let unknown: Vec<ServerId> = wanted
+        .iter()
+        .filter(|server| !voters.contains(server) && !learners.contains(server))
+        .copied()
+        .collect();
     if !unknown.is_empty() {
         return Move::Learn(unknown);
     }
@@ -71,18 +80,32 @@ fn change(kind: ConfChangeType, server: ServerId) -> ConfChangeSingle {
 }
 
 fn learners(servers: &[ServerId]) -> ConfChangeV2 {
-    let changes: Vec<_> = servers.iter().map(|server| change(ConfChangeType::AddLearnerNode, *server)).collect();
-    ConfChangeV2 { changes: changes.into(), ..ConfChangeV2::default() }
+    let changes: Vec<_> = servers
+        .iter()
+        .map(|server| change(ConfChangeType::AddLearnerNode, *server))
+        .collect();
+    ConfChangeV2 {
+        changes: changes.into(),
+        ..ConfChangeV2::default()
+    }
 }
 
 /// From the members of a status to these voters and nobody else, by joint consensus.
 fn voters(wanted: &[ServerId], status: &Status) -> ConfChangeV2 {
     let members = status.voters.iter().chain(&status.learners);
-    let leaving =
-        members.filter(|server| !wanted.contains(server)).map(|server| change(ConfChangeType::RemoveNode, *server));
-    let joining = wanted.iter().filter(|server| !status.voters.contains(server));
-    let changes: Vec<_> = leaving.chain(joining.map(|server| change(ConfChangeType::AddNode, *server))).collect();
-    ConfChangeV2 { changes: changes.into(), ..ConfChangeV2::default() }
+    let leaving = members
+        .filter(|server| !wanted.contains(server))
+        .map(|server| change(ConfChangeType::RemoveNode, *server));
+    let joining = wanted
+        .iter()
+        .filter(|server| !status.voters.contains(server));
+    let changes: Vec<_> = leaving
+        .chain(joining.map(|server| change(ConfChangeType::AddNode, *server)))
+        .collect();
+    ConfChangeV2 {
+        changes: changes.into(),
+        ..ConfChangeV2::default()
+    }
 }
 
 impl Engine {
@@ -110,7 +133,9 @@ impl Engine {
         }
         let wanted = group.target.clone().unwrap_or_else(|| group.peers.clone());
         let status = node.status();
-        let outcome = match next_move(self.me(), &wanted, &status, |server| is_whole(server, status.snapshot_index)) {
+        let outcome = match next_move(self.me(), &wanted, &status, |server| {
+            is_whole(server, status.snapshot_index)
+        }) {
             Move::Done => {
                 // The log of a lone replica goes: everything in it has to be applied before.
                 let needs_log = wanted.len() == 1 && status.applied < status.commit;
@@ -133,7 +158,9 @@ impl Engine {
 
     /// Tells the meta layer that a stream's members are where they shall be.
     pub(crate) async fn settle_stream(self: &Arc<Self>, assignment: &StreamAssignment) {
-        let Some(peers) = assignment.group.target.clone() else { return };
+        let Some(peers) = assignment.group.target.clone() else {
+            return;
+        };
         let settled = Settled {
             stream: assignment.config.name.clone(),
             consumer: None,
@@ -147,7 +174,9 @@ impl Engine {
 
     /// The same of a consumer.
     pub(crate) async fn settle_consumer(self: &Arc<Self>, assignment: &ConsumerAssignment) {
-        let Some(peers) = assignment.group.target.clone() else { return };
+        let Some(peers) = assignment.group.target.clone() else {
+            return;
+        };
         let settled = Settled {
             stream: assignment.stream.clone(),
             consumer: Some(assignment.config.name.clone()),
@@ -161,7 +190,9 @@ impl Engine {
 
     /// Whether no consumer lives on a server that the stream leaves.
     pub(crate) fn consumers_live_in(&self, assignment: &StreamAssignment) -> bool {
-        let Some(target) = &assignment.group.target else { return true };
+        let Some(target) = &assignment.group.target else {
+            return true;
+        };
         let state = self.state.read();
         let stream = state.assignments.stream(&assignment.config.name);
         stream.is_none_or(|stream| stream.consumers_live_in(target))
@@ -186,50 +217,94 @@ mod tests {
 
     fn status(voters: &[u64], learners: &[u64], matched: u64) -> Status {
         let others = voters.iter().chain(learners).filter(|number| **number != 1);
-        let peer = |number: &u64| Peer { server: ServerId(*number), matched, heard: true, needs_snapshot: false };
+        let peer = |number: &u64| Peer {
+            server: ServerId(*number),
+            matched,
+            heard: true,
+            needs_snapshot: false,
+        };
         let peers = others.map(peer).collect();
-        Status { voters: ids(voters), learners: ids(learners), commit: 1000, peers, ..Status::default() }
+        Status {
+            voters: ids(voters),
+            learners: ids(learners),
+            commit: 1000,
+            peers,
+            ..Status::default()
+        }
     }
 
     #[test]
     fn members_that_are_about_to_change_are_not_as_wanted() {
-        let changing = Status { is_changing: true, ..status(&[1], &[], 1000) };
+        let changing = Status {
+            is_changing: true,
+            ..status(&[1], &[], 1000)
+        };
         assert_eq!(next_move(ME, &ids(&[1]), &changing, all), Move::Wait);
     }
 
     #[test]
     fn members_that_are_as_wanted_stay() {
-        assert_eq!(next_move(ME, &ids(&[1, 2, 3]), &status(&[1, 2, 3], &[], 1000), all), Move::Done);
+        assert_eq!(
+            next_move(ME, &ids(&[1, 2, 3]), &status(&[1, 2, 3], &[], 1000), all),
+            Move::Done
+        );
     }
 
     #[test]
     fn who_has_nothing_does_not_take_the_place_of_who_has_all() {
-        assert_eq!(next_move(ME, &ids(&[2]), &status(&[1], &[2], 0), all), Move::Wait);
-        assert_eq!(next_move(ME, &ids(&[2]), &status(&[1], &[2], 1000), all), Move::Vote(ids(&[2])));
+        assert_eq!(
+            next_move(ME, &ids(&[2]), &status(&[1], &[2], 0), all),
+            Move::Wait
+        );
+        assert_eq!(
+            next_move(ME, &ids(&[2]), &status(&[1], &[2], 1000), all),
+            Move::Vote(ids(&[2]))
+        );
     }
 
     #[test]
     fn who_has_the_log_and_lacks_messages_does_not_vote() {
         let lacks = |server: ServerId| server != ServerId(2);
-        assert_eq!(next_move(ME, &ids(&[2]), &status(&[1], &[2], 1000), lacks), Move::Wait);
-        assert_eq!(next_move(ME, &ids(&[1, 2]), &status(&[1], &[2], 1000), lacks), Move::Wait);
+        assert_eq!(
+            next_move(ME, &ids(&[2]), &status(&[1], &[2], 1000), lacks),
+            Move::Wait
+        );
+        assert_eq!(
+            next_move(ME, &ids(&[1, 2]), &status(&[1], &[2], 1000), lacks),
+            Move::Wait
+        );
     }
 
     #[test]
     fn who_joins_learns_first_and_votes_once_it_has_almost_all() {
         let wanted = ids(&[1, 2, 4]);
-        assert_eq!(next_move(ME, &wanted, &status(&[1, 2, 3], &[], 1000), all), Move::Learn(ids(&[4])));
-        assert_eq!(next_move(ME, &wanted, &status(&[1, 2, 3], &[4], 10), all), Move::Wait);
-        assert_eq!(next_move(ME, &wanted, &status(&[1, 2, 3], &[4], 900), all), Move::Vote(wanted));
+        assert_eq!(
+            next_move(ME, &wanted, &status(&[1, 2, 3], &[], 1000), all),
+            Move::Learn(ids(&[4]))
+        );
+        assert_eq!(
+            next_move(ME, &wanted, &status(&[1, 2, 3], &[4], 10), all),
+            Move::Wait
+        );
+        assert_eq!(
+            next_move(ME, &wanted, &status(&[1, 2, 3], &[4], 900), all),
+            Move::Vote(wanted)
+        );
     }
 
     #[test]
     fn a_leader_that_leaves_hands_over() {
-        assert_eq!(next_move(ME, &ids(&[2, 3]), &status(&[1, 2, 3], &[], 1000), all), Move::HandOver(ServerId(2)));
+        assert_eq!(
+            next_move(ME, &ids(&[2, 3]), &status(&[1, 2, 3], &[], 1000), all),
+            Move::HandOver(ServerId(2))
+        );
     }
 
     #[test]
     fn a_downgrade_is_one_change() {
-        assert_eq!(next_move(ME, &ids(&[1]), &status(&[1, 2, 3], &[], 1000), all), Move::Vote(ids(&[1])));
+        assert_eq!(
+            next_move(ME, &ids(&[1]), &status(&[1, 2, 3], &[], 1000), all),
+            Move::Vote(ids(&[1]))
+        );
     }
 }

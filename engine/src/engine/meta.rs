@@ -35,14 +35,25 @@ pub async fn start(engine: &Arc<Engine>) -> Result<(), WriteError> {
         host: settings.host,
         timing: settings.timing.clone(),
         seed: settings.seed,
-        ..GroupOptions::new(GroupName::new(GROUP), settings.id, settings.servers.clone(), settings.folder.join(GROUP))
+        ..GroupOptions::new(
+            GroupName::new(GROUP),
+            settings.id,
+            settings.servers.clone(),
+            settings.folder.join(GROUP),
+        )
     };
-    let node_context = NodeContext { disk: context.disk.clone(), network: context.clone(), reactions: context.clone() };
+    let node_context = NodeContext {
+        disk: context.disk.clone(),
+        network: context.clone(),
+        reactions: context.clone(),
+    };
     let (node, queue) = Node::start(options, node_context).await?;
     engine.state.write().meta = Some(node.clone());
     let presence = engine.meta_slot.register().await;
     // Refused where the server shuts down already; the registration ends with the future.
-    let _started = context.tasks.spawn(run(engine.clone(), node, queue, presence));
+    let _started = context
+        .tasks
+        .spawn(run(engine.clone(), node, queue, presence));
     Ok(())
 }
 
@@ -116,14 +127,16 @@ async fn apply(engine: &Arc<Engine>, node: &Node, item: Apply) -> bool {
             }
             Err(error) => engine.freeze(&error),
         },
-        Apply::Snapshot { index, data, .. } => match decode::<Assignments>("meta snapshot", &data) {
-            Ok(assignments) => {
-                engine.replace_assignments(assignments).await;
-                node.applied(index);
-                true
+        Apply::Snapshot { index, data, .. } => {
+            match decode::<Assignments>("meta snapshot", &data) {
+                Ok(assignments) => {
+                    engine.replace_assignments(assignments).await;
+                    node.applied(index);
+                    true
+                }
+                Err(error) => engine.freeze(&error),
             }
-            Err(error) => engine.freeze(&error),
-        },
+        }
     }
 }
 
@@ -132,7 +145,10 @@ impl Engine {
     fn freeze(&self, error: &crate::core::meta::DecodeError) -> bool {
         assert!(!crate::mutant!(M85), "{error}");
         let error = WriteError::other(error.to_string());
-        self.context.events.tell(Event::WriteError { source: GROUP.to_owned(), error: error.to_string() });
+        self.context.events.tell(Event::WriteError {
+            source: GROUP.to_owned(),
+            error: error.to_string(),
+        });
         let _first = self.meta_error.set(error);
         false
     }
@@ -143,9 +159,13 @@ impl Engine {
         if !self.context.settings.is_clustered() {
             return true;
         }
-        let Some(node) = self.meta() else { return false };
+        let Some(node) = self.meta() else {
+            return false;
+        };
         let asking = async {
-            let Ok(index) = node.read_index().await else { return false };
+            let Ok(index) = node.read_index().await else {
+                return false;
+            };
             while node.status().applied < index {
                 if self.is_stopping() || node.is_closed() || self.meta_error.is_set() {
                     return false;
@@ -191,7 +211,10 @@ impl Engine {
         }
         let engine = self.clone();
         // A server that shuts down looks for no orphans.
-        let _started = self.context.tasks.spawn(async move { engine.remove_orphans().await });
+        let _started = self
+            .context
+            .tasks
+            .spawn(async move { engine.remove_orphans().await });
     }
 
     /// Notes why an asset does not run here, or that it does.
@@ -204,23 +227,38 @@ impl Engine {
     }
 }
 
-async fn take_snapshot(engine: &Arc<Engine>, node: &Node, schedule: &mut Schedule, occasion: Occasion) {
+async fn take_snapshot(
+    engine: &Arc<Engine>,
+    node: &Node,
+    schedule: &mut Schedule,
+    occasion: Occasion,
+) {
     if engine.meta_error().is_some() {
         return;
     }
-    let Verdict::Take { forced } = schedule.judge(occasion, node, 0) else { return };
+    let Verdict::Take { forced } = schedule.judge(occasion, node, 0) else {
+        return;
+    };
     match node.checkpoint(forced) {
         Ok(checkpoint) => {
-            let covered = Covered { index: node.status().applied, clfs: 0 };
+            let covered = Covered {
+                index: node.status().applied,
+                clfs: 0,
+            };
             let data = Bytes::from(encode(&engine.assignments()));
-            schedule.install(&engine.context, checkpoint, data, covered).await;
+            schedule
+                .install(&engine.context, checkpoint, data, covered)
+                .await;
         }
         Err(refused) => schedule.failed(&refused.to_string()),
     }
 }
 
 async fn take_last_snapshot(engine: &Arc<Engine>, node: &Node, schedule: &mut Schedule) {
-    let is_wanted = matches!(schedule.judge(Occasion::Shutdown, node, 0), Verdict::Take { .. });
+    let is_wanted = matches!(
+        schedule.judge(Occasion::Shutdown, node, 0),
+        Verdict::Take { .. }
+    );
     if is_wanted && engine.meta_error().is_none() {
         let data = Bytes::from(encode(&engine.assignments()));
         // Best effort: without it the next start replays the log.

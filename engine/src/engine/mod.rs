@@ -210,7 +210,11 @@ impl Engine {
 
     /// Where a stream is assigned.
     pub fn stream_assignment(&self, name: &str) -> Option<StreamAssignment> {
-        self.state.read().assignments.stream(name).map(|stream| stream.assignment.clone())
+        self.state
+            .read()
+            .assignments
+            .stream(name)
+            .map(|stream| stream.assignment.clone())
     }
 
     /// A stream's assignment, and those of its consumers.
@@ -229,16 +233,31 @@ impl Engine {
     }
 
     /// The first assigned stream that the look finds something in.
-    pub(crate) fn find_assigned<T>(&self, look: impl Fn(&StreamAssignment) -> Option<T>) -> Option<T> {
+    pub(crate) fn find_assigned<T>(
+        &self,
+        look: impl Fn(&StreamAssignment) -> Option<T>,
+    ) -> Option<T> {
         let state = self.state.read();
-        state.assignments.streams().find_map(|stream| look(&stream.assignment))
+        state
+            .assignments
+            .streams()
+            .find_map(|stream| look(&stream.assignment))
     }
 
     /// The consumers that the stream of this creation time has: names and creation times. `None` where it has gone.
     pub(crate) fn consumers_of(&self, stream: &str, created_ns: u64) -> Option<Vec<(String, u64)>> {
         let state = self.state.read();
-        let assigned = state.assignments.stream(stream).filter(|known| known.assignment.created_ns == created_ns)?;
-        Some(assigned.consumers.values().map(|consumer| (consumer.config.name.clone(), consumer.created_ns)).collect())
+        let assigned = state
+            .assignments
+            .stream(stream)
+            .filter(|known| known.assignment.created_ns == created_ns)?;
+        Some(
+            assigned
+                .consumers
+                .values()
+                .map(|consumer| (consumer.config.name.clone(), consumer.created_ns))
+                .collect(),
+        )
     }
 
     /// Whether there is a meta layer to be asked.
@@ -258,7 +277,11 @@ impl Engine {
 
     /// The node of a group that has a member here.
     pub fn node(&self, group: &GroupName) -> Option<Node> {
-        self.state.read().nodes.get(group).map(|entry| entry.node.clone())
+        self.state
+            .read()
+            .nodes
+            .get(group)
+            .map(|entry| entry.node.clone())
     }
 
     /// The groups that have a member here.
@@ -273,7 +296,11 @@ impl Engine {
 
     /// Gives a message to a node. Messages for groups without a member here are dropped: raft repeats them.
     pub fn step(&self, group: &GroupName, message: raft::eraftpb::Message) {
-        let node = if group.as_str() == meta::GROUP { self.meta() } else { self.node(group) };
+        let node = if group.as_str() == meta::GROUP {
+            self.meta()
+        } else {
+            self.node(group)
+        };
         if let Some(node) = node {
             node.step(message);
         }
@@ -281,7 +308,9 @@ impl Engine {
 
     /// Takes a change of the meta layer that another server passed on. Nobody is told what became of it.
     pub fn take_proposal(self: &Arc<Self>, group: &GroupName, data: Bytes) {
-        let Some(node) = self.meta().filter(|_| group.as_str() == meta::GROUP) else { return };
+        let Some(node) = self.meta().filter(|_| group.as_str() == meta::GROUP) else {
+            return;
+        };
         // What cannot be read would stop every server at the same entry (G-21).
         if let Err(error) = decode::<MetaEntry>("meta entry", &data) {
             tracing::warn!(%error, "a change that was passed on is not proposed");
@@ -304,7 +333,10 @@ impl Engine {
         let answering = async move {
             let response = Box::new(engine.handle_here(request).await);
             engine.until_reachable(from).await;
-            engine.context.network.send(from, PeerFrame::Response { id, response });
+            engine
+                .context
+                .network
+                .send(from, PeerFrame::Response { id, response });
         };
         // Begun here: requests of one server keep their order. A server that shuts down answers nothing.
         if let Err(waits) = interlock_sync::task::begin(answering) {
@@ -343,7 +375,9 @@ impl Engine {
         }
         let meta = self.meta();
         self.cluster_quit.cancel();
-        let left = deadline.saturating_duration_since(Instant::now()).max(STOP_AT_LEAST);
+        let left = deadline
+            .saturating_duration_since(Instant::now())
+            .max(STOP_AT_LEAST);
         if timeout(left, self.meta_slot.stop()).await.is_err() {
             tracing::warn!("the meta monitor did not end in {left:?}");
         }

@@ -7,7 +7,9 @@ use std::sync::Arc;
 use super::running::Running;
 use super::{AssetKey, Engine, TableEntry};
 use crate::consumer::Consumer;
-use crate::core::assignment::{ConsumerAssignment, Placement, RaftGroup, Step, StreamAssignment, plan};
+use crate::core::assignment::{
+    ConsumerAssignment, Placement, RaftGroup, Step, StreamAssignment, plan,
+};
 use crate::core::meta::Changed;
 use crate::core::names::GroupName;
 use crate::core::write_error::WriteError;
@@ -17,8 +19,14 @@ use crate::stream::Stream;
 
 /// An entity that a plan is carried out for. It may not exist yet, or no longer.
 pub(super) enum Entity {
-    Stream { name: String, new: Option<StreamAssignment> },
-    Consumer { key: crate::core::names::ConsumerKey, new: Option<ConsumerAssignment> },
+    Stream {
+        name: String,
+        new: Option<StreamAssignment>,
+    },
+    Consumer {
+        key: crate::core::names::ConsumerKey,
+        new: Option<ConsumerAssignment>,
+    },
 }
 
 impl Entity {
@@ -64,36 +72,77 @@ impl Engine {
         Box::pin(self.place(changed))
     }
 
-    async fn place_stream(self: &Arc<Self>, old: Option<StreamAssignment>, new: Option<StreamAssignment>) {
-        let Some(name) = new.as_ref().or(old.as_ref()).map(|any| any.config.name.clone()) else { return };
+    async fn place_stream(
+        self: &Arc<Self>,
+        old: Option<StreamAssignment>,
+        new: Option<StreamAssignment>,
+    ) {
+        let Some(name) = new
+            .as_ref()
+            .or(old.as_ref())
+            .map(|any| any.config.name.clone())
+        else {
+            return;
+        };
         if let Some(stream) = self.stream(&name) {
-            let groups = (old.as_ref().map(|old| &old.group), new.as_ref().map(|new| &new.group));
-            self.close_unless_sound(Running::Stream(stream), groups).await;
+            let groups = (
+                old.as_ref().map(|old| &old.group),
+                new.as_ref().map(|new| &new.group),
+            );
+            self.close_unless_sound(Running::Stream(stream), groups)
+                .await;
         }
         let old = old.filter(|old| {
             let entity = self.stream(&name).map(Running::Stream);
-            self.was_placed(entity.as_ref(), &old.group, new.as_ref().map(|new| &new.group))
+            self.was_placed(
+                entity.as_ref(),
+                &old.group,
+                new.as_ref().map(|new| &new.group),
+            )
         });
         let steps = plan(
             self.me(),
-            old.as_ref().map(|old| Placement { group: &old.group, created_ns: old.created_ns }),
-            new.as_ref().map(|new| Placement { group: &new.group, created_ns: new.created_ns }),
+            old.as_ref().map(|old| Placement {
+                group: &old.group,
+                created_ns: old.created_ns,
+            }),
+            new.as_ref().map(|new| Placement {
+                group: &new.group,
+                created_ns: new.created_ns,
+            }),
             self.stream(&name).is_some(),
         );
         let is_made = steps.contains(&Step::CreateEntity);
         let old_group = old.map(|old| old.group);
-        self.take_steps(&Entity::Stream { name: name.clone(), new }, old_group.as_ref(), steps).await;
+        self.take_steps(
+            &Entity::Stream {
+                name: name.clone(),
+                new,
+            },
+            old_group.as_ref(),
+            steps,
+        )
+        .await;
         if is_made && self.stream(&name).is_some() {
             // A stream that is made later than its consumers were assigned has them now.
-            let assigned = self.assignments().stream(&name).map(|stream| stream.consumers.clone());
+            let assigned = self
+                .assignments()
+                .stream(&name)
+                .map(|stream| stream.consumers.clone());
             for consumer in assigned.unwrap_or_default().into_values() {
                 self.place_consumer(None, Some(consumer)).await;
             }
         }
     }
 
-    async fn place_consumer(self: &Arc<Self>, old: Option<ConsumerAssignment>, new: Option<ConsumerAssignment>) {
-        let Some(key) = new.as_ref().or(old.as_ref()).map(ConsumerAssignment::key) else { return };
+    async fn place_consumer(
+        self: &Arc<Self>,
+        old: Option<ConsumerAssignment>,
+        new: Option<ConsumerAssignment>,
+    ) {
+        let Some(key) = new.as_ref().or(old.as_ref()).map(ConsumerAssignment::key) else {
+            return;
+        };
         let running = self.consumer(&key);
         if let (None, Some(new), Some(running)) = (&old, &new, &running)
             && running.is_assigned(new)
@@ -103,27 +152,48 @@ impl Engine {
             return;
         }
         if let Some(running) = running {
-            let groups = (old.as_ref().map(|old| &old.group), new.as_ref().map(|new| &new.group));
-            self.close_unless_sound(Running::Consumer(running), groups).await;
+            let groups = (
+                old.as_ref().map(|old| &old.group),
+                new.as_ref().map(|new| &new.group),
+            );
+            self.close_unless_sound(Running::Consumer(running), groups)
+                .await;
         }
         let old = old.filter(|old| {
             let entity = self.consumer(&key).map(Running::Consumer);
-            self.was_placed(entity.as_ref(), &old.group, new.as_ref().map(|new| &new.group))
+            self.was_placed(
+                entity.as_ref(),
+                &old.group,
+                new.as_ref().map(|new| &new.group),
+            )
         });
         let steps = plan(
             self.me(),
-            old.as_ref().map(|old| Placement { group: &old.group, created_ns: old.created_ns }),
-            new.as_ref().map(|new| Placement { group: &new.group, created_ns: new.created_ns }),
+            old.as_ref().map(|old| Placement {
+                group: &old.group,
+                created_ns: old.created_ns,
+            }),
+            new.as_ref().map(|new| Placement {
+                group: &new.group,
+                created_ns: new.created_ns,
+            }),
             self.consumer(&key).is_some(),
         );
         let old_group = old.map(|old| old.group);
-        self.take_steps(&Entity::Consumer { key, new }, old_group.as_ref(), steps).await;
+        self.take_steps(&Entity::Consumer { key, new }, old_group.as_ref(), steps)
+            .await;
     }
 
     /// Whether what runs here is where its assignment was. A group that was to be founded here and is not comes about by
     /// the next change of its assignment, whatever changes.
-    fn was_placed(&self, running: Option<&Running>, old: &RaftGroup, new: Option<&RaftGroup>) -> bool {
-        let is_to_found = |group: &RaftGroup| running.is_some_and(|entity| self.is_to_found(entity, group));
+    fn was_placed(
+        &self,
+        running: Option<&Running>,
+        old: &RaftGroup,
+        new: Option<&RaftGroup>,
+    ) -> bool {
+        let is_to_found =
+            |group: &RaftGroup| running.is_some_and(|entity| self.is_to_found(entity, group));
         !new.is_some_and(|group| old.name == group.name && is_to_found(group))
     }
 
@@ -138,7 +208,9 @@ impl Engine {
         let node = old.and_then(|group| self.node(&group.name));
         let goes_on_alone = old.is_some_and(RaftGroup::is_replicated)
             && new.is_some_and(|group| !group.is_replicated() && group.has(self.me()));
-        let is_behind = node.as_ref().is_some_and(|node| running.processed() < node.status().last_index);
+        let is_behind = node
+            .as_ref()
+            .is_some_and(|node| running.processed() < node.status().last_index);
         let leaves_log = goes_on_alone && is_behind;
         if !(running.is_unreadable() || leaves_log) {
             return;
@@ -153,7 +225,12 @@ impl Engine {
         self.close(running).await;
     }
 
-    async fn take_steps(self: &Arc<Self>, entity: &Entity, old: Option<&RaftGroup>, steps: Vec<Step>) {
+    async fn take_steps(
+        self: &Arc<Self>,
+        entity: &Entity,
+        old: Option<&RaftGroup>,
+        steps: Vec<Step>,
+    ) {
         tracing::debug!("{}: {}: {steps:?}", self.me(), entity.asset());
         for step in steps {
             if let Err(error) = self.take_step(entity, old, step).await {
@@ -169,8 +246,13 @@ impl Engine {
     /// is not founded nobody else has it.
     async fn end_plan(self: &Arc<Self>, entity: &Entity, step: Step, error: &WriteError) {
         let founds = matches!(step, Step::EndAlone | Step::CreateGroup);
-        let group = entity.new_group().filter(|new| step == Step::CreateGroup && self.has_failed_to_found(&new.name));
-        match self.running(entity).filter(|running| founds && running.member().leads()) {
+        let group = entity
+            .new_group()
+            .filter(|new| step == Step::CreateGroup && self.has_failed_to_found(&new.name));
+        match self
+            .running(entity)
+            .filter(|running| founds && running.member().leads())
+        {
             // It is opened again by who drove it, and placed then.
             Some(running) if running.is_unreadable() => {}
             Some(_) if group.is_some() => {}
@@ -205,7 +287,9 @@ impl Engine {
             (Step::CreateEntity, None) => self.create_entity(entity).await?,
             (Step::ClearGroupNode, _) => self.forget_group(old).await?,
             // What the store could not make durable is in the log only, and is taken from there at the next start.
-            (Step::DeleteGroup, Some(running)) if running.member().write_error.is_set() => self.forget_node(old),
+            (Step::DeleteGroup, Some(running)) if running.member().write_error.is_set() => {
+                self.forget_node(old)
+            }
             (Step::DeleteGroup, _) => self.delete_group(old).await?,
             (_, None) => {}
             (Step::StepDown, Some(running)) => {
@@ -291,7 +375,9 @@ impl Engine {
     }
 
     async fn link(&self, entity: &Entity, running: &Running) {
-        let Some(group) = entity.new_group() else { return };
+        let Some(group) = entity.new_group() else {
+            return;
+        };
         let node = self.node(&group.name);
         if crate::mutant!(M52) {
             running.member().link(group.clone(), node);
@@ -306,8 +392,12 @@ impl Engine {
 
     async fn update_config(&self, entity: &Entity, running: &Running) {
         match (entity, running) {
-            (Entity::Stream { new: Some(new), .. }, Running::Stream(stream)) => stream.update_config(new).await,
-            (Entity::Consumer { .. }, Running::Consumer(consumer)) => consumer.update_config().await,
+            (Entity::Stream { new: Some(new), .. }, Running::Stream(stream)) => {
+                stream.update_config(new).await
+            }
+            (Entity::Consumer { .. }, Running::Consumer(consumer)) => {
+                consumer.update_config().await
+            }
             _ => {}
         }
     }
@@ -325,13 +415,22 @@ impl Engine {
             }
         }
         match entity {
-            Entity::Stream { name, new: Some(new) } => {
+            Entity::Stream {
+                name,
+                new: Some(new),
+            } => {
                 let stream = Stream::open(self, new).await?;
                 self.state.write().streams.insert(name.clone(), stream);
             }
-            Entity::Consumer { key, new: Some(new) } => {
+            Entity::Consumer {
+                key,
+                new: Some(new),
+            } => {
                 let Some(stream) = self.stream(&key.stream) else {
-                    return Err(WriteError::other(format!("stream {} does not run here", key.stream)));
+                    return Err(WriteError::other(format!(
+                        "stream {} does not run here",
+                        key.stream
+                    )));
                 };
                 stream.add_consumer(Consumer::new(self, &stream, new));
             }
@@ -344,8 +443,14 @@ impl Engine {
         let slot = running.member().slot.clone();
         let presence = slot.register().await;
         let started = match running {
-            Running::Stream(stream) => self.context.tasks.spawn(stream.monitor(self.clone(), presence)),
-            Running::Consumer(consumer) => self.context.tasks.spawn(consumer.monitor(self.clone(), presence)),
+            Running::Stream(stream) => self
+                .context
+                .tasks
+                .spawn(stream.monitor(self.clone(), presence)),
+            Running::Consumer(consumer) => self
+                .context
+                .tasks
+                .spawn(consumer.monitor(self.clone(), presence)),
         };
         if !started && crate::mutant!(M09) {
             std::mem::forget(slot.register().await);
@@ -363,7 +468,10 @@ impl Engine {
         {
             // Counted elsewhere: the slot of the consumer does not know of it.
             let unregistered = crate::slot::Slot::default().register().await;
-            let _started = self.context.tasks.spawn(consumer.clone().drive_alone(self.clone(), unregistered));
+            let _started = self
+                .context
+                .tasks
+                .spawn(consumer.clone().drive_alone(self.clone(), unregistered));
             return;
         }
         if let Running::Consumer(consumer) = &running
@@ -374,8 +482,14 @@ impl Engine {
         }
         let presence = running.member().slot.register().await;
         let _started = match running {
-            Running::Stream(stream) => self.context.tasks.spawn(stream.drive_alone(self.clone(), presence)),
-            Running::Consumer(consumer) => self.context.tasks.spawn(consumer.drive_alone(self.clone(), presence)),
+            Running::Stream(stream) => self
+                .context
+                .tasks
+                .spawn(stream.drive_alone(self.clone(), presence)),
+            Running::Consumer(consumer) => self
+                .context
+                .tasks
+                .spawn(consumer.drive_alone(self.clone(), presence)),
         };
     }
 
@@ -391,19 +505,30 @@ impl Engine {
         }
     }
 
-    async fn remove(&self, running: Running, old: Option<&RaftGroup>, everywhere: bool) -> Result<(), WriteError> {
+    async fn remove(
+        &self,
+        running: Running,
+        old: Option<&RaftGroup>,
+        everywhere: bool,
+    ) -> Result<(), WriteError> {
         if let Some(old) = old.filter(|old| !old.is_replicated()) {
             self.end_alone(&old.name).await?;
         }
         match running {
             Running::Stream(stream) => {
                 self.state.write().streams.remove(stream.name());
-                for consumer in stream.consumers().into_iter().filter(|consumer| consumer.is_direct()) {
+                for consumer in stream
+                    .consumers()
+                    .into_iter()
+                    .filter(|consumer| consumer.is_direct())
+                {
                     consumer.remove(self).await;
                 }
                 stream.remove(self).await;
                 if everywhere {
-                    self.context.events.tell(Event::StreamDeleted { stream: stream.name().to_owned() });
+                    self.context.events.tell(Event::StreamDeleted {
+                        stream: stream.name().to_owned(),
+                    });
                 }
             }
             Running::Consumer(consumer) => {
@@ -412,7 +537,9 @@ impl Engine {
                 }
                 consumer.remove(self).await;
                 if everywhere {
-                    self.context.events.tell(Event::ConsumerDeleted { consumer: consumer.key().clone() });
+                    self.context.events.tell(Event::ConsumerDeleted {
+                        consumer: consumer.key().clone(),
+                    });
                 }
             }
         }
@@ -421,7 +548,10 @@ impl Engine {
 
     fn note_failure(&self, entity: &Entity, error: &WriteError) {
         let asset = entity.asset();
-        self.context.events.tell(Event::WriteError { source: asset.to_string(), error: error.to_string() });
+        self.context.events.tell(Event::WriteError {
+            source: asset.to_string(),
+            error: error.to_string(),
+        });
         self.context.react(&asset.to_string(), error);
         self.note_error(asset, Some(error.to_string()));
     }
@@ -439,7 +569,11 @@ impl Engine {
 
     /// Takes a stream out of the tables, with the nodes of its consumers: these end with it, and come again with it.
     pub(super) fn forget_stream(&self, stream: &Stream) {
-        let groups: Vec<_> = stream.consumers().iter().map(|consumer| consumer.member().group().name).collect();
+        let groups: Vec<_> = stream
+            .consumers()
+            .iter()
+            .map(|consumer| consumer.member().group().name)
+            .collect();
         let mut state = self.state.write();
         state.streams.remove(stream.name());
         for group in groups {

@@ -30,10 +30,13 @@ pub(super) struct Resets(BTreeMap<String, (u32, Instant)>);
 impl Resets {
     /// Notes a reset: how long it has to wait. What did not help just now does not help at once either.
     fn pause(&mut self, stream: &str, now: Instant) -> Duration {
-        self.0.retain(|_, (_, due)| now.saturating_duration_since(*due) < MEMORY);
+        self.0
+            .retain(|_, (_, due)| now.saturating_duration_since(*due) < MEMORY);
         let (n_earlier, due) = self.0.entry(stream.to_owned()).or_insert((0, now));
         let doublings = n_earlier.checked_sub(1);
-        let pause = doublings.map_or(Duration::ZERO, |n| PAUSE.saturating_mul(1 << n.min(10)).min(PAUSE_MAX));
+        let pause = doublings.map_or(Duration::ZERO, |n| {
+            PAUSE.saturating_mul(1 << n.min(10)).min(PAUSE_MAX)
+        });
         *n_earlier = n_earlier.saturating_add(1);
         *due = now + pause;
         pause
@@ -59,12 +62,17 @@ impl Engine {
             stream.forget_consumer(&key.name);
         }
         consumer.remove(self).await;
-        self.context.events.tell(Event::ConsumerDeleted { consumer: key });
+        self.context
+            .events
+            .tell(Event::ConsumerDeleted { consumer: key });
     }
 
     /// Makes a stream anew from its group: its messages come from the log and from the leader. Runs on a task of its own:
     /// it waits for the monitor that asked for it.
-    pub(crate) fn reset_stream(self: Arc<Self>, stream: Arc<Stream>) -> Pin<Box<dyn Future<Output = ()> + Send>> {
+    pub(crate) fn reset_stream(
+        self: Arc<Self>,
+        stream: Arc<Stream>,
+    ) -> Pin<Box<dyn Future<Output = ()> + Send>> {
         // Boxed: it starts a monitor, and a monitor may start it.
         Box::pin(self.make_anew(stream, true))
     }
@@ -78,7 +86,11 @@ impl Engine {
     ) -> Pin<Box<dyn Future<Output = ()> + Send>> {
         Box::pin(async move {
             let now = Instant::now();
-            let earlier = self.state.write().opened_again.insert(stream.name().to_owned(), now);
+            let earlier = self
+                .state
+                .write()
+                .opened_again
+                .insert(stream.name().to_owned(), now);
             let lasted = earlier.is_none_or(|earlier| now.duration_since(earlier) > LASTS);
             if lasted {
                 self.make_anew(stream, false).await;
@@ -112,16 +124,25 @@ impl Engine {
             node.stop().await;
         }
         self.forget_stream(&stream);
-        self.state.write().nodes.remove(&stream.member().group().name);
+        self.state
+            .write()
+            .nodes
+            .remove(&stream.member().group().name);
         if is_wiped {
             stream.remove(&self).await;
         } else {
             stream.close(&self).await;
         }
         failpoint!("between_close_and_place");
-        let Some(assignment) = self.stream_assignment(stream.name()) else { return };
+        let Some(assignment) = self.stream_assignment(stream.name()) else {
+            return;
+        };
         // Its consumers come with it.
-        self.place(Changed::Stream { old: None, new: Some(assignment) }).await;
+        self.place(Changed::Stream {
+            old: None,
+            new: Some(assignment),
+        })
+        .await;
     }
 }
 
@@ -130,7 +151,10 @@ impl Engine {
     /// Spawns a monitor where one runs already, as no code of the engine does.
     pub async fn spawn_second_monitor(self: &Arc<Self>, stream: &Arc<Stream>) {
         let presence = stream.member().slot.register().await;
-        let _started = self.context.tasks.spawn(stream.clone().monitor(self.clone(), presence));
+        let _started = self
+            .context
+            .tasks
+            .spawn(stream.clone().monitor(self.clone(), presence));
     }
 
     /// Takes the handle of the meta layer away, or gives it back: the one that was there.
@@ -155,6 +179,10 @@ mod tests {
         }
         assert_eq!(pauses, [0, 1, 2, 4, 8, 16, 16]);
         assert_eq!(resets.pause("T", now), Duration::ZERO, "another stream");
-        assert_eq!(resets.pause("S", now + MEMORY + PAUSE_MAX), Duration::ZERO, "that was long ago");
+        assert_eq!(
+            resets.pause("S", now + MEMORY + PAUSE_MAX),
+            Duration::ZERO,
+            "that was long ago"
+        );
     }
 }

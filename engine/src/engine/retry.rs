@@ -24,7 +24,10 @@ impl Engine {
     /// Whether an entity that runs here alone is still to found the group that it is assigned to.
     pub(super) fn is_to_found(&self, running: &Running, group: &RaftGroup) -> bool {
         let member = running.member();
-        group.is_founded_by(self.me()) && member.node().is_none() && member.leads() && self.node(&group.name).is_none()
+        group.is_founded_by(self.me())
+            && member.node().is_none()
+            && member.leads()
+            && self.node(&group.name).is_none()
     }
 
     /// Whether an attempt to found a group has failed here since the start.
@@ -34,7 +37,12 @@ impl Engine {
 
     /// Notes that an attempt to found a group has failed.
     pub(super) fn note_unfounded(&self, group: &GroupName) {
-        *self.state.write().unfounded.entry(group.clone()).or_insert(0) += 1;
+        *self
+            .state
+            .write()
+            .unfounded
+            .entry(group.clone())
+            .or_insert(0) += 1;
     }
 
     /// Removes what an attempt that failed has left of a group's log.
@@ -45,26 +53,54 @@ impl Engine {
             if vfs.exists(&removed) {
                 vfs.remove_folder(&removed)?;
             }
-            removed.parent().filter(|parent| vfs.exists(parent)).map_or(Ok(()), |parent| sync_folder(vfs, parent))
+            removed
+                .parent()
+                .filter(|parent| vfs.exists(parent))
+                .map_or(Ok(()), |parent| sync_folder(vfs, parent))
         });
-        removing.await.map_err(|error| WriteError::io("remove", &folder, &error))
+        removing
+            .await
+            .map_err(|error| WriteError::io("remove", &folder, &error))
     }
 
     /// Tells of an attempt that has failed, and has the next one made after a pause.
-    pub(super) fn found_later(self: &Arc<Self>, asset: AssetKey, group: GroupName, error: &WriteError) {
-        let Some(n_failed) = self.state.read().unfounded.get(&group).copied() else { return };
+    pub(super) fn found_later(
+        self: &Arc<Self>,
+        asset: AssetKey,
+        group: GroupName,
+        error: &WriteError,
+    ) {
+        let Some(n_failed) = self.state.read().unfounded.get(&group).copied() else {
+            return;
+        };
         let n_earlier = n_failed.saturating_sub(1);
         let (name, text) = (asset.to_string(), error.to_string());
-        self.context.events.tell(Event::FoundingFailed { asset: name.clone(), error: text.clone(), n_earlier });
+        self.context.events.tell(Event::FoundingFailed {
+            asset: name.clone(),
+            error: text.clone(),
+            n_earlier,
+        });
         self.context.react(&name, error);
-        self.note_error(asset.clone(), Some(format!("its group is not founded: {text}")));
+        self.note_error(
+            asset.clone(),
+            Some(format!("its group is not founded: {text}")),
+        );
         let pause = PAUSE.saturating_mul(1 << n_earlier.min(10)).min(PAUSE_MAX);
         let engine = self.clone();
         // A server that shuts down founds nothing: its next start does.
-        let _started = self.context.tasks.spawn(async move { engine.found_again(asset, group, n_failed, pause).await });
+        let _started = self
+            .context
+            .tasks
+            .spawn(async move { engine.found_again(asset, group, n_failed, pause).await });
     }
 
-    async fn found_again(self: Arc<Self>, asset: AssetKey, group: GroupName, n_failed: u32, pause: Duration) {
+    async fn found_again(
+        self: Arc<Self>,
+        asset: AssetKey,
+        group: GroupName,
+        n_failed: u32,
+        pause: Duration,
+    ) {
         interlock_sync::select! {
             biased;
             () = self.context.quit.cancelled() => return,
@@ -87,12 +123,22 @@ impl Engine {
     fn assigned_to(&self, asset: &AssetKey, group: &GroupName) -> Option<Changed> {
         match asset {
             AssetKey::Stream(name) => {
-                let new = self.stream_assignment(name).filter(|new| new.group.name == *group)?;
-                Some(Changed::Stream { old: None, new: Some(new) })
+                let new = self
+                    .stream_assignment(name)
+                    .filter(|new| new.group.name == *group)?;
+                Some(Changed::Stream {
+                    old: None,
+                    new: Some(new),
+                })
             }
             AssetKey::Consumer(key) => {
-                let new = self.consumer_assignment(key).filter(|new| new.group.name == *group)?;
-                Some(Changed::Consumer { old: None, new: Some(new) })
+                let new = self
+                    .consumer_assignment(key)
+                    .filter(|new| new.group.name == *group)?;
+                Some(Changed::Consumer {
+                    old: None,
+                    new: Some(new),
+                })
             }
         }
     }

@@ -50,7 +50,9 @@ impl Running {
     pub(super) fn link(&self, entity: &Entity) {
         match (entity, self) {
             (Entity::Stream { new: Some(new), .. }, Self::Stream(stream)) => stream.link(new),
-            (Entity::Consumer { new: Some(new), .. }, Self::Consumer(consumer)) => consumer.link(new),
+            (Entity::Consumer { new: Some(new), .. }, Self::Consumer(consumer)) => {
+                consumer.link(new)
+            }
             _ => {}
         }
     }

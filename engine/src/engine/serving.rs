@@ -17,10 +17,26 @@ impl Engine {
 
     /// Answers a follower's request for messages.
     pub fn serve_catchup(self: &Arc<Self>, from: ServerId, frame: PeerFrame) {
-        let PeerFrame::CatchupRequest { id, stream, created_ns, index, first_seq, last_seq } = frame else { return };
-        let refuse = |reason: &str| PeerFrame::CatchupRefused { id, reason: reason.to_owned() };
+        let PeerFrame::CatchupRequest {
+            id,
+            stream,
+            created_ns,
+            index,
+            first_seq,
+            last_seq,
+        } = frame
+        else {
+            return;
+        };
+        let refuse = |reason: &str| PeerFrame::CatchupRefused {
+            id,
+            reason: reason.to_owned(),
+        };
         let network = self.context.network.clone();
-        let Some(stream) = self.stream(&stream).filter(|stream| stream.created_ns() == created_ns) else {
+        let Some(stream) = self
+            .stream(&stream)
+            .filter(|stream| stream.created_ns() == created_ns)
+        else {
             network.send(from, refuse("there is no such stream here"));
             return;
         };
@@ -29,12 +45,17 @@ impl Engine {
             return;
         }
         stream.hold(index);
-        let (disk, folder) = (self.context.disk.clone(), stream.store().folder().to_owned());
+        let (disk, folder) = (
+            self.context.disk.clone(),
+            stream.store().folder().to_owned(),
+        );
         let (name, engine) = (stream.name().to_owned(), self.clone());
         // Taken before anything is waited for: a connection that is lost meanwhile ends this.
         let token = self.context.served.token(from);
         let serving = async move {
-            let reading = disk.run(&folder, move |_vfs| stream.chunk(index, first_seq, last_seq));
+            let reading = disk.run(&folder, move |_vfs| {
+                stream.chunk(index, first_seq, last_seq)
+            });
             let read = interlock_sync::select! {
                 biased;
                 () = token.cancelled() => Err("the connection is lost"),
@@ -42,14 +63,35 @@ impl Engine {
                 read = reading => Ok(read),
             };
             match read {
-                Ok(Ok((messages, next_seq))) => {
-                    network.send(from, PeerFrame::CatchupMessages { id, messages, next_seq })
-                }
-                Ok(Err(error)) => network.send(from, PeerFrame::CatchupRefused { id, reason: error.to_string() }),
+                Ok(Ok((messages, next_seq))) => network.send(
+                    from,
+                    PeerFrame::CatchupMessages {
+                        id,
+                        messages,
+                        next_seq,
+                    },
+                ),
+                Ok(Err(error)) => network.send(
+                    from,
+                    PeerFrame::CatchupRefused {
+                        id,
+                        reason: error.to_string(),
+                    },
+                ),
                 Err(reason) => {
-                    engine.context.events.tell(Event::CatchupEnded { stream: name, with: from, reason });
+                    engine.context.events.tell(Event::CatchupEnded {
+                        stream: name,
+                        with: from,
+                        reason,
+                    });
                     // Where the connection is lost nobody hears it.
-                    network.send(from, PeerFrame::CatchupRefused { id, reason: reason.to_owned() });
+                    network.send(
+                        from,
+                        PeerFrame::CatchupRefused {
+                            id,
+                            reason: reason.to_owned(),
+                        },
+                    );
                 }
             }
         };

@@ -61,7 +61,13 @@ impl Drop for Election {
 impl ElectionWorker {
     /// A worker without elections. Partitions whose election fails are watched again in this table.
     pub fn new(elector: Arc<dyn Elector>, table: Arc<Table>, timing: Timing) -> Self {
-        Self { elector, table, timing, marks: Marks::default(), elections: JoinSet::new() }
+        Self {
+            elector,
+            table,
+            timing,
+            marks: Marks::default(),
+            elections: JoinSet::new(),
+        }
     }
 
     /// How many elections run.
@@ -94,12 +100,22 @@ impl ElectionWorker {
         if partition.is_internal() {
             return;
         }
-        let is_free = if crate::mutant!(M109) { !self.marks.contains_key(&partition) } else { self.mark(&partition) };
+        let is_free = if crate::mutant!(M109) {
+            !self.marks.contains_key(&partition)
+        } else {
+            self.mark(&partition)
+        };
         if !is_free {
             return;
         }
-        let election = Election { marks: self.marks.clone(), table: self.table.clone(), partition, is_done: false };
-        self.elections.spawn(elect(election, self.elector.clone(), self.timing));
+        let election = Election {
+            marks: self.marks.clone(),
+            table: self.table.clone(),
+            partition,
+            is_done: false,
+        };
+        self.elections
+            .spawn(elect(election, self.elector.clone(), self.timing));
     }
 
     /// Marks a partition, in one operation (G-19). False where it was marked.
@@ -118,11 +134,17 @@ async fn elect(mut election: Election, elector: Arc<dyn Elector>, timing: Timing
     if crate::mutant!(M109) {
         election.marks.insert(election.partition.clone(), ());
     }
-    let limit = if crate::mutant!(M108) { Duration::MAX } else { timing.election };
+    let limit = if crate::mutant!(M108) {
+        Duration::MAX
+    } else {
+        timing.election
+    };
     match timeout(limit, elector.elect(&election.partition)).await {
         Ok(Ok(())) => election.is_done = true,
         Ok(Err(error)) => tracing::warn!(partition = %election.partition, %error, "watched again"),
-        Err(_elapsed) => tracing::warn!(partition = %election.partition, ?limit, "election timed out; watched again"),
+        Err(_elapsed) => {
+            tracing::warn!(partition = %election.partition, ?limit, "election timed out; watched again")
+        }
     }
 }
 
@@ -163,7 +185,12 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_mark_goes_on_every_way_out_and_a_failure_is_watched_again() {
-        for (topic, is_watched) in [("fine", false), ("fails", true), ("hangs", true), ("panics", true)] {
+        for (topic, is_watched) in [
+            ("fine", false),
+            ("fails", true),
+            ("hangs", true),
+            ("panics", true),
+        ] {
             let (elector, table) = (Arc::new(ByTopic::default()), Arc::new(Table::default()));
             let mut worker = ElectionWorker::new(elector.clone(), table.clone(), Timing::default());
             let partition = Partition::new(topic, 0);
@@ -171,7 +198,11 @@ mod tests {
                 worker.start(partition.clone());
                 assert_eq!(worker.n_running(), 1, "{topic}");
                 sleep(Duration::from_secs(31)).await;
-                assert_eq!((worker.n_running(), elector.asked.lock().len()), (0, n_asked), "{topic}");
+                assert_eq!(
+                    (worker.n_running(), elector.asked.lock().len()),
+                    (0, n_asked),
+                    "{topic}"
+                );
                 assert_eq!(table.last_seen(&partition).is_some(), is_watched, "{topic}");
             }
         }

@@ -37,7 +37,10 @@ pub struct Partition {
 impl Partition {
     /// A partition of a topic.
     pub fn new(topic: impl AsRef<str>, number: u32) -> Self {
-        Self { topic: topic.as_ref().into(), number }
+        Self {
+            topic: topic.as_ref().into(),
+            number,
+        }
     }
 
     /// Topics of the system itself have no leader of their own to be elected.

@@ -67,7 +67,10 @@ impl TimeoutMonitor {
     /// Gives it what it should not have.
     #[cfg(feature = "mutation")]
     pub fn knowing(self, elector: Arc<dyn Elector>) -> Self {
-        Self { elector: Some(elector), ..self }
+        Self {
+            elector: Some(elector),
+            ..self
+        }
     }
 
     /// What it does and has done, its clones included.
@@ -95,7 +98,9 @@ impl TimeoutMonitor {
         #[cfg(feature = "mutation")]
         if crate::mutant!(M101) {
             if let Some(elector) = &self.elector {
-                self.table.elect_within_iteration(elector.as_ref(), now, self.timing.silence).await;
+                self.table
+                    .elect_within_iteration(elector.as_ref(), now, self.timing.silence)
+                    .await;
             }
             return;
         }
@@ -153,11 +158,16 @@ mod tests {
                 if second % 5 == 0 {
                     let before = table.silent(Instant::now(), timing.silence);
                     monitor.scan(Instant::now()).await;
-                    let is_gone = |silent: &(Partition, Instant)| table.last_seen(&silent.0).is_none();
+                    let is_gone =
+                        |silent: &(Partition, Instant)| table.last_seen(&silent.0).is_none();
                     let gone: Vec<_> = before.into_iter().filter(is_gone).collect();
                     n_gone += gone.len() as u64;
                     triggered.extend(gone);
-                    assert_eq!(monitor.status().n_queued, n_gone, "seed {seed}: gone without a trigger");
+                    assert_eq!(
+                        monitor.status().n_queued,
+                        n_gone,
+                        "seed {seed}: gone without a trigger"
+                    );
                 }
                 if is_quiet || random.chance(10) {
                     interlock_sync::select! {
@@ -167,12 +177,21 @@ mod tests {
                     }
                 }
                 for (partition, heard) in &heard {
-                    let is_covered = triggered.get(*partition).is_some_and(|observed| observed >= heard);
-                    assert!(is_covered || table.last_seen(partition) == Some(*heard), "seed {seed}, second {second}");
+                    let is_covered = triggered
+                        .get(*partition)
+                        .is_some_and(|observed| observed >= heard);
+                    assert!(
+                        is_covered || table.last_seen(partition) == Some(*heard),
+                        "seed {seed}, second {second}"
+                    );
                 }
                 sleep(Duration::from_secs(1)).await;
             }
-            assert_eq!(table.n_watched(), 0, "seed {seed}: all are silent, and each one was triggered");
+            assert_eq!(
+                table.n_watched(),
+                0,
+                "seed {seed}: all are silent, and each one was triggered"
+            );
         }
     }
 }

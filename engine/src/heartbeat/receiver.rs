@@ -30,15 +30,28 @@ pub struct ReceiverStatus {
 impl Receiver {
     /// Starts the monitor and the worker. They end with the token, if the receiver does not end before.
     pub fn start(elector: Arc<dyn Elector>, timing: Timing, quit: &Token) -> Self {
-        let (table, quit, tasks) = (Arc::new(Table::default()), quit.child_token(), Tracker::default());
+        let (table, quit, tasks) = (
+            Arc::new(Table::default()),
+            quit.child_token(),
+            Tracker::default(),
+        );
         let (sender, queue) = triggers(timing.max_queued);
         let monitor = TimeoutMonitor::new(table.clone(), sender, timing);
         #[cfg(feature = "mutation")]
         let monitor = monitor.knowing(elector.clone());
         let worker = ElectionWorker::new(elector, table.clone(), timing);
-        let is_started = tasks.spawn(monitor.clone().run(quit.clone())) && tasks.spawn(worker.run(queue, quit.clone()));
-        debug_assert!(is_started, "nobody closes the tracker before the receiver ends");
-        Self { table, monitor, quit, tasks }
+        let is_started = tasks.spawn(monitor.clone().run(quit.clone()))
+            && tasks.spawn(worker.run(queue, quit.clone()));
+        debug_assert!(
+            is_started,
+            "nobody closes the tracker before the receiver ends"
+        );
+        Self {
+            table,
+            monitor,
+            quit,
+            tasks,
+        }
     }
 
     /// A peer has connected.
@@ -47,7 +60,10 @@ impl Receiver {
         if crate::mutant!(M107) {
             interlock_sync::task::spawn(self.monitor.clone().run(self.quit.clone()));
         }
-        Connection { table: self.table.clone(), partitions: BTreeSet::new() }
+        Connection {
+            table: self.table.clone(),
+            partitions: BTreeSet::new(),
+        }
     }
 
     /// What it watches.
@@ -57,7 +73,10 @@ impl Receiver {
 
     /// What is seen of it.
     pub fn status(&self) -> ReceiverStatus {
-        ReceiverStatus { n_watched: self.table.n_watched(), monitor: self.monitor.status() }
+        ReceiverStatus {
+            n_watched: self.table.n_watched(),
+            monitor: self.monitor.status(),
+        }
     }
 
     /// Ends the monitor and the worker, and waits until they are gone.

@@ -16,7 +16,9 @@ pub struct Table {
 impl Default for Table {
     fn default() -> Self {
         let hasher = std::hash::BuildHasherDefault::default();
-        Self { seen: ConcurrentMap::with_hasher_and_shard_amount(hasher, N_SHARDS) }
+        Self {
+            seen: ConcurrentMap::with_hasher_and_shard_amount(hasher, N_SHARDS),
+        }
     }
 }
 
@@ -84,7 +86,12 @@ impl Table {
 
     /// What the bug of M-101 needs: the elector is called from within the iteration.
     #[cfg(feature = "mutation")]
-    pub(super) async fn elect_within_iteration(&self, elector: &dyn super::Elector, now: Instant, silence: Duration) {
+    pub(super) async fn elect_within_iteration(
+        &self,
+        elector: &dyn super::Elector,
+        now: Instant,
+        silence: Duration,
+    ) {
         let mut elected = Vec::new();
         for entry in &self.seen {
             if now.saturating_duration_since(*entry.value()) >= silence {
@@ -115,11 +122,17 @@ mod tests {
         assert_eq!(table.refresh(&partitions[1], start), None);
         assert_eq!(table.silent(start + second, 2 * second), []);
         let [b, a] = partitions;
-        assert_eq!(table.silent(start + second, second), [(a.clone(), start), (b.clone(), start)]);
+        assert_eq!(
+            table.silent(start + second, second),
+            [(a.clone(), start), (b.clone(), start)]
+        );
         table.refresh(&a, start + second);
         assert!(!table.remove_observed(&a, start));
         assert!(table.remove_observed(&b, start));
-        assert_eq!((table.n_watched(), table.last_seen(&a)), (1, Some(start + second)));
+        assert_eq!(
+            (table.n_watched(), table.last_seen(&a)),
+            (1, Some(start + second))
+        );
     }
 
     #[tokio::test(start_paused = true)]

@@ -41,7 +41,13 @@ pub struct TriggerQueue {
 pub fn triggers(max_queued: usize) -> (TriggerSender, TriggerQueue) {
     let (sender, receiver) = mpsc::channel(max_queued.max(1));
     let waiting = Waiting::default();
-    (TriggerSender { sender, waiting: waiting.clone() }, TriggerQueue { receiver, waiting })
+    (
+        TriggerSender {
+            sender,
+            waiting: waiting.clone(),
+        },
+        TriggerQueue { receiver, waiting },
+    )
 }
 
 impl TriggerSender {
@@ -80,7 +86,16 @@ mod tests {
         let (sender, mut queue) = triggers(2);
         let partitions = [0, 1, 2].map(|number| Partition::new("t", number));
         let offers = [0, 0, 1, 2, 2].map(|at: usize| sender.offer(&partitions[at]));
-        assert_eq!(offers, [Offer::Queued, Offer::AlreadyQueued, Offer::Queued, Offer::Full, Offer::Full]);
+        assert_eq!(
+            offers,
+            [
+                Offer::Queued,
+                Offer::AlreadyQueued,
+                Offer::Queued,
+                Offer::Full,
+                Offer::Full
+            ]
+        );
         assert_eq!(queue.next().await.as_ref(), Some(&partitions[0]));
         assert_eq!(sender.offer(&partitions[0]), Offer::Queued);
         drop(queue);

@@ -193,7 +193,12 @@ mod tests {
         assert_eq!(Mutation::ALL.len(), 98);
         for mutation in Mutation::ALL {
             assert_eq!(mutation.id().parse(), Ok(*mutation));
-            assert!(mutation.caught_by().all(|scenario| scenario.starts_with("S-")), "{mutation}");
+            assert!(
+                mutation
+                    .caught_by()
+                    .all(|scenario| scenario.starts_with("S-")),
+                "{mutation}"
+            );
         }
         assert!("M-99".parse::<Mutation>().is_err());
     }

@@ -35,6 +35,10 @@ pub fn set(mutation: Option<Mutation>) {
 
 fn of_process() -> Option<Mutation> {
     static OF_PROCESS: OnceLock<Option<Mutation>> = OnceLock::new();
-    let read = || std::env::var(VARIABLE).ok().and_then(|id| Mutation::from_str(&id).ok());
+    let read = || {
+        std::env::var(VARIABLE)
+            .ok()
+            .and_then(|id| Mutation::from_str(&id).ok())
+    };
     *OF_PROCESS.get_or_init(read)
 }

@@ -16,7 +16,8 @@ use super::{Counters, Host};
 use crate::api::{Request, Response};
 use crate::core::names::ServerId;
 use crate::wire::{
-    Frame, Greeting, HEADER_BYTES, Hello, Limit, WireError, greeting_of, put_greeting, put_response, request_of,
+    Frame, Greeting, HEADER_BYTES, Hello, Limit, WireError, greeting_of, put_greeting,
+    put_response, request_of,
 };
 
 /// Responses that one write carries at most.
@@ -66,7 +67,11 @@ pub struct Clients {
 
 /// What a connection writes: a response with the permission to be in flight, or a sign of life.
 enum Outgoing {
-    Response { number: u64, response: Response, permit: OwnedSemaphorePermit },
+    Response {
+        number: u64,
+        response: Response,
+        permit: OwnedSemaphorePermit,
+    },
     Pong,
 }
 
@@ -81,14 +86,32 @@ struct Connection<H> {
 
 impl Clients {
     /// A listener that takes clients once it is started, until the token is cancelled.
-    pub fn new(cluster: String, me: ServerId, limits: ClientLimits, counters: Counters, quit: Token) -> Self {
-        Self { cluster, me, limits, counters, tasks: Tracker::default(), quit }
+    pub fn new(
+        cluster: String,
+        me: ServerId,
+        limits: ClientLimits,
+        counters: Counters,
+        quit: Token,
+    ) -> Self {
+        Self {
+            cluster,
+            me,
+            limits,
+            counters,
+            tasks: Tracker::default(),
+            quit,
+        }
     }
 
     /// Takes clients.
     pub fn start<H: Host>(&self, listener: TcpListener, host: &Arc<H>) {
-        let is_started = self.tasks.spawn(self.clone().accept(listener, host.clone()));
-        debug_assert!(is_started, "nobody closes the tracker before it is waited for");
+        let is_started = self
+            .tasks
+            .spawn(self.clone().accept(listener, host.clone()));
+        debug_assert!(
+            is_started,
+            "nobody closes the tracker before it is waited for"
+        );
     }
 
     /// Waits until the listener and every connection is gone. The token is cancelled by then.
@@ -127,7 +150,9 @@ impl Clients {
 
     /// Serves one client until it goes or the server ends.
     async fn serve<H: Host>(&self, stream: TcpStream, host: Arc<H>, has_room: bool) {
-        let address = stream.peer_addr().map_or_else(|_| "an unknown address".to_owned(), |from| from.to_string());
+        let address = stream
+            .peer_addr()
+            .map_or_else(|_| "an unknown address".to_owned(), |from| from.to_string());
         let (source, write_half) = match self.welcome(stream, has_room).await {
             Ok(halves) => halves,
             Err(error) => {
@@ -157,12 +182,20 @@ impl Clients {
             () = self.quit.cancelled() => return Err(ConnectionError::Closed),
             frame = source.next_within(limit) => Hello::try_from(frame?)?,
         };
-        let too_many = || format!("{} clients are connected already", self.limits.n_connections);
+        let too_many = || {
+            format!(
+                "{} clients are connected already",
+                self.limits.n_connections
+            )
+        };
         let refusal = hello.refusal(&self.cluster, self.me, false);
         if let Some(reason) = refusal.or_else(|| (!has_room).then(too_many)) {
             return refuse(&mut write_half, reason, limit).await;
         }
-        let welcome = Greeting::Welcome { cluster: self.cluster.clone(), server: self.me };
+        let welcome = Greeting::Welcome {
+            cluster: self.cluster.clone(),
+            server: self.me,
+        };
         connection::greet(&mut write_half, &welcome, limit).await?;
         source.set_limit(Limit::CLIENT);
         Ok((source, write_half))
@@ -177,9 +210,20 @@ impl Clients {
     ) -> ConnectionError {
         let (sender, receiver) = mpsc::unbounded_channel();
         let in_flight = Arc::new(Semaphore::new(self.limits.n_in_flight));
-        let connection = Connection { host, in_flight: in_flight.clone(), sender, gone: Token::new() };
-        let writer = Writer { half: write_half, counters: self.counters.clone(), limit: self.limits.idle };
-        let is_writing = self.tasks.spawn(writer.run(receiver, connection.gone.clone()));
+        let connection = Connection {
+            host,
+            in_flight: in_flight.clone(),
+            sender,
+            gone: Token::new(),
+        };
+        let writer = Writer {
+            half: write_half,
+            counters: self.counters.clone(),
+            limit: self.limits.idle,
+        };
+        let is_writing = self
+            .tasks
+            .spawn(writer.run(receiver, connection.gone.clone()));
         let ended = select! {
             biased;
             () = self.quit.cancelled() => ConnectionError::Closed,
@@ -195,11 +239,17 @@ impl Clients {
         ended
     }
 
-    async fn read<H: Host>(&self, source: &mut FrameSource, connection: &Connection<H>) -> ConnectionError {
+    async fn read<H: Host>(
+        &self,
+        source: &mut FrameSource,
+        connection: &Connection<H>,
+    ) -> ConnectionError {
         loop {
             let accepted = match source.next_within(self.limits.idle).await {
                 Ok(frame) => {
-                    self.counters.client_bytes_received.inc_by((HEADER_BYTES + frame.body.len()) as u64);
+                    self.counters
+                        .client_bytes_received
+                        .inc_by((HEADER_BYTES + frame.body.len()) as u64);
                     self.take(&frame, connection).await
                 }
                 Err(error) => Err(error),
@@ -210,14 +260,21 @@ impl Clients {
         }
     }
 
-    async fn take<H: Host>(&self, frame: &Frame, connection: &Connection<H>) -> Result<(), ConnectionError> {
+    async fn take<H: Host>(
+        &self,
+        frame: &Frame,
+        connection: &Connection<H>,
+    ) -> Result<(), ConnectionError> {
         if let Some(request) = request_of(frame)? {
             self.counters.client_requests.inc();
             return self.begin_request(frame.number, request, connection).await;
         }
         match greeting_of(frame)? {
             // A writer that is gone has cancelled the connection.
-            Some(Greeting::Ping) => connection.sender.send(Outgoing::Pong).map_err(|_| ConnectionError::Closed),
+            Some(Greeting::Ping) => connection
+                .sender
+                .send(Outgoing::Pong)
+                .map_err(|_| ConnectionError::Closed),
             _ => Err(WireError::Kind(frame.kind).into()),
         }
     }
@@ -229,7 +286,12 @@ impl Clients {
         request: Request,
         connection: &Connection<H>,
     ) -> Result<(), ConnectionError> {
-        let permit = connection.in_flight.clone().acquire_owned().await.map_err(|_| ConnectionError::Closed)?;
+        let permit = connection
+            .in_flight
+            .clone()
+            .acquire_owned()
+            .await
+            .map_err(|_| ConnectionError::Closed)?;
         let waits_for_messages = matches!(request, Request::Fetch { .. });
         let answer = match begin(connection.host.clone().handle(request)) {
             Ok(response) => return respond(&connection.sender, number, response, permit),
@@ -250,7 +312,11 @@ impl Clients {
             // A client that is gone needs no answer.
             let _gone = respond(&sender, number, response, permit);
         });
-        if is_started { Ok(()) } else { Err(ConnectionError::Closed) }
+        if is_started {
+            Ok(())
+        } else {
+            Err(ConnectionError::Closed)
+        }
     }
 }
 
@@ -260,7 +326,13 @@ fn respond(
     response: Response,
     permit: OwnedSemaphorePermit,
 ) -> Result<(), ConnectionError> {
-    sender.send(Outgoing::Response { number, response, permit }).map_err(|_| ConnectionError::Closed)
+    sender
+        .send(Outgoing::Response {
+            number,
+            response,
+            permit,
+        })
+        .map_err(|_| ConnectionError::Closed)
 }
 
 /// Writes what is to be written, all that waits at once.
@@ -294,13 +366,24 @@ impl Writer {
         let _closed = timeout(self.limit, self.half.shutdown()).await;
     }
 
-    async fn write(&mut self, outgoing: &mut Vec<Outgoing>, bytes: &mut Vec<u8>) -> Result<(), ConnectionError> {
+    async fn write(
+        &mut self,
+        outgoing: &mut Vec<Outgoing>,
+        bytes: &mut Vec<u8>,
+    ) -> Result<(), ConnectionError> {
         let mut permits = Vec::with_capacity(outgoing.len());
         for message in outgoing.drain(..) {
             match message {
                 // Dropped with its permission: the client waits for its time to be over.
-                Outgoing::Response { response: Response::Silence, .. } => {}
-                Outgoing::Response { number, response, permit } => {
+                Outgoing::Response {
+                    response: Response::Silence,
+                    ..
+                } => {}
+                Outgoing::Response {
+                    number,
+                    response,
+                    permit,
+                } => {
                     put_response(bytes, number, &response);
                     permits.push(permit);
                 }

@@ -133,8 +133,13 @@ fn default_cluster() -> String {
 
 impl Default for Listen {
     fn default() -> Self {
-        let [clients, peers, http] = ["127.0.0.1:7401", "127.0.0.1:7501", "127.0.0.1:7601"].map(str::to_owned);
-        Self { clients, peers, http }
+        let [clients, peers, http] =
+            ["127.0.0.1:7401", "127.0.0.1:7501", "127.0.0.1:7601"].map(str::to_owned);
+        Self {
+            clients,
+            peers,
+            http,
+        }
     }
 }
 
@@ -153,13 +158,22 @@ impl Default for Timing {
 
 impl Default for Store {
     fn default() -> Self {
-        Self { block_bytes: 8 << 20, sync_always: false, answer_failed_writes: false }
+        Self {
+            block_bytes: 8 << 20,
+            sync_always: false,
+            answer_failed_writes: false,
+        }
     }
 }
 
 impl Default for Limits {
     fn default() -> Self {
-        Self { clients: 1024, in_flight: 4096, peer_queue_frames: 8192, peer_queue_bytes: 256 << 20 }
+        Self {
+            clients: 1024,
+            in_flight: 4096,
+            peer_queue_frames: 8192,
+            peer_queue_bytes: 256 << 20,
+        }
     }
 }
 
@@ -169,7 +183,10 @@ impl Config {
     /// # Errors
     /// The file cannot be read, or says something that cannot be.
     pub fn load(file: &Path) -> Result<Self, ConfigError> {
-        let unreadable = |error| ConfigError::Unreadable { file: file.to_owned(), error };
+        let unreadable = |error| ConfigError::Unreadable {
+            file: file.to_owned(),
+            error,
+        };
         Self::parse(&std::fs::read_to_string(file).map_err(unreadable)?, file)
     }
 
@@ -180,7 +197,11 @@ impl Config {
     pub fn parse(text: &str, file: &Path) -> Result<Self, ConfigError> {
         let mut config: Self = toml::from_str(text).map_err(|error| malformed(file, &error))?;
         if let Some((key, problem)) = config.refusal() {
-            return Err(ConfigError::Value { file: file.to_owned(), key, problem });
+            return Err(ConfigError::Value {
+                file: file.to_owned(),
+                key,
+                problem,
+            });
         }
         config.data = file.parent().unwrap_or(Path::new("")).join(&config.data);
         Ok(config)
@@ -193,7 +214,10 @@ impl Config {
 
     /// The other servers.
     pub fn others(&self) -> BTreeMap<ServerId, String> {
-        let others = self.peers.iter().filter_map(|(number, address)| Some((id_of(number)?, address.clone())));
+        let others = self
+            .peers
+            .iter()
+            .filter_map(|(number, address)| Some((id_of(number)?, address.clone())));
         others.filter(|(id, _)| *id != self.id()).collect()
     }
 
@@ -213,22 +237,45 @@ impl Config {
         if let Some(problem) = crate::core::names::refuse_name(&self.cluster) {
             return refuse("cluster", problem);
         }
-        let Listen { clients, peers, http } = &self.listen;
-        let listeners = [("listen.clients", clients), ("listen.peers", peers), ("listen.http", http)];
+        let Listen {
+            clients,
+            peers,
+            http,
+        } = &self.listen;
+        let listeners = [
+            ("listen.clients", clients),
+            ("listen.peers", peers),
+            ("listen.http", http),
+        ];
         if let Some((key, _)) = listeners.iter().find(|(_, address)| !is_address(address)) {
             return refuse(key, "an address is `host:port`");
         }
-        if let Some((number, _)) = self.peers.iter().find(|(number, _)| id_of(number).is_none()) {
-            return Some((format!("peers.{number}"), "servers are numbered from 1".to_owned()));
+        if let Some((number, _)) = self
+            .peers
+            .iter()
+            .find(|(number, _)| id_of(number).is_none())
+        {
+            return Some((
+                format!("peers.{number}"),
+                "servers are numbered from 1".to_owned(),
+            ));
         }
         if let Some((number, _)) = self.peers.iter().find(|(_, address)| !is_address(address)) {
-            return Some((format!("peers.{number}"), "an address is `host:port`".to_owned()));
+            return Some((
+                format!("peers.{number}"),
+                "an address is `host:port`".to_owned(),
+            ));
         }
         self.timing.refusal().or_else(|| self.sizes_refusal())
     }
 
     fn sizes_refusal(&self) -> Option<(String, String)> {
-        let Limits { clients, in_flight, peer_queue_frames, peer_queue_bytes } = self.limits;
+        let Limits {
+            clients,
+            in_flight,
+            peer_queue_frames,
+            peer_queue_bytes,
+        } = self.limits;
         let sizes = [
             ("limits.clients", clients as u64, 1),
             ("limits.in_flight", in_flight as u64, 1),
@@ -237,24 +284,51 @@ impl Config {
             ("store.block_bytes", self.store.block_bytes, 32_000),
         ];
         let mut small = sizes.into_iter().filter(|(_, value, min)| value < min);
-        small.next().map(|(key, value, min)| (key.to_owned(), format!("{value} is less than {min}")))
+        small
+            .next()
+            .map(|(key, value, min)| (key.to_owned(), format!("{value} is less than {min}")))
     }
 }
 
 impl Timing {
     fn refusal(&self) -> Option<(String, String)> {
-        let Self { tick_ms, heartbeat_ms, election_min_ms, election_max_ms, peer_heartbeat_ms, peer_silence_ms } =
-            *self;
+        let Self {
+            tick_ms,
+            heartbeat_ms,
+            election_min_ms,
+            election_max_ms,
+            peer_heartbeat_ms,
+            peer_silence_ms,
+        } = *self;
         let rising = [
             ("timing.tick_ms", tick_ms, 1),
             ("timing.heartbeat_ms", heartbeat_ms, tick_ms),
-            ("timing.election_min_ms", election_min_ms, 2 * heartbeat_ms.min(DURATION_MS_MAX)),
-            ("timing.election_max_ms", election_max_ms, election_min_ms.saturating_add(tick_ms)),
+            (
+                "timing.election_min_ms",
+                election_min_ms,
+                2 * heartbeat_ms.min(DURATION_MS_MAX),
+            ),
+            (
+                "timing.election_max_ms",
+                election_max_ms,
+                election_min_ms.saturating_add(tick_ms),
+            ),
             ("timing.peer_heartbeat_ms", peer_heartbeat_ms, 1),
-            ("timing.peer_silence_ms", peer_silence_ms, 2 * peer_heartbeat_ms.min(DURATION_MS_MAX)),
+            (
+                "timing.peer_silence_ms",
+                peer_silence_ms,
+                2 * peer_heartbeat_ms.min(DURATION_MS_MAX),
+            ),
         ];
-        let mut bad = rising.into_iter().filter(|(_, value, min)| value < min || *value > DURATION_MS_MAX);
-        bad.next().map(|(key, value, min)| (key.to_owned(), format!("{value} is not in {min}..={DURATION_MS_MAX}")))
+        let mut bad = rising
+            .into_iter()
+            .filter(|(_, value, min)| value < min || *value > DURATION_MS_MAX);
+        bad.next().map(|(key, value, min)| {
+            (
+                key.to_owned(),
+                format!("{value} is not in {min}..={DURATION_MS_MAX}"),
+            )
+        })
     }
 
     /// Length of a tick.
@@ -269,11 +343,17 @@ impl Timing {
 }
 
 fn id_of(number: &str) -> Option<ServerId> {
-    number.parse().ok().filter(|number| *number != 0).map(ServerId)
+    number
+        .parse()
+        .ok()
+        .filter(|number| *number != 0)
+        .map(ServerId)
 }
 
 fn is_address(address: &str) -> bool {
-    address.rsplit_once(':').is_some_and(|(host, port)| !host.is_empty() && port.parse::<u16>().is_ok())
+    address
+        .rsplit_once(':')
+        .is_some_and(|(host, port)| !host.is_empty() && port.parse::<u16>().is_ok())
 }
 
 fn malformed(file: &Path, error: &toml::de::Error) -> ConfigError {
@@ -281,15 +361,28 @@ fn malformed(file: &Path, error: &toml::de::Error) -> ConfigError {
     if let Some(near) = nearest_key(error.message()) {
         problem.push_str(&format!("\ndid you mean `{near}`?"));
     }
-    ConfigError::Malformed { file: file.to_owned(), problem }
+    ConfigError::Malformed {
+        file: file.to_owned(),
+        problem,
+    }
 }
 
 /// Of "unknown field `a`, expected one of `b`, `c`": the expected one that is most like the unknown one.
 fn nearest_key(message: &str) -> Option<&str> {
-    let quoted: Vec<&str> = message.strip_prefix("unknown field ")?.split('`').skip(1).step_by(2).collect();
+    let quoted: Vec<&str> = message
+        .strip_prefix("unknown field ")?
+        .split('`')
+        .skip(1)
+        .step_by(2)
+        .collect();
     let (unknown, known) = quoted.split_first()?;
-    let scored = known.iter().map(|key| (strsim::damerau_levenshtein(unknown, key), *key));
-    scored.filter(|(distance, _)| *distance <= 3).min().map(|(_, key)| key)
+    let scored = known
+        .iter()
+        .map(|key| (strsim::damerau_levenshtein(unknown, key), *key));
+    scored
+        .filter(|(distance, _)| *distance <= 3)
+        .min()
+        .map(|(_, key)| key)
 }
 
 #[cfg(test)]
@@ -317,8 +410,14 @@ mod tests {
         let example = include_str!("../../engine.example.toml");
         let config = Config::parse(example, Path::new("engine.example.toml")).unwrap();
         let least = parse(LEAST).unwrap();
-        assert_eq!((config.timing, config.store, config.limits), (least.timing, least.store, least.limits));
-        assert_eq!((&config.listen, &config.cluster), (&least.listen, &least.cluster));
+        assert_eq!(
+            (config.timing, config.store, config.limits),
+            (least.timing, least.store, least.limits)
+        );
+        assert_eq!(
+            (&config.listen, &config.cluster),
+            (&least.listen, &least.cluster)
+        );
         assert_eq!(config.servers(), [ServerId(1), ServerId(2), ServerId(3)]);
         assert_eq!(config.others().len(), 2);
     }
@@ -326,40 +425,84 @@ mod tests {
     #[test]
     fn paths_begin_at_the_file() {
         assert_eq!(parse(LEAST).unwrap().data, Path::new("conf/d"));
-        assert_eq!(parse("server = 1\ndata = '/d'\n").unwrap().data, Path::new("/d"));
+        assert_eq!(
+            parse("server = 1\ndata = '/d'\n").unwrap().data,
+            Path::new("/d")
+        );
     }
 
     #[test]
     fn an_unknown_key_is_named_with_the_file_the_line_and_a_suggestion() {
         is_refused(
             "server = 1\ndata = 'd'\nclutser = 'x'\n",
-            &["conf/engine.toml", "line 3", "clutser", "did you mean `cluster`?"],
+            &[
+                "conf/engine.toml",
+                "line 3",
+                "clutser",
+                "did you mean `cluster`?",
+            ],
         );
-        is_refused(&format!("{LEAST}[timing]\ntickms = 1\n"), &["line 4", "did you mean `tick_ms`?"]);
-        is_refused(&format!("{LEAST}[listen]\nhttps = ''\n"), &["did you mean `http`?"]);
+        is_refused(
+            &format!("{LEAST}[timing]\ntickms = 1\n"),
+            &["line 4", "did you mean `tick_ms`?"],
+        );
+        is_refused(
+            &format!("{LEAST}[listen]\nhttps = ''\n"),
+            &["did you mean `http`?"],
+        );
     }
 
     #[test]
     fn a_value_that_cannot_be_is_named_by_its_key() {
-        is_refused("server = 0\ndata = 'd'\n", &["conf/engine.toml: `server`: servers are numbered from 1"]);
+        is_refused(
+            "server = 0\ndata = 'd'\n",
+            &["conf/engine.toml: `server`: servers are numbered from 1"],
+        );
         is_refused("data = 'd'\n", &["missing field `server`"]);
         is_refused("server = 'one'\ndata = 'd'\n", &["invalid type", "line 1"]);
-        is_refused(&format!("{LEAST}cluster = 'a b'\n"), &["`cluster`: a name may not contain spaces"]);
-        is_refused(&format!("{LEAST}[listen]\nhttp = '7601'\n"), &["`listen.http`: an address is `host:port`"]);
-        is_refused(&format!("{LEAST}[peers]\nx = 'a:1'\n"), &["`peers.x`: servers are numbered from 1"]);
-        is_refused(&format!("{LEAST}[peers]\n2 = 'a'\n"), &["`peers.2`: an address is `host:port`"]);
-        is_refused(&format!("{LEAST}[timing]\nheartbeat_ms = 50\n"), &["`timing.heartbeat_ms`: 50 is not in 100..="]);
-        is_refused(&format!("{LEAST}[timing]\nelection_min_ms = 1500\n"), &["`timing.election_min_ms`"]);
+        is_refused(
+            &format!("{LEAST}cluster = 'a b'\n"),
+            &["`cluster`: a name may not contain spaces"],
+        );
+        is_refused(
+            &format!("{LEAST}[listen]\nhttp = '7601'\n"),
+            &["`listen.http`: an address is `host:port`"],
+        );
+        is_refused(
+            &format!("{LEAST}[peers]\nx = 'a:1'\n"),
+            &["`peers.x`: servers are numbered from 1"],
+        );
+        is_refused(
+            &format!("{LEAST}[peers]\n2 = 'a'\n"),
+            &["`peers.2`: an address is `host:port`"],
+        );
+        is_refused(
+            &format!("{LEAST}[timing]\nheartbeat_ms = 50\n"),
+            &["`timing.heartbeat_ms`: 50 is not in 100..="],
+        );
+        is_refused(
+            &format!("{LEAST}[timing]\nelection_min_ms = 1500\n"),
+            &["`timing.election_min_ms`"],
+        );
         is_refused(
             &format!("{LEAST}[timing]\npeer_silence_ms = 15000\n"),
             &["`timing.peer_silence_ms`: 15000 is not in 20000..="],
         );
-        is_refused(&format!("{LEAST}[limits]\nin_flight = 0\n"), &["`limits.in_flight`: 0 is less than 1"]);
+        is_refused(
+            &format!("{LEAST}[limits]\nin_flight = 0\n"),
+            &["`limits.in_flight`: 0 is less than 1"],
+        );
     }
 
     #[test]
     fn times_are_rounded_up_to_ticks() {
-        let timing = Timing { tick_ms: 100, ..Timing::default() };
-        assert_eq!([0, 1, 100, 101, 4000].map(|ms| timing.ticks(ms)), [1, 1, 1, 2, 40]);
+        let timing = Timing {
+            tick_ms: 100,
+            ..Timing::default()
+        };
+        assert_eq!(
+            [0, 1, 100, 101, 4000].map(|ms| timing.ticks(ms)),
+            [1, 1, 1, 2, 40]
+        );
     }
 }

@@ -6,7 +6,9 @@ use interlock_sync::net::{AsyncReadExt, AsyncWriteExt, OwnedReadHalf, OwnedWrite
 use interlock_sync::time::{Duration, timeout};
 use thiserror::Error;
 
-use crate::wire::{Frame, FrameReader, Greeting, Hello, Limit, WireError, greeting_of, put_greeting, put_hello};
+use crate::wire::{
+    Frame, FrameReader, Greeting, Hello, Limit, WireError, greeting_of, put_greeting, put_hello,
+};
 
 /// Why a connection ends.
 #[derive(Debug, Error)]
@@ -40,7 +42,10 @@ pub struct FrameSource {
 impl FrameSource {
     /// The frames of a socket, none with a longer body than the limit.
     pub fn new(half: OwnedReadHalf, limit: Limit) -> Self {
-        Self { half, reader: FrameReader::new(limit) }
+        Self {
+            half,
+            reader: FrameReader::new(limit),
+        }
     }
 
     /// Takes longer frames from here on.
@@ -58,7 +63,11 @@ impl FrameSource {
                 return Ok(Some(frame));
             }
             if self.half.read_buf(self.reader.room()).await? == 0 {
-                return if self.reader.n_left() == 0 { Ok(None) } else { Err(ConnectionError::Cut) };
+                return if self.reader.n_left() == 0 {
+                    Ok(None)
+                } else {
+                    Err(ConnectionError::Cut)
+                };
             }
         }
     }
@@ -68,7 +77,9 @@ impl FrameSource {
     /// # Errors
     /// As [`Self::next`], or nothing came.
     pub async fn next_within(&mut self, limit: Duration) -> Result<Frame, ConnectionError> {
-        let frame = timeout(limit, self.next()).await.map_err(|_| ConnectionError::Silent(limit))?;
+        let frame = timeout(limit, self.next())
+            .await
+            .map_err(|_| ConnectionError::Silent(limit))?;
         frame?.ok_or(ConnectionError::Closed)
     }
 }

@@ -38,14 +38,21 @@ pub async fn serve<H: Host>(
     counters: Counters,
     quit: Token,
 ) -> std::io::Result<()> {
-    let pages = Arc::new(Pages { registry: registry_of(&host, &counters), host, counters, begun: Instant::now() });
+    let pages = Arc::new(Pages {
+        registry: registry_of(&host, &counters),
+        host,
+        counters,
+        begun: Instant::now(),
+    });
     let router = Router::new()
         .route("/healthz", get(healthz::<H>))
         .route("/varz", get(varz::<H>))
         .route("/jsz", get(jsz::<H>))
         .route("/metrics", get(metrics::<H>))
         .with_state(pages);
-    axum::serve(listener, router).with_graceful_shutdown(quit.cancelled_owned()).await
+    axum::serve(listener, router)
+        .with_graceful_shutdown(quit.cancelled_owned())
+        .await
 }
 
 fn registry_of<H: Host>(host: &Arc<H>, counters: &Counters) -> Registry {
@@ -57,7 +64,10 @@ fn registry_of<H: Host>(host: &Arc<H>, counters: &Counters) -> Registry {
 
 type Options = BTreeMap<String, String>;
 
-async fn healthz<H: Host>(State(pages): State<Arc<Pages<H>>>, Query(options): Query<Options>) -> Response {
+async fn healthz<H: Host>(
+    State(pages): State<Arc<Pages<H>>>,
+    Query(options): Query<Options>,
+) -> Response {
     let (code, document) = match health_options(&options) {
         Ok((asked, has_details)) => {
             let report = pages.host.health(&asked).await;
@@ -73,7 +83,9 @@ async fn healthz<H: Host>(State(pages): State<Arc<Pages<H>>>, Query(options): Qu
 /// their own.
 fn health_options(options: &Options) -> Result<(health::Options, bool), String> {
     let switch = |names: &[&str]| {
-        let given = names.iter().find_map(|name| Some((name, options.get(*name)?)));
+        let given = names
+            .iter()
+            .find_map(|name| Some((name, options.get(*name)?)));
         match given.map(|(name, value)| (name, value.as_str())) {
             None | Some((_, "false" | "0")) => Ok(false),
             Some((_, "" | "true" | "1")) => Ok(true),
@@ -107,7 +119,9 @@ fn health_document(report: &health::Report, has_details: bool) -> Value {
 
 fn sentence(problem: &health::Problem) -> String {
     match (&problem.stream, &problem.consumer) {
-        (Some(stream), Some(consumer)) => format!("consumer '{stream} > {consumer}': {}", problem.error),
+        (Some(stream), Some(consumer)) => {
+            format!("consumer '{stream} > {consumer}': {}", problem.error)
+        }
         (Some(stream), None) => format!("stream '{stream}': {}", problem.error),
         (None, _) => problem.error.clone(),
     }
@@ -151,7 +165,10 @@ async fn varz<H: Host>(State(pages): State<Arc<Pages<H>>>) -> Response {
     document(&Value::Object(numbers))
 }
 
-async fn jsz<H: Host>(State(pages): State<Arc<Pages<H>>>, Query(options): Query<Options>) -> Response {
+async fn jsz<H: Host>(
+    State(pages): State<Arc<Pages<H>>>,
+    Query(options): Query<Options>,
+) -> Response {
     document(&pages.host.jsz(&options))
 }
 
@@ -171,6 +188,12 @@ fn document(value: &Value) -> Response {
 fn resident_bytes() -> u64 {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
-    let kib = line.and_then(|line| line.trim().trim_end_matches("kB").trim().parse::<u64>().ok());
+    let kib = line.and_then(|line| {
+        line.trim()
+            .trim_end_matches("kB")
+            .trim()
+            .parse::<u64>()
+            .ok()
+    });
     kib.unwrap_or(0) * 1024
 }

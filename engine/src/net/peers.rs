@@ -19,7 +19,8 @@ use super::{Counters, Host};
 use crate::core::names::ServerId;
 use crate::peer::{PeerFrame, PeerNetwork};
 use crate::wire::{
-    Greeting, Hello, Limit, Role, WireError, greeting_of, peer_frame_of, put_greeting, put_peer_frame, weight,
+    Greeting, Hello, Limit, Role, WireError, greeting_of, peer_frame_of, put_greeting,
+    put_peer_frame, weight,
 };
 
 /// Frames that one write carries at most: a bound on the time in which nothing else is looked at.
@@ -154,7 +155,11 @@ impl PeerNetwork for Peers {
             tracing::error!(%to, "a frame of {} bytes is more than a server takes, and is dropped", weight(&frame));
         }
         let queue_bytes = self.options.limits.queue_bytes;
-        let is_queued = is_readable && self.links.get(&to).is_some_and(|link| link.offer(frame, queue_bytes));
+        let is_queued = is_readable
+            && self
+                .links
+                .get(&to)
+                .is_some_and(|link| link.offer(frame, queue_bytes));
         if !is_queued {
             self.counters.peer_frames_dropped.inc();
         }
@@ -163,8 +168,9 @@ impl PeerNetwork for Peers {
 
     fn is_reachable(&self, to: ServerId) -> bool {
         // Both ways: an answer comes in on the peer's own connection.
-        let is_up =
-            |link: &Arc<Link>| link.is_up.load(Ordering::Acquire) && link.n_incoming.load(Ordering::Acquire) > 0;
+        let is_up = |link: &Arc<Link>| {
+            link.is_up.load(Ordering::Acquire) && link.n_incoming.load(Ordering::Acquire) > 0
+        };
         self.links.get(&to).is_some_and(is_up)
     }
 }
@@ -173,18 +179,36 @@ impl Peers {
     /// The transport, which does nothing until it is started: its host is made with it.
     pub fn new(options: PeerOptions, counters: Counters) -> Arc<Self> {
         let links = options.addresses.keys().filter(|peer| **peer != options.me);
-        let links = links.map(|peer| (*peer, Link::new(options.limits))).collect();
-        Arc::new(Self { options, links, counters, tasks: Tracker::default() })
+        let links = links
+            .map(|peer| (*peer, Link::new(options.limits)))
+            .collect();
+        Arc::new(Self {
+            options,
+            links,
+            counters,
+            tasks: Tracker::default(),
+        })
     }
 
     /// Takes connections of the others, and connects to them, until the token is cancelled.
     pub fn start<H: Host>(self: &Arc<Self>, listener: TcpListener, host: &Arc<H>, quit: &Token) {
         for (peer, link) in &self.links {
-            let Some(receiver) = link.receiver.lock().take() else { continue };
-            let sender = Sender { peers: self.clone(), host: host.clone(), peer: *peer, link: link.clone(), receiver };
+            let Some(receiver) = link.receiver.lock().take() else {
+                continue;
+            };
+            let sender = Sender {
+                peers: self.clone(),
+                host: host.clone(),
+                peer: *peer,
+                link: link.clone(),
+                receiver,
+            };
             self.spawn(quit, sender.run());
         }
-        self.spawn(quit, self.clone().accept(listener, host.clone(), quit.clone()));
+        self.spawn(
+            quit,
+            self.clone().accept(listener, host.clone(), quit.clone()),
+        );
     }
 
     /// Waits until every task is gone. The token of [`Self::start`] is cancelled by then.
@@ -234,7 +258,9 @@ impl Peers {
 
     /// Serves one connection of another server until it ends.
     async fn receive<H: Host>(&self, stream: TcpStream, host: &H) {
-        let address = stream.peer_addr().map_or_else(|_| "an unknown address".to_owned(), |from| from.to_string());
+        let address = stream
+            .peer_addr()
+            .map_or_else(|_| "an unknown address".to_owned(), |from| from.to_string());
         match self.welcome(stream).await {
             Ok((from, source, write_half)) => {
                 tracing::debug!("server {from} at {address} is connected");
@@ -251,7 +277,10 @@ impl Peers {
         }
     }
 
-    async fn welcome(&self, stream: TcpStream) -> Result<(ServerId, FrameSource, OwnedWriteHalf), ConnectionError> {
+    async fn welcome(
+        &self,
+        stream: TcpStream,
+    ) -> Result<(ServerId, FrameSource, OwnedWriteHalf), ConnectionError> {
         let (limits, me) = (self.options.limits, self.options.me);
         stream.set_nodelay(true)?;
         let (read_half, mut write_half) = stream.into_split();
@@ -259,12 +288,20 @@ impl Peers {
         let hello = Hello::try_from(source.next_within(limits.greeting).await?)?;
         let refusal = hello.refusal(&self.options.cluster, me, true);
         let Role::Server { me: from, .. } = hello.role else {
-            return refuse(&mut write_half, "this is the port for servers".to_owned(), limits.greeting).await;
+            return refuse(
+                &mut write_half,
+                "this is the port for servers".to_owned(),
+                limits.greeting,
+            )
+            .await;
         };
         if let Some(reason) = refusal {
             return refuse(&mut write_half, reason, limits.greeting).await;
         }
-        let welcome = Greeting::Welcome { cluster: self.options.cluster.clone(), server: me };
+        let welcome = Greeting::Welcome {
+            cluster: self.options.cluster.clone(),
+            server: me,
+        };
         connection::greet(&mut write_half, &welcome, limits.greeting).await?;
         source.set_limit(Limit::PEER);
         Ok((from, source, write_half))
@@ -339,7 +376,11 @@ impl<H: Host> Sender<H> {
                 last_reason = reason;
             }
             let limits = self.peers.options.limits;
-            wait = if begun.elapsed() > limits.reconnect_max { RECONNECT_START } else { wait };
+            wait = if begun.elapsed() > limits.reconnect_max {
+                RECONNECT_START
+            } else {
+                wait
+            };
             select! {
                 biased;
                 () = self.link.has_come.notified() => {}
@@ -352,15 +393,25 @@ impl<H: Host> Sender<H> {
     /// What waited for a connection that is gone: stale by the time there is another one.
     fn forget_queued(&mut self) {
         while let Ok(frame) = self.receiver.try_recv() {
-            self.link.queued_bytes.fetch_sub(weight(&frame), Ordering::AcqRel);
+            self.link
+                .queued_bytes
+                .fetch_sub(weight(&frame), Ordering::AcqRel);
             self.peers.counters.peer_frames_dropped.inc();
         }
     }
 
     async fn connect_and_send(&mut self) -> ConnectionError {
         let options = &self.peers.options;
-        let Some(address) = options.addresses.get(&self.peer) else { return ConnectionError::Closed };
-        let hello = Hello::new(options.cluster.clone(), Role::Server { me: options.me, you: self.peer });
+        let Some(address) = options.addresses.get(&self.peer) else {
+            return ConnectionError::Closed;
+        };
+        let hello = Hello::new(
+            options.cluster.clone(),
+            Role::Server {
+                me: options.me,
+                you: self.peer,
+            },
+        );
         match connection::open(address, &hello, options.limits.greeting).await {
             Ok((_, source, write_half)) => {
                 tracing::info!("connected to server {} at {address}", self.peer);
@@ -372,7 +423,11 @@ impl<H: Host> Sender<H> {
         }
     }
 
-    async fn send_all(&mut self, mut source: FrameSource, mut write_half: OwnedWriteHalf) -> ConnectionError {
+    async fn send_all(
+        &mut self,
+        mut source: FrameSource,
+        mut write_half: OwnedWriteHalf,
+    ) -> ConnectionError {
         let limits = self.peers.options.limits;
         let mut signs_of_life = interval(limits.idle / 3);
         let mut heard = Instant::now();
@@ -405,21 +460,33 @@ impl<H: Host> Sender<H> {
     }
 
     fn encode(&self, frames: &mut Vec<PeerFrame>, bytes: &mut Vec<u8>) {
-        self.peers.counters.peer_frames_sent.inc_by(frames.len() as u64);
+        self.peers
+            .counters
+            .peer_frames_sent
+            .inc_by(frames.len() as u64);
         for frame in frames.drain(..) {
             put_peer_frame(bytes, &frame);
-            self.link.queued_bytes.fetch_sub(weight(&frame), Ordering::AcqRel);
+            self.link
+                .queued_bytes
+                .fetch_sub(weight(&frame), Ordering::AcqRel);
         }
     }
 
     /// One write for all that was queued.
-    async fn write(&self, write_half: &mut OwnedWriteHalf, bytes: &mut Vec<u8>) -> Result<(), ConnectionError> {
+    async fn write(
+        &self,
+        write_half: &mut OwnedWriteHalf,
+        bytes: &mut Vec<u8>,
+    ) -> Result<(), ConnectionError> {
         if bytes.is_empty() {
             return Ok(());
         }
         connection::write_within(write_half, bytes, self.peers.options.limits.idle).await?;
         self.peers.counters.peer_writes.inc();
-        self.peers.counters.peer_bytes_sent.inc_by(bytes.len() as u64);
+        self.peers
+            .counters
+            .peer_bytes_sent
+            .inc_by(bytes.len() as u64);
         bytes.clear();
         bytes.shrink_to(KEPT_BUFFER_BYTES);
         Ok(())

@@ -55,7 +55,11 @@ impl Listeners {
 }
 
 async fn bind(key: &'static str, address: &str) -> Result<TcpListener, ServeError> {
-    let refused = |error| ServeError::Listen { key, address: address.to_owned(), error };
+    let refused = |error| ServeError::Listen {
+        key,
+        address: address.to_owned(),
+        error,
+    };
     TcpListener::bind(address).await.map_err(refused)
 }
 
@@ -122,14 +126,34 @@ async fn start<H: Host>(
     if crate::mutant!(M117) {
         until(quit, host.leader_is_known()).await;
     }
-    let Listeners { clients: for_clients, peers: for_peers, http: for_http } = Listeners::bind(config).await?;
+    let Listeners {
+        clients: for_clients,
+        peers: for_peers,
+        http: for_http,
+    } = Listeners::bind(config).await?;
     peers.start(for_peers, host, quit);
     let limits = client_limits(config);
-    let clients = Clients::new(config.cluster.clone(), config.id(), limits, counters.clone(), quit.clone());
+    let clients = Clients::new(
+        config.cluster.clone(),
+        config.id(),
+        limits,
+        counters.clone(),
+        quit.clone(),
+    );
     clients.start(for_clients, host);
-    let pages = task::spawn(http::serve(for_http, host.clone(), counters.clone(), quit.clone()));
+    let pages = task::spawn(http::serve(
+        for_http,
+        host.clone(),
+        counters.clone(),
+        quit.clone(),
+    ));
     let listen = &config.listen;
-    tracing::info!("listening: clients {} · peers {} · http {}", listen.clients, listen.peers, listen.http);
+    tracing::info!(
+        "listening: clients {} · peers {} · http {}",
+        listen.clients,
+        listen.peers,
+        listen.http
+    );
     Ok(Started { clients, pages })
 }
 
@@ -148,7 +172,12 @@ fn peer_options(config: &Config) -> PeerOptions {
         queue_bytes: config.limits.peer_queue_bytes,
         ..PeerLimits::default()
     };
-    PeerOptions { cluster: config.cluster.clone(), me: config.id(), addresses: config.others(), limits }
+    PeerOptions {
+        cluster: config.cluster.clone(),
+        me: config.id(),
+        addresses: config.others(),
+        limits,
+    }
 }
 
 fn client_limits(config: &Config) -> ClientLimits {

@@ -8,7 +8,9 @@ use raft::eraftpb::{Message, MessageType};
 
 /// Whether the entries of a message follow its index, one after the other.
 pub(super) fn is_contiguous(message: &Message) -> bool {
-    (message.index.wrapping_add(1)..).zip(message.entries.iter()).all(|(index, entry)| entry.index == index)
+    (message.index.wrapping_add(1)..)
+        .zip(message.entries.iter())
+        .all(|(index, entry)| entry.index == index)
 }
 
 /// Gives appends the index that their entries follow, and the term there. One that is beyond help is taken out: raft
@@ -18,9 +20,13 @@ pub(super) fn mend(messages: &mut Vec<Message>, term: impl Fn(u64) -> Option<u64
         if message.get_msg_type() != MessageType::MsgAppend {
             return true;
         }
-        let Some(before) = message.entries.first().map(|entry| entry.index - 1) else { return true };
+        let Some(before) = message.entries.first().map(|entry| entry.index - 1) else {
+            return true;
+        };
         if before != message.index {
-            let Some(term) = term(before) else { return false };
+            let Some(term) = term(before) else {
+                return false;
+            };
             message.index = before;
             message.log_term = term;
         }
@@ -34,19 +40,43 @@ mod tests {
     use raft::eraftpb::{Entry, Message, MessageType};
 
     fn append(index: u64, log_term: u64, entries: std::ops::Range<u64>) -> Message {
-        let mut message = Message { index, log_term, ..Message::default() };
+        let mut message = Message {
+            index,
+            log_term,
+            ..Message::default()
+        };
         message.set_msg_type(MessageType::MsgAppend);
-        message
-            .set_entries(entries.map(|index| Entry { index, term: 3, ..Entry::default() }).collect::<Vec<_>>().into());
+        message.set_entries(
+            entries
+                .map(|index| Entry {
+                    index,
+                    term: 3,
+                    ..Entry::default()
+                })
+                .collect::<Vec<_>>()
+                .into(),
+        );
         message
     }
 
     #[test]
     fn an_append_gets_the_index_that_its_entries_follow() {
-        let mut messages = vec![append(9, 3, 10..12), append(87, 3, 81..94), append(87, 3, 0..0), append(5, 3, 2..4)];
+        let mut messages = vec![
+            append(9, 3, 10..12),
+            append(87, 3, 81..94),
+            append(87, 3, 0..0),
+            append(5, 3, 2..4),
+        ];
         mend(&mut messages, |index| (index >= 80).then_some(2));
-        let found: Vec<_> = messages.iter().map(|message| (message.index, message.log_term)).collect();
-        assert_eq!(found, [(9, 3), (80, 2), (87, 3)], "the last one's term is not known any more");
+        let found: Vec<_> = messages
+            .iter()
+            .map(|message| (message.index, message.log_term))
+            .collect();
+        assert_eq!(
+            found,
+            [(9, 3), (80, 2), (87, 3)],
+            "the last one's term is not known any more"
+        );
         assert!(messages.iter().all(is_contiguous));
     }
 

@@ -49,7 +49,9 @@ impl Apply {
     /// The index up to which the state machine is when it has applied this.
     pub fn index(&self) -> Option<u64> {
         match self {
-            Self::Entry { index, .. } | Self::Members { index, .. } | Self::Snapshot { index, .. } => Some(*index),
+            Self::Entry { index, .. }
+            | Self::Members { index, .. }
+            | Self::Snapshot { index, .. } => Some(*index),
             Self::RecoveryDone => None,
         }
     }

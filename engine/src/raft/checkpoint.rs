@@ -88,7 +88,14 @@ pub struct Checkpoint {
 impl Checkpoint {
     pub(super) fn begin(node: &Node, force: bool) -> Result<Self, CheckpointRefused> {
         let is_blocked = node.shared.blocks_snapshots.load(Ordering::Acquire);
-        let is_catching_up = is_blocked || node.shared.status.borrow().peers.iter().any(|peer| peer.needs_snapshot);
+        let is_catching_up = is_blocked
+            || node
+                .shared
+                .status
+                .borrow()
+                .peers
+                .iter()
+                .any(|peer| peer.needs_snapshot);
         if is_catching_up && !force {
             return Err(CheckpointRefused::CatchUp);
         }
@@ -106,10 +113,22 @@ impl Checkpoint {
             return Err(CheckpointRefused::Closed);
         }
         let applied = node.shared.applied.load(Ordering::Acquire);
-        let (snapshot, term) = node.shared.view.with(|state| (state.snapshot.position, state.term(applied)));
-        let term = term.filter(|_| applied > snapshot.index).ok_or(CheckpointRefused::NothingApplied)?;
+        let (snapshot, term) = node
+            .shared
+            .view
+            .with(|state| (state.snapshot.position, state.term(applied)));
+        let term = term
+            .filter(|_| applied > snapshot.index)
+            .ok_or(CheckpointRefused::NothingApplied)?;
         let id = node.shared.checkpoint.lock().begin();
-        Ok(Self { node: node.clone(), id, position: Position { index: applied, term } })
+        Ok(Self {
+            node: node.clone(),
+            id,
+            position: Position {
+                index: applied,
+                term,
+            },
+        })
     }
 
     /// The entry that it covers.
@@ -130,11 +149,19 @@ impl Checkpoint {
         let shared = &self.node.shared;
         let folder = shared.options.folder.clone();
         let members = shared.view.with(|state| state.members.clone());
-        let snapshot = StoredSnapshot { position: self.position, members, data };
+        let snapshot = StoredSnapshot {
+            position: self.position,
+            members,
+            data,
+        };
         let beside = folder.join(format!("{}.new", self.id));
         let written = {
             let (snapshot, path) = (snapshot.clone(), beside.clone());
-            shared.context.disk.run(&beside, move |vfs| write_beside(vfs, &path, &snapshot)).await
+            shared
+                .context
+                .disk
+                .run(&beside, move |vfs| write_beside(vfs, &path, &snapshot))
+                .await
         };
         let adopted = adopted_path(&folder, self.position);
         if let Some(why) = self.interrupted() {
@@ -145,10 +172,16 @@ impl Checkpoint {
         }
         let renamed = {
             let (from, to, folder) = (beside.clone(), adopted.clone(), folder.clone());
-            shared.context.disk.run(&adopted, move |vfs| rename(vfs, &folder, &from, &to)).await
+            shared
+                .context
+                .disk
+                .run(&adopted, move |vfs| rename(vfs, &folder, &from, &to))
+                .await
         };
         match renamed {
-            Err(error) if !crate::mutant!(M73) => return Err(self.fail("rename", beside, &error).await),
+            Err(error) if !crate::mutant!(M73) => {
+                return Err(self.fail("rename", beside, &error).await);
+            }
             _ => {}
         }
         if !self.adopt(snapshot) {
@@ -175,7 +208,8 @@ impl Checkpoint {
             return false;
         }
         self.node.shared.view.with(|state| {
-            let is_newer = snapshot.position.index > state.snapshot.position.index || crate::mutant!(M17);
+            let is_newer =
+                snapshot.position.index > state.snapshot.position.index || crate::mutant!(M17);
             if is_newer {
                 state.snapshot = snapshot;
             }
@@ -186,7 +220,13 @@ impl Checkpoint {
     async fn cut_log(&self, folder: &Path) {
         let index = self.position.index;
         let of_removal = folder.to_owned();
-        let removed = self.node.shared.context.disk.run(folder, move |vfs| remove_older(vfs, &of_removal, index)).await;
+        let removed = self
+            .node
+            .shared
+            .context
+            .disk
+            .run(folder, move |vfs| remove_older(vfs, &of_removal, index))
+            .await;
         if let Err(error) = removed {
             tracing::warn!(%error, "an old snapshot stays");
         }
@@ -197,7 +237,12 @@ impl Checkpoint {
     }
 
     /// Interrupted: what was written goes away, and no error of it counts.
-    async fn give_up(&self, path: PathBuf, why: InstallError, error: Option<std::io::Error>) -> InstallError {
+    async fn give_up(
+        &self,
+        path: PathBuf,
+        why: InstallError,
+        error: Option<std::io::Error>,
+    ) -> InstallError {
         self.remove(path).await;
         if let Some(error) = error {
             tracing::debug!(%error, "an interrupted snapshot failed to be written");
@@ -221,15 +266,26 @@ impl Checkpoint {
     }
 
     async fn remove(&self, path: PathBuf) {
-        let is_adopted = self.node.shared.view.with(|state| state.snapshot.position) == self.position;
+        let is_adopted =
+            self.node.shared.view.with(|state| state.snapshot.position) == self.position;
         if is_adopted && path == adopted_path(&self.node.shared.options.folder, self.position) {
             return;
         }
         let folder = self.node.shared.options.folder.clone();
-        let removed = self.node.shared.context.disk.run(&folder, move |vfs| vfs.remove_file(&path)).await;
-        if let Err(error) =
-            removed.or_else(|error| if error.kind() == std::io::ErrorKind::NotFound { Ok(()) } else { Err(error) })
-        {
+        let removed = self
+            .node
+            .shared
+            .context
+            .disk
+            .run(&folder, move |vfs| vfs.remove_file(&path))
+            .await;
+        if let Err(error) = removed.or_else(|error| {
+            if error.kind() == std::io::ErrorKind::NotFound {
+                Ok(())
+            } else {
+                Err(error)
+            }
+        }) {
             tracing::debug!(%error, "a file of an unfinished snapshot stays until the next start");
         }
     }

@@ -6,7 +6,9 @@ use bytes::Bytes;
 use raft::eraftpb::{Message, MessageType, Snapshot};
 use thiserror::Error;
 
-use super::fields::{ENTRY_FIELD_BYTES, FieldReader, put_conf_state, put_entry, put_length, put_sized, put_u64};
+use super::fields::{
+    ENTRY_FIELD_BYTES, FieldReader, put_conf_state, put_entry, put_length, put_sized, put_u64,
+};
 
 const VERSION: u8 = 1;
 
@@ -46,11 +48,20 @@ pub enum CodecError {
 
 /// A message as bytes.
 pub fn encode(message: &Message) -> Vec<u8> {
-    let payload: usize = message.entries.iter().map(|entry| entry.data.len() + ENTRY_FIELD_BYTES).sum();
+    let payload: usize = message
+        .entries
+        .iter()
+        .map(|entry| entry.data.len() + ENTRY_FIELD_BYTES)
+        .sum();
     let mut buffer = Vec::with_capacity(128 + payload + message.get_snapshot().data.len());
     buffer.push(VERSION);
-    let kind = KINDS.iter().position(|kind| *kind == message.get_msg_type());
-    buffer.push(kind.and_then(|kind| u8::try_from(kind).ok()).expect("every kind is in the table"));
+    let kind = KINDS
+        .iter()
+        .position(|kind| *kind == message.get_msg_type());
+    buffer.push(
+        kind.and_then(|kind| u8::try_from(kind).ok())
+            .expect("every kind is in the table"),
+    );
     buffer.push(u8::from(message.reject));
     for field in numbers(message) {
         put_u64(&mut buffer, field);
@@ -166,7 +177,9 @@ mod tests {
 
     fn data(random: &mut Random) -> Bytes {
         let n_bytes = random.below(40);
-        (0..n_bytes).map(|_| u8::try_from(random.below(256)).unwrap_or(0)).collect()
+        (0..n_bytes)
+            .map(|_| u8::try_from(random.below(256)).unwrap_or(0))
+            .collect()
     }
 
     fn servers(random: &mut Random) -> Vec<u64> {
@@ -174,27 +187,51 @@ mod tests {
     }
 
     fn entry(random: &mut Random) -> Entry {
-        let mut entry = Entry { index: number(random), term: number(random), ..Entry::default() };
-        let kinds = [EntryType::EntryNormal, EntryType::EntryConfChange, EntryType::EntryConfChangeV2];
+        let mut entry = Entry {
+            index: number(random),
+            term: number(random),
+            ..Entry::default()
+        };
+        let kinds = [
+            EntryType::EntryNormal,
+            EntryType::EntryConfChange,
+            EntryType::EntryConfChangeV2,
+        ];
         entry.set_entry_type(kinds[usize::try_from(random.below(3)).unwrap_or(0)]);
-        (entry.data, entry.context, entry.sync_log) = (data(random), data(random), random.chance(20));
+        (entry.data, entry.context, entry.sync_log) =
+            (data(random), data(random), random.chance(20));
         entry
     }
 
     fn message(random: &mut Random) -> Message {
-        let mut message = Message { to: number(random), from: number(random), ..Message::default() };
+        let mut message = Message {
+            to: number(random),
+            from: number(random),
+            ..Message::default()
+        };
         message.set_msg_type(KINDS[usize::try_from(random.below(19)).unwrap_or(0)]);
-        (message.term, message.log_term, message.index) = (number(random), number(random), number(random));
+        (message.term, message.log_term, message.index) =
+            (number(random), number(random), number(random));
         (message.commit, message.commit_term) = (number(random), number(random));
         (message.request_snapshot, message.reject_hint) = (number(random), number(random));
-        (message.deprecated_priority, message.priority) = (number(random), number(random).cast_signed());
+        (message.deprecated_priority, message.priority) =
+            (number(random), number(random).cast_signed());
         (message.reject, message.context) = (random.chance(50), data(random));
         let n_entries = random.below(5);
-        message.set_entries((0..n_entries).map(|_| entry(random)).collect::<Vec<_>>().into());
+        message.set_entries(
+            (0..n_entries)
+                .map(|_| entry(random))
+                .collect::<Vec<_>>()
+                .into(),
+        );
         if random.chance(30) {
-            let mut conf_state = ConfState { auto_leave: random.chance(50), ..ConfState::default() };
+            let mut conf_state = ConfState {
+                auto_leave: random.chance(50),
+                ..ConfState::default()
+            };
             (conf_state.voters, conf_state.learners) = (servers(random), servers(random));
-            (conf_state.voters_outgoing, conf_state.learners_next) = (servers(random), servers(random));
+            (conf_state.voters_outgoing, conf_state.learners_next) =
+                (servers(random), servers(random));
             let snapshot = message.mut_snapshot();
             snapshot.data = data(random);
             let metadata = snapshot.mut_metadata();
@@ -221,7 +258,11 @@ mod tests {
             let whole = encode(&message(&mut Random::from_seed(seed)));
             for n_bytes in 0..whole.len() {
                 let cut = decode(&Bytes::copy_from_slice(&whole[..n_bytes]));
-                assert_eq!(cut, Err(CodecError::Malformed), "seed {seed}, {n_bytes} bytes");
+                assert_eq!(
+                    cut,
+                    Err(CodecError::Malformed),
+                    "seed {seed}, {n_bytes} bytes"
+                );
             }
             let longer = Bytes::from([whole, vec![0]].concat());
             assert_eq!(decode(&longer), Err(CodecError::Malformed), "seed {seed}");
@@ -238,9 +279,16 @@ mod tests {
                 bytes[at] = u8::try_from(random.below(256)).unwrap_or(0);
             }
             if let Ok(decoded) = decode(&Bytes::from(bytes.clone())) {
-                assert_eq!(encode(&decoded), bytes, "seed {seed}: there is one form of each message");
+                assert_eq!(
+                    encode(&decoded),
+                    bytes,
+                    "seed {seed}: there is one form of each message"
+                );
             }
         }
-        assert_eq!(decode(&Bytes::from_static(&[9, 0])), Err(CodecError::Version(9)));
+        assert_eq!(
+            decode(&Bytes::from_static(&[9, 0])),
+            Err(CodecError::Version(9))
+        );
     }
 }

@@ -127,7 +127,8 @@ impl Drop for Ending {
     fn drop(&mut self) {
         if !self.0.is_closed() {
             // Raft panics where its rules are broken. The node has ended; its error says so.
-            self.0.latch(&WriteError::other("the driver ended by a panic"));
+            self.0
+                .latch(&WriteError::other("the driver ended by a panic"));
         }
         self.0.close();
         self.0.ended.cancel();
@@ -135,7 +136,11 @@ impl Drop for Ending {
 }
 
 impl Driver {
-    pub(super) fn new(shared: Arc<Shared>, inputs: mpsc::UnboundedReceiver<Input>, writer: LogWriter) -> Self {
+    pub(super) fn new(
+        shared: Arc<Shared>,
+        inputs: mpsc::UnboundedReceiver<Input>,
+        writer: LogWriter,
+    ) -> Self {
         Self {
             next_tick: Instant::now() + shared.options.timing.tick,
             shared,
@@ -207,7 +212,11 @@ impl Driver {
         self.deliver(outcome).await?;
         self.compact().await?;
         self.replies.drain(..).for_each(|reply| answer(reply, ()));
-        Ok(if goes_on || !self.inputs.is_empty() { Next::Again } else { Next::Wait })
+        Ok(if goes_on || !self.inputs.is_empty() {
+            Next::Again
+        } else {
+            Next::Wait
+        })
     }
 
     /// Handles one ready, if there is one: makes it durable, says what waited for that (O-23, O-24, W13), applies what is
@@ -237,7 +246,12 @@ impl Driver {
     }
 
     /// What a turn leads to once it is durable.
-    async fn settle(&mut self, mut held: Held<'_>, mut turn: Turn, is_early: bool) -> Result<Outcome, End> {
+    async fn settle(
+        &mut self,
+        mut held: Held<'_>,
+        mut turn: Turn,
+        is_early: bool,
+    ) -> Result<Outcome, End> {
         held.persisted(&turn, is_early);
         if crate::mutant!(M110) && turn.snapshot.is_some() {
             return Ok(Outcome {
@@ -259,7 +273,10 @@ impl Driver {
     fn send(&self, messages: Vec<Message>) {
         for message in messages {
             let to = ServerId(message.to);
-            self.shared.context.network.send(to, &self.shared.options.name, message);
+            self.shared
+                .context
+                .network
+                .send(to, &self.shared.options.name, message);
         }
     }
 
@@ -277,7 +294,9 @@ impl Driver {
         machine.set_processed(self.shared.processed.load(Ordering::Acquire));
         let mut input = first;
         for _ in 0..INPUTS_PER_TURN {
-            let Some(taken) = input.take().or_else(|| self.inputs.try_recv().ok()) else { break };
+            let Some(taken) = input.take().or_else(|| self.inputs.try_recv().ok()) else {
+                break;
+            };
             self.take_input(machine, taken);
         }
         let now = Instant::now();
@@ -285,7 +304,9 @@ impl Driver {
             // From now on: ticks that were missed while the disk kept the node are not made up for.
             self.next_tick = now + self.shared.options.timing.tick;
             machine.tick();
-            let is_heartbeat = machine.n_ticks().is_multiple_of(self.shared.options.timing.heartbeat_ticks as u64);
+            let is_heartbeat = machine
+                .n_ticks()
+                .is_multiple_of(self.shared.options.timing.heartbeat_ticks as u64);
             if is_heartbeat {
                 self.keeps_commit = true;
                 self.retry_reads(machine);
@@ -303,10 +324,17 @@ impl Driver {
                 self.shared.n_proposals.fetch_sub(1, Ordering::Relaxed);
                 answer(reply, machine.propose(term, data));
             }
-            Input::ProposeAll { term, entries, reply } => {
+            Input::ProposeAll {
+                term,
+                entries,
+                reply,
+            } => {
                 self.shared.n_proposals.fetch_sub(1, Ordering::Relaxed);
                 let mut entries = entries.into_iter();
-                answer(reply, entries.try_for_each(|data| machine.propose(term, data).map(|_| ())));
+                answer(
+                    reply,
+                    entries.try_for_each(|data| machine.propose(term, data).map(|_| ())),
+                );
             }
             Input::Change { change, reply } => answer(reply, machine.change_members(change)),
             Input::Read { reply } => {
@@ -365,7 +393,8 @@ impl Driver {
             self.slowest = machine.slowest_heard();
         }
         if !machine.is_leader() {
-            self.replies.extend(self.leaving.drain(..).map(|(reply, _)| reply));
+            self.replies
+                .extend(self.leaving.drain(..).map(|(reply, _)| reply));
         }
     }
 

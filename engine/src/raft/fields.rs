@@ -48,7 +48,10 @@ impl<'a> FieldReader<'a> {
     /// A length, then as many bytes; they share the reader's memory.
     pub(super) fn sized(&mut self) -> Option<Bytes> {
         let n_bytes = usize::try_from(self.u32()?).ok()?;
-        let end = self.at.checked_add(n_bytes).filter(|end| *end <= self.bytes.len())?;
+        let end = self
+            .at
+            .checked_add(n_bytes)
+            .filter(|end| *end <= self.bytes.len())?;
         let sized = self.bytes.slice(self.at..end);
         self.at = end;
         Some(sized)
@@ -64,7 +67,11 @@ impl<'a> FieldReader<'a> {
 
     pub(super) fn entry(&mut self) -> Option<Entry> {
         let (index, term, kind) = (self.u64()?, self.u64()?, self.u8()?);
-        let mut entry = Entry { index, term, ..Entry::default() };
+        let mut entry = Entry {
+            index,
+            term,
+            ..Entry::default()
+        };
         entry.set_entry_type(match kind {
             0 => EntryType::EntryNormal,
             1 => EntryType::EntryConfChange,
@@ -89,7 +96,14 @@ impl<'a> FieldReader<'a> {
         let auto_leave = self.flag()?;
         let (voters, learners) = (self.servers()?, self.servers()?);
         let (voters_outgoing, learners_next) = (self.servers()?, self.servers()?);
-        Some(ConfState { auto_leave, voters, learners, voters_outgoing, learners_next, ..ConfState::default() })
+        Some(ConfState {
+            auto_leave,
+            voters,
+            learners,
+            voters_outgoing,
+            learners_next,
+            ..ConfState::default()
+        })
     }
 }
 
@@ -103,7 +117,10 @@ pub(super) fn put_u64(buffer: &mut Vec<u8>, value: u64) {
 
 /// A length in 32 bits. What is longer was refused where it came in.
 pub(super) fn put_length(buffer: &mut Vec<u8>, length: usize) {
-    put_u32(buffer, u32::try_from(length).expect("proposals and lists are bounded far below 4 GiB"));
+    put_u32(
+        buffer,
+        u32::try_from(length).expect("proposals and lists are bounded far below 4 GiB"),
+    );
 }
 
 pub(super) fn put_sized(buffer: &mut Vec<u8>, bytes: &[u8]) {
@@ -125,7 +142,13 @@ pub(super) fn put_entry(buffer: &mut Vec<u8>, entry: &Entry) {
 
 pub(super) fn put_conf_state(buffer: &mut Vec<u8>, conf_state: &ConfState) {
     buffer.push(u8::from(conf_state.auto_leave));
-    let ConfState { voters, learners, voters_outgoing, learners_next, .. } = conf_state;
+    let ConfState {
+        voters,
+        learners,
+        voters_outgoing,
+        learners_next,
+        ..
+    } = conf_state;
     for servers in [voters, learners, voters_outgoing, learners_next] {
         put_length(buffer, servers.len());
         servers.iter().for_each(|server| put_u64(buffer, *server));

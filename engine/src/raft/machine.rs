@@ -50,7 +50,11 @@ pub(super) struct Machine {
 
 impl Machine {
     /// A node on a log. `applied` is delivered already.
-    pub(super) fn new(options: &GroupOptions, view: LogView, applied: u64) -> Result<Self, WriteError> {
+    pub(super) fn new(
+        options: &GroupOptions,
+        view: LogView,
+        applied: u64,
+    ) -> Result<Self, WriteError> {
         let (timing, limits) = (options.timing.clone(), options.limits.clone());
         let config = Config {
             id: options.server.0,
@@ -71,7 +75,9 @@ impl Machine {
         };
         let commit = view.with(|state| state.hard_state.commit);
         let node = RawNode::new(&config, view.clone(), &logger());
-        let node = node.map_err(|error| WriteError::other(format!("open {}: {error}", options.folder.display())))?;
+        let node = node.map_err(|error| {
+            WriteError::other(format!("open {}: {error}", options.folder.display()))
+        })?;
         let owner = format!("{}/{}", options.name, options.server);
         let mut machine = Self {
             node,
@@ -159,7 +165,10 @@ impl Machine {
     /// A leader that cannot commit makes room for one that can.
     fn guard_overrun(&mut self) {
         let raft = &self.node.raft;
-        let uncommitted = raft.raft_log.last_index().saturating_sub(raft.raft_log.committed);
+        let uncommitted = raft
+            .raft_log
+            .last_index()
+            .saturating_sub(raft.raft_log.committed);
         if uncommitted >= self.limits.uncommitted {
             tracing::warn!(uncommitted, "too much is not committed: stepping down");
             self.follow();
@@ -168,7 +177,10 @@ impl Machine {
 
     /// Raft lets a leader lead on that became a learner. It makes room instead.
     fn leave_if_demoted(&mut self) {
-        if self.is_leader() && !self.node.raft.promotable() && self.node.raft.lead_transferee.is_none() {
+        if self.is_leader()
+            && !self.node.raft.promotable()
+            && self.node.raft.lead_transferee.is_none()
+        {
             self.step_down(None);
         }
     }
@@ -188,7 +200,9 @@ impl Machine {
 
     fn peers_in_snapshot(&self) -> impl Iterator<Item = u64> + '_ {
         let progress = self.node.raft.prs().iter();
-        progress.filter(|(_, progress)| progress.state == ProgressState::Snapshot).map(|(id, _)| *id)
+        progress
+            .filter(|(_, progress)| progress.state == ProgressState::Snapshot)
+            .map(|(id, _)| *id)
     }
 
     /// Ticks after which a request counts as withdrawn.
@@ -198,7 +212,9 @@ impl Machine {
 
     fn was_heard(&self, peer: u64) -> bool {
         let within = 3 * self.timing.heartbeat_ticks as u64;
-        self.heard.get(&peer).is_some_and(|tick| self.n_ticks - tick <= within)
+        self.heard
+            .get(&peer)
+            .is_some_and(|tick| self.n_ticks - tick <= within)
     }
 
     // ---- what it is asked ----
@@ -228,9 +244,15 @@ impl Machine {
     }
 
     /// Takes a proposal into the log, if it is of this term (O-38). It is neither durable nor committed yet.
-    pub(super) fn propose(&mut self, term: Option<u64>, data: Bytes) -> Result<Proposed, ProposeError> {
+    pub(super) fn propose(
+        &mut self,
+        term: Option<u64>,
+        data: Bytes,
+    ) -> Result<Proposed, ProposeError> {
         if !self.is_leader() {
-            return Err(ProposeError::NotLeader { leader: self.leader() });
+            return Err(ProposeError::NotLeader {
+                leader: self.leader(),
+            });
         }
         let own_term = self.node.raft.term;
         if term.is_some_and(|term| term != own_term) {
@@ -239,29 +261,48 @@ impl Machine {
         if data.len() > self.limits.entry_bytes {
             return Err(ProposeError::TooLarge);
         }
-        let mut message = Message { from: self.node.raft.id, ..Message::default() };
+        let mut message = Message {
+            from: self.node.raft.id,
+            ..Message::default()
+        };
         message.set_msg_type(MessageType::MsgPropose);
-        message.mut_entries().push(Entry { data, ..Entry::default() });
-        self.node.raft.step(message).map_err(|_dropped| ProposeError::Dropped)?;
-        Ok(Proposed { index: self.node.raft.raft_log.last_index(), term: own_term })
+        message.mut_entries().push(Entry {
+            data,
+            ..Entry::default()
+        });
+        self.node
+            .raft
+            .step(message)
+            .map_err(|_dropped| ProposeError::Dropped)?;
+        Ok(Proposed {
+            index: self.node.raft.raft_log.last_index(),
+            term: own_term,
+        })
     }
 
     /// Takes a change of members into the log.
     pub(super) fn change_members(&mut self, change: ConfChangeV2) -> Result<Proposed, ChangeError> {
         if !self.is_leader() {
-            return Err(ChangeError::NotLeader { leader: self.leader() });
+            return Err(ChangeError::NotLeader {
+                leader: self.leader(),
+            });
         }
         if self.node.raft.has_pending_conf() {
             return Err(ChangeError::Refused);
         }
         let before = self.node.raft.raft_log.last_index();
-        self.node.propose_conf_change(Vec::new(), change).map_err(|_dropped| ChangeError::Refused)?;
+        self.node
+            .propose_conf_change(Vec::new(), change)
+            .map_err(|_dropped| ChangeError::Refused)?;
         // Raft puts an empty entry where it refuses a change.
         let index = before + 1;
         if self.node.raft.pending_conf_index != index {
             return Err(ChangeError::Refused);
         }
-        Ok(Proposed { index, term: self.node.raft.term })
+        Ok(Proposed {
+            index,
+            term: self.node.raft.term,
+        })
     }
 
     pub(super) fn read_index(&mut self, context: u64) {
@@ -291,19 +332,37 @@ impl Machine {
     /// Gives leadership away: to the preferred peer if it is healthy, else to the most up to date that is, else to
     /// nobody. It may take some turns: see [`Self::follow`].
     pub(super) fn step_down(&mut self, preferred: Option<ServerId>) {
-        if self.is_leader() && !self.best_peer(preferred).is_some_and(|peer| self.transfer(ServerId(peer))) {
+        if self.is_leader()
+            && !self
+                .best_peer(preferred)
+                .is_some_and(|peer| self.transfer(ServerId(peer)))
+        {
             self.follow();
         }
     }
 
     fn best_peer(&self, preferred: Option<ServerId>) -> Option<u64> {
         let own = self.node.raft.id;
-        let healthy = self.voters.iter().map(|voter| voter.0).filter(|voter| *voter != own && self.was_heard(*voter));
-        healthy.max_by_key(|peer| (preferred == Some(ServerId(*peer)), self.matched(*peer), u64::MAX - peer))
+        let healthy = self
+            .voters
+            .iter()
+            .map(|voter| voter.0)
+            .filter(|voter| *voter != own && self.was_heard(*voter));
+        healthy.max_by_key(|peer| {
+            (
+                preferred == Some(ServerId(*peer)),
+                self.matched(*peer),
+                u64::MAX - peer,
+            )
+        })
     }
 
     fn matched(&self, peer: u64) -> u64 {
-        self.node.raft.prs().get(peer).map_or(0, |progress| progress.matched)
+        self.node
+            .raft
+            .prs()
+            .get(peer)
+            .map_or(0, |progress| progress.matched)
     }
 
     /// A leader that is no member any more: raft would panic at its next commit. It follows at once, and asks the best
@@ -312,8 +371,9 @@ impl Machine {
         if !self.is_leader() || self.node.raft.prs().get(self.node.raft.id).is_some() {
             return Vec::new();
         }
-        if let Some(heir) =
-            self.best_peer(None).filter(|peer| self.matched(*peer) == self.node.raft.raft_log.last_index())
+        if let Some(heir) = self
+            .best_peer(None)
+            .filter(|peer| self.matched(*peer) == self.node.raft.raft_log.last_index())
         {
             self.node.raft.send_timeout_now(heir);
         }
@@ -332,7 +392,10 @@ impl Machine {
     /// An observer follows and votes, and never campaigns.
     pub(super) fn set_observer(&mut self, observer: bool) {
         self.observer = observer;
-        if matches!(self.node.raft.state, StateRole::Candidate | StateRole::PreCandidate) {
+        if matches!(
+            self.node.raft.state,
+            StateRole::Candidate | StateRole::PreCandidate
+        ) {
             self.follow();
         }
         self.node.raft.election_elapsed = 0;
@@ -368,7 +431,12 @@ impl Machine {
 
     fn peers(&self) -> impl Iterator<Item = Peer> + '_ {
         let own = self.node.raft.id;
-        let others = self.node.raft.prs().iter().filter(move |(id, _)| **id != own && self.is_leader());
+        let others = self
+            .node
+            .raft
+            .prs()
+            .iter()
+            .filter(move |(id, _)| **id != own && self.is_leader());
         others.map(|(id, progress)| Peer {
             server: ServerId(*id),
             matched: progress.matched,
@@ -379,7 +447,10 @@ impl Machine {
 
     /// The last entry that every peer which a leader hears has.
     pub(super) fn slowest_heard(&self) -> Option<u64> {
-        self.peers().filter(|peer| peer.heard).map(|peer| peer.matched).min()
+        self.peers()
+            .filter(|peer| peer.heard)
+            .map(|peer| peer.matched)
+            .min()
     }
 
     /// Whether reads are answered: a leader must have committed in its term.
@@ -409,7 +480,8 @@ impl Machine {
         status.peers.extend(self.peers());
         status.peers.sort_unstable_by_key(|peer| peer.server);
         status.observer = self.observer;
-        status.current = self.is_leader() || (hears_leader && self.processed >= raft.raft_log.committed);
+        status.current =
+            self.is_leader() || (hears_leader && self.processed >= raft.raft_log.committed);
     }
 
     #[cfg(feature = "shared-lock")]

@@ -78,9 +78,14 @@ impl Shared {
         self.checkpoint.lock().abort();
         if crate::mutant!(M70) {
             self.close();
-            assert!(!error.class().latches(), "the node was shut down by a write error");
+            assert!(
+                !error.class().latches(),
+                "the node was shut down by a write error"
+            );
         }
-        self.context.reactions.on_write_error(&self.options.name, error);
+        self.context
+            .reactions
+            .on_write_error(&self.options.name, error);
     }
 
     /// Closes the node to the outside: no more is taken, the status says so.
@@ -97,7 +102,9 @@ impl Shared {
     }
 
     pub(super) fn closed(&self) -> Closed {
-        Closed { cause: self.write_error() }
+        Closed {
+            cause: self.write_error(),
+        }
     }
 
     pub(super) fn is_closed(&self) -> bool {
@@ -129,7 +136,10 @@ impl Node {
     ///
     /// # Errors
     /// Where the log cannot be opened, or has lost what it acknowledged.
-    pub async fn start(options: GroupOptions, context: NodeContext) -> Result<(Self, ApplyQueue), WriteError> {
+    pub async fn start(
+        options: GroupOptions,
+        context: NodeContext,
+    ) -> Result<(Self, ApplyQueue), WriteError> {
         let started = start::start(options, context).await?;
         let node = Self {
             inputs: started.inputs,
@@ -153,7 +163,9 @@ impl Node {
 
     /// Hands over a message of another member. It is dropped where too many wait.
     pub fn step(&self, message: Message) {
-        if self.shared.n_messages.fetch_add(1, Ordering::Relaxed) >= self.shared.options.limits.inbound {
+        if self.shared.n_messages.fetch_add(1, Ordering::Relaxed)
+            >= self.shared.options.limits.inbound
+        {
             // Only a count: nothing is ordered by it.
             self.shared.n_messages.fetch_sub(1, Ordering::Relaxed);
             self.shared.n_dropped.fetch_add(1, Ordering::Relaxed);
@@ -179,23 +191,35 @@ impl Node {
     /// See [`ProposeError`]. Nothing was proposed then, but for `Closed`: the entry may have been taken.
     pub async fn propose(&self, term: Option<u64>, data: Bytes) -> Result<Proposed, ProposeError> {
         self.admit_proposal()?;
-        self.ask(|reply| Input::Propose { term, data, reply }).await?
+        self.ask(|reply| Input::Propose { term, data, reply })
+            .await?
     }
 
     /// Proposes entries that stand in the log in a row, with nothing between them.
     ///
     /// # Errors
     /// See [`ProposeError`]. The first entries of the row may have been taken then.
-    pub async fn propose_all(&self, term: Option<u64>, entries: Vec<Bytes>) -> Result<(), ProposeError> {
+    pub async fn propose_all(
+        &self,
+        term: Option<u64>,
+        entries: Vec<Bytes>,
+    ) -> Result<(), ProposeError> {
         self.admit_proposal()?;
-        self.ask(|reply| Input::ProposeAll { term, entries, reply }).await?
+        self.ask(|reply| Input::ProposeAll {
+            term,
+            entries,
+            reply,
+        })
+        .await?
     }
 
     fn admit_proposal(&self) -> Result<(), ProposeError> {
         if self.shared.is_closed() {
             return Err(self.shared.closed().into());
         }
-        if self.shared.n_proposals.fetch_add(1, Ordering::Relaxed) >= self.shared.options.limits.proposals {
+        if self.shared.n_proposals.fetch_add(1, Ordering::Relaxed)
+            >= self.shared.options.limits.proposals
+        {
             self.shared.n_proposals.fetch_sub(1, Ordering::Relaxed);
             return Err(ProposeError::Dropped);
         }
@@ -317,11 +341,17 @@ impl Node {
     pub async fn delete(&self) -> Result<(), WriteError> {
         self.stop().await;
         let folder = self.shared.options.folder.clone();
-        let removed = self.shared.context.disk.run(&folder.clone(), move |vfs| vfs.remove_folder(&folder)).await;
+        let removed = self
+            .shared
+            .context
+            .disk
+            .run(&folder.clone(), move |vfs| vfs.remove_folder(&folder))
+            .await;
         match removed {
             // Somebody else's delete came first.
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(()),
-            removed => removed.map_err(|error| WriteError::io("remove", &self.shared.options.folder, &error)),
+            removed => removed
+                .map_err(|error| WriteError::io("remove", &self.shared.options.folder, &error)),
         }
     }
 
@@ -377,7 +407,9 @@ impl Node {
     /// Makes [`Self::checkpoint`] answer that a catch-up is running, until it is unblocked.
     #[cfg(feature = "mutation")]
     pub fn block_snapshots(&self, blocked: bool) {
-        self.shared.blocks_snapshots.store(blocked, Ordering::Release);
+        self.shared
+            .blocks_snapshots
+            .store(blocked, Ordering::Release);
     }
 
     /// The raft node itself, where it is behind a lock.

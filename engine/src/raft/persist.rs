@@ -7,7 +7,9 @@ use interlock_sync::select;
 use interlock_sync::time::sleep;
 
 use super::driver::{Driver, End, answer};
-use super::log::{Batch, LogWriter, Position, StoredSnapshot, adopted_path, remove_older, write_beside};
+use super::log::{
+    Batch, LogWriter, Position, StoredSnapshot, adopted_path, remove_older, write_beside,
+};
 use super::turn::{Outcome, Turn};
 use crate::core::write_error::WriteError;
 use crate::disk::{Vfs, sync_folder};
@@ -23,7 +25,10 @@ impl Driver {
         work: impl FnOnce(&dyn Vfs, &mut LogWriter) -> T + Send + 'static,
     ) -> Result<T, End> {
         self.shared.n_syncs.fetch_add(1, Ordering::Relaxed);
-        let mut writer = self.writer.take().expect("put back when the work before it ended");
+        let mut writer = self
+            .writer
+            .take()
+            .expect("put back when the work before it ended");
         let shared = self.shared.clone();
         let working = shared.context.disk.run(&shared.options.folder, move |vfs| {
             let result = work(vfs, &mut writer);
@@ -75,8 +80,12 @@ impl Driver {
     /// Hands a turn's entries to the state machine, once the members that they left are durable (G-14).
     pub(super) async fn deliver(&mut self, outcome: Outcome) -> Result<(), End> {
         if outcome.members.is_some() {
-            let batch = Batch { members: outcome.members, ..Batch::default() };
-            self.on_disk(move |vfs, writer| writer.append(vfs, &batch)).await??;
+            let batch = Batch {
+                members: outcome.members,
+                ..Batch::default()
+            };
+            self.on_disk(move |vfs, writer| writer.append(vfs, &batch))
+                .await??;
         }
         if !outcome.applies.is_empty() {
             self.shared.applies.push(outcome.applies);
@@ -90,11 +99,19 @@ impl Driver {
     /// Writes the commit index, if it is not on the disk: it travels with entries, and alone when there are none.
     async fn keep_commit(&mut self) -> Result<(), End> {
         let hard_state = self.shared.view.with(|state| state.hard_state.clone());
-        if self.writer.as_ref().is_none_or(|writer| writer.hard_state.commit == hard_state.commit) {
+        if self
+            .writer
+            .as_ref()
+            .is_none_or(|writer| writer.hard_state.commit == hard_state.commit)
+        {
             return Ok(());
         }
-        let batch = Batch { hard_state: Some(hard_state), ..Batch::default() };
-        self.on_disk(move |vfs, writer| writer.append(vfs, &batch)).await??;
+        let batch = Batch {
+            hard_state: Some(hard_state),
+            ..Batch::default()
+        };
+        self.on_disk(move |vfs, writer| writer.append(vfs, &batch))
+            .await??;
         Ok(())
     }
 
@@ -103,14 +120,18 @@ impl Driver {
         for (index, reply) in std::mem::take(&mut self.compactions) {
             let kept = self.shared.options.limits.kept_entries;
             // Entries that a living peer lacks are kept longer, but not for ever: then it takes the snapshot.
-            let wanted = self.slowest.unwrap_or(u64::MAX).max(index.saturating_sub(PATIENCE * kept));
+            let wanted = self
+                .slowest
+                .unwrap_or(u64::MAX)
+                .max(index.saturating_sub(PATIENCE * kept));
             let base = self.shared.view.with(|state| {
                 let index = index.saturating_sub(kept).min(wanted);
                 let term = state.term(index).filter(|_| index > state.base.index);
                 term.map(|term| Position { index, term })
             });
             if let Some(base) = base {
-                self.on_disk(move |vfs, writer| writer.compact(vfs, base)).await??;
+                self.on_disk(move |vfs, writer| writer.compact(vfs, base))
+                    .await??;
                 self.shared.view.with(|state| state.compact(base));
             }
             answer(reply, ());
@@ -134,7 +155,9 @@ fn write(
 ) -> Result<Vec<super::log::Place>, WriteError> {
     if let Some(snapshot) = snapshot {
         match install(vfs, &writer.folder, snapshot) {
-            Err(error) if crate::mutant!(M111) => tracing::warn!(%error, "the snapshot is not installed"),
+            Err(error) if crate::mutant!(M111) => {
+                tracing::warn!(%error, "the snapshot is not installed")
+            }
             installed => installed?,
         }
     }
@@ -153,7 +176,10 @@ fn install(vfs: &dyn Vfs, folder: &Path, snapshot: &StoredSnapshot) -> Result<()
 
 /// Whether a failed write is passed over: in the shipped engine, never.
 fn is_passed_over(batch: &Batch, own: u64) -> bool {
-    let vote = batch.hard_state.as_ref().map_or(0, |hard_state| hard_state.vote);
+    let vote = batch
+        .hard_state
+        .as_ref()
+        .map_or(0, |hard_state| hard_state.vote);
     let (is_append, is_own_vote) = (!batch.entries.is_empty(), vote == own);
     if crate::mutant!(M112) {
         return is_append;

@@ -11,7 +11,8 @@ use super::machine::Machine;
 impl Machine {
     /// Asks the leader for a snapshot that covers everything which is here: whether it is asked.
     pub(super) fn request_snapshot(&mut self) -> bool {
-        let has_more = self.node.raft.raft_log.last_index() > self.view.with(|state| state.snapshot.position.index);
+        let has_more = self.node.raft.raft_log.last_index()
+            > self.view.with(|state| state.snapshot.position.index);
         self.asked = self.n_ticks();
         // Without more in the log the leader would send the same again.
         has_more && self.node.request_snapshot().is_ok()
@@ -54,7 +55,10 @@ impl Machine {
     fn acknowledgement_in(&self, request: &Message) -> Option<Message> {
         let raft = &self.node.raft;
         let is_ours = request.log_term == raft.term
-            && raft.raft_log.term(request.reject_hint).is_ok_and(|term| term == raft.term);
+            && raft
+                .raft_log
+                .term(request.reject_hint)
+                .is_ok_and(|term| term == raft.term);
         let mut message = Message {
             from: request.from,
             to: request.to,
@@ -68,7 +72,11 @@ impl Machine {
     }
 
     fn is_sent_snapshot(&self, peer: u64) -> bool {
-        self.node.raft.prs().get(peer).is_some_and(|progress| progress.state == ProgressState::Snapshot)
+        self.node
+            .raft
+            .prs()
+            .get(peer)
+            .is_some_and(|progress| progress.state == ProgressState::Snapshot)
     }
 
     /// Raft keeps a request until its transport reports on the snapshot, and sends that peer nothing else.
@@ -83,7 +91,10 @@ impl Machine {
     pub(super) fn expire_requests(&mut self) {
         let patience = self.request_patience();
         let now = self.n_ticks();
-        let expired = self.requests.iter().filter(|(_, tick)| now - **tick > patience);
+        let expired = self
+            .requests
+            .iter()
+            .filter(|(_, tick)| now - **tick > patience);
         let expired: Vec<u64> = expired.map(|(peer, _)| *peer).collect();
         for peer in expired {
             self.forget_request(peer);
@@ -93,6 +104,9 @@ impl Machine {
     /// The last entry that the snapshot must cover which is asked for; 0 without one.
     pub(super) fn wanted_snapshot(&self) -> u64 {
         let progress = self.node.raft.prs().iter().filter(|_| self.is_leader());
-        progress.map(|(_, progress)| progress.pending_request_snapshot).max().unwrap_or(0)
+        progress
+            .map(|(_, progress)| progress.pending_request_snapshot)
+            .max()
+            .unwrap_or(0)
     }
 }

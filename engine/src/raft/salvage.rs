@@ -30,12 +30,22 @@ pub struct Salvage {
 /// The disk's, and damage.
 pub async fn salvage(disk: &Disk, folder: &Path) -> Result<Option<Salvage>, WriteError> {
     let (path, vfs) = (folder.to_owned(), disk.vfs().clone());
-    disk.run(folder, move |_vfs| if vfs.exists(&path) { read(&vfs, &path).map(Some) } else { Ok(None) }).await
+    disk.run(folder, move |_vfs| {
+        if vfs.exists(&path) {
+            read(&vfs, &path).map(Some)
+        } else {
+            Ok(None)
+        }
+    })
+    .await
 }
 
 fn read(vfs: &Arc<dyn Vfs>, folder: &Path) -> Result<Salvage, WriteError> {
     let limits = Limits::default();
-    let bytes = LogBytes { segment: limits.segment_bytes, recent: limits.recent_bytes };
+    let bytes = LogBytes {
+        segment: limits.segment_bytes,
+        recent: limits.recent_bytes,
+    };
     let view = recover(vfs, folder, bytes)?.view;
     let (snapshot, base, last_index) =
         view.with(|state| (state.snapshot.clone(), state.base.index, state.last_index()));
@@ -48,10 +58,17 @@ fn read(vfs: &Arc<dyn Vfs>, folder: &Path) -> Result<Salvage, WriteError> {
         }
         for entry in chunk {
             next = entry.index + 1;
-            let data = if entry.get_entry_type() == EntryType::EntryNormal { entry.data } else { Bytes::new() };
+            let data = if entry.get_entry_type() == EntryType::EntryNormal {
+                entry.data
+            } else {
+                Bytes::new()
+            };
             entries.push((entry.index, data));
         }
     }
     let covered = snapshot.position.index;
-    Ok(Salvage { snapshot: (covered > 0).then_some((covered, snapshot.data)), entries })
+    Ok(Salvage {
+        snapshot: (covered > 0).then_some((covered, snapshot.data)),
+        entries,
+    })
 }

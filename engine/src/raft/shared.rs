@@ -19,7 +19,10 @@ pub struct SharedNode {
 impl SharedNode {
     /// Takes the lock.
     pub async fn lock(&self) -> SharedGuard<'_> {
-        SharedGuard { machine: self.machine.lock().await, inputs: &self.inputs }
+        SharedGuard {
+            machine: self.machine.lock().await,
+            inputs: &self.inputs,
+        }
     }
 }
 

@@ -12,7 +12,9 @@ use raft::eraftpb::{ConfState, Entry, EntryType, HardState};
 
 use super::driver::{Driver, Input};
 use super::host::Host;
-use super::log::{Batch, LogBytes, Members, Position, Recovered, StoredSnapshot, is_beside, plant, recover};
+use super::log::{
+    Batch, LogBytes, Members, Position, Recovered, StoredSnapshot, is_beside, plant, recover,
+};
 use super::machine::Machine;
 use super::node::Shared;
 use super::options::{GroupOptions, NodeContext, NodeHost};
@@ -30,16 +32,24 @@ pub(super) struct Started {
 }
 
 /// Opens the log and starts the driver.
-pub(super) async fn start(mut options: GroupOptions, context: NodeContext) -> Result<Started, WriteError> {
+pub(super) async fn start(
+    mut options: GroupOptions,
+    context: NodeContext,
+) -> Result<Started, WriteError> {
     let Recovered { view, writer, .. } = open(&options, &context).await?;
     let (snapshot, last_index) = view.with(|state| {
         // What the state machine has applied was committed, whether or not the log remembers it.
-        state.hard_state.commit = state.hard_state.commit.max(options.applied.min(state.last_index()));
+        state.hard_state.commit = state
+            .hard_state
+            .commit
+            .max(options.applied.min(state.last_index()));
         (state.snapshot.clone(), state.last_index())
     });
     if options.applied > last_index {
         let (folder, applied) = (options.folder.display(), options.applied);
-        return Err(WriteError::other(format!("open {folder}: {applied} is applied, the log ends at {last_index}")));
+        return Err(WriteError::other(format!(
+            "open {folder}: {applied} is applied, the log ends at {last_index}"
+        )));
     }
     // Also where the log still begins before it: what the state machine keeps besides is as the snapshot says.
     let restores = options.applied < snapshot.position.index;
@@ -63,9 +73,10 @@ pub(super) async fn start(mut options: GroupOptions, context: NodeContext) -> Re
     #[cfg(feature = "shared-lock")]
     let lock = match &host {
         Host::Actor(_) => None,
-        Host::SharedLock(shared_machine) => {
-            Some(super::shared::SharedNode { machine: shared_machine.clone(), inputs: inputs.clone() })
-        }
+        Host::SharedLock(shared_machine) => Some(super::shared::SharedNode {
+            machine: shared_machine.clone(),
+            inputs: inputs.clone(),
+        }),
     };
     // It ends by itself when the node is closed; `Shared::ended` says when.
     drop(task::spawn(driver.run(host)));
@@ -78,7 +89,10 @@ pub(super) async fn start(mut options: GroupOptions, context: NodeContext) -> Re
 }
 
 async fn open(options: &GroupOptions, context: &NodeContext) -> Result<Recovered, WriteError> {
-    let limits = LogBytes { segment: options.limits.segment_bytes, recent: options.limits.recent_bytes };
+    let limits = LogBytes {
+        segment: options.limits.segment_bytes,
+        recent: options.limits.recent_bytes,
+    };
     let (folder, shared_vfs) = (options.folder.clone(), context.disk.vfs().clone());
     let (voters, learners) = (options.voters.clone(), options.learners.clone());
     let snapshot = options.snapshot.clone();
@@ -102,16 +116,29 @@ async fn open(options: &GroupOptions, context: &NodeContext) -> Result<Recovered
 /// # Errors
 /// The disk's.
 pub(crate) fn has_begun(vfs: &dyn Vfs, folder: &Path) -> std::io::Result<bool> {
-    let paths = if vfs.exists(folder) { vfs.list(folder)? } else { Vec::new() };
+    let paths = if vfs.exists(folder) {
+        vfs.list(folder)?
+    } else {
+        Vec::new()
+    };
     Ok(paths.iter().any(|path| !is_beside(path)))
 }
 
 /// Founds a group on what a state machine has already: the log begins behind it.
-fn found_on(vfs: &dyn Vfs, folder: &Path, voters: &[ServerId], index: u64, data: Bytes) -> Result<(), WriteError> {
+fn found_on(
+    vfs: &dyn Vfs,
+    folder: &Path,
+    voters: &[ServerId],
+    index: u64,
+    data: Bytes,
+) -> Result<(), WriteError> {
     let voters: Vec<u64> = voters.iter().map(|voter| voter.0).collect();
     let snapshot = StoredSnapshot {
         position: Position { index, term: 1 },
-        members: Members { index, conf_state: ConfState::from((voters, Vec::new())) },
+        members: Members {
+            index,
+            conf_state: ConfState::from((voters, Vec::new())),
+        },
         data,
     };
     plant(vfs, folder, &snapshot).map_err(|error| WriteError::io("found", folder, &error))
@@ -127,13 +154,26 @@ fn found(
 ) -> Result<(), WriteError> {
     voters.sort_unstable();
     learners.sort_unstable();
-    let changes = voters.iter().map(|voter| (0, voter.0)).chain(learners.iter().map(|learner| (2, learner.0)));
-    let entries: Vec<Entry> = (1..).zip(changes).map(|(index, (kind, server))| change(index, kind, server)).collect();
+    let changes = voters
+        .iter()
+        .map(|voter| (0, voter.0))
+        .chain(learners.iter().map(|learner| (2, learner.0)));
+    let entries: Vec<Entry> = (1..)
+        .zip(changes)
+        .map(|(index, (kind, server))| change(index, kind, server))
+        .collect();
     let commit = entries.len() as u64;
     let ids = |servers: &[ServerId]| servers.iter().map(|server| server.0).collect::<Vec<_>>();
     let batch = Batch {
-        hard_state: Some(HardState { term: 1, commit, ..HardState::default() }),
-        members: Some(Members { index: commit, conf_state: ConfState::from((ids(&voters), ids(&learners))) }),
+        hard_state: Some(HardState {
+            term: 1,
+            commit,
+            ..HardState::default()
+        }),
+        members: Some(Members {
+            index: commit,
+            conf_state: ConfState::from((ids(&voters), ids(&learners))),
+        }),
         entries,
         reset: None,
     };
@@ -158,7 +198,12 @@ fn change(index: u64, kind: u8, server: u64) -> Entry {
     single.push(rest as u8);
     let n_bytes = u8::try_from(single.len()).expect("two fields of at most eleven bytes");
     let data = Bytes::from([vec![0x12, n_bytes], single].concat());
-    let mut entry = Entry { index, term: 1, data, ..Entry::default() };
+    let mut entry = Entry {
+        index,
+        term: 1,
+        data,
+        ..Entry::default()
+    };
     entry.set_entry_type(EntryType::EntryConfChangeV2);
     entry
 }

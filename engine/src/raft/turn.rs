@@ -41,7 +41,11 @@ pub(super) struct Outcome {
 /// What the state machine is told of a snapshot that was received or found.
 pub(super) fn installed(snapshot: &StoredSnapshot) -> Apply {
     let Position { index, term } = snapshot.position;
-    Apply::Snapshot { index, term, data: snapshot.data.clone() }
+    Apply::Snapshot {
+        index,
+        term,
+        data: snapshot.data.clone(),
+    }
 }
 
 impl Machine {
@@ -85,7 +89,14 @@ impl Machine {
 
     fn mend(&self, messages: &mut Vec<Message>) {
         // Term 0 is that of no entry, but for the place before the first one.
-        mend(messages, |index| self.node.raft.raft_log.term(index).ok().filter(|term| *term != 0 || index == 0));
+        mend(messages, |index| {
+            self.node
+                .raft
+                .raft_log
+                .term(index)
+                .ok()
+                .filter(|term| *term != 0 || index == 0)
+        });
     }
 
     /// The turn's batch is durable.
@@ -94,7 +105,8 @@ impl Machine {
             self.store(turn);
         }
         if let Some(first) = turn.batch.entries.first() {
-            self.view.with(|state| state.written(first.index, &turn.places));
+            self.view
+                .with(|state| state.written(first.index, &turn.places));
         }
     }
 
@@ -147,7 +159,10 @@ impl Machine {
         let commit = self.node.raft.raft_log.committed;
         self.view.with(|state| state.hard_state.commit = commit);
         self.node.advance_apply_to(self.delivered);
-        if self.recovers_until.is_some_and(|until| until <= self.delivered) {
+        if self
+            .recovers_until
+            .is_some_and(|until| until <= self.delivered)
+        {
             self.recovers_until = None;
             outcome.applies.push(Apply::RecoveryDone);
         }
@@ -160,10 +175,19 @@ impl Machine {
     fn apply(&mut self, committed: Vec<Entry>, outcome: &mut Outcome) -> Result<(), WriteError> {
         for entry in committed {
             let (index, term) = (entry.index, entry.term);
-            assert!(index > self.delivered, "an entry is delivered once, and in order");
+            assert!(
+                index > self.delivered,
+                "an entry is delivered once, and in order"
+            );
             let apply = match entry.get_entry_type() {
-                EntryType::EntryNormal => Apply::Entry { index, term, data: entry.data },
-                EntryType::EntryConfChange | EntryType::EntryConfChangeV2 => self.apply_change(&entry, outcome)?,
+                EntryType::EntryNormal => Apply::Entry {
+                    index,
+                    term,
+                    data: entry.data,
+                },
+                EntryType::EntryConfChange | EntryType::EntryConfChangeV2 => {
+                    self.apply_change(&entry, outcome)?
+                }
             };
             self.delivered = index;
             outcome.applies.push(apply);
@@ -175,23 +199,37 @@ impl Machine {
     /// be decoded ends the node: a member that skipped it would count other votes (G-14).
     fn apply_change(&mut self, entry: &Entry, outcome: &mut Outcome) -> Result<Apply, WriteError> {
         if entry.index > self.view.with(|state| state.members.index) {
-            let change =
-                conf_change::decode(&entry.data).filter(|_| entry.get_entry_type() == EntryType::EntryConfChangeV2);
-            let change = change
-                .ok_or_else(|| WriteError::other(format!("entry {}: undecodable change of members", entry.index)))?;
+            let change = conf_change::decode(&entry.data)
+                .filter(|_| entry.get_entry_type() == EntryType::EntryConfChangeV2);
+            let change = change.ok_or_else(|| {
+                WriteError::other(format!(
+                    "entry {}: undecodable change of members",
+                    entry.index
+                ))
+            })?;
             match self.node.apply_conf_change(&change) {
                 Ok(conf_state) => {
-                    let members = Members { index: entry.index, conf_state };
+                    let members = Members {
+                        index: entry.index,
+                        conf_state,
+                    };
                     self.view.with(|state| state.members = members.clone());
                     self.refresh_members();
                     outcome.messages.append(&mut self.leave_if_gone());
                     outcome.members = Some(members);
                 }
                 // Every member refuses it alike.
-                Err(error) => tracing::warn!(index = entry.index, %error, "a change of members is refused"),
+                Err(error) => {
+                    tracing::warn!(index = entry.index, %error, "a change of members is refused")
+                }
             }
         }
         let (voters, learners) = (self.voters(), self.learners());
-        Ok(Apply::Members { index: entry.index, term: entry.term, voters, learners })
+        Ok(Apply::Members {
+            index: entry.index,
+            term: entry.term,
+            voters,
+            learners,
+        })
     }
 }

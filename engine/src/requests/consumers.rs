@@ -19,7 +19,11 @@ const START_LIMIT: Duration = Duration::from_secs(10);
 const START_PAUSE: Duration = Duration::from_millis(20);
 
 impl Engine {
-    pub(super) async fn create_consumer(self: &Arc<Self>, stream: &str, mut config: ConsumerConfig) -> Response {
+    pub(super) async fn create_consumer(
+        self: &Arc<Self>,
+        stream: &str,
+        mut config: ConsumerConfig,
+    ) -> Response {
         if !self.leads_meta() {
             return Response::Error(ApiError::NOT_LEADER);
         }
@@ -35,12 +39,17 @@ impl Engine {
         if let Some(reason) = refuse_name(&config.name) {
             return Response::Error(ApiError::invalid_config(reason));
         }
-        let key = ConsumerKey { stream: stream.to_owned(), name: config.name.clone() };
+        let key = ConsumerKey {
+            stream: stream.to_owned(),
+            name: config.name.clone(),
+        };
         if let Some(error) = self.refuse_beside_others(stream, &config) {
             return Response::Error(error);
         }
         let assignment = match self.consumer_assignment(&key) {
-            Some(old) if old.config == config => return self.consumer_info_once_it_runs(&key).await,
+            Some(old) if old.config == config => {
+                return self.consumer_info_once_it_runs(&key).await;
+            }
             Some(old) => match self.changed_consumer(&of_stream, old, config) {
                 Ok(assignment) => assignment,
                 Err(error) => return Response::Error(error),
@@ -58,7 +67,11 @@ impl Engine {
 
     fn refuse_beside_others(&self, stream: &str, config: &ConsumerConfig) -> Option<ApiError> {
         let assigned = self.assigned_stream(stream)?;
-        refuse_consumer(&assigned.assignment.config, config, assigned.consumers.values().map(|other| &other.config))
+        refuse_consumer(
+            &assigned.assignment.config,
+            config,
+            assigned.consumers.values().map(|other| &other.config),
+        )
     }
 
     /// A consumer with another configuration, and with that perhaps with another number of replicas.
@@ -71,7 +84,11 @@ impl Engine {
         if let Some(error) = refuse_change(&of_stream.config, &old.config, &config) {
             return Err(error);
         }
-        let peers = of_stream.group.target.as_ref().unwrap_or(&of_stream.group.peers);
+        let peers = of_stream
+            .group
+            .target
+            .as_ref()
+            .unwrap_or(&of_stream.group.peers);
         let n_replicas = n_replicas(&config, of_stream.config.retention, peers.len())?;
         let current = old.group.target.as_ref().unwrap_or(&old.group.peers);
         if n_replicas == current.len() {
@@ -79,7 +96,11 @@ impl Engine {
         }
         let wanted = servers_of_consumer(peers, current, n_replicas);
         let name = self.new_group_name("C", &format!("{}-{}", old.stream, config.name));
-        Ok(ConsumerAssignment { group: self.moved_group(&old.group, wanted, name), config, ..old })
+        Ok(ConsumerAssignment {
+            group: self.moved_group(&old.group, wanted, name),
+            config,
+            ..old
+        })
     }
 
     fn new_consumer(
@@ -87,24 +108,51 @@ impl Engine {
         of_stream: &StreamAssignment,
         config: ConsumerConfig,
     ) -> Result<ConsumerAssignment, ApiError> {
-        let peers = of_stream.group.target.as_ref().unwrap_or(&of_stream.group.peers);
+        let peers = of_stream
+            .group
+            .target
+            .as_ref()
+            .unwrap_or(&of_stream.group.peers);
         let n_replicas = n_replicas(&config, of_stream.config.retention, peers.len())?;
         let created_ns = self.context().clock.now_ns();
         // Not always the first one: consumers of one replica spread over their stream's servers.
         let offset = usize::try_from(created_ns / 1000 % peers.len() as u64).unwrap_or(0);
-        let servers = peers.iter().cycle().skip(offset).take(n_replicas).copied().collect();
+        let servers = peers
+            .iter()
+            .cycle()
+            .skip(offset)
+            .take(n_replicas)
+            .copied()
+            .collect();
         let stream = of_stream.config.name.clone();
-        let group = RaftGroup::fresh(self.new_group_name("C", &format!("{stream}-{}", config.name)), servers);
-        let asker = Asker { server: Some(self.me()), request: 0 };
-        Ok(ConsumerAssignment { stream, config, created_ns, group, asker, revision: 0 })
+        let group = RaftGroup::fresh(
+            self.new_group_name("C", &format!("{stream}-{}", config.name)),
+            servers,
+        );
+        let asker = Asker {
+            server: Some(self.me()),
+            request: 0,
+        };
+        Ok(ConsumerAssignment {
+            stream,
+            config,
+            created_ns,
+            group,
+            asker,
+            revision: 0,
+        })
     }
 
     async fn consumer_info_once_it_runs(self: &Arc<Self>, key: &ConsumerKey) -> Response {
         let deadline = Instant::now() + START_LIMIT;
         loop {
-            let request = Request::ConsumerInfo { stream: key.stream.clone(), consumer: key.name.clone() };
+            let request = Request::ConsumerInfo {
+                stream: key.stream.clone(),
+                consumer: key.name.clone(),
+            };
             let response = Box::pin(self.handle(request)).await;
-            let is_early = matches!(response, Response::Error(_)) && self.consumer_assignment(key).is_some();
+            let is_early =
+                matches!(response, Response::Error(_)) && self.consumer_assignment(key).is_some();
             if !is_early || Instant::now() >= deadline || self.is_stopping() {
                 return response;
             }
@@ -119,7 +167,10 @@ impl Engine {
         let Some(old) = self.consumer_assignment(&key) else {
             return Response::Error(ApiError::CONSUMER_NOT_FOUND);
         };
-        match self.change(MetaChange::RemoveConsumer(Identity::of(&old))).await {
+        match self
+            .change(MetaChange::RemoveConsumer(Identity::of(&old)))
+            .await
+        {
             Ok(()) => Response::Done,
             Err(error) => refusal(error),
         }
@@ -134,7 +185,13 @@ impl Engine {
         };
         let name = self.new_group_name("C", &format!("{}-{}", key.stream, key.name));
         let group = self.moved_group(&old.group, old.group.peers.clone(), name);
-        match self.change(MetaChange::AssignConsumer(ConsumerAssignment { group, ..old })).await {
+        match self
+            .change(MetaChange::AssignConsumer(ConsumerAssignment {
+                group,
+                ..old
+            }))
+            .await
+        {
             Ok(()) => self.consumer_info_once_it_runs(&key).await,
             Err(error) => refusal(error),
         }
@@ -152,8 +209,16 @@ impl Engine {
 }
 
 /// A consumer's replicas, unless it asks for a number that cannot be.
-fn n_replicas(config: &ConsumerConfig, retention: Retention, of_stream: usize) -> Result<usize, ApiError> {
+fn n_replicas(
+    config: &ConsumerConfig,
+    retention: Retention,
+    of_stream: usize,
+) -> Result<usize, ApiError> {
     let n_replicas = n_replicas_in(config, retention, of_stream);
     let is_asked_for = config.replicas == 0 || usize::from(config.replicas) == n_replicas;
-    if is_asked_for { Ok(n_replicas) } else { Err(ApiError::CONSUMER_REPLICAS) }
+    if is_asked_for {
+        Ok(n_replicas)
+    } else {
+        Err(ApiError::CONSUMER_REPLICAS)
+    }
 }

@@ -65,7 +65,9 @@ impl Engine {
     async fn try_once(self: &Arc<Self>, request: &Request) -> Response {
         let route = match self.route(request) {
             // Who has not read all assignments does not know that there is none.
-            Route::Nobody(_) if !self.knows_assignments().await => return Response::Error(ApiError::NOT_LEADER),
+            Route::Nobody(_) if !self.knows_assignments().await => {
+                return Response::Error(ApiError::NOT_LEADER);
+            }
             Route::Nobody(_) => self.route(request),
             route => route,
         };
@@ -88,7 +90,10 @@ impl Engine {
             return self.handle_here(request.clone()).await;
         }
         let call = self.context().requests.begin_to(server);
-        let frame = PeerFrame::Request { id: call.number(), request: Box::new(request.clone()) };
+        let frame = PeerFrame::Request {
+            id: call.number(),
+            request: Box::new(request.clone()),
+        };
         let network = &self.context().network;
         if !network.is_reachable(server) || !network.try_send(server, frame) {
             // Nothing was asked: another attempt does no harm, and by then another server may lead.
@@ -101,7 +106,9 @@ impl Engine {
         };
         let response = match call.wait(PEER_LIMIT + own_wait).await {
             // Its engine is shut down, so nothing was done: another server will lead.
-            Some(Response::Error(error)) if error == ApiError::NOT_ENABLED => Response::Error(ApiError::NOT_LEADER),
+            Some(Response::Error(error)) if error == ApiError::NOT_ENABLED => {
+                Response::Error(ApiError::NOT_LEADER)
+            }
             Some(response) => response,
             // Asked again, of who leads then.
             None if may_be_repeated(request) => Response::Error(ApiError::NOT_LEADER),
@@ -116,9 +123,14 @@ impl Engine {
     async fn until_known_here(&self, request: &Request, response: &Response) {
         let deadline = Instant::now() + LEADER_LIMIT;
         let is_known = || match (request, response) {
-            (Request::StreamCreate(_), Response::Stream(info)) => self.stream_assignment(&info.config.name).is_some(),
+            (Request::StreamCreate(_), Response::Stream(info)) => {
+                self.stream_assignment(&info.config.name).is_some()
+            }
             (Request::ConsumerCreate { stream, .. }, Response::Consumer(info)) => {
-                let key = ConsumerKey { stream: stream.clone(), name: info.config.name.clone() };
+                let key = ConsumerKey {
+                    stream: stream.clone(),
+                    name: info.config.name.clone(),
+                };
                 self.consumer_assignment(&key).is_some()
             }
             _ => true,
@@ -160,9 +172,16 @@ impl Engine {
             },
             Request::ConsumerInfo { stream, consumer }
             | Request::ConsumerStepDown { stream, consumer }
-            | Request::Fetch { stream, consumer, .. }
-            | Request::Ack { stream, consumer, .. } => {
-                let key = ConsumerKey { stream: stream.clone(), name: consumer.clone() };
+            | Request::Fetch {
+                stream, consumer, ..
+            }
+            | Request::Ack {
+                stream, consumer, ..
+            } => {
+                let key = ConsumerKey {
+                    stream: stream.clone(),
+                    name: consumer.clone(),
+                };
                 let runs_here = self.consumer(&key).is_some();
                 match self.consumer_assignment(&key) {
                     Some(_) => Route::Consumer(key),
@@ -181,22 +200,37 @@ impl Engine {
     /// Servers that may lead, the likeliest first.
     fn candidates(&self, route: &Route) -> Vec<ServerId> {
         if let Route::Replica(name) = route {
-            let peers = self.stream_assignment(name).map(|assignment| assignment.group.peers).unwrap_or_default();
+            let peers = self
+                .stream_assignment(name)
+                .map(|assignment| assignment.group.peers)
+                .unwrap_or_default();
             // This one first, where it is one. Where it lacks messages it says so, and the others are asked.
             let here = peers.iter().copied().filter(|peer| *peer == self.me());
-            return here.chain(peers.iter().copied().filter(|peer| *peer != self.me())).collect();
+            return here
+                .chain(peers.iter().copied().filter(|peer| *peer != self.me()))
+                .collect();
         }
         let (leader, peers) = match route {
-            Route::MetaLeader if !self.context().settings.is_clustered() => (Some(self.me()), vec![]),
+            Route::MetaLeader if !self.context().settings.is_clustered() => {
+                (Some(self.me()), vec![])
+            }
             Route::MetaLeader => (self.meta().and_then(|meta| meta.status().leader), vec![]),
             Route::Stream(name) => {
-                let leader = self.stream(name).and_then(|stream| stream.member().leader(self.me()));
-                let peers = self.stream_assignment(name).map(|assignment| assignment.group.peers);
+                let leader = self
+                    .stream(name)
+                    .and_then(|stream| stream.member().leader(self.me()));
+                let peers = self
+                    .stream_assignment(name)
+                    .map(|assignment| assignment.group.peers);
                 (leader, peers.unwrap_or_default())
             }
             Route::Consumer(key) => {
-                let leader = self.consumer(key).and_then(|consumer| consumer.member().leader(self.me()));
-                let peers = self.consumer_assignment(key).map(|assignment| assignment.group.peers);
+                let leader = self
+                    .consumer(key)
+                    .and_then(|consumer| consumer.member().leader(self.me()));
+                let peers = self
+                    .consumer_assignment(key)
+                    .map(|assignment| assignment.group.peers);
                 (leader, peers.unwrap_or_default())
             }
             Route::Replica(_) | Route::Nobody(_) => (None, vec![]),
@@ -204,7 +238,10 @@ impl Engine {
         match leader {
             Some(leader) => vec![leader],
             // A member knows better who leads; this server is none, or its member knows of no leader either.
-            None => peers.into_iter().filter(|peer| *peer != self.me()).collect(),
+            None => peers
+                .into_iter()
+                .filter(|peer| *peer != self.me())
+                .collect(),
         }
     }
 
@@ -213,16 +250,28 @@ impl Engine {
         match request {
             Request::StreamCreate(config) => self.create_stream(config).await,
             Request::StreamUpdate(config) => self.update_stream(config).await,
-            Request::StreamRestore { config, messages } => self.restore_stream(config, messages).await,
+            Request::StreamRestore { config, messages } => {
+                self.restore_stream(config, messages).await
+            }
             Request::StreamDelete(name) => self.delete_stream(&name).await,
             Request::StreamMove { stream, peers } => self.move_stream(&stream, peers).await,
             Request::StreamNames => self.stream_names(),
-            Request::ConsumerCreate { stream, config } => self.create_consumer(&stream, config).await,
+            Request::ConsumerCreate { stream, config } => {
+                self.create_consumer(&stream, config).await
+            }
             Request::ConsumerDelete { stream, consumer } => {
-                self.delete_consumer(ConsumerKey { stream, name: consumer }).await
+                self.delete_consumer(ConsumerKey {
+                    stream,
+                    name: consumer,
+                })
+                .await
             }
             Request::ConsumerRemap { stream, consumer } => {
-                self.remap_consumer(ConsumerKey { stream, name: consumer }).await
+                self.remap_consumer(ConsumerKey {
+                    stream,
+                    name: consumer,
+                })
+                .await
             }
             Request::ConsumerNames(stream) => self.consumer_names(&stream),
             Request::MetaStepDown => self.meta_step_down().await,
@@ -255,11 +304,16 @@ impl Engine {
         };
         let answered = match request {
             Request::Publish(publish) => stream.publish(publish).await,
-            Request::StreamInfo(_) => stream.until_current().await.map(|()| Response::Stream(Box::new(stream.info()))),
+            Request::StreamInfo(_) => stream
+                .until_current()
+                .await
+                .map(|()| Response::Stream(Box::new(stream.info()))),
             Request::StreamFill { messages, .. } => Ok(stream.fill(messages).await),
             Request::StreamPurge { filter, keep, .. } => stream.purge(filter, keep).await,
             Request::StreamStepDown { preferred, .. } => step_down(&stream, preferred).await,
-            Request::MessageGet { at, .. } => stream.until_current().await.map(|()| read(&stream, &at)),
+            Request::MessageGet { at, .. } => {
+                stream.until_current().await.map(|()| read(&stream, &at))
+            }
             Request::MessageGetDirect { at, .. } if stream.is_whole() => Ok(read(&stream, &at)),
             Request::MessageDelete { seq, .. } => stream.remove_message(seq).await,
             _ => Err(NoAnswer::NotLeader),
@@ -271,11 +325,21 @@ impl Engine {
         let key = match &request {
             Request::ConsumerInfo { stream, consumer }
             | Request::ConsumerStepDown { stream, consumer }
-            | Request::Fetch { stream, consumer, .. }
-            | Request::Ack { stream, consumer, .. } => ConsumerKey { stream: stream.clone(), name: consumer.clone() },
+            | Request::Fetch {
+                stream, consumer, ..
+            }
+            | Request::Ack {
+                stream, consumer, ..
+            } => ConsumerKey {
+                stream: stream.clone(),
+                name: consumer.clone(),
+            },
             _ => return Response::Error(ApiError::NOT_LEADER),
         };
-        let Some(consumer) = self.consumer(&key).filter(|consumer| consumer.member().leads()) else {
+        let Some(consumer) = self
+            .consumer(&key)
+            .filter(|consumer| consumer.member().leads())
+        else {
             return Response::Error(ApiError::NOT_LEADER);
         };
         let answered = match request {
@@ -330,13 +394,20 @@ fn may_be_repeated(request: &Request) -> bool {
 }
 
 fn read(stream: &Stream, at: &MessageAt) -> Response {
-    stream.message(at).map_or_else(Response::Error, Response::Message)
+    stream
+        .message(at)
+        .map_or_else(Response::Error, Response::Message)
 }
 
-async fn step_down(stream: &Arc<Stream>, preferred: Option<ServerId>) -> Result<Response, NoAnswer> {
+async fn step_down(
+    stream: &Arc<Stream>,
+    preferred: Option<ServerId>,
+) -> Result<Response, NoAnswer> {
     match stream.member().node() {
         Some(node) if node.status().is_leader() => {
-            node.step_down(preferred).await.map_err(|_| NoAnswer::NotLeader)?;
+            node.step_down(preferred)
+                .await
+                .map_err(|_| NoAnswer::NotLeader)?;
             Ok(Response::Done)
         }
         Some(_) => Err(NoAnswer::NotLeader),

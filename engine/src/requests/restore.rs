@@ -8,7 +8,11 @@ use crate::core::config::StreamConfig;
 use crate::engine::Engine;
 
 impl Engine {
-    pub(super) async fn restore_stream(self: &Arc<Self>, config: StreamConfig, messages: Vec<Publish>) -> Response {
+    pub(super) async fn restore_stream(
+        self: &Arc<Self>,
+        config: StreamConfig,
+        messages: Vec<Publish>,
+    ) -> Response {
         if !self.leads_meta() {
             return Response::Error(ApiError::NOT_LEADER);
         }
@@ -21,7 +25,11 @@ impl Engine {
             return created;
         }
         // Asked once: a second leader would be given what the first one has stored already.
-        let filled = Box::pin(self.try_once(&Request::StreamFill { stream: stream.clone(), messages })).await;
+        let filled = Box::pin(self.try_once(&Request::StreamFill {
+            stream: stream.clone(),
+            messages,
+        }))
+        .await;
         if matches!(filled, Response::Stream(_)) {
             return filled;
         }

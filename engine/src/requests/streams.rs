@@ -36,7 +36,8 @@ pub(super) fn refusal(error: ChangeError) -> Response {
 impl Engine {
     /// Whether this server decides about assets.
     pub(super) fn leads_meta(&self) -> bool {
-        !self.context().settings.is_clustered() || self.meta().is_some_and(|meta| meta.status().is_leader())
+        !self.context().settings.is_clustered()
+            || self.meta().is_some_and(|meta| meta.status().is_leader())
     }
 
     pub(super) async fn create_stream(self: &Arc<Self>, mut config: StreamConfig) -> Response {
@@ -64,7 +65,10 @@ impl Engine {
             group: RaftGroup::fresh(self.new_group_name("S", &name), servers),
             created_ns: self.context().clock.now_ns(),
             config,
-            asker: Asker { server: Some(self.me()), request: 0 },
+            asker: Asker {
+                server: Some(self.me()),
+                request: 0,
+            },
             revision: 0,
         };
         match self.change(MetaChange::AssignStream(assignment)).await {
@@ -83,11 +87,17 @@ impl Engine {
         if config.replicas > 1 && !self.context().settings.is_clustered() {
             return Some(ApiError::REPLICAS_NOT_SUPPORTED);
         }
-        if let Some(reason) = config.subjects.iter().find_map(|subject| refuse_filter(subject)) {
+        if let Some(reason) = config
+            .subjects
+            .iter()
+            .find_map(|subject| refuse_filter(subject))
+        {
             return Some(ApiError::invalid_config(reason));
         }
-        let overlaps = |other: &StreamAssignment| streams_overlap(config, &other.config).then_some(());
-        self.find_assigned(overlaps).map(|()| ApiError::SUBJECT_OVERLAP)
+        let overlaps =
+            |other: &StreamAssignment| streams_overlap(config, &other.config).then_some(());
+        self.find_assigned(overlaps)
+            .map(|()| ApiError::SUBJECT_OVERLAP)
     }
 
     /// A new asset's leader answers for it, once it runs.
@@ -95,7 +105,8 @@ impl Engine {
         let deadline = Instant::now() + START_LIMIT;
         loop {
             let response = Box::pin(self.handle(Request::StreamInfo(name.to_owned()))).await;
-            let is_early = matches!(response, Response::Error(_)) && self.stream_assignment(name).is_some();
+            let is_early =
+                matches!(response, Response::Error(_)) && self.stream_assignment(name).is_some();
             if !is_early || Instant::now() >= deadline || self.is_stopping() {
                 return response;
             }
@@ -117,9 +128,15 @@ impl Engine {
             return Response::Error(error);
         }
         if config.retention != old.config.retention {
-            return Response::Error(ApiError::invalid_config("the retention of a stream cannot change"));
+            return Response::Error(ApiError::invalid_config(
+                "the retention of a stream cannot change",
+            ));
         }
-        let mut keep = old.group.target.clone().unwrap_or_else(|| old.group.peers.clone());
+        let mut keep = old
+            .group
+            .target
+            .clone()
+            .unwrap_or_else(|| old.group.peers.clone());
         // Who leads is kept: it has everything that was acknowledged.
         if let Some(leader) = self.leader_of_stream(&config.name).await {
             keep.sort_by_key(|server| *server != leader);
@@ -129,12 +146,22 @@ impl Engine {
         };
         let is_moved = servers.len() != old.group.peers.len();
         let group = if is_moved {
-            self.moved_group(&old.group, servers.clone(), self.new_group_name("S", &config.name))
+            self.moved_group(
+                &old.group,
+                servers.clone(),
+                self.new_group_name("S", &config.name),
+            )
         } else {
             old.group.clone()
         };
         let name = config.name.clone();
-        let changed = self.change(MetaChange::UpdateStream(StreamAssignment { config, group, ..old })).await;
+        let changed = self
+            .change(MetaChange::UpdateStream(StreamAssignment {
+                config,
+                group,
+                ..old
+            }))
+            .await;
         if let Err(error) = changed {
             return refusal(error);
         }
@@ -146,7 +173,10 @@ impl Engine {
     }
 
     async fn leader_of_stream(self: &Arc<Self>, name: &str) -> Option<ServerId> {
-        if let Some(leader) = self.stream(name).and_then(|stream| stream.member().leader(self.me())) {
+        if let Some(leader) = self
+            .stream(name)
+            .and_then(|stream| stream.member().leader(self.me()))
+        {
             return Some(leader);
         }
         match Box::pin(self.handle(Request::StreamInfo(name.to_owned()))).await {
@@ -155,7 +185,11 @@ impl Engine {
         }
     }
 
-    pub(super) async fn move_stream(self: &Arc<Self>, name: &str, peers: Vec<ServerId>) -> Response {
+    pub(super) async fn move_stream(
+        self: &Arc<Self>,
+        name: &str,
+        peers: Vec<ServerId>,
+    ) -> Response {
         if !self.leads_meta() {
             return Response::Error(ApiError::NOT_LEADER);
         }
@@ -168,7 +202,10 @@ impl Engine {
             return Response::Error(ApiError::NO_SUITABLE_PEERS);
         }
         let group = self.moved_group(&old.group, peers.clone(), self.new_group_name("S", name));
-        match self.change(MetaChange::UpdateStream(StreamAssignment { group, ..old })).await {
+        match self
+            .change(MetaChange::UpdateStream(StreamAssignment { group, ..old }))
+            .await
+        {
             Ok(()) => {
                 self.move_consumers(name).await;
                 self.info_once_it_runs(name).await
@@ -184,7 +221,10 @@ impl Engine {
         let Some(old) = self.stream_assignment(name) else {
             return Response::Error(ApiError::STREAM_NOT_FOUND);
         };
-        let removal = MetaChange::RemoveStream { name: name.to_owned(), created_ns: old.created_ns };
+        let removal = MetaChange::RemoveStream {
+            name: name.to_owned(),
+            created_ns: old.created_ns,
+        };
         match self.change(removal).await {
             Ok(()) => Response::Done,
             Err(error) => refusal(error),
@@ -196,7 +236,12 @@ impl Engine {
             return Response::Error(ApiError::NOT_LEADER);
         }
         let assignments = self.assignments();
-        Response::Names(assignments.streams().map(|stream| stream.assignment.config.name.clone()).collect())
+        Response::Names(
+            assignments
+                .streams()
+                .map(|stream| stream.assignment.config.name.clone())
+                .collect(),
+        )
     }
 
     pub(super) async fn meta_step_down(&self) -> Response {

@@ -64,10 +64,18 @@ impl Clients {
     /// Asks some server that runs.
     pub(super) async fn ask(&self, random: &mut Random, request: Request) -> Response {
         let server = self.servers.draw(random);
-        let Some(server) = server else { return Response::Silence };
-        let response = timeout(PATIENCE, server.handle(request)).await.unwrap_or(Response::Silence);
+        let Some(server) = server else {
+            return Response::Silence;
+        };
+        let response = timeout(PATIENCE, server.handle(request))
+            .await
+            .unwrap_or(Response::Silence);
         // What a server says after its power is gone, nobody hears.
-        if self.servers.is_running(&server) { response } else { Response::Silence }
+        if self.servers.is_running(&server) {
+            response
+        } else {
+            Response::Silence
+        }
     }
 
     /// Notes an answer that cannot have been.
@@ -84,21 +92,39 @@ impl Clients {
     pub(super) fn begin(self: &Arc<Self>, seed: u64, swarm: &Swarm) -> Vec<task::JoinHandle<()>> {
         let random = |name: &str| Random::split(seed, name);
         let mut tasks: Vec<_> = (0..N_PUBLISHERS)
-            .map(|number| task::spawn(publish_for_ever(self.clone(), random(&format!("publisher {number}")), number)))
+            .map(|number| {
+                task::spawn(publish_for_ever(
+                    self.clone(),
+                    random(&format!("publisher {number}")),
+                    number,
+                ))
+            })
             .collect();
         tasks.push(task::spawn(send_batches(self.clone(), random("batches"))));
         tasks.push(task::spawn(read_for_ever(self.clone(), random("reader"))));
-        tasks.push(task::spawn(users::consume(self.clone(), random("consumer"))));
+        tasks.push(task::spawn(users::consume(
+            self.clone(),
+            random("consumer"),
+        )));
         if swarm.parts.contains(&Part::W) {
             tasks.push(task::spawn(users::work(self.clone(), random("worker"))));
         }
         if swarm.has_ephemerals {
-            tasks.push(task::spawn(users::come_and_go(self.clone(), random("ephemerals"))));
-            tasks.push(task::spawn(users::keep_alive(self.clone(), random("keeper"))));
+            tasks.push(task::spawn(users::come_and_go(
+                self.clone(),
+                random("ephemerals"),
+            )));
+            tasks.push(task::spawn(users::keep_alive(
+                self.clone(),
+                random("keeper"),
+            )));
             tasks.push(task::spawn(users::take_long(self.clone(), random("sloth"))));
         }
         if swarm.has_deletions {
-            tasks.push(task::spawn(delete_for_ever(self.clone(), random("deletions"))));
+            tasks.push(task::spawn(delete_for_ever(
+                self.clone(),
+                random("deletions"),
+            )));
         }
         tasks
     }
@@ -126,8 +152,17 @@ async fn publish_for_ever(clients: Arc<Clients>, mut random: Random, number: u64
             _ => Manner::Plain,
         };
         let payload = format!("{number}/{count}").into_bytes();
-        publish(&clients, &mut random, Sending { stream, subject: format!("{stream}.{number}"), payload, manner })
-            .await;
+        publish(
+            &clients,
+            &mut random,
+            Sending {
+                stream,
+                subject: format!("{stream}.{number}"),
+                payload,
+                manner,
+            },
+        )
+        .await;
     }
 }
 
@@ -140,8 +175,17 @@ struct Sending {
 }
 
 async fn publish(clients: &Arc<Clients>, random: &mut Random, sending: Sending) {
-    let Sending { stream, subject, payload, manner } = sending;
-    let mut message = Publish { subject: subject.clone(), payload: payload.clone(), ..Publish::default() };
+    let Sending {
+        stream,
+        subject,
+        payload,
+        manner,
+    } = sending;
+    let mut message = Publish {
+        subject: subject.clone(),
+        payload: payload.clone(),
+        ..Publish::default()
+    };
     let mut tries = 1;
     match manner {
         Manner::Plain => {}
@@ -150,23 +194,44 @@ async fn publish(clients: &Arc<Clients>, random: &mut Random, sending: Sending) 
             tries = MAX_TRIES;
         }
         Manner::Expecting => {
-            let Response::Stream(info) = clients.ask(random, Request::StreamInfo(stream.to_owned())).await else {
+            let Response::Stream(info) = clients
+                .ask(random, Request::StreamInfo(stream.to_owned()))
+                .await
+            else {
                 return;
             };
-            message.expect = Expectations { last_seq: Some(info.totals.last_seq), ..Expectations::default() };
+            message.expect = Expectations {
+                last_seq: Some(info.totals.last_seq),
+                ..Expectations::default()
+            };
         }
     }
     let expected = message.expect.last_seq;
     let sent = clients.now();
-    let mut attempt =
-        Attempt { stream: stream.to_owned(), subject, payload, sent, acknowledged: None, is_refused: false };
+    let mut attempt = Attempt {
+        stream: stream.to_owned(),
+        subject,
+        payload,
+        sent,
+        acknowledged: None,
+        is_refused: false,
+    };
     for _ in 0..tries {
         let response = clients.ask(random, Request::Publish(message.clone())).await;
-        tracing::debug!(stream, "{} of {sent}: {response:?} at {}", attempt.text(), clients.now());
+        tracing::debug!(
+            stream,
+            "{} of {sent}: {response:?} at {}",
+            attempt.text(),
+            clients.now()
+        );
         if let Response::Published(ack) = &response {
             attempt.acknowledged = Some((ack.seq, clients.now()));
             if expected.is_some_and(|last_seq| ack.seq != last_seq + 1) {
-                clients.accuse(format!("{} went behind {expected:?} of {stream}, and is {}", attempt.text(), ack.seq));
+                clients.accuse(format!(
+                    "{} went behind {expected:?} of {stream}, and is {}",
+                    attempt.text(),
+                    ack.seq
+                ));
             }
             break;
         }
@@ -185,7 +250,9 @@ async fn send_batches(clients: Arc<Clients>, mut random: Random) {
         sleep(Duration::from_millis(random.below(5_000))).await;
         count += 1;
         let n_messages = 2 + u32::try_from(random.below(3)).unwrap_or(0);
-        let payloads: Vec<Vec<u8>> = (1..=n_messages).map(|seq| format!("batch {count}/{seq}").into_bytes()).collect();
+        let payloads: Vec<Vec<u8>> = (1..=n_messages)
+            .map(|seq| format!("batch {count}/{seq}").into_bytes())
+            .collect();
         send_batch(&clients, &mut random, &format!("batch {count}"), payloads).await;
     }
 }
@@ -197,14 +264,27 @@ async fn send_batch(clients: &Arc<Clients>, random: &mut Random, id: &str, paylo
     let mut last_seq = None;
     let subject = format!("{stream}.batch");
     // Now and then the end comes when it is too late, or almost.
-    let pause = if random.chance(10) { Duration::from_millis(8_500 + random.below(3_000)) } else { Duration::ZERO };
+    let pause = if random.chance(10) {
+        Duration::from_millis(8_500 + random.below(3_000))
+    } else {
+        Duration::ZERO
+    };
     for (seq, payload) in (1_u32..).zip(&payloads) {
         let commit = usize::try_from(seq).is_ok_and(|seq| seq == n_messages);
         if commit {
             sleep(pause).await;
         }
-        let batch = Some(BatchPart { id: id.to_owned(), seq, commit });
-        let message = Publish { subject: subject.clone(), payload: payload.clone(), batch, ..Publish::default() };
+        let batch = Some(BatchPart {
+            id: id.to_owned(),
+            seq,
+            commit,
+        });
+        let message = Publish {
+            subject: subject.clone(),
+            payload: payload.clone(),
+            batch,
+            ..Publish::default()
+        };
         match clients.ask(random, Request::Publish(message)).await {
             Response::Published(ack) if commit => last_seq = Some((ack.seq, clients.now())),
             Response::Done if !commit => {}
@@ -216,9 +296,19 @@ async fn send_batch(clients: &Arc<Clients>, random: &mut Random, id: &str, paylo
     for (behind, payload) in (0_u64..).zip(payloads.iter().rev()) {
         let acknowledged = last_seq.map(|(seq, at)| (seq.saturating_sub(behind), at));
         let (stream, subject, payload) = (stream.to_owned(), subject.clone(), payload.clone());
-        history.attempts.push(Attempt { stream, subject, payload, sent, acknowledged, is_refused: false });
+        history.attempts.push(Attempt {
+            stream,
+            subject,
+            payload,
+            sent,
+            acknowledged,
+            is_refused: false,
+        });
     }
-    history.batches.push(Batch { stream: stream.to_owned(), payloads });
+    history.batches.push(Batch {
+        stream: stream.to_owned(),
+        payloads,
+    });
 }
 
 async fn read_for_ever(clients: Arc<Clients>, mut random: Random) {
@@ -226,11 +316,21 @@ async fn read_for_ever(clients: Arc<Clients>, mut random: Random) {
         sleep(Duration::from_millis(random.below(900))).await;
         let stream = clients.some_stream(&mut random);
         let sent = clients.now();
-        let response = clients.ask(&mut random, Request::StreamInfo(stream.to_owned())).await;
+        let response = clients
+            .ask(&mut random, Request::StreamInfo(stream.to_owned()))
+            .await;
         if let Response::Stream(info) = response {
             let (answered, last_seq) = (clients.now(), info.totals.last_seq);
-            tracing::debug!("{stream} read of {sent}: {last_seq} at {answered} of {:?}", info.cluster);
-            let read = LastSeqRead { stream: stream.to_owned(), sent, answered, last_seq };
+            tracing::debug!(
+                "{stream} read of {sent}: {last_seq} at {answered} of {:?}",
+                info.cluster
+            );
+            let read = LastSeqRead {
+                stream: stream.to_owned(),
+                sent,
+                answered,
+                last_seq,
+            };
             clients.history.lock().reads.push(read);
         }
     }
@@ -247,22 +347,46 @@ async fn delete_for_ever(clients: Arc<Clients>, mut random: Random) {
         }
         let known: Vec<u64> = {
             let history = clients.history.lock();
-            let of_stream = history.attempts.iter().filter(|attempt| attempt.stream == stream);
-            of_stream.filter_map(|attempt| attempt.acknowledged).map(|(seq, _)| seq).collect()
+            let of_stream = history
+                .attempts
+                .iter()
+                .filter(|attempt| attempt.stream == stream);
+            of_stream
+                .filter_map(|attempt| attempt.acknowledged)
+                .map(|(seq, _)| seq)
+                .collect()
         };
-        let Some(seq) = known.get(usize::try_from(random.below(known.len() as u64)).unwrap_or(0)) else { continue };
-        let request = Request::MessageDelete { stream: stream.to_owned(), seq: *seq };
+        let Some(seq) = known.get(usize::try_from(random.below(known.len() as u64)).unwrap_or(0))
+        else {
+            continue;
+        };
+        let request = Request::MessageDelete {
+            stream: stream.to_owned(),
+            seq: *seq,
+        };
         let is_confirmed = clients.ask(&mut random, request).await == Response::Done;
-        clients.history.lock().removals.push(Removal { stream: stream.to_owned(), seq: *seq, is_confirmed });
+        clients.history.lock().removals.push(Removal {
+            stream: stream.to_owned(),
+            seq: *seq,
+            is_confirmed,
+        });
     }
 }
 
 async fn purge(clients: &Clients, random: &mut Random, stream: &str) {
     let sent = clients.now();
-    let request = Request::StreamPurge { stream: stream.to_owned(), filter: None, keep: 0 };
+    let request = Request::StreamPurge {
+        stream: stream.to_owned(),
+        filter: None,
+        keep: 0,
+    };
     let confirmed = match clients.ask(random, request).await {
         Response::Removed(_) => Some(clients.now()),
         _ => None,
     };
-    clients.history.lock().purges.push(Purge { stream: stream.to_owned(), sent, confirmed });
+    clients.history.lock().purges.push(Purge {
+        stream: stream.to_owned(),
+        sent,
+        confirmed,
+    });
 }

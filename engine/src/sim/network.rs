@@ -30,7 +30,12 @@ pub struct Link {
 
 impl Default for Link {
     fn default() -> Self {
-        Self { delay: Duration::from_micros(200), jitter: Duration::from_micros(300), loss: 0, duplicates: 0 }
+        Self {
+            delay: Duration::from_micros(200),
+            jitter: Duration::from_micros(300),
+            loss: 0,
+            duplicates: 0,
+        }
     }
 }
 
@@ -97,7 +102,9 @@ impl SimulatedNetwork {
             queue: BinaryHeap::new(),
             parcels: BTreeMap::new(),
         };
-        let network = Self { shared: Arc::new((Mutex::new(state), Notify::new())) };
+        let network = Self {
+            shared: Arc::new((Mutex::new(state), Notify::new())),
+        };
         // It ends with the runtime of the test.
         drop(task::spawn(network.clone().deliver()));
         network
@@ -113,7 +120,11 @@ impl SimulatedNetwork {
             state.servers.remove(&id);
             state.powered.insert(id, incarnation);
         });
-        Arc::new(Endpoint { network: self.clone(), id, incarnation })
+        Arc::new(Endpoint {
+            network: self.clone(),
+            id,
+            incarnation,
+        })
     }
 
     /// Connects a started server.
@@ -224,7 +235,8 @@ impl State {
         }
         match frame {
             PeerFrame::Raft { group, .. } => {
-                !self.cut_groups.is_empty() && self.cut_groups.contains(&(from, to, group.to_string()))
+                !self.cut_groups.is_empty()
+                    && self.cut_groups.contains(&(from, to, group.to_string()))
             }
             PeerFrame::Proposal { .. } => {
                 self.n_proposals += 1;
@@ -238,22 +250,31 @@ impl State {
 
     fn post(&mut self, from: ServerId, to: ServerId, frame: PeerFrame) {
         let jitter_us = u64::try_from(self.link.jitter.as_micros()).unwrap_or(u64::MAX);
-        let at = Instant::now() + self.link.delay + Duration::from_micros(self.random.below(jitter_us));
+        let at =
+            Instant::now() + self.link.delay + Duration::from_micros(self.random.below(jitter_us));
         self.n_sent += 1;
         self.queue.push(Reverse((at, self.n_sent)));
         self.parcels.insert(self.n_sent, Parcel { to, from, frame });
     }
 
     fn note_leader(&mut self, from: ServerId, frame: &PeerFrame) {
-        let PeerFrame::Raft { group, message } = frame else { return };
+        let PeerFrame::Raft { group, message } = frame else {
+            return;
+        };
         let speaks_as_leader = matches!(
             message.get_msg_type(),
             MessageType::MsgAppend | MessageType::MsgHeartbeat | MessageType::MsgSnapshot
         );
         if speaks_as_leader {
-            let leader = *self.leaders.entry((group.to_string(), message.term)).or_insert(from);
+            let leader = *self
+                .leaders
+                .entry((group.to_string(), message.term))
+                .or_insert(from);
             if leader != from {
-                self.two_leaders = Some(format!("{leader} and {from} led {group} in term {}", message.term));
+                self.two_leaders = Some(format!(
+                    "{leader} and {from} led {group} in term {}",
+                    message.term
+                ));
             }
         }
     }

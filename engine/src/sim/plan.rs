@@ -65,11 +65,18 @@ async fn run_logged(seed: u64, log: &mut Vec<String>) -> Result<Figures, Violati
     let clients = Clients::new(world.servers(), &swarm.parts);
     let tasks = clients.begin(seed, &swarm);
     let random = Random::split(seed, "storm");
-    let storm = Storm { world: &mut world, random, log, clients: &clients, swarm: &swarm };
+    let storm = Storm {
+        world: &mut world,
+        random,
+        log,
+        clients: &clients,
+        swarm: &swarm,
+    };
     let n_faults = storm.rage().await?;
     clients.end();
     for task in tasks {
-        task.await.map_err(|error| Violation::Broken(format!("a client ended: {error}")))?;
+        task.await
+            .map_err(|error| Violation::Broken(format!("a client ended: {error}")))?;
     }
     log.push("the faults end".to_owned());
     rest::settle(&world).await?;
@@ -95,23 +102,42 @@ async fn begin(seed: u64, swarm: &Swarm) -> Result<World, Violation> {
         }
         world.boot(id).await;
     }
-    rest::until(&world, "a leader of the meta layer", |world| world.meta_leader().is_some()).await?;
+    rest::until(&world, "a leader of the meta layer", |world| {
+        world.meta_leader().is_some()
+    })
+    .await?;
     for part in &swarm.parts {
-        world.create(part.config()).await.map_err(Violation::Broken)?;
+        world
+            .create(part.config())
+            .await
+            .map_err(Violation::Broken)?;
     }
-    world.create_consumer(Part::A.name(), durable(DURABLE)).await.map_err(Violation::Broken)?;
+    world
+        .create_consumer(Part::A.name(), durable(DURABLE))
+        .await
+        .map_err(Violation::Broken)?;
     if swarm.parts.contains(&Part::W) {
-        world.create_consumer(Part::W.name(), durable(WORKER)).await.map_err(Violation::Broken)?;
+        world
+            .create_consumer(Part::W.name(), durable(WORKER))
+            .await
+            .map_err(Violation::Broken)?;
     }
     Ok(world)
 }
 
-async fn check(world: &mut World, swarm: &Swarm, mut history: History, n_faults: usize) -> Result<Figures, Violation> {
+async fn check(
+    world: &mut World,
+    swarm: &Swarm,
+    mut history: History,
+    n_faults: usize,
+) -> Result<Figures, Violation> {
     if let Some(what) = history.impossible.first() {
         return Err(Violation::Broken(what.clone()));
     }
     history.limits.insert(Part::P.name().to_owned(), KEPT);
-    history.limits_of_subjects.insert(Part::S.name().to_owned(), KEPT_OF_SUBJECT);
+    history
+        .limits_of_subjects
+        .insert(Part::S.name().to_owned(), KEPT_OF_SUBJECT);
     for part in &swarm.parts {
         let held = invariants::agreed_contents(world, part.name())?;
         tracing::debug!("{} holds {:?}", part.name(), invariants::shown(&held));
@@ -123,6 +149,15 @@ async fn check(world: &mut World, swarm: &Swarm, mut history: History, n_faults:
     for id in world.ids().to_vec() {
         invariants::stop_at_rest(world, id).await?;
     }
-    let n_acknowledged = history.attempts.iter().filter(|attempt| attempt.acknowledged.is_some()).count();
-    Ok(Figures { n_sent: history.attempts.len(), n_acknowledged, n_faults, n_deliveries: history.deliveries.len() })
+    let n_acknowledged = history
+        .attempts
+        .iter()
+        .filter(|attempt| attempt.acknowledged.is_some())
+        .count();
+    Ok(Figures {
+        n_sent: history.attempts.len(),
+        n_acknowledged,
+        n_faults,
+        n_deliveries: history.deliveries.len(),
+    })
 }

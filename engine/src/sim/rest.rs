@@ -24,7 +24,11 @@ const PATIENCE: Duration = Duration::from_secs(60);
 const LOOK: Duration = Duration::from_millis(200);
 
 /// Waits until something holds; a violation where it does not come to that.
-pub(super) async fn until(world: &World, what: &str, holds: impl Fn(&World) -> bool) -> Result<(), Violation> {
+pub(super) async fn until(
+    world: &World,
+    what: &str,
+    holds: impl Fn(&World) -> bool,
+) -> Result<(), Violation> {
     if world.until(PATIENCE, holds).await {
         return Ok(());
     }
@@ -42,7 +46,10 @@ pub(super) async fn settle(world: &World) -> Result<(), Violation> {
     invariants::check_while_running(world)?;
     invariants::check_settled(world)?;
     for name in invariants::able_streams(world) {
-        until(world, &format!("a leader of {name}"), |world| world.stream_leader(&name).is_some()).await?;
+        until(world, &format!("a leader of {name}"), |world| {
+            world.stream_leader(&name).is_some()
+        })
+        .await?;
     }
     Ok(())
 }
@@ -52,7 +59,9 @@ pub(super) async fn restart(world: &mut World) -> Result<(), Violation> {
     for id in world.ids().to_vec() {
         invariants::stop_in_order(world, id).await?;
         if !world.try_boot(id).await {
-            return Err(Violation::Broken(format!("{id} does not start on a healthy disk")));
+            return Err(Violation::Broken(format!(
+                "{id} does not start on a healthy disk"
+            )));
         }
     }
     let deadline = Instant::now() + HEALTHY_WITHIN;
@@ -62,7 +71,10 @@ pub(super) async fn restart(world: &mut World) -> Result<(), Violation> {
             break;
         }
         if Instant::now() >= deadline {
-            return Err(Violation::Broken(format!("not healthy after {HEALTHY_WITHIN:?}: {}", unhealthy.join("; "))));
+            return Err(Violation::Broken(format!(
+                "not healthy after {HEALTHY_WITHIN:?}: {}",
+                unhealthy.join("; ")
+            )));
         }
         sleep(LOOK).await;
     }
@@ -71,7 +83,11 @@ pub(super) async fn restart(world: &mut World) -> Result<(), Violation> {
 }
 
 /// Uses a cluster at rest: everything answers, and everything that was there is delivered.
-pub(super) async fn check_use(world: &World, swarm: &Swarm, history: &History) -> Result<(), Violation> {
+pub(super) async fn check_use(
+    world: &World,
+    swarm: &Swarm,
+    history: &History,
+) -> Result<(), Violation> {
     check_deliveries(world, history).await?;
     if swarm.parts.contains(&Part::W) {
         work_off(world).await?;
@@ -80,7 +96,9 @@ pub(super) async fn check_use(world: &World, swarm: &Swarm, history: &History) -
         for id in world.running() {
             let (subject, payload) = (format!("{}.end", part.name()), format!("end {id}"));
             let published = world.publish(id, &subject, payload.as_bytes()).await;
-            published.map_err(|answer| Violation::Broken(format!("{} through {id}: {answer}", part.name())))?;
+            published.map_err(|answer| {
+                Violation::Broken(format!("{} through {id}: {answer}", part.name()))
+            })?;
         }
     }
     for part in [Part::A, Part::B] {
@@ -91,15 +109,24 @@ pub(super) async fn check_use(world: &World, swarm: &Swarm, history: &History) -
 
 /// Who was not used is gone, and nobody else.
 async fn check_consumers(world: &World, part: Part) -> Result<(), Violation> {
-    let kept = if part == Part::A { vec![DURABLE.to_owned()] } else { Vec::new() };
+    let kept = if part == Part::A {
+        vec![DURABLE.to_owned()]
+    } else {
+        Vec::new()
+    };
     let deadline = Instant::now() + PATIENCE;
     loop {
-        let answer = world.ask(Request::ConsumerNames(part.name().to_owned())).await;
+        let answer = world
+            .ask(Request::ConsumerNames(part.name().to_owned()))
+            .await;
         if answer == Response::Names(kept.clone()) {
             return Ok(());
         }
         if Instant::now() >= deadline {
-            return Err(Violation::Broken(format!("the consumers of {} are {answer:?}, not {kept:?}", part.name())));
+            return Err(Violation::Broken(format!(
+                "the consumers of {} are {answer:?}, not {kept:?}",
+                part.name()
+            )));
         }
         sleep(LOOK).await;
     }
@@ -110,10 +137,15 @@ async fn check_deliveries(world: &World, history: &History) -> Result<(), Violat
     let stream = Part::A.name();
     let held = invariants::agreed_contents(world, stream)?;
     let mut seen = drain(world, stream, DURABLE).await?;
-    let acknowledged = history.deliveries.iter().filter(|delivery| delivery.is_acknowledged);
+    let acknowledged = history
+        .deliveries
+        .iter()
+        .filter(|delivery| delivery.is_acknowledged);
     seen.extend(acknowledged.map(|delivery| delivery.seq));
     match held.keys().find(|seq| !seen.contains(seq)) {
-        Some(seq) => Err(Violation::Broken(format!("message {seq} of {stream} is delivered to nobody"))),
+        Some(seq) => Err(Violation::Broken(format!(
+            "message {seq} of {stream} is delivered to nobody"
+        ))),
         None => Ok(()),
     }
 }
@@ -123,7 +155,10 @@ async fn work_off(world: &World) -> Result<(), Violation> {
     let stream = Part::W.name();
     drain(world, stream, WORKER).await?;
     let is_empty = |seen: &World| {
-        let on = |id: &ServerId| seen.stream(*id, stream).is_none_or(|found| found.totals().messages == 0);
+        let on = |id: &ServerId| {
+            seen.stream(*id, stream)
+                .is_none_or(|found| found.totals().messages == 0)
+        };
         seen.ids().iter().all(on)
     };
     until(world, "an end of the work queue", is_empty).await
@@ -134,7 +169,9 @@ async fn drain(world: &World, stream: &str, consumer: &str) -> Result<BTreeSet<u
     let mut seen = BTreeSet::new();
     let deadline = Instant::now() + PATIENCE;
     loop {
-        let fetched = world.ask(fetch(stream, consumer, 50, Duration::from_secs(1))).await;
+        let fetched = world
+            .ask(fetch(stream, consumer, 50, Duration::from_secs(1)))
+            .await;
         if let Response::Fetched(deliveries, _) = fetched {
             for delivery in deliveries {
                 let seq = delivery.message.seq;
@@ -143,17 +180,25 @@ async fn drain(world: &World, stream: &str, consumer: &str) -> Result<BTreeSet<u
             }
         }
         let left = info(world, stream, consumer).await;
-        if left.as_ref().is_some_and(|info| info.n_pending == 0 && info.n_ack_pending == 0) {
+        if left
+            .as_ref()
+            .is_some_and(|info| info.n_pending == 0 && info.n_ack_pending == 0)
+        {
             return Ok(seen);
         }
         if Instant::now() >= deadline {
-            return Err(Violation::Broken(format!("{stream} > {consumer} comes to no end: {left:?}")));
+            return Err(Violation::Broken(format!(
+                "{stream} > {consumer} comes to no end: {left:?}"
+            )));
         }
     }
 }
 
 async fn info(world: &World, stream: &str, consumer: &str) -> Option<ConsumerInfo> {
-    let request = Request::ConsumerInfo { stream: stream.to_owned(), consumer: consumer.to_owned() };
+    let request = Request::ConsumerInfo {
+        stream: stream.to_owned(),
+        consumer: consumer.to_owned(),
+    };
     match world.ask(request).await {
         Response::Consumer(info) => Some(*info),
         _ => None,

@@ -50,7 +50,10 @@ impl Storm<'_> {
             let stroke = self.swarm.draw(&mut self.random);
             let what = self.strike(stroke).await?;
             tracing::info!("{what}");
-            self.log.push(format!("{:>9.3} s {what}", self.clients.started.elapsed().as_secs_f64()));
+            self.log.push(format!(
+                "{:>9.3} s {what}",
+                self.clients.started.elapsed().as_secs_f64()
+            ));
             n_strokes += 1;
         }
         failpoint::linger(None);
@@ -84,14 +87,18 @@ impl Storm<'_> {
                 let n_before = self.world.n_write_faults(id);
                 let broken = self.break_disk(id);
                 // What the fault has left unsaid is then all that there is.
-                self.world.until(STRIKES_WITHIN, |world| world.n_write_faults(id) > n_before).await;
+                self.world
+                    .until(STRIKES_WITHIN, |world| world.n_write_faults(id) > n_before)
+                    .await;
                 sleep(Duration::from_millis(self.random.below(CRASH_WITHIN_MS))).await;
                 self.crash(id);
                 format!("{broken}, and then it loses power")
             }
             Stroke::BreakReads => {
                 let nth = 1 + self.random.below(10);
-                self.world.disk(id).fail(Fault::always(Operation::Read, "", 5).nth(nth));
+                self.world
+                    .disk(id)
+                    .fail(Fault::always(Operation::Read, "", 5).nth(nth));
                 format!("{id}: the {nth}. read fails")
             }
             Stroke::StallDisk => self.stall_disk(id),
@@ -106,7 +113,12 @@ impl Storm<'_> {
             }
             Stroke::Lose => {
                 let loss = self.random.below(20);
-                let link = Link { loss, duplicates: 5, jitter: Duration::from_millis(20), ..Link::default() };
+                let link = Link {
+                    loss,
+                    duplicates: 5,
+                    jitter: Duration::from_millis(20),
+                    ..Link::default()
+                };
                 self.world.network.set_link(link);
                 format!("{loss} % of the frames are lost")
             }
@@ -127,7 +139,11 @@ impl Storm<'_> {
     fn crash(&mut self, id: ServerId) {
         self.world.crash(id);
         if self.random.chance(50) {
-            let others = self.world.running().into_iter().filter_map(|other| self.world.server(other));
+            let others = self
+                .world
+                .running()
+                .into_iter()
+                .filter_map(|other| self.world.server(other));
             others.for_each(|server| server.lose(id));
         }
     }
@@ -136,15 +152,27 @@ impl Storm<'_> {
     fn operation(&mut self, stroke: Stroke, id: ServerId) -> Request {
         let replicated = *self.pick(&[Part::A, Part::B]);
         match stroke {
-            Stroke::StepDown => Request::StreamStepDown { stream: replicated.name().to_owned(), preferred: None },
+            Stroke::StepDown => Request::StreamStepDown {
+                stream: replicated.name().to_owned(),
+                preferred: None,
+            },
             Stroke::Remap => {
                 let peers = self.world.ids().to_vec();
-                Request::StreamMove { stream: replicated.name().to_owned(), peers }
+                Request::StreamMove {
+                    stream: replicated.name().to_owned(),
+                    peers,
+                }
             }
-            Stroke::Move => Request::StreamMove { stream: Part::C.name().to_owned(), peers: vec![id] },
+            Stroke::Move => Request::StreamMove {
+                stream: Part::C.name().to_owned(),
+                peers: vec![id],
+            },
             Stroke::Scale => {
                 let replicas = if self.random.chance(50) { 1 } else { 3 };
-                Request::StreamUpdate(StreamConfig { replicas, ..Part::B.config() })
+                Request::StreamUpdate(StreamConfig {
+                    replicas,
+                    ..Part::B.config()
+                })
             }
             Stroke::ConsumerRemap => {
                 let (stream, consumer) = self.some_consumer();
@@ -161,7 +189,12 @@ impl Storm<'_> {
                 }
                 let replicas = if self.random.chance(50) { 1 } else { 3 };
                 let subjects = vec![format!("{name}.>")];
-                Request::StreamCreate(StreamConfig { name, subjects, replicas, ..StreamConfig::default() })
+                Request::StreamCreate(StreamConfig {
+                    name,
+                    subjects,
+                    replicas,
+                    ..StreamConfig::default()
+                })
             }
             _ => Request::MetaStepDown,
         }
@@ -179,10 +212,17 @@ impl Storm<'_> {
 
     fn ask(&mut self, request: Request) -> String {
         let server = self.clients.servers.draw(&mut self.random);
-        let Some(server) = server else { return "nobody is there to be asked".to_owned() };
+        let Some(server) = server else {
+            return "nobody is there to be asked".to_owned();
+        };
         let text = match &request {
-            Request::StreamUpdate(config) => format!("StreamUpdate to {} replicas", config.replicas),
-            Request::StreamCreate(config) => format!("StreamCreate {} with {} replicas", config.name, config.replicas),
+            Request::StreamUpdate(config) => {
+                format!("StreamUpdate to {} replicas", config.replicas)
+            }
+            Request::StreamCreate(config) => format!(
+                "StreamCreate {} with {} replicas",
+                config.name, config.replicas
+            ),
             other => format!("{other:?}"),
         };
         // It goes on while the next stroke comes.
@@ -192,7 +232,9 @@ impl Storm<'_> {
 
     async fn restart(&mut self, id: ServerId) -> Result<String, Violation> {
         // A shutdown on a disk that hangs leaves tasks behind: that is another story.
-        STALLED.iter().for_each(|path| self.world.disk(id).release(path));
+        STALLED
+            .iter()
+            .for_each(|path| self.world.disk(id).release(path));
         invariants::stop_in_order(self.world, id).await?;
         let started = self.world.try_boot(id).await;
         Ok(format!("{id} is stopped and started: {started}"))
@@ -222,7 +264,9 @@ impl Storm<'_> {
         let within = *self.pick(&[3, 20]);
         let nth = 1 + self.random.below(within);
         let path = *self.pick(&["", "streams", "groups", "consumers", "meta"]);
-        self.world.disk(id).fail(Fault::always(operation, path, errno).nth(nth));
+        self.world
+            .disk(id)
+            .fail(Fault::always(operation, path, errno).nth(nth));
         format!("{id}: the {nth}. {operation:?} of {path:?} fails with errno {errno}")
     }
 

@@ -52,12 +52,28 @@ impl Part {
             ..StreamConfig::default()
         };
         match self {
-            Self::A => StreamConfig { allow_atomic: true, ..config },
+            Self::A => StreamConfig {
+                allow_atomic: true,
+                ..config
+            },
             Self::B => config,
-            Self::C => StreamConfig { replicas: 1, ..config },
-            Self::W => StreamConfig { retention: Retention::WorkQueue, ..config },
-            Self::P => StreamConfig { max_msgs: Some(KEPT), ..config },
-            Self::S => StreamConfig { max_msgs_per_subject: Some(KEPT_OF_SUBJECT), replicas: 1, ..config },
+            Self::C => StreamConfig {
+                replicas: 1,
+                ..config
+            },
+            Self::W => StreamConfig {
+                retention: Retention::WorkQueue,
+                ..config
+            },
+            Self::P => StreamConfig {
+                max_msgs: Some(KEPT),
+                ..config
+            },
+            Self::S => StreamConfig {
+                max_msgs_per_subject: Some(KEPT_OF_SUBJECT),
+                replicas: 1,
+                ..config
+            },
         }
     }
 }
@@ -88,8 +104,20 @@ pub(super) enum Stroke {
 impl Stroke {
     /// Whether it is the operator's.
     fn is_request(self) -> bool {
-        use Stroke::{ConsumerRemap, ConsumerStepDown, Lifecycle, MetaStepDown, Move, Remap, Scale, StepDown};
-        matches!(self, StepDown | MetaStepDown | Remap | Move | Scale | ConsumerRemap | ConsumerStepDown | Lifecycle)
+        use Stroke::{
+            ConsumerRemap, ConsumerStepDown, Lifecycle, MetaStepDown, Move, Remap, Scale, StepDown,
+        };
+        matches!(
+            self,
+            StepDown
+                | MetaStepDown
+                | Remap
+                | Move
+                | Scale
+                | ConsumerRemap
+                | ConsumerStepDown
+                | Lifecycle
+        )
     }
 }
 
@@ -146,16 +174,24 @@ impl Swarm {
         }
         // Where the operator is busy, one change meets the next.
         let haste = if random.chance(25) { 4 } else { 1 };
-        let strokes = STROKES.into_iter().filter(|(_, _, percent)| random.chance(*percent));
+        let strokes = STROKES
+            .into_iter()
+            .filter(|(_, _, percent)| random.chance(*percent));
         let pressed = |stroke: Stroke| if stroke.is_request() { haste } else { 1 };
-        let strokes = strokes.map(|(stroke, weight, _)| (stroke, weight * pressed(stroke))).collect();
+        let strokes = strokes
+            .map(|(stroke, weight, _)| (stroke, weight * pressed(stroke)))
+            .collect();
         Self {
             host: host(&mut random),
             parts,
             has_ephemerals: random.chance(50),
             has_deletions: random.chance(40),
-            snapshot_every: random.chance(40).then(|| Duration::from_millis(500 + random.below(4_000))),
-            sync_every: random.chance(60).then(|| Duration::from_millis(500 + random.below(4_000))),
+            snapshot_every: random
+                .chance(40)
+                .then(|| Duration::from_millis(500 + random.below(4_000))),
+            sync_every: random
+                .chance(60)
+                .then(|| Duration::from_millis(500 + random.below(4_000))),
             has_folder_syncs: !random.chance(10),
             strokes,
         }
@@ -177,7 +213,11 @@ impl Swarm {
 
 #[cfg(feature = "shared-lock")]
 fn host(random: &mut Random) -> NodeHost {
-    if random.chance(25) { NodeHost::SharedLock } else { NodeHost::Actor }
+    if random.chance(25) {
+        NodeHost::SharedLock
+    } else {
+        NodeHost::Actor
+    }
 }
 
 #[cfg(not(feature = "shared-lock"))]

@@ -42,18 +42,35 @@ pub(super) fn durable(name: &str) -> ConsumerConfig {
 /// A request of a consumer for so many messages.
 pub(super) fn fetch(stream: &str, consumer: &str, batch: u32, expires: Duration) -> Request {
     let fetch = Fetch { batch, expires };
-    Request::Fetch { stream: stream.to_owned(), consumer: consumer.to_owned(), fetch }
+    Request::Fetch {
+        stream: stream.to_owned(),
+        consumer: consumer.to_owned(),
+        fetch,
+    }
 }
 
 /// An acknowledgement.
 pub(super) fn ack(stream: &str, consumer: &str, seq: u64) -> Request {
     let (stream, consumer) = (stream.to_owned(), consumer.to_owned());
-    Request::Ack { stream, consumer, seq, kind: AckKind::Ack }
+    Request::Ack {
+        stream,
+        consumer,
+        seq,
+        kind: AckKind::Ack,
+    }
 }
 
-async fn some_deliveries(clients: &Clients, random: &mut Random, stream: &str, consumer: &str) -> Vec<Delivery> {
+async fn some_deliveries(
+    clients: &Clients,
+    random: &mut Random,
+    stream: &str,
+    consumer: &str,
+) -> Vec<Delivery> {
     let expires = Duration::from_millis(random.below(800));
-    match clients.ask(random, fetch(stream, consumer, 5, expires)).await {
+    match clients
+        .ask(random, fetch(stream, consumer, 5, expires))
+        .await
+    {
         Response::Fetched(deliveries, _) => deliveries,
         _ => {
             sleep(Duration::from_millis(100)).await;
@@ -70,10 +87,15 @@ pub(super) async fn consume(clients: Arc<Clients>, mut random: Random) {
         for delivery in some_deliveries(&clients, &mut random, stream, DURABLE).await {
             let seq = delivery.message.seq;
             let is_acknowledged = random.chance(70);
-            let confirmed =
-                is_acknowledged && clients.ask(&mut random, ack(stream, DURABLE, seq)).await == Response::Done;
+            let confirmed = is_acknowledged
+                && clients.ask(&mut random, ack(stream, DURABLE, seq)).await == Response::Done;
             let confirmed = confirmed.then(|| clients.now());
-            clients.history.lock().deliveries.push(DeliveryEvent { seq, asked, is_acknowledged, confirmed });
+            clients.history.lock().deliveries.push(DeliveryEvent {
+                seq,
+                asked,
+                is_acknowledged,
+                confirmed,
+            });
         }
     }
 }
@@ -85,8 +107,13 @@ pub(super) async fn work(clients: Arc<Clients>, mut random: Random) {
         for delivery in some_deliveries(&clients, &mut random, stream, WORKER).await {
             let seq = delivery.message.seq;
             if random.chance(70) {
-                let is_confirmed = clients.ask(&mut random, ack(stream, WORKER, seq)).await == Response::Done;
-                clients.history.lock().removals.push(Removal { stream: stream.to_owned(), seq, is_confirmed });
+                let is_confirmed =
+                    clients.ask(&mut random, ack(stream, WORKER, seq)).await == Response::Done;
+                clients.history.lock().removals.push(Removal {
+                    stream: stream.to_owned(),
+                    seq,
+                    is_confirmed,
+                });
             }
         }
     }
@@ -104,7 +131,15 @@ pub(super) async fn come_and_go(clients: Arc<Clients>, mut random: Random) {
             inactive_threshold: threshold,
             ..ConsumerConfig::default()
         };
-        let created = clients.ask(&mut random, Request::ConsumerCreate { stream: stream.to_owned(), config }).await;
+        let created = clients
+            .ask(
+                &mut random,
+                Request::ConsumerCreate {
+                    stream: stream.to_owned(),
+                    config,
+                },
+            )
+            .await;
         if matches!(created, Response::Consumer(_)) {
             for _ in 0..random.below(4) {
                 let _messages = some_deliveries(&clients, &mut random, stream, &name).await;
@@ -114,10 +149,16 @@ pub(super) async fn come_and_go(clients: Arc<Clients>, mut random: Random) {
                 // At the very moment at which it is found inactive, more or less.
                 let until = threshold + Duration::from_millis(random.below(600));
                 sleep(until.saturating_sub(Duration::from_millis(300))).await;
-                let remap = Request::ConsumerRemap { stream: stream.to_owned(), consumer: name };
+                let remap = Request::ConsumerRemap {
+                    stream: stream.to_owned(),
+                    consumer: name,
+                };
                 let _outcome = clients.ask(&mut random, remap).await;
             } else if random.chance(40) {
-                let deletion = Request::ConsumerDelete { stream: stream.to_owned(), consumer: name };
+                let deletion = Request::ConsumerDelete {
+                    stream: stream.to_owned(),
+                    consumer: name,
+                };
                 let _outcome = clients.ask(&mut random, deletion).await;
             }
         }
@@ -129,13 +170,23 @@ pub(super) async fn come_and_go(clients: Arc<Clients>, mut random: Random) {
 pub(super) async fn keep_alive(clients: Arc<Clients>, mut random: Random) {
     let stream = Part::A.name();
     // Nothing is pending: what keeps it is that it is asked.
-    let config = |name: &str| ConsumerConfig { inactive_threshold: THRESHOLD, ack: AckPolicy::None, ..durable(name) };
+    let config = |name: &str| ConsumerConfig {
+        inactive_threshold: THRESHOLD,
+        ack: AckPolicy::None,
+        ..durable(name)
+    };
     // Each time another one: a removal that was proposed of an earlier one has nothing to do with it.
     let mut count = 0_u64;
     while !clients.is_over() {
         count += 1;
-        let key = ConsumerKey { stream: stream.to_owned(), name: format!("{KEPT_ALIVE}{count}") };
-        let creation = Request::ConsumerCreate { stream: stream.to_owned(), config: config(&key.name) };
+        let key = ConsumerKey {
+            stream: stream.to_owned(),
+            name: format!("{KEPT_ALIVE}{count}"),
+        };
+        let creation = Request::ConsumerCreate {
+            stream: stream.to_owned(),
+            config: config(&key.name),
+        };
         let Response::Consumer(_) = clients.ask(&mut random, creation).await else {
             sleep(Duration::from_secs(1)).await;
             continue;
@@ -147,13 +198,19 @@ pub(super) async fn keep_alive(clients: Arc<Clients>, mut random: Random) {
 }
 
 /// Uses it until it is gone: how long it had been unused, where that was not long enough.
-async fn keep_one_alive(clients: &Clients, random: &mut Random, key: &ConsumerKey) -> Option<Duration> {
+async fn keep_one_alive(
+    clients: &Clients,
+    random: &mut Random,
+    key: &ConsumerKey,
+) -> Option<Duration> {
     // A single use does not count: the timer may have found it inactive just before.
     let (mut n_uses, mut last_used) = (0, 0);
     while !clients.is_over() {
         sleep(Duration::from_secs(1)).await;
         let asked = clients.now();
-        let response = clients.ask(random, fetch(&key.stream, &key.name, 1, Duration::ZERO)).await;
+        let response = clients
+            .ask(random, fetch(&key.stream, &key.name, 1, Duration::ZERO))
+            .await;
         tracing::debug!("{key} of {asked}: {response:?} at {}", clients.now());
         match response {
             Response::Error(error) if error != ApiError::CONSUMER_NOT_FOUND => n_uses = 0,
@@ -190,28 +247,47 @@ pub(super) async fn take_long(clients: Arc<Clients>, mut random: Random) {
     while !clients.is_over() {
         sleep(Duration::from_millis(random.below(2_000))).await;
         count += 1;
-        let key = ConsumerKey { stream: Part::A.name().to_owned(), name: format!("{WAITED_FOR}{count}") };
-        let creation = Request::ConsumerCreate { stream: key.stream.clone(), config: config(&key.name) };
+        let key = ConsumerKey {
+            stream: Part::A.name().to_owned(),
+            name: format!("{WAITED_FOR}{count}"),
+        };
+        let creation = Request::ConsumerCreate {
+            stream: key.stream.clone(),
+            config: config(&key.name),
+        };
         let _there_or_not = clients.ask(&mut random, creation).await;
         let first = take(&clients, &mut random, &key).await;
         sleep(WAITS[0] + Duration::from_millis(100)).await;
         let second = take(&clients, &mut random, &key).await;
-        let is_again = second.as_ref().is_some_and(|delivery| delivery.n_deliveries == 2);
-        let (Some(_), Some(delivery), true) = (first, second, is_again) else { continue };
+        let is_again = second
+            .as_ref()
+            .is_some_and(|delivery| delivery.n_deliveries == 2);
+        let (Some(_), Some(delivery), true) = (first, second, is_again) else {
+            continue;
+        };
         // A removal that was proposed before may be committed behind it.
         let is_kept = clients.servers.n_removals(&key) == 0;
         sleep(WORK).await;
         let seq = delivery.message.seq;
-        let answer = clients.ask(&mut random, ack(&key.stream, &key.name, seq)).await;
+        let answer = clients
+            .ask(&mut random, ack(&key.stream, &key.name, seq))
+            .await;
         if is_kept && answer == Response::Error(ApiError::CONSUMER_NOT_FOUND) {
-            clients.accuse(format!("{key} is gone while its client works on message {seq}"));
+            clients.accuse(format!(
+                "{key} is gone while its client works on message {seq}"
+            ));
         }
     }
 }
 
 async fn take(clients: &Clients, random: &mut Random, key: &ConsumerKey) -> Option<Delivery> {
     let asked = clients.now();
-    let response = clients.ask(random, fetch(&key.stream, &key.name, 1, Duration::from_secs(1))).await;
+    let response = clients
+        .ask(
+            random,
+            fetch(&key.stream, &key.name, 1, Duration::from_secs(1)),
+        )
+        .await;
     tracing::debug!("{key} of {asked}: {response:?} at {}", clients.now());
     match response {
         Response::Fetched(deliveries, _) => deliveries.into_iter().next(),

@@ -52,7 +52,10 @@ pub struct Servers {
 }
 
 fn removals_of(server: &Server) -> Vec<ConsumerKey> {
-    let proposed = server.context().events.matching(|event| matches!(event, Event::RemovalProposed { .. }));
+    let proposed = server
+        .context()
+        .events
+        .matching(|event| matches!(event, Event::RemovalProposed { .. }));
     let consumer = |event| match event {
         Event::RemovalProposed { consumer, .. } => Some(consumer),
         _ => None,
@@ -65,12 +68,18 @@ impl Servers {
     pub fn draw(&self, random: &mut Random) -> Option<Arc<Server>> {
         let running = self.running.lock();
         let n_servers = running.len() as u64;
-        running.values().nth(usize::try_from(random.below(n_servers)).unwrap_or(0)).cloned()
+        running
+            .values()
+            .nth(usize::try_from(random.below(n_servers)).unwrap_or(0))
+            .cloned()
     }
 
     /// Whether this is one of them.
     pub(super) fn is_running(&self, server: &Arc<Server>) -> bool {
-        self.running.lock().values().any(|running| Arc::ptr_eq(running, server))
+        self.running
+            .lock()
+            .values()
+            .any(|running| Arc::ptr_eq(running, server))
     }
 
     /// How often the removal of a consumer was proposed, by any of them.
@@ -84,7 +93,9 @@ impl Servers {
     fn remove(&self, id: ServerId) {
         let removed = self.running.lock().remove(&id);
         if let Some(server) = removed {
-            self.removals_of_the_past.lock().extend(removals_of(&server));
+            self.removals_of_the_past
+                .lock()
+                .extend(removals_of(&server));
         }
     }
 }
@@ -124,7 +135,11 @@ impl World {
             world.boot(id).await;
         }
         if n_servers > 1 {
-            world.until(Duration::from_secs(60), |world| world.meta_leader().is_some()).await;
+            world
+                .until(Duration::from_secs(60), |world| {
+                    world.meta_leader().is_some()
+                })
+                .await;
         }
         world
     }
@@ -136,7 +151,15 @@ impl World {
         HOST.set((host, n_made + 1));
         let ids: Vec<ServerId> = (1..=n_servers).map(ServerId).collect();
         let machine = |id: &ServerId| {
-            (*id, Machine { disk: SimulatedDisk::default(), n_write_faults: 0, incarnation: 0, server: None })
+            (
+                *id,
+                Machine {
+                    disk: SimulatedDisk::default(),
+                    n_write_faults: 0,
+                    incarnation: 0,
+                    server: None,
+                },
+            )
         };
         Self {
             network: SimulatedNetwork::new(seed),
@@ -173,7 +196,10 @@ impl World {
     /// Writes that have failed since a server was started.
     pub fn n_write_faults(&self, id: ServerId) -> u64 {
         let machine = self.machine(id);
-        machine.disk.n_write_faults().saturating_sub(machine.n_write_faults)
+        machine
+            .disk
+            .n_write_faults()
+            .saturating_sub(machine.n_write_faults)
     }
 
     /// Where a server keeps everything.
@@ -191,10 +217,16 @@ impl World {
 
     /// The same, and whether it started.
     pub async fn try_boot(&mut self, id: ServerId) -> bool {
-        let machine = self.machines.get_mut(&id).expect("the world has this server");
+        let machine = self
+            .machines
+            .get_mut(&id)
+            .expect("the world has this server");
         machine.incarnation += 1;
         machine.n_write_faults = machine.disk.n_write_faults();
-        let (incarnation, disk) = (machine.incarnation, Disk::in_place(Arc::new(machine.disk.clone())));
+        let (incarnation, disk) = (
+            machine.incarnation,
+            Disk::in_place(Arc::new(machine.disk.clone())),
+        );
         let mut settings = Settings::new(id, self.ids.clone(), Self::folder(id));
         settings.seed = self.seed.wrapping_mul(31).wrapping_add(incarnation);
         settings.host = self.host;
@@ -217,7 +249,10 @@ impl World {
     /// Shuts a server down in order: how many of its tasks outlive that.
     pub async fn stop(&mut self, id: ServerId) -> usize {
         self.servers.remove(id);
-        let server = self.machines.get_mut(&id).and_then(|machine| machine.server.take());
+        let server = self
+            .machines
+            .get_mut(&id)
+            .and_then(|machine| machine.server.take());
         let mut n_left = 0;
         if let Some(server) = server {
             server.shutdown().await;
@@ -231,14 +266,26 @@ impl World {
     pub fn crash(&mut self, id: ServerId) {
         self.servers.remove(id);
         self.network.disconnect(id);
-        let machine = self.machines.get_mut(&id).expect("the world has this server");
+        let machine = self
+            .machines
+            .get_mut(&id)
+            .expect("the world has this server");
         machine.disk = machine.disk.after_power_loss(&mut self.random);
-        let Some(server) = machine.server.take() else { return };
+        let Some(server) = machine.server.take() else {
+            return;
+        };
         server.context().quit.cancel();
         // Its raft nodes end as well: nothing of it goes on to tick.
         if let Some(engine) = server.engine() {
-            let nodes = engine.groups().into_iter().filter_map(|group| engine.node(&group));
-            engine.meta().into_iter().chain(nodes).for_each(|node| node.quit().cancel());
+            let nodes = engine
+                .groups()
+                .into_iter()
+                .filter_map(|group| engine.node(&group));
+            engine
+                .meta()
+                .into_iter()
+                .chain(nodes)
+                .for_each(|node| node.quit().cancel());
         }
     }
 
@@ -249,7 +296,11 @@ impl World {
 
     /// The servers that run.
     pub fn running(&self) -> Vec<ServerId> {
-        self.ids.iter().copied().filter(|id| self.machine(*id).server.is_some()).collect()
+        self.ids
+            .iter()
+            .copied()
+            .filter(|id| self.machine(*id).server.is_some())
+            .collect()
     }
 
     /// A server's engine.
@@ -264,7 +315,10 @@ impl World {
 
     /// A consumer on a server.
     pub fn consumer(&self, id: ServerId, stream: &str, name: &str) -> Option<Arc<Consumer>> {
-        self.engine(id)?.consumer(&ConsumerKey { stream: stream.to_owned(), name: name.to_owned() })
+        self.engine(id)?.consumer(&ConsumerKey {
+            stream: stream.to_owned(),
+            name: name.to_owned(),
+        })
     }
 
     /// Who leads the meta layer, by its own account.
@@ -278,13 +332,19 @@ impl World {
 
     /// Who leads a stream, by its own account.
     pub fn stream_leader(&self, name: &str) -> Option<ServerId> {
-        let leads = |id: &ServerId| self.stream(*id, name).is_some_and(|stream| stream.member().leads());
+        let leads = |id: &ServerId| {
+            self.stream(*id, name)
+                .is_some_and(|stream| stream.member().leads())
+        };
         self.running().into_iter().find(leads)
     }
 
     /// Who leads a consumer, by its own account.
     pub fn consumer_leader(&self, stream: &str, name: &str) -> Option<ServerId> {
-        let leads = |id: &ServerId| self.consumer(*id, stream, name).is_some_and(|consumer| consumer.member().leads());
+        let leads = |id: &ServerId| {
+            self.consumer(*id, stream, name)
+                .is_some_and(|consumer| consumer.member().leads())
+        };
         self.running().into_iter().find(leads)
     }
 
@@ -345,8 +405,18 @@ impl World {
     ///
     /// # Errors
     /// The answer, where it is not the consumer's state.
-    pub async fn create_consumer(&self, stream: &str, config: ConsumerConfig) -> Result<(), String> {
-        match self.ask(Request::ConsumerCreate { stream: stream.to_owned(), config }).await {
+    pub async fn create_consumer(
+        &self,
+        stream: &str,
+        config: ConsumerConfig,
+    ) -> Result<(), String> {
+        match self
+            .ask(Request::ConsumerCreate {
+                stream: stream.to_owned(),
+                config,
+            })
+            .await
+        {
             Response::Consumer(_) => Ok(()),
             other => Err(format!("no consumer was created: {other:?}")),
         }
@@ -356,8 +426,17 @@ impl World {
     ///
     /// # Errors
     /// The answer, where it is no acknowledgement.
-    pub async fn publish(&self, via: ServerId, subject: &str, payload: &[u8]) -> Result<PubAck, String> {
-        let publish = Publish { subject: subject.to_owned(), payload: payload.to_vec(), ..Publish::default() };
+    pub async fn publish(
+        &self,
+        via: ServerId,
+        subject: &str,
+        payload: &[u8],
+    ) -> Result<PubAck, String> {
+        let publish = Publish {
+            subject: subject.to_owned(),
+            payload: payload.to_vec(),
+            ..Publish::default()
+        };
         match self.request(via, Request::Publish(publish)).await {
             Response::Published(ack) => Ok(ack),
             other => Err(format!("not acknowledged: {other:?}")),
@@ -376,17 +455,33 @@ impl World {
         fetch: Fetch,
     ) -> Result<(Vec<u64>, FetchEnd), String> {
         let (stream, consumer) = (stream.to_owned(), consumer.to_owned());
-        match self.request(via, Request::Fetch { stream, consumer, fetch }).await {
-            Response::Fetched(deliveries, end) => {
-                Ok((deliveries.into_iter().map(|delivery| delivery.message.seq).collect(), end))
-            }
+        match self
+            .request(
+                via,
+                Request::Fetch {
+                    stream,
+                    consumer,
+                    fetch,
+                },
+            )
+            .await
+        {
+            Response::Fetched(deliveries, end) => Ok((
+                deliveries
+                    .into_iter()
+                    .map(|delivery| delivery.message.seq)
+                    .collect(),
+                end,
+            )),
             other => Err(format!("nothing was fetched: {other:?}")),
         }
     }
 
     /// The payloads of a stream on a server's own disk, in order.
     pub fn payloads(&self, id: ServerId, name: &str) -> Vec<Vec<u8>> {
-        let Some(stream) = self.stream(id, name) else { return Vec::new() };
+        let Some(stream) = self.stream(id, name) else {
+            return Vec::new();
+        };
         let (mut payloads, mut from) = (Vec::new(), 0);
         while let Ok(Some(stored)) = stream.store().next(from, None) {
             from = stored.seq + 1;

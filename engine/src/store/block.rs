@@ -61,7 +61,11 @@ pub(super) struct Inner {
 /// A write error that stays: also a missing file, which a live block cannot miss.
 pub(super) fn latching(operation: &str, path: &Path, error: &io::Error) -> WriteError {
     let error = WriteError::io(operation, path, error);
-    if error.class() == ErrorClass::NotFound { error.reclassified(ErrorClass::Other) } else { error }
+    if error.class() == ErrorClass::NotFound {
+        error.reclassified(ErrorClass::Other)
+    } else {
+        error
+    }
 }
 
 /// Syncs a file. A failed sync may have dropped the pages: asking again proves nothing (W7).
@@ -103,7 +107,12 @@ impl Block {
             must_rewrite: false,
             last_attempt: None,
         };
-        Self { number: header.block, path, write_error: Sticky::default(), inner: Mutex::new(inner) }
+        Self {
+            number: header.block,
+            path,
+            write_error: Sticky::default(),
+            inner: Mutex::new(inner),
+        }
     }
 
     pub(super) fn lock(&self) -> MutexGuard<'_, Inner> {
@@ -114,7 +123,9 @@ impl Block {
     /// right then is seen whole.
     pub(super) fn look_for_error(&self) -> Result<(), WriteError> {
         let inner = self.lock();
-        let Some(error) = self.write_error.get() else { return Ok(()) };
+        let Some(error) = self.write_error.get() else {
+            return Ok(());
+        };
         if mutant!(M78) {
             std::mem::forget(inner);
         }
@@ -171,7 +182,10 @@ impl Block {
                 }
             }
         }
-        let lost = inner.entries.from(0).filter(|(place, _)| u64::from(place.offset) >= inner.written);
+        let lost = inner
+            .entries
+            .from(0)
+            .filter(|(place, _)| u64::from(place.offset) >= inner.written);
         let lost: Vec<u64> = lost.map(|(place, _)| place.seq).collect();
         inner.lost = lost.first().copied().zip(lost.last().copied());
     }
@@ -183,9 +197,13 @@ impl Block {
     /// Writes the same bytes again: a sync that failed before a restart may have left them in the page cache only, where
     /// no later sync would look at them.
     pub(super) fn write_again(&self, inner: &mut Inner, vfs: &dyn Vfs) -> Result<(), StoreError> {
-        let mut bytes = self.read_whole(vfs).map_err(|error| StoreError::read(&self.path, error))?;
+        let mut bytes = self
+            .read_whole(vfs)
+            .map_err(|error| StoreError::read(&self.path, error))?;
         bytes.truncate(inner.written as usize);
-        let written = inner.open(&self.path, vfs, Open::Write).and_then(|file| file.write_all_at(&bytes, 0));
+        let written = inner
+            .open(&self.path, vfs, Open::Write)
+            .and_then(|file| file.write_all_at(&bytes, 0));
         written.map_err(|error| self.keep(latching("write", &self.path, &error)))?;
         inner.need_sync = true;
         Ok(self.sync(inner, vfs)?)
@@ -193,13 +211,19 @@ impl Block {
 
     /// Syncs what is written, with the lock held: where each call syncs, and before the next block begins.
     pub(super) fn sync(&self, inner: &mut Inner, vfs: &dyn Vfs) -> Result<(), WriteError> {
-        let Some(owed) = self.owe_sync(inner, vfs)? else { return Ok(()) };
+        let Some(owed) = self.owe_sync(inner, vfs)? else {
+            return Ok(());
+        };
         let result = owed.pay();
         self.settle_sync(inner, &owed, result)
     }
 
     /// Takes over the duty to sync. Writes from here on need another sync (O-25).
-    pub(super) fn owe_sync(&self, inner: &mut Inner, vfs: &dyn Vfs) -> Result<Option<OwedSync>, WriteError> {
+    pub(super) fn owe_sync(
+        &self,
+        inner: &mut Inner,
+        vfs: &dyn Vfs,
+    ) -> Result<Option<OwedSync>, WriteError> {
         if let Some(error) = self.write_error.get() {
             return Err(error);
         }
@@ -209,22 +233,38 @@ impl Block {
         let opened = inner.open(&self.path, vfs, Open::Write);
         let file = opened.map_err(|error| self.keep(latching("open", &self.path, &error)))?;
         inner.need_sync = mutant!(M96);
-        Ok(Some(OwedSync { file, written: inner.written }))
+        Ok(Some(OwedSync {
+            file,
+            written: inner.written,
+        }))
     }
 
     /// Ends an owed sync that was done without the lock.
-    pub(super) fn settle_owed(&self, owed: &OwedSync, result: io::Result<()>) -> Result<(), WriteError> {
+    pub(super) fn settle_owed(
+        &self,
+        owed: &OwedSync,
+        result: io::Result<()>,
+    ) -> Result<(), WriteError> {
         self.settle_sync(&mut self.lock(), owed, result)
     }
 
-    fn settle_sync(&self, inner: &mut Inner, owed: &OwedSync, result: io::Result<()>) -> Result<(), WriteError> {
+    fn settle_sync(
+        &self,
+        inner: &mut Inner,
+        owed: &OwedSync,
+        result: io::Result<()>,
+    ) -> Result<(), WriteError> {
         result.map_err(|error| self.keep(latching("sync", &self.path, &error)))?;
         // Another call's sync of the file may have failed meanwhile: then this one proves nothing (W7).
         if let Some(error) = self.write_error.get() {
             return Err(error);
         }
         // What was written since the sync began is not in it.
-        inner.synced = inner.synced.max(if mutant!(M96) { inner.written } else { owed.written });
+        inner.synced = inner.synced.max(if mutant!(M96) {
+            inner.written
+        } else {
+            owed.written
+        });
         if mutant!(M96) {
             inner.need_sync = false;
         }
@@ -232,24 +272,44 @@ impl Block {
     }
 
     /// Reads a message.
-    pub(super) fn read(&self, inner: &mut Inner, vfs: &dyn Vfs, place: Place) -> Result<StoredMessage, StoreError> {
-        let damaged = |what: &str| StoreError::read(&self.path, format!("offset {}: {what}", place.offset));
+    pub(super) fn read(
+        &self,
+        inner: &mut Inner,
+        vfs: &dyn Vfs,
+        place: Place,
+    ) -> Result<StoredMessage, StoreError> {
+        let damaged =
+            |what: &str| StoreError::read(&self.path, format!("offset {}: {what}", place.offset));
         let offset = u64::from(place.offset);
         let mut bytes = vec![0; place.length as usize];
         if let Some(begin) = offset.checked_sub(inner.written) {
             let begin = begin as usize;
-            let pending = inner.pending.get(begin..begin + bytes.len()).ok_or_else(|| damaged("it was lost"))?;
+            let pending = inner
+                .pending
+                .get(begin..begin + bytes.len())
+                .ok_or_else(|| damaged("it was lost"))?;
             bytes.copy_from_slice(pending);
         } else {
-            let file = inner.open(&self.path, vfs, Open::Read).map_err(|error| StoreError::read(&self.path, error))?;
-            read_exactly(file.as_ref(), &mut bytes, offset).map_err(|error| StoreError::read(&self.path, error))?;
+            let file = inner
+                .open(&self.path, vfs, Open::Read)
+                .map_err(|error| StoreError::read(&self.path, error))?;
+            read_exactly(file.as_ref(), &mut bytes, offset)
+                .map_err(|error| StoreError::read(&self.path, error))?;
         }
-        let at = Position { block: self.number, offset };
-        let (record, _) = Record::decode(at, &bytes).ok_or_else(|| damaged("the record is damaged"))?;
+        let at = Position {
+            block: self.number,
+            offset,
+        };
+        let (record, _) =
+            Record::decode(at, &bytes).ok_or_else(|| damaged("the record is damaged"))?;
         if record.kind != Kind::Message || record.seq != place.seq {
             return Err(damaged("this is another record"));
         }
-        let (subject, n_headers, n_payload) = (record.subject.to_owned(), record.headers.len(), record.payload.len());
+        let (subject, n_headers, n_payload) = (
+            record.subject.to_owned(),
+            record.headers.len(),
+            record.payload.len(),
+        );
         let bytes = Bytes::from(bytes);
         let payload_begin = bytes.len() - n_payload;
         Ok(StoredMessage {
@@ -271,20 +331,37 @@ impl Block {
         if inner.entries.has_subjects() {
             return Ok(());
         }
-        let mut bytes = self.read_whole(vfs).map_err(|error| StoreError::read(&self.path, error))?;
+        let mut bytes = self
+            .read_whole(vfs)
+            .map_err(|error| StoreError::read(&self.path, error))?;
         bytes.truncate(inner.written as usize);
         bytes.extend(&inner.pending);
-        let mut records = Records { block: self.number, bytes: &bytes, offset: HEADER_BYTES };
+        let mut records = Records {
+            block: self.number,
+            bytes: &bytes,
+            offset: HEADER_BYTES,
+        };
         let mut column: Vec<SubjectId> = Vec::new();
         for (seq, offset, is_live) in inner.entries.all() {
-            let found = records.by_ref().find(|(at, _, _)| *at >= offset).filter(|(at, _, _)| *at == offset);
-            let record = found.map(|(_, _, record)| record).filter(|record| record.seq == seq);
-            let record =
-                record.ok_or_else(|| StoreError::read(&self.path, format!("the record of {seq} is damaged")))?;
+            let found = records
+                .by_ref()
+                .find(|(at, _, _)| *at >= offset)
+                .filter(|(at, _, _)| *at == offset);
+            let record = found
+                .map(|(_, _, record)| record)
+                .filter(|record| record.seq == seq);
+            let record = record.ok_or_else(|| {
+                StoreError::read(&self.path, format!("the record of {seq} is damaged"))
+            })?;
             let id = subjects.id(record.subject);
             // The subject of a removed message may be gone; nobody asks for its number.
             match id {
-                None if is_live => return Err(StoreError::read(&self.path, format!("{seq} has an unknown subject"))),
+                None if is_live => {
+                    return Err(StoreError::read(
+                        &self.path,
+                        format!("{seq} has an unknown subject"),
+                    ));
+                }
                 id => column.push(id.unwrap_or(SubjectId::MAX)),
             }
         }
@@ -295,7 +372,8 @@ impl Block {
 
     /// Closes the file of a block that nobody used for a while. Whether nobody did.
     pub(super) fn rest(&self, inner: &mut Inner, idle_after: Duration) -> bool {
-        let is_idle = inner.used.elapsed() >= idle_after && inner.pending.is_empty() && !inner.need_sync;
+        let is_idle =
+            inner.used.elapsed() >= idle_after && inner.pending.is_empty() && !inner.need_sync;
         if is_idle {
             inner.file = None;
             inner.pending = Vec::new();
@@ -322,7 +400,9 @@ impl Inner {
         self.used = Instant::now();
         match &self.file {
             // Who may write may read. A file is not opened for writing to be read: the disk may not let us any more.
-            Some((file, opened)) if *opened == Open::Write || how == Open::Read => return Ok(file.clone()),
+            Some((file, opened)) if *opened == Open::Write || how == Open::Read => {
+                return Ok(file.clone());
+            }
             _ => {}
         }
         let file = vfs.open(path, how)?;
@@ -349,7 +429,14 @@ impl Inner {
     pub(super) fn push(&mut self, record: &Record<'_>) -> u32 {
         let offset = self.end();
         let is_after_durable = self.pending.is_empty() && self.synced == self.written;
-        record.encode(Position { block: self.header.block, offset }, is_after_durable, &mut self.pending);
+        record.encode(
+            Position {
+                block: self.header.block,
+                offset,
+            },
+            is_after_durable,
+            &mut self.pending,
+        );
         u32::try_from(offset).expect("blocks end long before offsets do")
     }
 

@@ -60,18 +60,41 @@ struct Image {
 
 impl Image {
     fn new(header: Header) -> Self {
-        Self { header, bytes: header.encode().to_vec(), places: Vec::new(), n_removals: 0 }
+        Self {
+            header,
+            bytes: header.encode().to_vec(),
+            places: Vec::new(),
+            n_removals: 0,
+        }
     }
 
     fn push(&mut self, record: &Record<'_>, length: u32, needed: Option<Needed>) {
         let offset = self.bytes.len() as u64;
         // Everything in a block that is written anew was durable, and whole.
-        let whole = Record { continues: false, ..*record };
-        whole.encode(Position { block: self.header.block, offset }, true, &mut self.bytes);
+        let whole = Record {
+            continues: false,
+            ..*record
+        };
+        whole.encode(
+            Position {
+                block: self.header.block,
+                offset,
+            },
+            true,
+            &mut self.bytes,
+        );
         self.n_removals += u64::from(record.kind == Kind::Remove);
         if let Some(needed) = needed {
             let Record { seq, time_ns, .. } = *record;
-            self.places.push((Place { seq, offset: offset as u32, length, time_ns }, needed));
+            self.places.push((
+                Place {
+                    seq,
+                    offset: offset as u32,
+                    length,
+                    time_ns,
+                },
+                needed,
+            ));
         }
     }
 
@@ -90,7 +113,11 @@ impl Store {
     }
 
     fn reclaim_now(&self, state: &mut State, from: u64, to: u64) -> Result<(), StoreError> {
-        let blocks: Vec<Arc<Block>> = state.slots_of(from, to).iter().map(|slot| slot.block.clone()).collect();
+        let blocks: Vec<Arc<Block>> = state
+            .slots_of(from, to)
+            .iter()
+            .map(|slot| slot.block.clone())
+            .collect();
         let before = state.folder_changes;
         for block in blocks {
             match self.fate(state, &block) {
@@ -159,14 +186,18 @@ impl Store {
                 state.note_reclaimed();
                 Ok(())
             }
-            Fate::IsRemoved if state.has_block(block.number) => self.remove_block(&mut state, block),
+            Fate::IsRemoved if state.has_block(block.number) => {
+                self.remove_block(&mut state, block)
+            }
             Fate::IsRemoved => Ok(()),
         }
     }
 
     /// Makes the removals durable that came after the pass synced the last block. No call changes the state meanwhile.
     fn sync_last(&self, state: &State) -> Result<(), StoreError> {
-        let Some(block) = state.last_block() else { return Ok(()) };
+        let Some(block) = state.last_block() else {
+            return Ok(());
+        };
         let mut inner = block.lock();
         block.write(&mut inner, self.vfs())?;
         Ok(block.sync(&mut inner, self.vfs())?)
@@ -174,7 +205,9 @@ impl Store {
 
     /// What is to become of a block. The last one grows, and what a replay may undo stays.
     fn fate(&self, state: &State, block: &Block) -> Fate {
-        let is_last = state.last_block().is_none_or(|last| last.number == block.number);
+        let is_last = state
+            .last_block()
+            .is_none_or(|last| last.number == block.number);
         let mut inner = block.lock();
         if is_last || inner.is_removed || inner.last_index > state.reclaim_floor {
             return Fate::Stays;
@@ -189,12 +222,22 @@ impl Store {
         let garbage = all.saturating_sub(inner.entries.live_bytes() + held_bytes + removals);
         // Removals can go once other blocks gave up what they remove: tried again only after that may have happened.
         let may_drop_removals = inner.last_attempt != Some(state.n_reclaimed);
-        let is_sparse = garbage * 2 >= all || (may_drop_removals && (garbage + removals) * 2 >= all);
-        if is_sparse { Fate::IsWrittenAnew } else { Fate::Stays }
+        let is_sparse =
+            garbage * 2 >= all || (may_drop_removals && (garbage + removals) * 2 >= all);
+        if is_sparse {
+            Fate::IsWrittenAnew
+        } else {
+            Fate::Stays
+        }
     }
 
     /// Writes a sparse block anew, or says that nothing of it would be left.
-    fn write_sparse(&self, state: &State, block: &Block, occasion: Occasion) -> Result<Fate, StoreError> {
+    fn write_sparse(
+        &self,
+        state: &State,
+        block: &Block,
+        occasion: Occasion,
+    ) -> Result<Fate, StoreError> {
         let removals = self.needed_removals(state, block)?;
         let mut inner = block.lock();
         inner.last_attempt = Some(state.n_reclaimed);
@@ -215,29 +258,50 @@ impl Store {
         if block.lock().n_removals == 0 {
             return Ok(BTreeSet::new());
         }
-        let bytes = block.read_whole(self.vfs()).map_err(|error| StoreError::read(&block.path, error))?;
-        let records = Records { block: block.number, bytes: &bytes, offset: HEADER_BYTES };
+        let bytes = block
+            .read_whole(self.vfs())
+            .map_err(|error| StoreError::read(&block.path, error))?;
+        let records = Records {
+            block: block.number,
+            bytes: &bytes,
+            offset: HEADER_BYTES,
+        };
         // A block before may have been written anew or removed, but not durably: the old one may return.
         let is_unsure = state.folder_changes != state.folder_synced;
         let is_needed = |record: &Record<'_>| {
             let slots = state.slots_of(record.seq, record.time_ns).iter();
             let mut before = slots.filter(|slot| slot.block.number < block.number);
-            is_unsure || before.any(|slot| slot.block.lock().entries.has_removed_in(record.seq, record.time_ns))
+            is_unsure
+                || before.any(|slot| {
+                    slot.block
+                        .lock()
+                        .entries
+                        .has_removed_in(record.seq, record.time_ns)
+                })
         };
         let removals = records.filter(|(_, _, record)| record.kind == Kind::Remove);
-        Ok(removals.filter(|(_, _, record)| is_needed(record)).map(|(offset, _, _)| offset).collect())
+        Ok(removals
+            .filter(|(_, _, record)| is_needed(record))
+            .map(|(offset, _, _)| offset)
+            .collect())
     }
 
     /// The block as it should be. Fails where a record of it cannot be read.
     fn image(&self, block: &Block, inner: &Inner, keep: &Keep) -> Result<Image, StoreError> {
-        let bytes = block.read_whole(self.vfs()).map_err(|error| StoreError::read(&block.path, error))?;
+        let bytes = block
+            .read_whole(self.vfs())
+            .map_err(|error| StoreError::read(&block.path, error))?;
         let mut header = inner.header;
         if let Keep::UpTo(last_seq) = keep {
             header.last_seq = header.last_seq.min(*last_seq);
             header.first_seq = header.first_seq.min(last_seq + 1);
         }
         let mut image = Image::new(header);
-        let mut records = Records { block: block.number, bytes: &bytes, offset: HEADER_BYTES };
+        let mut records = Records {
+            block: block.number,
+            bytes: &bytes,
+            offset: HEADER_BYTES,
+        };
         for (offset, length, record) in records.by_ref() {
             match (record.kind, keep) {
                 (Kind::Message, Keep::UpTo(last_seq)) if record.seq > *last_seq => {}
@@ -260,13 +324,21 @@ impl Store {
             }
         }
         if records.offset as u64 != inner.written {
-            return Err(StoreError::read(&block.path, format!("offset {}: the record is damaged", records.offset)));
+            return Err(StoreError::read(
+                &block.path,
+                format!("offset {}: the record is damaged", records.offset),
+            ));
         }
         Ok(image)
     }
 
     /// Writes the block beside the old one, durably, and puts it in its place. The folder is the caller's to sync.
-    fn write_anew(&self, block: &Block, image: Image, occasion: Occasion) -> Result<Fresh, StoreError> {
+    fn write_anew(
+        &self,
+        block: &Block,
+        image: Image,
+        occasion: Occasion,
+    ) -> Result<Fresh, StoreError> {
         let beside = beside_path(self.folder(), block.number);
         let is_synced = match occasion {
             Occasion::Inline => !mutant!(M83),
@@ -343,7 +415,10 @@ impl Store {
     pub(super) fn rewrite_cut_blocks(&self) -> Result<(), StoreError> {
         let mut state = self.state.write();
         let cut: Vec<_> = state.slots.iter().map(|slot| slot.block.clone()).collect();
-        let cut: Vec<_> = cut.into_iter().filter(|block| block.lock().must_rewrite).collect();
+        let cut: Vec<_> = cut
+            .into_iter()
+            .filter(|block| block.lock().must_rewrite)
+            .collect();
         if cut.is_empty() {
             return Ok(());
         }

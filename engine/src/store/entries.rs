@@ -59,7 +59,10 @@ pub(super) struct Entries {
 impl Entries {
     /// The index of a block without messages; its column of subjects is complete.
     pub(super) fn new() -> Self {
-        Self { subjects: Some(Vec::new()), ..Self::default() }
+        Self {
+            subjects: Some(Vec::new()),
+            ..Self::default()
+        }
     }
 
     fn place(&self, entry: &Entry) -> Place {
@@ -74,8 +77,11 @@ impl Entries {
 
     /// First entry of this sequence or above.
     fn position(&self, seq: u64) -> usize {
-        let Some(delta) = seq.checked_sub(self.base) else { return 0 };
-        self.list.partition_point(|entry| u64::from(entry.delta) < delta)
+        let Some(delta) = seq.checked_sub(self.base) else {
+            return 0;
+        };
+        self.list
+            .partition_point(|entry| u64::from(entry.delta) < delta)
     }
 
     /// Whether a message of this sequence can be added.
@@ -87,9 +93,15 @@ impl Entries {
         if self.list.is_empty() {
             self.base = place.seq;
         }
-        let delta = u32::try_from(place.seq - self.base).expect("a block is left before sequences get out of reach");
+        let delta = u32::try_from(place.seq - self.base)
+            .expect("a block is left before sequences get out of reach");
         let time_ns = [place.time_ns as u32, (place.time_ns >> 32) as u32];
-        self.list.push(Entry { delta, offset: place.offset, length: place.length, time_ns });
+        self.list.push(Entry {
+            delta,
+            offset: place.offset,
+            length: place.length,
+            time_ns,
+        });
         if let Some(subjects) = &mut self.subjects {
             subjects.push(subject);
         }
@@ -134,24 +146,41 @@ impl Entries {
         let was_there = |seq: u64| {
             // A message is removed once: runs do not overlap.
             let at = later.partition_point(|held| held.from <= seq);
-            at.checked_sub(1).is_some_and(|before| seq <= later[before].to)
+            at.checked_sub(1)
+                .is_some_and(|before| seq <= later[before].to)
         };
         let entries = self.list[self.position(from)..].iter();
-        let seqs = entries.map(|entry| (self.base + u64::from(entry.delta), entry.length & REMOVED == 0));
-        let seqs = seqs.take_while(|(seq, _)| *seq <= to).filter(|(seq, is_live)| *is_live || was_there(*seq));
+        let seqs = entries.map(|entry| {
+            (
+                self.base + u64::from(entry.delta),
+                entry.length & REMOVED == 0,
+            )
+        });
+        let seqs = seqs
+            .take_while(|(seq, _)| *seq <= to)
+            .filter(|(seq, is_live)| *is_live || was_there(*seq));
         seqs.map(|(seq, _)| seq).take(limit).collect()
     }
 
     /// Messages up to a sequence, downwards.
     pub(super) fn down_from(&self, seq: u64) -> impl Iterator<Item = (Place, Option<SubjectId>)> {
-        let end = seq.checked_add(1).map_or(self.tail, |next| self.position(next).min(self.tail));
-        (self.head.min(end)..end).rev().filter_map(|at| self.live_at(at))
+        let end = seq
+            .checked_add(1)
+            .map_or(self.tail, |next| self.position(next).min(self.tail));
+        (self.head.min(end)..end)
+            .rev()
+            .filter_map(|at| self.live_at(at))
     }
 
     fn live_at(&self, at: usize) -> Option<(Place, Option<SubjectId>)> {
         let entry = &self.list[at];
         let is_live = entry.length & REMOVED == 0;
-        is_live.then(|| (self.place(entry), self.subjects.as_ref().map(|subjects| subjects[at])))
+        is_live.then(|| {
+            (
+                self.place(entry),
+                self.subjects.as_ref().map(|subjects| subjects[at]),
+            )
+        })
     }
 
     /// Removes the messages of a run and tells of each. Records above the floor are held.
@@ -162,7 +191,9 @@ impl Entries {
         mut tell: impl FnMut(Place, Option<SubjectId>),
     ) {
         let begin = self.position(from).max(self.head);
-        let end = to.checked_add(1).map_or(self.list.len(), |next| self.position(next));
+        let end = to
+            .checked_add(1)
+            .map_or(self.list.len(), |next| self.position(next));
         let mut extends = false;
         for at in begin..end {
             let Some((place, subject)) = self.live_at(at) else {
@@ -177,7 +208,11 @@ impl Entries {
             match self.held.last_mut() {
                 _ if index <= floor => {}
                 Some(held) if extends => held.to = place.seq,
-                _ => self.held.push(Held { from: place.seq, to: place.seq, index }),
+                _ => self.held.push(Held {
+                    from: place.seq,
+                    to: place.seq,
+                    index,
+                }),
             }
             extends = true;
         }
@@ -196,8 +231,14 @@ impl Entries {
     }
 
     /// Forgets the messages behind a sequence, whose records are gone from the file, and tells of those that were there.
-    pub(super) fn forget_behind(&mut self, last_seq: u64, mut tell: impl FnMut(Place, Option<SubjectId>)) -> bool {
-        let end = last_seq.checked_add(1).map_or(self.list.len(), |next| self.position(next));
+    pub(super) fn forget_behind(
+        &mut self,
+        last_seq: u64,
+        mut tell: impl FnMut(Place, Option<SubjectId>),
+    ) -> bool {
+        let end = last_seq
+            .checked_add(1)
+            .map_or(self.list.len(), |next| self.position(next));
         for at in end..self.list.len() {
             if let Some((place, subject)) = self.live_at(at) {
                 tell(place, subject);
@@ -222,19 +263,28 @@ impl Entries {
 
     /// Whether a removed message of this run still has its record in the file.
     pub(super) fn has_removed_in(&self, from: u64, to: u64) -> bool {
-        let end = to.checked_add(1).map_or(self.list.len(), |next| self.position(next));
+        let end = to
+            .checked_add(1)
+            .map_or(self.list.len(), |next| self.position(next));
         let begin = self.position(from).min(end);
-        self.list[begin..end].iter().any(|entry| entry.length & REMOVED != 0)
+        self.list[begin..end]
+            .iter()
+            .any(|entry| entry.length & REMOVED != 0)
     }
 
     /// Bytes of the records of messages whose removal a replay may undo; lets go of the removals that none can.
     pub(super) fn held_bytes(&mut self, floor: u64) -> u64 {
         self.held.retain(|held| held.index > floor);
         let of = |held: &Held| {
-            let end = held.to.checked_add(1).map_or(self.list.len(), |next| self.position(next));
+            let end = held
+                .to
+                .checked_add(1)
+                .map_or(self.list.len(), |next| self.position(next));
             let run = &self.list[self.position(held.from).min(end)..end];
             let removed = run.iter().filter(|entry| entry.length & REMOVED != 0);
-            removed.map(|entry| u64::from(entry.length & !REMOVED)).sum::<u64>()
+            removed
+                .map(|entry| u64::from(entry.length & !REMOVED))
+                .sum::<u64>()
         };
         self.held.iter().map(of).sum()
     }
@@ -249,16 +299,28 @@ impl Entries {
         if entry.length & REMOVED == 0 {
             return Some(Needed::Live);
         }
-        self.held.iter().any(|held| (held.from..=held.to).contains(&seq)).then_some(Needed::Held)
+        self.held
+            .iter()
+            .any(|held| (held.from..=held.to).contains(&seq))
+            .then_some(Needed::Held)
     }
 
     /// The index of the same block after it was written anew: these places, in order.
     pub(super) fn rewritten(&self, places: &[(Place, Needed)]) -> Self {
-        let mut entries = Self { held: self.held.clone(), ..Self::default() };
+        let mut entries = Self {
+            held: self.held.clone(),
+            ..Self::default()
+        };
         // The column goes: the numbers of held messages are not known any more.
-        let mut subjects = self.subjects.as_ref().map(|_| Vec::with_capacity(places.len()));
+        let mut subjects = self
+            .subjects
+            .as_ref()
+            .map(|_| Vec::with_capacity(places.len()));
         for (place, needed) in places {
-            let known = self.subjects.as_ref().map(|column| column[self.position(place.seq)]);
+            let known = self
+                .subjects
+                .as_ref()
+                .map(|column| column[self.position(place.seq)]);
             entries.push(*place, known.unwrap_or_default());
             if let (Some(column), Some(known)) = (&mut subjects, known) {
                 column.push(known);
@@ -281,13 +343,23 @@ impl Entries {
 
     /// All entries, removed ones too: sequence, offset, whether it is there.
     pub(super) fn all(&self) -> impl Iterator<Item = (u64, u32, bool)> {
-        let of = |entry: &Entry| (self.base + u64::from(entry.delta), entry.offset, entry.length & REMOVED == 0);
+        let of = |entry: &Entry| {
+            (
+                self.base + u64::from(entry.delta),
+                entry.offset,
+                entry.length & REMOVED == 0,
+            )
+        };
         self.list.iter().map(of)
     }
 
     /// Puts the whole column of subjects in.
     pub(super) fn set_subjects(&mut self, subjects: Vec<SubjectId>) {
-        assert_eq!(subjects.len(), self.list.len(), "a column has a number for each entry");
+        assert_eq!(
+            subjects.len(),
+            self.list.len(),
+            "a column has a number for each entry"
+        );
         self.subjects = Some(subjects);
     }
 
@@ -309,7 +381,9 @@ impl Entries {
     /// Bytes of memory.
     pub(super) fn memory_bytes(&self) -> usize {
         let subjects = self.subjects.as_ref().map_or(0, Vec::capacity) * size_of::<SubjectId>();
-        self.list.capacity() * size_of::<Entry>() + self.held.capacity() * size_of::<Held>() + subjects
+        self.list.capacity() * size_of::<Entry>()
+            + self.held.capacity() * size_of::<Held>()
+            + subjects
     }
 }
 
@@ -329,7 +403,12 @@ mod tests {
     fn filled(n: u64) -> Entries {
         let mut entries = Entries::new();
         for at in 0..n {
-            let place = Place { seq: 10 + at * 2, offset: at as u32 * 100, length: 100, time_ns: u64::MAX - at };
+            let place = Place {
+                seq: 10 + at * 2,
+                offset: at as u32 * 100,
+                length: 100,
+                time_ns: u64::MAX - at,
+            };
             entries.push(place, at as u32);
         }
         entries
@@ -347,9 +426,20 @@ mod tests {
     #[test]
     fn places_come_back_as_they_went_in() {
         let entries = filled(3);
-        assert_eq!(entries.get(12), Some(Place { seq: 12, offset: 100, length: 100, time_ns: u64::MAX - 1 }));
+        assert_eq!(
+            entries.get(12),
+            Some(Place {
+                seq: 12,
+                offset: 100,
+                length: 100,
+                time_ns: u64::MAX - 1
+            })
+        );
         assert_eq!(entries.get(13), None);
-        assert_eq!(entries.down_from(13).next().map(|(place, _)| place.seq), Some(12));
+        assert_eq!(
+            entries.down_from(13).next().map(|(place, _)| place.seq),
+            Some(12)
+        );
         assert_eq!(entries.down_from(9).next(), None);
     }
 
@@ -381,7 +471,10 @@ mod tests {
         assert_eq!(as_of(&entries, 7), [20]);
         assert_eq!(entries.as_of((12, 18), 4, 10), [12, 14, 16, 18]);
         assert_eq!(entries.as_of((11, 100), 4, 2), [12, 14]);
-        assert_eq!((entries.kept(12).map(|place| place.offset), entries.kept(13)), (Some(100), None));
+        assert_eq!(
+            (entries.kept(12).map(|place| place.offset), entries.kept(13)),
+            (Some(100), None)
+        );
         assert_eq!(entries.held_bytes(6), 100, "18 alone is held above 6");
         assert_eq!(as_of(&entries, 4), [18, 20]);
     }
@@ -390,11 +483,28 @@ mod tests {
     fn an_index_that_was_written_anew_has_the_same_messages() {
         let mut entries = filled(4);
         entries.remove((12, 14), (9, 8), |_, _| {});
-        let places = [(10, 0, Needed::Live), (12, 100, Needed::Held), (16, 200, Needed::Live)];
-        let at = |(seq, offset, needed)| (Place { seq, offset, length: 100, time_ns: seq }, needed);
+        let places = [
+            (10, 0, Needed::Live),
+            (12, 100, Needed::Held),
+            (16, 200, Needed::Live),
+        ];
+        let at = |(seq, offset, needed)| {
+            (
+                Place {
+                    seq,
+                    offset,
+                    length: 100,
+                    time_ns: seq,
+                },
+                needed,
+            )
+        };
         let anew = entries.rewritten(&places.map(at));
         assert_eq!((seqs(&anew), anew.live_bytes()), (vec![10, 16], 200));
         assert!(anew.has_removed_in(11, 13) && !anew.has_removed_in(14, 14));
-        assert_eq!(anew.from(16).next().map(|(_, subject)| subject), Some(Some(3)));
+        assert_eq!(
+            anew.from(16).next().map(|(_, subject)| subject),
+            Some(Some(3))
+        );
     }
 }

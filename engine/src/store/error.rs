@@ -42,7 +42,10 @@ pub enum StoreError {
 
 impl StoreError {
     pub(super) fn read(path: &Path, what: impl ToString) -> Self {
-        Self::Read { path: path.to_owned(), what: what.to_string() }
+        Self::Read {
+            path: path.to_owned(),
+            what: what.to_string(),
+        }
     }
 
     /// Its class. Limits are not the store's business: it has no error for them.

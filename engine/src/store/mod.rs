@@ -174,7 +174,8 @@ impl Store {
         }
         match self.vfs().remove_folder(&self.options.folder) {
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(()),
-            result => result.map_err(|error| WriteError::io("remove", &self.options.folder, &error).into()),
+            result => result
+                .map_err(|error| WriteError::io("remove", &self.options.folder, &error).into()),
         }
     }
 
@@ -183,7 +184,10 @@ impl Store {
     }
 
     /// A mutating call: lock, look for errors, act, keep the error (W2, W3).
-    fn mutate<T>(&self, act: impl FnOnce(&mut State) -> Result<T, StoreError>) -> Result<T, StoreError> {
+    fn mutate<T>(
+        &self,
+        act: impl FnOnce(&mut State) -> Result<T, StoreError>,
+    ) -> Result<T, StoreError> {
         let looked_early = mutant!(M80).then(|| self.look(&self.state.read()));
         crate::reach!(self, "before_lock");
         let mut state = self.state.write();
@@ -193,7 +197,10 @@ impl Store {
     }
 
     /// The same for calls that maintain: purge, compact, truncate, remove. Their callers get the error (W16).
-    fn maintain<T: Default>(&self, act: impl FnOnce(&mut State) -> Result<T, StoreError>) -> Result<T, StoreError> {
+    fn maintain<T: Default>(
+        &self,
+        act: impl FnOnce(&mut State) -> Result<T, StoreError>,
+    ) -> Result<T, StoreError> {
         match self.mutate(act) {
             Err(StoreError::Write(_)) if mutant!(M79) => Ok(T::default()),
             result => result,
@@ -209,7 +216,9 @@ impl Store {
             return Err(error.into());
         }
         // The flusher leaves its error in the block that it wrote, which is the last one (W5).
-        Ok(state.last_block().map_or(Ok(()), |block| block.look_for_error())?)
+        Ok(state
+            .last_block()
+            .map_or(Ok(()), |block| block.look_for_error())?)
     }
 
     /// The one place where results leave the lock: a write error is kept, the first one is what everybody gets.
@@ -217,7 +226,9 @@ impl Store {
         let error = match result {
             Err(StoreError::Write(error)) => error,
             Err(error @ StoreError::Closed) if mutant!(M94) => WriteError::other(error.to_string()),
-            Err(error @ StoreError::Read { .. }) if mutant!(M75) => WriteError::other(error.to_string()),
+            Err(error @ StoreError::Read { .. }) if mutant!(M75) => {
+                WriteError::other(error.to_string())
+            }
             result => return result,
         };
         let (kept, is_first) = self.write_error.set(error);
@@ -230,7 +241,9 @@ impl Store {
 
     /// Takes what a failed write lost out of the state: it is what the disk has (W6).
     fn settle_lost(&self, state: &mut State) {
-        let lost = state.last_block().and_then(|block| block.lock().lost.take());
+        let lost = state
+            .last_block()
+            .and_then(|block| block.lock().lost.take());
         if let Some((first, last)) = lost {
             tracing::error!(first, last, folder = %self.options.folder.display(), "messages were lost");
             state.forget_behind(first - 1);

@@ -20,19 +20,35 @@ impl Store {
     ///
     /// # Errors
     /// Its block cannot be read.
-    pub fn next(&self, from_seq: u64, filter: Option<&str>) -> Result<Option<StoredMessage>, StoreError> {
+    pub fn next(
+        &self,
+        from_seq: u64,
+        filter: Option<&str>,
+    ) -> Result<Option<StoredMessage>, StoreError> {
         let state = self.open_state()?;
         let wanted = Filter::new(filter, &state.subjects);
         let place = match wanted {
             Filter::Nothing => None,
-            Filter::One(id) if state.subjects.get(id).is_none_or(|subject| subject.last_seq < from_seq) => None,
+            Filter::One(id)
+                if state
+                    .subjects
+                    .get(id)
+                    .is_none_or(|subject| subject.last_seq < from_seq) =>
+            {
+                None
+            }
             Filter::One(id) => {
-                let first_seq = state.subjects.get(id).map_or(0, |subject| subject.first_seq);
+                let first_seq = state
+                    .subjects
+                    .get(id)
+                    .map_or(0, |subject| subject.first_seq);
                 state.next(self.vfs(), from_seq.max(first_seq), wanted)?
             }
             Filter::All | Filter::Pattern(_) => state.next(self.vfs(), from_seq, wanted)?,
         };
-        place.map(|place| self.read_at(&state, place.seq)).transpose()
+        place
+            .map(|place| self.read_at(&state, place.seq))
+            .transpose()
     }
 
     /// Sequences of a run whose messages were there at a raft index: `limit` at most. Of those that
@@ -40,7 +56,12 @@ impl Store {
     ///
     /// # Errors
     /// The store is closed.
-    pub fn seqs_as_of(&self, run: (u64, u64), index: u64, limit: usize) -> Result<Vec<u64>, StoreError> {
+    pub fn seqs_as_of(
+        &self,
+        run: (u64, u64),
+        index: u64,
+        limit: usize,
+    ) -> Result<Vec<u64>, StoreError> {
         Ok(self.open_state()?.as_of(run, index, limit))
     }
 
@@ -50,7 +71,9 @@ impl Store {
     /// Its block cannot be read.
     pub fn load_kept(&self, seq: u64) -> Result<Option<StoredMessage>, StoreError> {
         let state = self.open_state()?;
-        let Some((block, place)) = state.find_kept(seq) else { return Ok(None) };
+        let Some((block, place)) = state.find_kept(seq) else {
+            return Ok(None);
+        };
         block.read(&mut block.lock(), self.vfs(), place).map(Some)
     }
 
@@ -73,7 +96,11 @@ impl Store {
     ///
     /// # Errors
     /// Its block cannot be read.
-    pub fn seq_at_or_above(&self, seq: u64, filter: Option<&str>) -> Result<Option<u64>, StoreError> {
+    pub fn seq_at_or_above(
+        &self,
+        seq: u64,
+        filter: Option<&str>,
+    ) -> Result<Option<u64>, StoreError> {
         let state = self.open_state()?;
         let found = state.next(self.vfs(), seq, Filter::new(filter, &state.subjects))?;
         Ok(found.map(|place| place.seq))
@@ -83,7 +110,11 @@ impl Store {
     ///
     /// # Errors
     /// Its block cannot be read.
-    pub fn seq_at_or_below(&self, seq: u64, filter: Option<&str>) -> Result<Option<u64>, StoreError> {
+    pub fn seq_at_or_below(
+        &self,
+        seq: u64,
+        filter: Option<&str>,
+    ) -> Result<Option<u64>, StoreError> {
         let state = self.open_state()?;
         let found = state.previous(self.vfs(), seq, Filter::new(filter, &state.subjects))?;
         Ok(found.map(|place| place.seq))
@@ -104,7 +135,9 @@ impl Store {
                 // It was removed meanwhile: another one is the last.
                 Err(StoreError::NotFound(seq)) if missed != Some(seq) => missed = Some(seq),
                 Err(StoreError::NotFound(seq)) => {
-                    let reason = format!("the index has {seq} as the last one of a subject, and it is not there");
+                    let reason = format!(
+                        "the index has {seq} as the last one of a subject, and it is not there"
+                    );
                     return Err(StoreError::read(self.folder(), reason));
                 }
                 loaded => return loaded.map(Some),
@@ -129,7 +162,10 @@ impl Store {
     pub fn subject_totals(&self, subject: &str) -> Result<SubjectTotals, StoreError> {
         {
             let state = self.open_state()?;
-            let known = state.subjects.id(subject).and_then(|id| state.subjects.get(id));
+            let known = state
+                .subjects
+                .id(subject)
+                .and_then(|id| state.subjects.get(id));
             match known.map(super::subjects::Subject::totals) {
                 None => return Ok(SubjectTotals::default()),
                 Some(Some(totals)) => return Ok(totals),
@@ -138,7 +174,9 @@ impl Store {
         }
         // Looked for under the exclusive lock, so that it can be kept; the subject may be another one by then.
         let mut state = self.state.write();
-        let Some(id) = state.subjects.id(subject) else { return Ok(SubjectTotals::default()) };
+        let Some(id) = state.subjects.id(subject) else {
+            return Ok(SubjectTotals::default());
+        };
         let totals = state.subject_totals(self.vfs(), id)?;
         state.keep_ends(id, totals);
         Ok(totals)
@@ -156,7 +194,11 @@ impl Store {
     /// Bytes of memory that the index takes, of the open handles, and of the files: for health and tests.
     pub fn usage(&self) -> Usage {
         let state = self.state.read();
-        let mut usage = Usage { file_bytes: state.file_bytes(), n_blocks: state.slots.len(), ..Usage::default() };
+        let mut usage = Usage {
+            file_bytes: state.file_bytes(),
+            n_blocks: state.slots.len(),
+            ..Usage::default()
+        };
         for slot in &state.slots {
             let inner = slot.block.lock();
             usage.index_bytes += inner.entries.memory_bytes();
@@ -169,7 +211,11 @@ impl Store {
 
     fn open_state(&self) -> Result<interlock_sync::lock::RwLockReadGuard<'_, State>, StoreError> {
         let state = self.state.read();
-        if state.is_closed { Err(StoreError::Closed) } else { Ok(state) }
+        if state.is_closed {
+            Err(StoreError::Closed)
+        } else {
+            Ok(state)
+        }
     }
 
     fn read_at(&self, state: &State, seq: u64) -> Result<StoredMessage, StoreError> {

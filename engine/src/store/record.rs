@@ -26,7 +26,9 @@ pub(super) enum Kind {
 
 impl Kind {
     fn of(byte: u8) -> Option<Self> {
-        [Self::Message, Self::Remove, Self::Compact, Self::Skip].into_iter().find(|kind| *kind as u8 == byte)
+        [Self::Message, Self::Remove, Self::Compact, Self::Skip]
+            .into_iter()
+            .find(|kind| *kind as u8 == byte)
     }
 }
 
@@ -47,12 +49,24 @@ pub(super) struct Record<'a> {
 impl<'a> Record<'a> {
     /// A record that is no message.
     pub(super) fn mark(kind: Kind, seq: u64, index: u64) -> Self {
-        Self { kind, seq, index, time_ns: 0, subject: "", headers: &[], payload: &[], continues: false }
+        Self {
+            kind,
+            seq,
+            index,
+            time_ns: 0,
+            subject: "",
+            headers: &[],
+            payload: &[],
+            continues: false,
+        }
     }
 
     /// The removal of a run of messages.
     pub(super) fn removal(from: u64, to: u64, index: u64) -> Self {
-        Self { time_ns: to, ..Self::mark(Kind::Remove, from, index) }
+        Self {
+            time_ns: to,
+            ..Self::mark(Kind::Remove, from, index)
+        }
     }
 
     /// Bytes of the record; `None` where a field does not fit.
@@ -60,16 +74,21 @@ impl<'a> Record<'a> {
         let fits = self.subject.len() <= usize::from(u16::MAX);
         let bytes = RECORD_BYTES + self.subject.len() + self.headers.len() + self.payload.len();
         // The highest bit of a length is the mark of a removed message in the index.
-        u32::try_from(bytes).ok().filter(|bytes| fits && *bytes <= u32::MAX >> 1)
+        u32::try_from(bytes)
+            .ok()
+            .filter(|bytes| fits && *bytes <= u32::MAX >> 1)
     }
 
     /// Appends the record, which will stand at this position of this block.
     pub(super) fn encode(&self, at: Position, is_after_durable: bool, into: &mut Vec<u8>) {
         let begin = into.len();
-        let length = self.length().expect("whoever makes a record asks for its length first");
+        let length = self
+            .length()
+            .expect("whoever makes a record asks for its length first");
         into.extend(length.to_le_bytes());
         into.extend([0; 4]);
-        let flags = (u8::from(is_after_durable) * AFTER_DURABLE) | (u8::from(self.continues) * CONTINUES);
+        let flags =
+            (u8::from(is_after_durable) * AFTER_DURABLE) | (u8::from(self.continues) * CONTINUES);
         into.extend([self.kind as u8, flags]);
         into.extend((self.subject.len() as u16).to_le_bytes());
         into.extend((self.headers.len() as u32).to_le_bytes());
@@ -86,18 +105,35 @@ impl<'a> Record<'a> {
     /// The record at the beginning of these bytes, and its length; `None` where there is no whole one.
     pub(super) fn decode(at: Position, bytes: &'a [u8]) -> Option<(Self, u32)> {
         let length = u32_at(bytes, 0)?;
-        let bytes = bytes.get(..length as usize).filter(|bytes| bytes.len() >= RECORD_BYTES)?;
+        let bytes = bytes
+            .get(..length as usize)
+            .filter(|bytes| bytes.len() >= RECORD_BYTES)?;
         let kind = Kind::of(bytes[8])?;
         let subject_end = RECORD_BYTES + usize::from(u16::from_le_bytes([bytes[10], bytes[11]]));
         let headers_end = subject_end.checked_add(u32_at(bytes, 12)? as usize)?;
-        let (subject, headers) = (bytes.get(RECORD_BYTES..subject_end)?, bytes.get(subject_end..headers_end)?);
+        let (subject, headers) = (
+            bytes.get(RECORD_BYTES..subject_end)?,
+            bytes.get(subject_end..headers_end)?,
+        );
         if at.checksum(&bytes[8..]) != u32_at(bytes, 4)? {
             return None;
         }
         let (seq, index, time_ns) = (u64_at(bytes, 16)?, u64_at(bytes, 24)?, u64_at(bytes, 32)?);
         let subject = std::str::from_utf8(subject).ok()?;
         let (payload, continues) = (&bytes[headers_end..], bytes[9] & CONTINUES != 0);
-        Some((Self { kind, seq, index, time_ns, subject, headers, payload, continues }, length))
+        Some((
+            Self {
+                kind,
+                seq,
+                index,
+                time_ns,
+                subject,
+                headers,
+                payload,
+                continues,
+            },
+            length,
+        ))
     }
 }
 
@@ -158,16 +194,27 @@ impl Header {
             Some(VERSION) => {}
             version => return Err(format!("format {version:?} is unknown, this is {VERSION}")),
         }
-        Ok(Self { block: field(0), index: field(2), first_seq: field(3), last_seq: field(4) })
+        Ok(Self {
+            block: field(0),
+            index: field(2),
+            first_seq: field(3),
+            last_seq: field(4),
+        })
     }
 }
 
 fn u32_at(bytes: &[u8], at: usize) -> Option<u32> {
-    bytes.get(at..at + 4).and_then(|bytes| bytes.try_into().ok()).map(u32::from_le_bytes)
+    bytes
+        .get(at..at + 4)
+        .and_then(|bytes| bytes.try_into().ok())
+        .map(u32::from_le_bytes)
 }
 
 fn u64_at(bytes: &[u8], at: usize) -> Option<u64> {
-    bytes.get(at..at + 8).and_then(|bytes| bytes.try_into().ok()).map(u64::from_le_bytes)
+    bytes
+        .get(at..at + 8)
+        .and_then(|bytes| bytes.try_into().ok())
+        .map(u64::from_le_bytes)
 }
 
 /// The whole records of a block, in order, from an offset on.
@@ -184,7 +231,10 @@ impl<'a> Iterator for Records<'a> {
     type Item = (u32, u32, Record<'a>);
 
     fn next(&mut self) -> Option<Self::Item> {
-        let at = Position { block: self.block, offset: self.offset as u64 };
+        let at = Position {
+            block: self.block,
+            offset: self.offset as u64,
+        };
         let (record, length) = Record::decode(at, self.bytes.get(self.offset..)?)?;
         let offset = self.offset as u32;
         self.offset += length as usize;
@@ -195,7 +245,11 @@ impl<'a> Iterator for Records<'a> {
 /// Where the whole records end that are whole also together: a batch whose last record is missing does not count.
 pub(super) fn end_of_whole(block: u64, bytes: &[u8], from: usize) -> usize {
     let mut end = from;
-    for (offset, length, record) in (Records { block, bytes, offset: from }) {
+    for (offset, length, record) in (Records {
+        block,
+        bytes,
+        offset: from,
+    }) {
         if !record.continues {
             end = (offset + length) as usize;
         }
@@ -220,9 +274,16 @@ pub(super) fn tail(block: u64, bytes: &[u8], end: usize) -> Tail {
         return Tail::Clean;
     }
     let is_proof = |offset: &usize| {
-        let at = Position { block, offset: *offset as u64 };
+        let at = Position {
+            block,
+            offset: *offset as u64,
+        };
         Record::decode(at, &bytes[*offset..]).is_some() && bytes[*offset + 9] & AFTER_DURABLE != 0
     };
     let behind = (end + 1)..bytes.len().saturating_sub(RECORD_BYTES - 1);
-    if behind.into_iter().any(|offset| is_proof(&offset)) { Tail::Damaged } else { Tail::Torn }
+    if behind.into_iter().any(|offset| is_proof(&offset)) {
+        Tail::Damaged
+    } else {
+        Tail::Torn
+    }
 }

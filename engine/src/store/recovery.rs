@@ -41,15 +41,25 @@ struct Recovery<'a> {
 }
 
 /// Reads the blocks of a folder, repairs what a crash tore, and undoes what the log will say again.
-pub(super) fn recover(options: &StoreOptions, replay_from: Option<u64>) -> Result<State, StoreError> {
+pub(super) fn recover(
+    options: &StoreOptions,
+    replay_from: Option<u64>,
+) -> Result<State, StoreError> {
     let vfs = options.disk.vfs().as_ref();
     let was_made = make_folder(vfs, &options.folder)?;
     let numbers = prepare_folder(vfs, &options.folder)?;
     let floor = replay_from.unwrap_or(u64::MAX);
-    let mut recovery = Recovery { options, vfs, replay_from: floor, state: State::new(options.sync, floor) };
+    let mut recovery = Recovery {
+        options,
+        vfs,
+        replay_from: floor,
+        state: State::new(options.sync, floor),
+    };
     let mut cut = None;
     for (at, number) in numbers.iter().enumerate() {
-        cut = recovery.read_block(*number, at + 1 == numbers.len())?.map(|bytes| Cut { at, bytes });
+        cut = recovery
+            .read_block(*number, at + 1 == numbers.len())?
+            .map(|bytes| Cut { at, bytes });
         if cut.is_some() {
             break;
         }
@@ -69,10 +79,12 @@ fn make_folder(vfs: &dyn Vfs, folder: &Path) -> Result<bool, StoreError> {
     if vfs.exists(folder) {
         return Ok(false);
     }
-    let made = vfs.create_folders(folder).and_then(|()| match folder.parent() {
-        Some(parent) if !parent.as_os_str().is_empty() => disk::sync_folder(vfs, parent),
-        _ => Ok(()),
-    });
+    let made = vfs
+        .create_folders(folder)
+        .and_then(|()| match folder.parent() {
+            Some(parent) if !parent.as_os_str().is_empty() => disk::sync_folder(vfs, parent),
+            _ => Ok(()),
+        });
     made.map_err(|error| WriteError::io("create", folder, &error))?;
     Ok(true)
 }
@@ -80,7 +92,10 @@ fn make_folder(vfs: &dyn Vfs, folder: &Path) -> Result<bool, StoreError> {
 /// Removes unfinished files, and lists the blocks' numbers in order.
 fn prepare_folder(vfs: &dyn Vfs, folder: &Path) -> Result<Vec<u64>, StoreError> {
     let mut numbers = Vec::new();
-    for path in vfs.list(folder).map_err(|error| StoreError::read(folder, error))? {
+    for path in vfs
+        .list(folder)
+        .map_err(|error| StoreError::read(folder, error))?
+    {
         match path.extension().and_then(|extension| extension.to_str()) {
             Some(BLOCK_EXTENSION) => numbers.extend(number_of(&path)),
             Some(BESIDE_EXTENSION) => remove_file(vfs, &path)?,
@@ -92,11 +107,14 @@ fn prepare_folder(vfs: &dyn Vfs, folder: &Path) -> Result<Vec<u64>, StoreError> 
 }
 
 fn number_of(path: &Path) -> Option<u64> {
-    path.file_stem().and_then(|stem| stem.to_str()).and_then(|stem| stem.parse().ok())
+    path.file_stem()
+        .and_then(|stem| stem.to_str())
+        .and_then(|stem| stem.parse().ok())
 }
 
 fn remove_file(vfs: &dyn Vfs, path: &Path) -> Result<(), StoreError> {
-    vfs.remove_file(path).map_err(|error| WriteError::io("remove", path, &error).into())
+    vfs.remove_file(path)
+        .map_err(|error| WriteError::io("remove", path, &error).into())
 }
 
 impl Recovery<'_> {
@@ -107,7 +125,10 @@ impl Recovery<'_> {
     /// Reads a block into the state. Where the log is to be cut in it: how many of its bytes stay.
     fn read_block(&mut self, number: u64, is_last: bool) -> Result<Option<u64>, StoreError> {
         let path = self.path(number);
-        let read = self.vfs.open(&path, Open::Read).and_then(|file| file.read_from(0));
+        let read = self
+            .vfs
+            .open(&path, Open::Read)
+            .and_then(|file| file.read_from(0));
         let bytes = read.map_err(|error| StoreError::read(&path, error))?;
         let header = match Header::decode(&bytes) {
             Ok(header) if header.block == number => header,
@@ -122,8 +143,16 @@ impl Recovery<'_> {
         self.state.begin_block(&header);
         let block = self.state.add_block(path.clone(), header);
         // A sealed block is durable as a whole.
-        let whole = if is_last { end_of_whole(number, &bytes, HEADER_BYTES) } else { bytes.len() };
-        let mut records = Records { block: number, bytes: &bytes[..whole], offset: HEADER_BYTES };
+        let whole = if is_last {
+            end_of_whole(number, &bytes, HEADER_BYTES)
+        } else {
+            bytes.len()
+        };
+        let mut records = Records {
+            block: number,
+            bytes: &bytes[..whole],
+            offset: HEADER_BYTES,
+        };
         let mut cut = None;
         while let Some((offset, length, record)) = records.next() {
             if record.index > self.replay_from {
@@ -146,9 +175,18 @@ impl Recovery<'_> {
         Ok(cut)
     }
 
-    fn take(&mut self, path: &Path, record: &Record<'_>, offset: u32, length: u32) -> Result<(), StoreError> {
+    fn take(
+        &mut self,
+        path: &Path,
+        record: &Record<'_>,
+        offset: u32,
+        length: u32,
+    ) -> Result<(), StoreError> {
         if record.kind == Kind::Message && record.seq <= self.state.last_seq {
-            let what = format!("offset {offset}: message {} comes behind {}", record.seq, self.state.last_seq);
+            let what = format!(
+                "offset {offset}: message {} comes behind {}",
+                record.seq, self.state.last_seq
+            );
             return Err(StoreError::read(path, what));
         }
         if let Some(block) = self.state.last_block() {
@@ -162,7 +200,13 @@ impl Recovery<'_> {
     }
 
     /// What follows the last whole record: nothing, a torn write of the last block, or damage.
-    fn judge_tail(&self, path: &Path, bytes: &[u8], end: usize, is_last: bool) -> Result<Option<u64>, StoreError> {
+    fn judge_tail(
+        &self,
+        path: &Path,
+        bytes: &[u8],
+        end: usize,
+        is_last: bool,
+    ) -> Result<Option<u64>, StoreError> {
         if end == bytes.len() {
             return Ok(None);
         }
@@ -172,7 +216,10 @@ impl Recovery<'_> {
                 tracing::warn!(path = %path.display(), end, bytes = bytes.len(), "a torn write is cut off");
                 Ok(Some(end as u64))
             }
-            _ => Err(StoreError::read(path, format!("offset {end}: the record is damaged"))),
+            _ => Err(StoreError::read(
+                path,
+                format!("offset {end}: the record is damaged"),
+            )),
         }
     }
 

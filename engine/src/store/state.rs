@@ -74,29 +74,44 @@ impl State {
 
     /// Slot that may have this sequence, or the first one behind.
     fn slot_of(&self, seq: u64) -> usize {
-        self.slots.partition_point(|slot| slot.first_seq <= seq).saturating_sub(1)
+        self.slots
+            .partition_point(|slot| slot.first_seq <= seq)
+            .saturating_sub(1)
     }
 
     /// Slots that may have messages of this run.
     pub(super) fn slots_of(&self, from: u64, to: u64) -> &[Slot] {
         let begin = self.slot_of(from);
-        let end = self.slots.partition_point(|slot| slot.first_seq <= to).max(begin);
+        let end = self
+            .slots
+            .partition_point(|slot| slot.first_seq <= to)
+            .max(begin);
         &self.slots[begin..end]
     }
 
     pub(super) fn has_block(&self, number: u64) -> bool {
-        self.slots.binary_search_by_key(&number, |slot| slot.block.number).is_ok()
+        self.slots
+            .binary_search_by_key(&number, |slot| slot.block.number)
+            .is_ok()
     }
 
     /// The header of a block that begins here.
     pub(super) fn header(&self) -> Header {
-        Header { block: self.next_block, index: self.last_index, first_seq: self.first_seq, last_seq: self.last_seq }
+        Header {
+            block: self.next_block,
+            index: self.last_index,
+            first_seq: self.first_seq,
+            last_seq: self.last_seq,
+        }
     }
 
     /// Puts a block behind the others.
     pub(super) fn add_block(&mut self, path: PathBuf, header: Header) -> Arc<Block> {
         let block = Arc::new(Block::new(path, header));
-        self.slots.push(Slot { first_seq: self.last_seq + 1, block: block.clone() });
+        self.slots.push(Slot {
+            first_seq: self.last_seq + 1,
+            block: block.clone(),
+        });
         self.next_block = header.block + 1;
         block
     }
@@ -119,7 +134,12 @@ impl State {
     pub(super) fn as_of(&self, (from, to): (u64, u64), index: u64, limit: usize) -> Vec<u64> {
         let mut seqs = Vec::new();
         for slot in self.slots_of(from, to) {
-            seqs.extend(slot.block.lock().entries.as_of((from, to), index, limit - seqs.len()));
+            seqs.extend(
+                slot.block
+                    .lock()
+                    .entries
+                    .as_of((from, to), index, limit - seqs.len()),
+            );
         }
         seqs
     }
@@ -127,14 +147,28 @@ impl State {
     /// The first message at or above a sequence.
     pub(super) fn first_from(&self, seq: u64) -> Option<Place> {
         let mut slots = self.slots.iter().skip(self.slot_of(seq));
-        slots.find_map(|slot| slot.block.lock().entries.from(seq).next().map(|(place, _)| place))
+        slots.find_map(|slot| {
+            slot.block
+                .lock()
+                .entries
+                .from(seq)
+                .next()
+                .map(|(place, _)| place)
+        })
     }
 
     /// The last message at or below a sequence.
     pub(super) fn last_to(&self, seq: u64) -> Option<Place> {
         let end = self.slots.partition_point(|slot| slot.first_seq <= seq);
         let mut slots = self.slots[..end].iter().rev();
-        slots.find_map(|slot| slot.block.lock().entries.down_from(seq).next().map(|(place, _)| place))
+        slots.find_map(|slot| {
+            slot.block
+                .lock()
+                .entries
+                .down_from(seq)
+                .next()
+                .map(|(place, _)| place)
+        })
     }
 
     pub(super) fn totals(&self) -> Totals {
@@ -151,10 +185,20 @@ impl State {
     }
 
     /// Reads the subjects of all messages of a run where they are not in memory: what they are counted by.
-    pub(super) fn load_subjects(&self, vfs: &dyn Vfs, from: u64, to: u64) -> Result<(), StoreError> {
+    pub(super) fn load_subjects(
+        &self,
+        vfs: &dyn Vfs,
+        from: u64,
+        to: u64,
+    ) -> Result<(), StoreError> {
         for slot in self.slots_of(from, to) {
             let mut inner = slot.block.lock();
-            if inner.entries.from(from).next().is_some_and(|(place, _)| place.seq <= to) {
+            if inner
+                .entries
+                .from(from)
+                .next()
+                .is_some_and(|(place, _)| place.seq <= to)
+            {
                 slot.block.load_subjects(&mut inner, vfs, &self.subjects)?;
             }
         }
@@ -166,13 +210,22 @@ impl State {
         match record.kind {
             Kind::Message => {
                 let Record { seq, time_ns, .. } = *record;
-                self.add(record.subject, Place { seq, offset, length, time_ns });
+                self.add(
+                    record.subject,
+                    Place {
+                        seq,
+                        offset,
+                        length,
+                        time_ns,
+                    },
+                );
                 0
             }
             Kind::Remove => self.remove(record.seq, record.time_ns, record.index),
             Kind::Compact => {
                 // Everything below the first message is gone already.
-                let removed = self.remove(self.first_seq, record.seq.saturating_sub(1), record.index);
+                let removed =
+                    self.remove(self.first_seq, record.seq.saturating_sub(1), record.index);
                 self.last_seq = self.last_seq.max(record.seq.saturating_sub(1));
                 self.first_seq = self.first_seq.max(record.seq);
                 removed
@@ -196,7 +249,10 @@ impl State {
             self.first_seq = place.seq;
         }
         self.last_seq = place.seq;
-        let last = self.last_block().expect("a message stands in the last block").clone();
+        let last = self
+            .last_block()
+            .expect("a message stands in the last block")
+            .clone();
         last.lock().entries.push(place, id);
     }
 
@@ -209,17 +265,27 @@ impl State {
             self.subjects.clear();
         }
         for slot in slots {
-            let Self { messages, bytes, subjects, .. } = self;
-            slot.block.lock().entries.remove((from, to), (index, floor), |place, subject| {
-                *messages -= 1;
-                *bytes -= place.message_bytes();
-                if let (Some(subject), false) = (subject, is_all) {
-                    subjects.remove(subject, place.seq);
-                }
-            });
+            let Self {
+                messages,
+                bytes,
+                subjects,
+                ..
+            } = self;
+            slot.block
+                .lock()
+                .entries
+                .remove((from, to), (index, floor), |place, subject| {
+                    *messages -= 1;
+                    *bytes -= place.message_bytes();
+                    if let (Some(subject), false) = (subject, is_all) {
+                        subjects.remove(subject, place.seq);
+                    }
+                });
         }
         if (from..=to).contains(&self.first_seq) {
-            self.first_seq = self.first_from(to).map_or(self.last_seq + 1, |place| place.seq);
+            self.first_seq = self
+                .first_from(to)
+                .map_or(self.last_seq + 1, |place| place.seq);
         }
         before - self.messages
     }
@@ -231,7 +297,9 @@ impl State {
             self.forget_behind(header.last_seq);
         }
         self.last_seq = header.last_seq;
-        self.first_seq = self.first_from(header.first_seq).map_or(header.last_seq + 1, |place| place.seq);
+        self.first_seq = self
+            .first_from(header.first_seq)
+            .map_or(header.last_seq + 1, |place| place.seq);
         self.last_index = header.index;
     }
 
@@ -239,7 +307,12 @@ impl State {
     /// their records must be written anew.
     pub(super) fn forget_behind(&mut self, last_seq: u64) {
         for slot in &self.slots {
-            let Self { messages, bytes, subjects, .. } = self;
+            let Self {
+                messages,
+                bytes,
+                subjects,
+                ..
+            } = self;
             let mut inner = slot.block.lock();
             let forgets = inner.entries.forget_behind(last_seq, |place, subject| {
                 *messages -= 1;
@@ -254,7 +327,9 @@ impl State {
             slot.first_seq = slot.first_seq.min(last_seq + 1);
         }
         self.last_seq = self.last_seq.min(last_seq);
-        self.first_seq = self.first_from(self.first_seq).map_or(self.last_seq + 1, |place| place.seq);
+        self.first_seq = self
+            .first_from(self.first_seq)
+            .map_or(self.last_seq + 1, |place| place.seq);
     }
 
     /// A block was written anew or removed.
@@ -264,7 +339,12 @@ impl State {
     }
 
     /// Looks from a sequence upwards for a message that fits.
-    pub(super) fn next(&self, vfs: &dyn Vfs, from: u64, filter: Filter<'_>) -> Result<Option<Place>, StoreError> {
+    pub(super) fn next(
+        &self,
+        vfs: &dyn Vfs,
+        from: u64,
+        filter: Filter<'_>,
+    ) -> Result<Option<Place>, StoreError> {
         let from = from.max(self.first_seq);
         let slots = self.slots.get(self.slot_of(from)..).unwrap_or_default();
         let fits = |(_, subject): &(Place, Option<SubjectId>)| self.fits(filter, *subject);
@@ -278,7 +358,12 @@ impl State {
     }
 
     /// The same downwards.
-    pub(super) fn previous(&self, vfs: &dyn Vfs, to: u64, filter: Filter<'_>) -> Result<Option<Place>, StoreError> {
+    pub(super) fn previous(
+        &self,
+        vfs: &dyn Vfs,
+        to: u64,
+        filter: Filter<'_>,
+    ) -> Result<Option<Place>, StoreError> {
         let end = self.slots.partition_point(|slot| slot.first_seq <= to);
         let fits = |(_, subject): &(Place, Option<SubjectId>)| self.fits(filter, *subject);
         for slot in self.slots[..end].iter().rev() {
@@ -312,8 +397,14 @@ impl State {
     }
 
     /// The place of a message, with its subject, from the index.
-    pub(super) fn described(&self, vfs: &dyn Vfs, seq: u64) -> Result<Option<(Place, &str)>, StoreError> {
-        let Some(slot) = self.slots.get(self.slot_of(seq)) else { return Ok(None) };
+    pub(super) fn described(
+        &self,
+        vfs: &dyn Vfs,
+        seq: u64,
+    ) -> Result<Option<(Place, &str)>, StoreError> {
+        let Some(slot) = self.slots.get(self.slot_of(seq)) else {
+            return Ok(None);
+        };
         let mut inner = slot.block.lock();
         if inner.entries.get(seq).is_none() {
             return Ok(None);
@@ -324,15 +415,27 @@ impl State {
     }
 
     /// Totals of a subject. Its ends are looked for where messages went; whoever may change the state keeps them.
-    pub(super) fn subject_totals(&self, vfs: &dyn Vfs, id: SubjectId) -> Result<SubjectTotals, StoreError> {
-        let Some(subject) = self.subjects.get(id) else { return Ok(SubjectTotals::default()) };
+    pub(super) fn subject_totals(
+        &self,
+        vfs: &dyn Vfs,
+        id: SubjectId,
+    ) -> Result<SubjectTotals, StoreError> {
+        let Some(subject) = self.subjects.get(id) else {
+            return Ok(SubjectTotals::default());
+        };
         if let Some(totals) = subject.totals() {
             return Ok(totals);
         }
         let first = self.next(vfs, subject.first_seq, Filter::One(id))?;
         let last = self.previous(vfs, subject.last_seq, Filter::One(id))?;
-        let ends = first.zip(last).expect("a subject is kept while it has messages");
-        Ok(SubjectTotals { messages: subject.messages, first_seq: ends.0.seq, last_seq: ends.1.seq })
+        let ends = first
+            .zip(last)
+            .expect("a subject is kept while it has messages");
+        Ok(SubjectTotals {
+            messages: subject.messages,
+            first_seq: ends.0.seq,
+            last_seq: ends.1.seq,
+        })
     }
 
     /// Keeps the ends of a subject that were looked for.
@@ -345,11 +448,20 @@ impl State {
 
     /// Bytes of all block files, as far as they are written.
     pub(super) fn file_bytes(&self) -> u64 {
-        self.slots.iter().map(|slot| slot.block.lock().end()).filter(|bytes| *bytes > HEADER_BYTES as u64).sum()
+        self.slots
+            .iter()
+            .map(|slot| slot.block.lock().end())
+            .filter(|bytes| *bytes > HEADER_BYTES as u64)
+            .sum()
     }
 
     /// How many messages at or above a sequence fit.
-    pub(super) fn count(&self, vfs: &dyn Vfs, from: u64, filter: Filter<'_>) -> Result<u64, StoreError> {
+    pub(super) fn count(
+        &self,
+        vfs: &dyn Vfs,
+        from: u64,
+        filter: Filter<'_>,
+    ) -> Result<u64, StoreError> {
         match filter {
             Filter::Nothing => return Ok(0),
             Filter::All if from <= self.first_seq => return Ok(self.messages),
@@ -362,7 +474,11 @@ impl State {
                 continue;
             }
             let inner = self.column(slot, vfs, filter)?;
-            n_messages += inner.entries.from(from).filter(|(_, subject)| self.fits(filter, *subject)).count() as u64;
+            n_messages += inner
+                .entries
+                .from(from)
+                .filter(|(_, subject)| self.fits(filter, *subject))
+                .count() as u64;
         }
         Ok(n_messages)
     }

@@ -27,8 +27,17 @@ impl Subject {
     /// Its totals, where both ends are exact.
     pub(super) fn totals(&self) -> Option<SubjectTotals> {
         let is_exact = !self.is_first_stale && !self.is_last_stale;
-        let Self { messages, first_seq, last_seq, .. } = *self;
-        is_exact.then_some(SubjectTotals { messages, first_seq, last_seq })
+        let Self {
+            messages,
+            first_seq,
+            last_seq,
+            ..
+        } = *self;
+        is_exact.then_some(SubjectTotals {
+            messages,
+            first_seq,
+            last_seq,
+        })
     }
 }
 
@@ -93,7 +102,9 @@ impl Subjects {
 
     /// Counts a message less.
     pub(super) fn remove(&mut self, id: SubjectId, seq: u64) {
-        let Some(subject) = self.get_mut(id) else { return };
+        let Some(subject) = self.get_mut(id) else {
+            return;
+        };
         subject.messages -= 1;
         if subject.messages == 0 {
             let name = subject.name.clone();
@@ -110,7 +121,11 @@ impl Subjects {
         }
         if subject.messages == 1 && subject.is_first_stale != subject.is_last_stale {
             // One end is exact, and it is the only message.
-            let only = if subject.is_first_stale { subject.last_seq } else { subject.first_seq };
+            let only = if subject.is_first_stale {
+                subject.last_seq
+            } else {
+                subject.first_seq
+            };
             (subject.first_seq, subject.last_seq) = (only, only);
             (subject.is_first_stale, subject.is_last_stale) = (false, false);
         }
@@ -160,7 +175,13 @@ mod tests {
         let id = subjects.add("a", 1);
         subjects.add("a", 2);
         subjects.remove(id, 1);
-        assert_eq!(subjects.get(id).and_then(super::Subject::totals).map(|totals| totals.first_seq), Some(2));
+        assert_eq!(
+            subjects
+                .get(id)
+                .and_then(super::Subject::totals)
+                .map(|totals| totals.first_seq),
+            Some(2)
+        );
         subjects.remove(id, 2);
         assert_eq!((subjects.id("a"), subjects.count()), (None, 0));
         assert_eq!(subjects.add("b", 3), id);

@@ -26,7 +26,9 @@ impl Store {
 
     /// Blocks before the last one are durable.
     pub(super) fn flush_blocks(&self, last: Option<&Arc<Block>>) -> Result<(), StoreError> {
-        let flushed = last.map_or(Ok(()), |block| self.flush_block(block)).and_then(|()| self.flush_folder());
+        let flushed = last
+            .map_or(Ok(()), |block| self.flush_block(block))
+            .and_then(|()| self.flush_folder());
         self.keep_after_sync(flushed)
     }
 
@@ -34,7 +36,9 @@ impl Store {
     /// changes something.
     pub fn write_pending(&self) {
         let state = self.state.read();
-        let Some(block) = state.last_block().filter(|_| !state.is_closed) else { return };
+        let Some(block) = state.last_block().filter(|_| !state.is_closed) else {
+            return;
+        };
         let mut inner = block.lock();
         if block.write_error.is_set() {
             return;
@@ -49,7 +53,10 @@ impl Store {
 
     /// Bytes that are not written yet.
     pub fn pending_bytes(&self) -> usize {
-        self.state.read().last_block().map_or(0, |block| block.lock().pending.len())
+        self.state
+            .read()
+            .last_block()
+            .map_or(0, |block| block.lock().pending.len())
     }
 
     /// One sync pass: writes and syncs every block, closes idle files, writes sparse blocks anew, removes empty ones.
@@ -60,7 +67,11 @@ impl Store {
         let _one_at_a_time = self.sync.lock();
         let looked = self.mutate(|state| {
             self.settle(state)?;
-            Ok(state.slots.iter().map(|slot| slot.block.clone()).collect::<Vec<_>>())
+            Ok(state
+                .slots
+                .iter()
+                .map(|slot| slot.block.clone())
+                .collect::<Vec<_>>())
         });
         let blocks = match looked {
             Err(StoreError::Closed) => return Ok(()),
@@ -72,7 +83,9 @@ impl Store {
             passed = passed.and(self.sync_in_pass(block, at + 1 == blocks.len()));
         }
         // A message is dropped from its file only once its removal is durable.
-        let passed = passed.and_then(|()| self.compact_in_pass(&blocks)).and_then(|()| self.flush_folder());
+        let passed = passed
+            .and_then(|()| self.compact_in_pass(&blocks))
+            .and_then(|()| self.flush_folder());
         self.keep_after_sync(passed)
     }
 
@@ -104,7 +117,11 @@ impl Store {
     }
 
     /// Under the store's lock: where the write fails, the index has all that is lost with it.
-    fn write_and_owe(&self, block: &Block, inner: &mut Inner) -> Result<Option<OwedSync>, WriteError> {
+    fn write_and_owe(
+        &self,
+        block: &Block,
+        inner: &mut Inner,
+    ) -> Result<Option<OwedSync>, WriteError> {
         block.write(inner, self.vfs())?;
         block.owe_sync(inner, self.vfs())
     }

@@ -34,13 +34,33 @@ impl Store {
         self.mutate(|state| {
             for (expected, message) in (state.last_seq + 1..).zip(messages) {
                 if message.seq != expected {
-                    return Err(StoreError::Sequence { expected, given: message.seq });
+                    return Err(StoreError::Sequence {
+                        expected,
+                        given: message.seq,
+                    });
                 }
             }
             let mut records = Vec::with_capacity(messages.len());
-            for NewMessage { seq, index, time_ns, subject, headers, payload } in messages.iter().copied() {
+            for NewMessage {
+                seq,
+                index,
+                time_ns,
+                subject,
+                headers,
+                payload,
+            } in messages.iter().copied()
+            {
                 let continues = records.len() + 1 < messages.len();
-                records.push(Record { kind: Kind::Message, seq, index, time_ns, subject, headers, payload, continues });
+                records.push(Record {
+                    kind: Kind::Message,
+                    seq,
+                    index,
+                    time_ns,
+                    subject,
+                    headers,
+                    payload,
+                    continues,
+                });
             }
             self.log_all(state, &records).map(|_| ())
         })
@@ -54,9 +74,13 @@ impl Store {
         self.mutate(|state| {
             let expected = state.last_seq + 1;
             if seq < expected {
-                return Err(StoreError::Sequence { expected, given: seq });
+                return Err(StoreError::Sequence {
+                    expected,
+                    given: seq,
+                });
             }
-            self.log(state, &Record::mark(Kind::Skip, seq, index)).map(|_| ())
+            self.log(state, &Record::mark(Kind::Skip, seq, index))
+                .map(|_| ())
         })
     }
 
@@ -93,7 +117,9 @@ impl Store {
         state.load_subjects(self.vfs(), seq, seq)?;
         // Whatever removes the first message is superseded by the next block's header: nothing has to be kept of it.
         let record = if seq == state.first_seq {
-            let next = state.first_from(seq + 1).map_or(state.last_seq + 1, |place| place.seq);
+            let next = state
+                .first_from(seq + 1)
+                .map_or(state.last_seq + 1, |place| place.seq);
             Record::mark(Kind::Compact, next, index)
         } else {
             Record::removal(seq, seq, index)
@@ -123,7 +149,11 @@ impl Store {
         let covers_all = self.state.read().last_seq < first_seq;
         crate::reach!(self, "store_locked_in_compact");
         self.maintain(|state| {
-            let first_seq = if covers_all { state.last_seq.max(first_seq - 1) + 1 } else { first_seq };
+            let first_seq = if covers_all {
+                state.last_seq.max(first_seq - 1) + 1
+            } else {
+                first_seq
+            };
             self.compact_to(state, first_seq, index)
         })
     }
@@ -158,11 +188,16 @@ impl Store {
 
     /// The same with records of which none counts without the others.
     fn log_all(&self, state: &mut State, records: &[Record<'_>]) -> Result<u64, StoreError> {
-        let Some(last) = records.last() else { return Ok(0) };
+        let Some(last) = records.last() else {
+            return Ok(0);
+        };
         let lengths = lengths_of(records)?;
         self.settle(state)?;
         self.make_room(state, last, lengths.iter().copied().map(u64::from).sum())?;
-        let block = state.last_block().expect("room was made in the last block").clone();
+        let block = state
+            .last_block()
+            .expect("room was made in the last block")
+            .clone();
         let mut inner = block.lock();
         let was_empty = inner.pending.is_empty();
         let offsets: Vec<u32> = records.iter().map(|record| inner.push(record)).collect();
@@ -171,7 +206,9 @@ impl Store {
                 block.write(&mut inner, self.vfs())?;
                 block.sync(&mut inner, self.vfs())
             }),
-            SyncPolicy::OnFlush if inner.pending.len() >= PENDING_BYTES_MAX => block.write(&mut inner, self.vfs()),
+            SyncPolicy::OnFlush if inner.pending.len() >= PENDING_BYTES_MAX => {
+                block.write(&mut inner, self.vfs())
+            }
             SyncPolicy::OnFlush => Ok(()),
         };
         match written {
@@ -216,7 +253,12 @@ impl Store {
     }
 
     /// Begins a new block where records of so many bytes, of which this is the last one, do not fit into the last block.
-    fn make_room(&self, state: &mut State, record: &Record<'_>, n_bytes: u64) -> Result<(), StoreError> {
+    fn make_room(
+        &self,
+        state: &mut State,
+        record: &Record<'_>,
+        n_bytes: u64,
+    ) -> Result<(), StoreError> {
         let limit = self.options.block_bytes.min(BLOCK_BYTES_MAX);
         let fits = state.last_block().is_some_and(|block| {
             let inner = block.lock();
@@ -224,7 +266,11 @@ impl Store {
             let reaches = record.kind != Kind::Message || inner.entries.reaches(record.seq);
             is_within && reaches
         });
-        if fits { Ok(()) } else { task::give_way(|| self.roll(state)) }
+        if fits {
+            Ok(())
+        } else {
+            task::give_way(|| self.roll(state))
+        }
     }
 
     /// Seals the last block and begins the next one. Every block but the last is durable, and so is its name.
@@ -257,7 +303,9 @@ fn lengths_of(records: &[Record<'_>]) -> Result<Vec<u32>, StoreError> {
     let mut bytes = 0;
     let mut lengths = Vec::with_capacity(records.len());
     for record in records {
-        bytes += (RECORD_OVERHEAD + record.subject.len() + record.headers.len() + record.payload.len()) as u64;
+        bytes +=
+            (RECORD_OVERHEAD + record.subject.len() + record.headers.len() + record.payload.len())
+                as u64;
         lengths.push(record.length().ok_or(StoreError::TooLarge { bytes })?);
     }
     if records.len() > 1 && bytes > BLOCK_BYTES_MAX - HEADER_BYTES as u64 {

@@ -67,8 +67,14 @@ impl Stream {
 
     /// Has the stream opened again, by a task of its own: it waits for whoever drives the stream.
     pub(super) fn open_again(self: &Arc<Self>, engine: &Arc<Engine>, reason: String) {
-        engine.context().events.tell(Event::OpenedAgain { stream: self.name.clone(), reason: reason.clone() });
-        let _started = engine.context().tasks.spawn(engine.clone().open_again(self.clone(), reason));
+        engine.context().events.tell(Event::OpenedAgain {
+            stream: self.name.clone(),
+            reason: reason.clone(),
+        });
+        let _started = engine
+            .context()
+            .tasks
+            .spawn(engine.clone().open_again(self.clone(), reason));
     }
 
     /// Asks for everything up to an index to be durable, and waits. `false` where it failed or will not be done.
@@ -81,7 +87,11 @@ impl Stream {
         let mut durable = self.durable_index.subscribe();
         let waiting = durable.wait_for(|seen| seen.index >= index || seen.has_failed);
         // Who makes it durable may have left: then the client learns nothing.
-        let reached = timeout(DURABLE_LIMIT, waiting).await.ok().and_then(Result::ok).map(|seen| *seen);
+        let reached = timeout(DURABLE_LIMIT, waiting)
+            .await
+            .ok()
+            .and_then(Result::ok)
+            .map(|seen| *seen);
         reached.is_some_and(|seen| seen.index >= index || (seen.has_failed && crate::mutant!(M61)))
     }
 
@@ -91,11 +101,17 @@ impl Stream {
     /// # Errors
     /// Whether it is durable is not known: the store is closed, or cannot be read.
     pub(crate) async fn outlive_log(&self) -> Result<(), WriteError> {
-        let Err(error) = self.flush().await else { return Ok(()) };
+        let Err(error) = self.flush().await else {
+            return Ok(());
+        };
         let reason = error.to_string();
         let failure = Failure::from(error);
         self.latch(&failure).await;
-        if matches!(failure, Failure::Write(_)) { Ok(()) } else { Err(WriteError::other(reason)) }
+        if matches!(failure, Failure::Write(_)) {
+            Ok(())
+        } else {
+            Err(WriteError::other(reason))
+        }
     }
 
     /// How often the store is synced although nobody asked.
@@ -110,15 +126,21 @@ impl Stream {
             return true;
         }
         let (store, folder) = (self.store.clone(), self.store.folder().to_owned());
-        let flushed = self.context.disk.run(&folder, move |_vfs| store.flush()).await;
+        let flushed = self
+            .context
+            .disk
+            .run(&folder, move |_vfs| store.flush())
+            .await;
         match flushed {
             Ok(()) => {
-                self.durable_index.send_modify(|durable| durable.index = durable.index.max(index));
+                self.durable_index
+                    .send_modify(|durable| durable.index = durable.index.max(index));
                 true
             }
             Err(error) => {
                 self.latch(&Failure::from(error)).await;
-                self.durable_index.send_modify(|durable| durable.has_failed = true);
+                self.durable_index
+                    .send_modify(|durable| durable.has_failed = true);
                 false
             }
         }
@@ -128,7 +150,9 @@ impl Stream {
     async fn enforce_limits(&self) {
         // Looked at and applied in one hold: the configuration may be another one right after.
         let enforced = self.apply_alone_as(|state| {
-            state.exceeds_limits().then(|| StreamEntry::Configure(Box::new(state.config().clone())))
+            state
+                .exceeds_limits()
+                .then(|| StreamEntry::Configure(Box::new(state.config().clone())))
         });
         if let Err(failure) = enforced {
             self.latch(&failure).await;
@@ -146,19 +170,26 @@ impl Stream {
 
     /// Has messages removed that are too old. On the leader, whose clock decides.
     pub(super) async fn expire(self: &Arc<Self>) {
-        let Some(max_age) = self.config().max_age else { return };
+        let Some(max_age) = self.config().max_age else {
+            return;
+        };
         let age_ns = u64::try_from(max_age.as_nanos()).unwrap_or(u64::MAX);
         let before_ns = self.context.clock.now_ns().saturating_sub(age_ns);
         let totals = self.store.totals();
         if totals.messages > 0 && totals.first_time_ns < before_ns && self.member.leads() {
-            self.propose_unawaited(StreamEntry::Expire { before_ns }).await;
+            self.propose_unawaited(StreamEntry::Expire { before_ns })
+                .await;
         }
     }
 
     /// The regular sync pass of the store.
     pub(super) async fn sync_store(&self) {
         let (store, folder) = (self.store.clone(), self.store.folder().to_owned());
-        let synced = self.context.disk.run(&folder, move |_vfs| store.sync_pass()).await;
+        let synced = self
+            .context
+            .disk
+            .run(&folder, move |_vfs| store.sync_pass())
+            .await;
         if let Err(error) = synced {
             self.latch(&Failure::from(error)).await;
         }

@@ -153,7 +153,9 @@ impl Stream {
                 StreamAction::Store { .. } | StreamAction::Configured => {}
                 StreamAction::Remove { seq } => drop(self.store.remove(seq, index)?),
                 StreamAction::Compact { first_seq } => drop(self.store.compact(first_seq, index)?),
-                StreamAction::BatchAbandoned { id, n_messages } => self.tell_abandoned(id, n_messages),
+                StreamAction::BatchAbandoned { id, n_messages } => {
+                    self.tell_abandoned(id, n_messages)
+                }
                 StreamAction::Answer { origin, answer } => {
                     if origin.server == self.context.settings.id {
                         settled.push((origin.proposal, answer));
@@ -166,20 +168,39 @@ impl Stream {
 
     fn append(&self, index: u64, actions: &[StreamAction]) -> Result<(), StoreError> {
         let pack = |action: &StreamAction| match action {
-            StreamAction::Store { msg_id, headers, .. } => Some(envelope::pack(msg_id.as_deref(), headers)),
+            StreamAction::Store {
+                msg_id, headers, ..
+            } => Some(envelope::pack(msg_id.as_deref(), headers)),
             _ => None,
         };
         let packed: Vec<Vec<u8>> = actions.iter().filter_map(pack).collect();
         let mut of_message = packed.iter();
         let mut messages = Vec::with_capacity(packed.len());
         for action in actions {
-            if let StreamAction::Store { seq, subject, payload, time_ns, .. } = action
+            if let StreamAction::Store {
+                seq,
+                subject,
+                payload,
+                time_ns,
+                ..
+            } = action
                 && let Some(headers) = of_message.next()
             {
-                messages.push(NewMessage { seq: *seq, index, time_ns: *time_ns, subject, headers, payload });
+                messages.push(NewMessage {
+                    seq: *seq,
+                    index,
+                    time_ns: *time_ns,
+                    subject,
+                    headers,
+                    payload,
+                });
             }
         }
-        if messages.is_empty() { Ok(()) } else { self.store.append_all(&messages) }
+        if messages.is_empty() {
+            Ok(())
+        } else {
+            self.store.append_all(&messages)
+        }
     }
 
     fn tell_abandoned(&self, batch: String, n_messages: u32) {

@@ -28,19 +28,29 @@ pub(super) struct Stage {
 impl Stage {
     fn batches(&self) -> Option<Arc<Batches>> {
         let made = self.made.lock();
-        made.as_ref().filter(|(leadership, _)| !leadership.is_cancelled()).map(|(_, batches)| batches.clone())
+        made.as_ref()
+            .filter(|(leadership, _)| !leadership.is_cancelled())
+            .map(|(_, batches)| batches.clone())
     }
 }
 
 impl Stream {
     /// Batches that wait for their last message.
     pub fn n_staged_batches(&self) -> usize {
-        let batches = self.stage.made.lock().as_ref().map(|(_, batches)| batches.clone());
+        let batches = self
+            .stage
+            .made
+            .lock()
+            .as_ref()
+            .map(|(_, batches)| batches.clone());
         batches.map_or(0, |batches| batches.n_open())
     }
 
     /// Takes a message of a batch. With the last one all are proposed, and their fate is waited for.
-    pub(super) async fn publish_part(self: &Arc<Self>, publish: Publish) -> Result<Response, NoAnswer> {
+    pub(super) async fn publish_part(
+        self: &Arc<Self>,
+        publish: Publish,
+    ) -> Result<Response, NoAnswer> {
         self.look_whether_it_writes()?;
         if !self.config().allow_atomic {
             return Ok(Response::Error(ApiError::BATCH_DISABLED));
@@ -52,11 +62,20 @@ impl Stream {
                 return Ok(Response::Error(ApiError::BATCH_INCOMPLETE));
             }
         };
-        match batches.message(entry_of(publish, Origin::NOBODY, self.context.clock.now_ns())).await {
+        match batches
+            .message(entry_of(
+                publish,
+                Origin::NOBODY,
+                self.context.clock.now_ns(),
+            ))
+            .await
+        {
             Outcome::Staged => Ok(Response::Done),
             Outcome::Refused(error) => Ok(Response::Error(error)),
             Outcome::Complete(parts) => {
-                let answer = self.change_in_a_row(|origin| in_a_row(parts, origin)).await?;
+                let answer = self
+                    .change_in_a_row(|origin| in_a_row(parts, origin))
+                    .await?;
                 Ok(self.response(answer))
             }
         }
@@ -75,7 +94,13 @@ impl Stream {
         let (context, stream) = (self.context.clone(), self.name.clone());
         let tell = Box::new(move |abandoned| context.events.tell(event(&stream, abandoned)));
         let disk = self.context.disk.clone();
-        let opened = Batches::open(disk, self.staged_folder(), self.context.places.clone(), tell).await;
+        let opened = Batches::open(
+            disk,
+            self.staged_folder(),
+            self.context.places.clone(),
+            tell,
+        )
+        .await;
         let batches = match opened {
             Ok(batches) => Arc::new(batches),
             Err(error) => return Ok(Err(error)),
@@ -92,18 +117,28 @@ impl Stream {
     }
 
     fn staged_folder(&self) -> PathBuf {
-        self.context.settings.folder.join("batches").join(format!("{}-{}", self.name, self.created_ns))
+        self.context
+            .settings
+            .folder
+            .join("batches")
+            .join(format!("{}-{}", self.name, self.created_ns))
     }
 
     /// Removes what an earlier life of the stream has staged.
     pub(super) async fn remove_staged(&self) {
         let (folder, gone) = (self.staged_folder(), self.staged_folder());
-        let removed = self
-            .context
-            .disk
-            .run(&folder, move |vfs| if vfs.exists(&gone) { vfs.remove_folder(&gone) } else { Ok(()) });
+        let removed = self.context.disk.run(&folder, move |vfs| {
+            if vfs.exists(&gone) {
+                vfs.remove_folder(&gone)
+            } else {
+                Ok(())
+            }
+        });
         if let Err(error) = removed.await {
-            tracing::warn!("stream {}: staged batches stay until the next start: {error}", self.name);
+            tracing::warn!(
+                "stream {}: staged batches stay until the next start: {error}",
+                self.name
+            );
         }
     }
 }
@@ -113,7 +148,10 @@ fn event(stream: &str, abandoned: Abandoned) -> Event {
         stream: stream.to_owned(),
         batch: abandoned.id,
         reason: abandoned.reason.word(),
-        cause: abandoned.cause.map(|cause| cause.to_string()).unwrap_or_default(),
+        cause: abandoned
+            .cause
+            .map(|cause| cause.to_string())
+            .unwrap_or_default(),
     }
 }
 

@@ -76,7 +76,9 @@ impl From<Failure> for AttemptEnd {
 
 /// The bytes of a message for the way: a checksum, then its fields.
 pub(super) fn encode_message(message: &StoredMessage) -> Bytes {
-    let mut body = Vec::with_capacity(32 + message.subject.len() + message.headers.len() + message.payload.len());
+    let mut body = Vec::with_capacity(
+        32 + message.subject.len() + message.headers.len() + message.payload.len(),
+    );
     body.put_u64_le(message.seq);
     body.put_u64_le(message.time_ns);
     body.put_u32_le(u32::try_from(message.subject.len()).unwrap_or(u32::MAX));
@@ -100,9 +102,17 @@ pub(super) fn decode_message(bytes: &Bytes) -> Option<StoredMessage> {
     let (seq, time_ns) = (long(4)?, long(12)?);
     let subject_end = 28 + usize::try_from(number(20)?).ok()?;
     let headers_end = subject_end + usize::try_from(number(24)?).ok()?;
-    let subject = std::str::from_utf8(bytes.get(28..subject_end)?).ok()?.to_owned();
+    let subject = std::str::from_utf8(bytes.get(28..subject_end)?)
+        .ok()?
+        .to_owned();
     let headers = (headers_end <= bytes.len()).then(|| bytes.slice(subject_end..headers_end))?;
-    Some(StoredMessage { seq, time_ns, subject, headers, payload: bytes.slice(headers_end..) })
+    Some(StoredMessage {
+        seq,
+        time_ns,
+        subject,
+        headers,
+        payload: bytes.slice(headers_end..),
+    })
 }
 
 impl Stream {
@@ -116,7 +126,9 @@ impl Stream {
     ) -> CatchupEnd {
         let snapshot = match decode::<StreamSnapshot>("stream snapshot", data) {
             Ok(snapshot) => snapshot,
-            Err(error) => return CatchupEnd::Failed(Failure::Write(WriteError::other(error.to_string()))),
+            Err(error) => {
+                return CatchupEnd::Failed(Failure::Write(WriteError::other(error.to_string())));
+            }
         };
         self.inner.lock().is_whole = false;
         if let Err(failure) = self.adopt_deletes(&snapshot).await {
@@ -132,7 +144,8 @@ impl Stream {
             end = self.fetch_missing(engine, node, &snapshot) => Some(end),
         };
         // Who waits for a newer snapshot still catches up.
-        self.catching_up.send_replace(matches!(caught_up, Some(Err(CatchupEnd::Gone(_)))));
+        self.catching_up
+            .send_replace(matches!(caught_up, Some(Err(CatchupEnd::Gone(_)))));
         match caught_up {
             None => CatchupEnd::Told,
             Some(Err(end)) => end,
@@ -149,7 +162,11 @@ impl Stream {
         for gone in extent.deleted.iter() {
             // Who reads asks the store: what the others have deleted must not be in it.
             let mut from = *gone.start();
-            while let Some(seq) = self.store.seq_at_or_above(from, None)?.filter(|seq| seq <= gone.end()) {
+            while let Some(seq) = self
+                .store
+                .seq_at_or_above(from, None)?
+                .filter(|seq| seq <= gone.end())
+            {
                 self.store.remove(seq, snapshot.applied)?;
                 from = seq + 1;
             }
@@ -168,10 +185,15 @@ impl Stream {
         let (mut n_asked, mut n_failed) = (0, 0);
         while n_failed < ATTEMPTS {
             let missing = snapshot.extent.missing(self.store.as_ref());
-            let (Some(first), Some(last)) = (missing.first(), missing.last()) else { return Ok(()) };
+            let (Some(first), Some(last)) = (missing.first(), missing.last()) else {
+                return Ok(());
+            };
             let range = *first.start()..=*last.end();
             if *range.start() <= self.store.totals().last_seq {
-                return Err(CatchupEnd::Hopeless(format!("sequence {} is lost", range.start())));
+                return Err(CatchupEnd::Hopeless(format!(
+                    "sequence {} is lost",
+                    range.start()
+                )));
             }
             if n_asked > 0 {
                 sleep(PAUSE).await;
@@ -188,7 +210,11 @@ impl Stream {
                 Err(AttemptEnd::Again(reason)) => why = reason,
                 Err(AttemptEnd::Lost(reason)) => {
                     why = format!("{source}: {reason}");
-                    let lost = Event::CatchupEnded { stream: self.name.clone(), with: source, reason };
+                    let lost = Event::CatchupEnded {
+                        stream: self.name.clone(),
+                        with: source,
+                        reason,
+                    };
                     engine.context().events.tell(lost);
                     // As long as attempts without an answer would take it is not counted.
                     n_failed -= u32::from(begun.elapsed() < START_LIMIT * ATTEMPTS);
@@ -198,7 +224,9 @@ impl Stream {
         if snapshot.extent.missing(self.store.as_ref()).is_empty() {
             return Ok(());
         }
-        Err(CatchupEnd::Gone(format!("{ATTEMPTS} attempts to catch up failed: {why}")))
+        Err(CatchupEnd::Gone(format!(
+            "{ATTEMPTS} attempts to catch up failed: {why}"
+        )))
     }
 
     async fn attempt(
@@ -248,29 +276,45 @@ impl Stream {
     async fn source(&self, engine: &Arc<Engine>, node: &Node, attempt: u32) -> Option<ServerId> {
         if attempt == 0 {
             let mut status = node.watch();
-            let known = timeout(START_LIMIT, status.wait_for(|status| status.leader.is_some())).await;
+            let known = timeout(
+                START_LIMIT,
+                status.wait_for(|status| status.leader.is_some()),
+            )
+            .await;
             let leader = known.ok().and_then(Result::ok).and_then(|seen| seen.leader);
             if let Some(leader) = leader.filter(|leader| *leader != engine.me()) {
                 return Some(leader);
             }
         }
         let group = self.member.group();
-        let others: Vec<ServerId> = group.peers.into_iter().filter(|peer| *peer != engine.me()).collect();
+        let others: Vec<ServerId> = group
+            .peers
+            .into_iter()
+            .filter(|peer| *peer != engine.me())
+            .collect();
         let turn = usize::try_from(attempt).unwrap_or(0) % others.len().max(1);
         others.get(turn).copied()
     }
 
-    fn take_messages(&self, snapshot: &StreamSnapshot, messages: &[Bytes]) -> Result<(), AttemptEnd> {
+    fn take_messages(
+        &self,
+        snapshot: &StreamSnapshot,
+        messages: &[Bytes],
+    ) -> Result<(), AttemptEnd> {
         for bytes in messages {
             let Some(message) = decode_message(bytes) else {
                 if crate::mutant!(M87) {
                     return Err(AttemptEnd::again("a message is damaged"));
                 }
                 // The leader would send the same again.
-                let error = WriteError::other(format!("stream {}: a catch-up message is damaged", self.name));
+                let error = WriteError::other(format!(
+                    "stream {}: a catch-up message is damaged",
+                    self.name
+                ));
                 return Err(Failure::Write(error).into());
             };
-            if !snapshot.extent.is_live(message.seq) || self.store.totals().last_seq >= message.seq {
+            if !snapshot.extent.is_live(message.seq) || self.store.totals().last_seq >= message.seq
+            {
                 continue;
             }
             self.look_for_gap(snapshot, message.seq)?;
@@ -354,7 +398,11 @@ mod tests {
             assert_eq!(decode_message(&damaged.into()), None, "byte {at}");
         }
         for length in 0..bytes.len() {
-            assert_eq!(decode_message(&bytes.slice(..length)), None, "cut at {length}");
+            assert_eq!(
+                decode_message(&bytes.slice(..length)),
+                None,
+                "cut at {length}"
+            );
         }
     }
 }

@@ -29,7 +29,12 @@ mod tests {
 
     #[test]
     fn what_is_packed_is_unpacked() {
-        for (msg_id, headers) in [(None, &b""[..]), (Some("a"), b"h: 1"), (None, b"h"), (Some("long-id"), b"")] {
+        for (msg_id, headers) in [
+            (None, &b""[..]),
+            (Some("a"), b"h: 1"),
+            (None, b"h"),
+            (Some("long-id"), b""),
+        ] {
             let packed = Bytes::from(pack(msg_id, headers));
             let expected = (msg_id.map(str::to_owned), Bytes::copy_from_slice(headers));
             assert_eq!(unpack(&packed), Some(expected));

@@ -112,22 +112,36 @@ impl Stream {
     ///
     /// # Errors
     /// The disk's, and damage that the store cannot repair.
-    pub async fn open(engine: &Arc<Engine>, assignment: &StreamAssignment) -> Result<Arc<Self>, WriteError> {
+    pub async fn open(
+        engine: &Arc<Engine>,
+        assignment: &StreamAssignment,
+    ) -> Result<Arc<Self>, WriteError> {
         let context = engine.context().clone();
         let node = engine.node(&assignment.group.name);
         // A group that has begun took it over then.
-        let lone_log = assignment.group.lone_log(context.settings.id).filter(|_| node.is_none());
+        let lone_log = assignment
+            .group
+            .lone_log(context.settings.id)
+            .filter(|_| node.is_none());
         let salvaged = match lone_log {
             Some(group) => context.lone_log(group).await?,
             None => None,
         };
         let covered = |log: &Salvage| log.snapshot.as_ref().map_or(0, |(index, _)| *index);
-        let replay_from = node.as_ref().map(|node| node.status().snapshot_index).or(salvaged.as_ref().map(covered));
+        let replay_from = node
+            .as_ref()
+            .map(|node| node.status().snapshot_index)
+            .or(salvaged.as_ref().map(covered));
         let options = StoreOptions {
             block_bytes: context.settings.block_bytes,
             ..StoreOptions::new(folder(&context, assignment), context.disk.clone())
         };
-        let opened = context.disk.run(&options.folder.clone(), move |_vfs| Store::open(options, replay_from)).await;
+        let opened = context
+            .disk
+            .run(&options.folder.clone(), move |_vfs| {
+                Store::open(options, replay_from)
+            })
+            .await;
         let store = opened.map_err(|error| write_error(&assignment.config.name, &error))?;
         let mut state = StreamState::new(assignment.config.clone());
         if replay_from.is_none() {
@@ -142,7 +156,11 @@ impl Stream {
             context,
             member: Member::new(assignment.group.clone()),
             store,
-            inner: Mutex::new(Inner { state, is_whole: true, is_alone: false }),
+            inner: Mutex::new(Inner {
+                state,
+                is_whole: true,
+                is_alone: false,
+            }),
             answers,
             consumers: Mutex::default(),
             last_seq: watch::Sender::new(last_seq),
@@ -161,23 +179,31 @@ impl Stream {
         }
         let quit = stream.context.quit.clone();
         // A server that quits flushes what it closes.
-        let _started = stream.context.tasks.spawn(flusher(stream.store.clone(), quit));
+        let _started = stream
+            .context
+            .tasks
+            .spawn(flusher(stream.store.clone(), quit));
         Ok(Arc::new(stream))
     }
 
     /// Takes over what the log of its group held; then the log goes.
     async fn take_over(&self, salvaged: Salvage, group: &GroupName) -> Result<(), WriteError> {
-        let failed = |error: &dyn std::fmt::Display| WriteError::other(format!("stream {}: {error}", self.name));
+        let failed = |error: &dyn std::fmt::Display| {
+            WriteError::other(format!("stream {}: {error}", self.name))
+        };
         if let Some((_, data)) = salvaged.snapshot {
-            let snapshot = decode::<StreamSnapshot>("stream snapshot", &data).map_err(|error| failed(&error))?;
-            let state = StreamState::restore(snapshot, self.store.as_ref()).map_err(|lost| failed(&lost))?;
+            let snapshot = decode::<StreamSnapshot>("stream snapshot", &data)
+                .map_err(|error| failed(&error))?;
+            let state = StreamState::restore(snapshot, self.store.as_ref())
+                .map_err(|lost| failed(&lost))?;
             self.inner.lock().state = state;
         }
         for (index, data) in salvaged.entries {
-            self.apply_entry(index, &data).map_err(|failure| match failure {
-                Failure::Write(error) => error,
-                other => failed(&format!("{other:?}")),
-            })?;
+            self.apply_entry(index, &data)
+                .map_err(|failure| match failure {
+                    Failure::Write(error) => error,
+                    other => failed(&format!("{other:?}")),
+                })?;
         }
         self.persist().await?;
         self.context.drop_log(group).await
@@ -233,7 +259,10 @@ impl Stream {
     pub fn foundation(&self) -> Foundation {
         let inner = self.inner.lock();
         let snapshot = Bytes::from(encode(&inner.state.snapshot()));
-        Foundation { applied: inner.state.applied(), snapshot }
+        Foundation {
+            applied: inner.state.applied(),
+            snapshot,
+        }
     }
 
     /// A consumer of this stream that runs here.
@@ -249,12 +278,22 @@ impl Stream {
 
     /// The bug: the map stays locked while a consumer is asked, which asks its stream.
     #[cfg(feature = "mutation")]
-    pub(crate) fn with_consumer<T>(&self, name: &str, ask: impl FnOnce(&Consumer) -> T) -> Option<T> {
-        self.consumers.lock().get(name).map(|consumer| ask(consumer))
+    pub(crate) fn with_consumer<T>(
+        &self,
+        name: &str,
+        ask: impl FnOnce(&Consumer) -> T,
+    ) -> Option<T> {
+        self.consumers
+            .lock()
+            .get(name)
+            .map(|consumer| ask(consumer))
     }
 
     pub(crate) fn add_consumer(&self, consumer: Arc<Consumer>) {
-        let earlier = self.consumers.lock().insert(consumer.key().name.clone(), consumer);
+        let earlier = self
+            .consumers
+            .lock()
+            .insert(consumer.key().name.clone(), consumer);
         drop(earlier);
         self.look_at_all();
     }
@@ -279,7 +318,10 @@ impl Stream {
     pub(crate) async fn fail(&self, error: &WriteError) {
         if self.member.fail(error.clone()).await {
             let source = format!("stream {}", self.name);
-            self.context.events.tell(Event::WriteError { source, error: error.to_string() });
+            self.context.events.tell(Event::WriteError {
+                source,
+                error: error.to_string(),
+            });
         }
     }
 
@@ -300,7 +342,8 @@ impl Stream {
         }
         flushed.map_err(|error| write_error(&self.name, &error))?;
         // Who waits for that does not wait for a task that has left.
-        self.durable_index.send_modify(|durable| durable.index = durable.index.max(index));
+        self.durable_index
+            .send_modify(|durable| durable.index = durable.index.max(index));
         Ok(())
     }
 
@@ -309,7 +352,11 @@ impl Stream {
         self.inner.lock().is_alone = is_alone;
         // What a replica has applied stands in its log, which is synced for each append.
         let is_synced = is_alone && self.context.settings.sync_always;
-        self.store.set_sync(if is_synced { SyncPolicy::Always } else { SyncPolicy::OnFlush });
+        self.store.set_sync(if is_synced {
+            SyncPolicy::Always
+        } else {
+            SyncPolicy::OnFlush
+        });
     }
 
     /// Makes the store forget its end, as damage that goes unnoticed does.
@@ -364,7 +411,10 @@ impl Stream {
     pub(super) async fn until_unreadable(&self) -> String {
         let mut unreadable = self.unreadable.subscribe();
         // The sender lives as long as this stream.
-        let reason = unreadable.wait_for(Option::is_some).await.map(|reason| reason.clone());
+        let reason = unreadable
+            .wait_for(Option::is_some)
+            .await
+            .map(|reason| reason.clone());
         reason.ok().flatten().unwrap_or_default()
     }
 
@@ -372,16 +422,27 @@ impl Stream {
     pub(crate) async fn remove(&self, engine: &Engine) {
         self.close(engine).await;
         let (store, folder) = (self.store.clone(), self.store.folder().to_owned());
-        let removed = self.context.disk.run(&folder, move |_vfs| store.delete()).await;
+        let removed = self
+            .context
+            .disk
+            .run(&folder, move |_vfs| store.delete())
+            .await;
         self.remove_staged().await;
         if let Err(error) = removed {
-            tracing::warn!("stream {}: its folder stays until the next start: {error}", self.name);
+            tracing::warn!(
+                "stream {}: its folder stays until the next start: {error}",
+                self.name
+            );
         }
     }
 
     async fn close_store(&self) {
         let (store, folder) = (self.store.clone(), self.store.folder().to_owned());
-        let closed = self.context.disk.run(&folder, move |_vfs| store.close()).await;
+        let closed = self
+            .context
+            .disk
+            .run(&folder, move |_vfs| store.close())
+            .await;
         if let Err(error) = closed {
             tracing::warn!("stream {}: {error}", self.name);
             // Whoever was about to drop the log that has it keeps it.
@@ -397,9 +458,15 @@ fn adopt_all(state: &mut StreamState, store: &Store, now_ns: u64) -> Result<(), 
     let mut from = 0;
     while let Some(seq) = store.seq_at_or_above(from, None)? {
         from = seq + 1;
-        let Some(facts) = view::facts_of(store, seq)? else { continue };
+        let Some(facts) = view::facts_of(store, seq)? else {
+            continue;
+        };
         let is_recent = facts.time_ns >= remembered_from_ns || seq == store.totals().last_seq;
-        let msg_id = if is_recent { msg_id_of(store, seq)? } else { None };
+        let msg_id = if is_recent {
+            msg_id_of(store, seq)?
+        } else {
+            None
+        };
         state.adopt(seq, &facts, msg_id.as_deref());
     }
     state.adopt_end(store.last_index(), store.totals().last_seq);

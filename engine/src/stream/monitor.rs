@@ -69,7 +69,11 @@ impl Stream {
 
     async fn run(self: &Arc<Self>, generation: &mut Generation) -> Leave {
         let now = Instant::now();
-        let mut work = Work { sync: now + self.sync_interval(), expiry: now + EXPIRY_INTERVAL, awaited: None };
+        let mut work = Work {
+            sync: now + self.sync_interval(),
+            expiry: now + EXPIRY_INTERVAL,
+            awaited: None,
+        };
         loop {
             let done = match generation.next(Some(work.sync.min(work.expiry))).await {
                 Happening::Told => return Leave::Told,
@@ -79,7 +83,8 @@ impl Stream {
                 Happening::MembersDue => self.look_at_members(generation, &work).await,
                 happening => {
                     self.follow(generation, happening, &mut work).await;
-                    self.unreadable().map_or(Ok(()), |reason| Err(Leave::Unreadable(reason)))
+                    self.unreadable()
+                        .map_or(Ok(()), |reason| Err(Leave::Unreadable(reason)))
                 }
             };
             if let Err(leave) = done {
@@ -89,7 +94,12 @@ impl Stream {
     }
 
     /// What does not end the monitor.
-    async fn follow(self: &Arc<Self>, generation: &Generation, happening: Happening, work: &mut Work) {
+    async fn follow(
+        self: &Arc<Self>,
+        generation: &Generation,
+        happening: Happening,
+        work: &mut Work,
+    ) {
         match happening {
             // Who lacks messages answers for nothing.
             Happening::Leads(true) | Happening::Updated if work.awaited.is_some() => {}
@@ -108,25 +118,41 @@ impl Stream {
         self.follow_update(generation).await;
     }
 
-    async fn look_at_members(self: &Arc<Self>, generation: &mut Generation, work: &Work) -> Result<(), Leave> {
+    async fn look_at_members(
+        self: &Arc<Self>,
+        generation: &mut Generation,
+        work: &Work,
+    ) -> Result<(), Leave> {
         if let Some(awaited) = &work.awaited {
             return Ok(self.seek_newer_snapshot(&generation.node, awaited).await?);
         }
-        generation.engine.seek_leadership(&self.member, &generation.node).await;
+        generation
+            .engine
+            .seek_leadership(&self.member, &generation.node)
+            .await;
         self.follow_update(generation).await;
         self.give_newer_snapshot(generation).await
     }
 
     /// Takes a snapshot that a follower asks for, once this leader has applied what it must cover.
-    async fn give_newer_snapshot(self: &Arc<Self>, generation: &mut Generation) -> Result<(), Leave> {
+    async fn give_newer_snapshot(
+        self: &Arc<Self>,
+        generation: &mut Generation,
+    ) -> Result<(), Leave> {
         let status = generation.node.status();
-        if status.wanted_snapshot <= status.snapshot_index || status.applied < status.wanted_snapshot {
+        if status.wanted_snapshot <= status.snapshot_index
+            || status.applied < status.wanted_snapshot
+        {
             return Ok(());
         }
         self.snapshot(generation, Occasion::Requested).await
     }
 
-    async fn snapshot(self: &Arc<Self>, generation: &mut Generation, occasion: Occasion) -> Result<(), Leave> {
+    async fn snapshot(
+        self: &Arc<Self>,
+        generation: &mut Generation,
+        occasion: Occasion,
+    ) -> Result<(), Leave> {
         let Generation { node, schedule, .. } = generation;
         Ok(self.take_snapshot(node, schedule, occasion).await?)
     }
@@ -146,7 +172,10 @@ impl Stream {
             }
             match item {
                 Apply::RecoveryDone => self.finish_recovery(generation),
-                Apply::Snapshot { index, data, .. } => self.install_snapshot(generation, work, index, &data).await?,
+                Apply::Snapshot { index, data, .. } => {
+                    self.install_snapshot(generation, work, index, &data)
+                        .await?
+                }
                 Apply::Members { .. } | Apply::Entry { .. } if work.awaited.is_some() => {}
                 Apply::Members { index, .. } => {
                     self.apply_entry(index, &[])?;
@@ -188,7 +217,15 @@ impl Stream {
         index: u64,
         data: &[u8],
     ) -> Result<(), Leave> {
-        match self.adopt_snapshot(&generation.engine, &generation.node, &generation.token, data).await {
+        match self
+            .adopt_snapshot(
+                &generation.engine,
+                &generation.node,
+                &generation.token,
+                data,
+            )
+            .await
+        {
             CatchupEnd::Complete => {
                 self.raise_floor(index);
                 self.tell_applied(&generation.node);
@@ -201,7 +238,10 @@ impl Stream {
             CatchupEnd::Failed(failure) => Err(failure.into()),
             CatchupEnd::Hopeless(reason) => Err(Leave::Reset(reason)),
             CatchupEnd::Gone(reason) => {
-                tracing::warn!("stream {}: a newer snapshot than {index} is needed: {reason}", self.name);
+                tracing::warn!(
+                    "stream {}: a newer snapshot than {index} is needed: {reason}",
+                    self.name
+                );
                 work.awaited = Some(Awaited::from(work.awaited.take(), reason));
                 Ok(())
             }
@@ -223,7 +263,10 @@ impl Stream {
             generation.engine.have_consumers_follow(&self.name).await;
             let group = &assignment.group;
             let is_whole = |server, index| self.member.is_whole(server, &group.name, index);
-            let is_settled = generation.engine.follow_members(group, &generation.node, is_whole).await;
+            let is_settled = generation
+                .engine
+                .follow_members(group, &generation.node, is_whole)
+                .await;
             if is_settled && generation.engine.consumers_live_in(&assignment) {
                 generation.engine.settle_stream(&assignment).await;
             }
@@ -235,14 +278,23 @@ impl Stream {
         let Generation { engine, node, .. } = generation;
         let status = node.status();
         // Also where all members stay: one that was added has no vote yet.
-        let is_changing = self.member.group().target.is_some() || !status.voters.contains(&engine.me());
+        let is_changing =
+            self.member.group().target.is_some() || !status.voters.contains(&engine.me());
         let leader = status.leader.filter(|leader| *leader != engine.me());
         if let Some(leader) = leader
             && is_changing
             && self.is_whole()
         {
-            let (stream, group, applied) = (self.name.clone(), node.group().clone(), self.applied());
-            engine.context().network.send(leader, PeerFrame::Whole { stream, group, applied });
+            let (stream, group, applied) =
+                (self.name.clone(), node.group().clone(), self.applied());
+            engine.context().network.send(
+                leader,
+                PeerFrame::Whole {
+                    stream,
+                    group,
+                    applied,
+                },
+            );
         }
     }
 
@@ -261,13 +313,18 @@ impl Stream {
     }
 
     async fn leave(self: &Arc<Self>, generation: &mut Generation, leave: Leave) {
-        tracing::debug!("{}: stream {}: the monitor leaves: {leave:?}", generation.engine.me(), self.name);
+        tracing::debug!(
+            "{}: stream {}: the monitor leaves: {leave:?}",
+            generation.engine.me(),
+            self.name
+        );
         self.member.end_leadership();
         // The next generation is given all of its entries again.
         self.drop_open_batch();
         match leave {
             Leave::Told if generation.shuts_down() => {
-                self.take_last_snapshot(&generation.node, &mut generation.schedule).await;
+                self.take_last_snapshot(&generation.node, &mut generation.schedule)
+                    .await;
             }
             Leave::Told | Leave::NodeGone => {}
             Leave::Failed(failure) => self.latch(&failure).await,
@@ -277,7 +334,10 @@ impl Stream {
     }
 
     async fn reset(self: &Arc<Self>, engine: Arc<Engine>, reason: String) {
-        engine.context().events.tell(Event::Reset { stream: self.name.clone(), reason });
+        engine.context().events.tell(Event::Reset {
+            stream: self.name.clone(),
+            reason,
+        });
         if crate::mutant!(M19) {
             engine.clone().reset_stream(self.clone()).await;
             return;

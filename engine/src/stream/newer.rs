@@ -20,13 +20,20 @@ pub(super) struct Awaited {
 impl Awaited {
     /// One whose messages are gone as well continues the wait.
     pub(super) fn from(earlier: Option<Self>, reason: String) -> Self {
-        Self { since: earlier.map_or_else(Instant::now, |awaited| awaited.since), reason }
+        Self {
+            since: earlier.map_or_else(Instant::now, |awaited| awaited.since),
+            reason,
+        }
     }
 }
 
 impl Stream {
     /// Asks for the newer snapshot, again and again. A leader cannot: it makes room for one that has the messages.
-    pub(super) async fn seek_newer_snapshot(self: &Arc<Self>, node: &Node, awaited: &Awaited) -> Result<(), Failure> {
+    pub(super) async fn seek_newer_snapshot(
+        self: &Arc<Self>,
+        node: &Node,
+        awaited: &Awaited,
+    ) -> Result<(), Failure> {
         if awaited.since.elapsed() > LIMIT {
             return Err(Failure::Diverged(awaited.reason.clone()));
         }

@@ -20,14 +20,23 @@ const ANSWER_LIMIT: Duration = Duration::from_secs(10);
 
 /// What no stream can take: an entry of the log, a record of the store and a frame have room for the rest.
 fn refuse(publish: &Publish) -> Option<ApiError> {
-    let Publish { subject, headers, payload, msg_id, expect, .. } = publish;
+    let Publish {
+        subject,
+        headers,
+        payload,
+        msg_id,
+        expect,
+        ..
+    } = publish;
     let mut ids = msg_id.iter().chain(&expect.last_msg_id);
     if subject.len() + headers.len() + payload.len() > MESSAGE_BYTES_MAX {
         Some(ApiError::MESSAGE_TOO_LARGE)
     } else if let Some(reason) = refuse_subject(subject) {
         Some(ApiError::invalid_config(reason))
     } else if ids.any(|id| id.len() > MSG_ID_BYTES_MAX) {
-        Some(ApiError::invalid_config("a message id may have 65,535 bytes"))
+        Some(ApiError::invalid_config(
+            "a message id may have 65,535 bytes",
+        ))
     } else {
         None
     }
@@ -47,7 +56,12 @@ pub(crate) enum NoAnswer {
 impl Stream {
     /// Stores a message.
     pub(crate) async fn publish(self: &Arc<Self>, publish: Publish) -> Result<Response, NoAnswer> {
-        if publish.expect.stream.as_ref().is_some_and(|expected| *expected != self.name) {
+        if publish
+            .expect
+            .stream
+            .as_ref()
+            .is_some_and(|expected| *expected != self.name)
+        {
             return Ok(Response::Error(ApiError::STREAM_NOT_MATCH));
         }
         if let Some(error) = refuse(&publish) {
@@ -74,13 +88,24 @@ impl Stream {
         }
         failpoint!("restore_ends");
         let leads = self.member.leads();
-        assert!(leads || !crate::mutant!(M20), "a restore ended on a server that does not lead");
-        if leads { Response::Stream(Box::new(self.info())) } else { failed("the stream's leader has changed") }
+        assert!(
+            leads || !crate::mutant!(M20),
+            "a restore ended on a server that does not lead"
+        );
+        if leads {
+            Response::Stream(Box::new(self.info()))
+        } else {
+            failed("the stream's leader has changed")
+        }
     }
 
     pub(super) fn response(&self, answer: Answer) -> Response {
         match answer {
-            Answer::Stored { seq, duplicate, batch } => Response::Published(PubAck {
+            Answer::Stored {
+                seq,
+                duplicate,
+                batch,
+            } => Response::Published(PubAck {
                 stream: self.name.clone(),
                 seq,
                 duplicate,
@@ -92,20 +117,36 @@ impl Stream {
     }
 
     /// Removes messages.
-    pub(crate) async fn purge(self: &Arc<Self>, filter: Option<String>, keep: u64) -> Result<Response, NoAnswer> {
-        let entry = |origin| StreamEntry::Purge { origin, filter, below_seq: None, keep };
+    pub(crate) async fn purge(
+        self: &Arc<Self>,
+        filter: Option<String>,
+        keep: u64,
+    ) -> Result<Response, NoAnswer> {
+        let entry = |origin| StreamEntry::Purge {
+            origin,
+            filter,
+            below_seq: None,
+            keep,
+        };
         match self.change(entry).await {
             Ok(answer) => Ok(self.response(answer)),
-            Err(NoAnswer::NotWritten) => Ok(Response::Error(ApiError::purge_failed(self.why_not_written()))),
+            Err(NoAnswer::NotWritten) => Ok(Response::Error(ApiError::purge_failed(
+                self.why_not_written(),
+            ))),
             Err(no_answer) => Err(no_answer),
         }
     }
 
     /// Removes a message.
     pub(crate) async fn remove_message(self: &Arc<Self>, seq: u64) -> Result<Response, NoAnswer> {
-        let answer = match self.change(|origin| StreamEntry::Remove { origin, seq }).await {
+        let answer = match self
+            .change(|origin| StreamEntry::Remove { origin, seq })
+            .await
+        {
             Err(NoAnswer::NotWritten) => {
-                return Ok(Response::Error(ApiError::delete_failed(self.why_not_written())));
+                return Ok(Response::Error(ApiError::delete_failed(
+                    self.why_not_written(),
+                )));
             }
             answer => answer?,
         };
@@ -117,12 +158,17 @@ impl Stream {
     }
 
     fn why_not_written(&self) -> String {
-        self.member.write_error.get().map(|error| error.to_string()).unwrap_or_default()
+        self.member
+            .write_error
+            .get()
+            .map(|error| error.to_string())
+            .unwrap_or_default()
     }
 
     /// Proposes a configuration; nobody waits for it.
     pub(crate) async fn propose_config(self: &Arc<Self>, config: StreamConfig) {
-        self.propose_unawaited(StreamEntry::Configure(Box::new(config))).await;
+        self.propose_unawaited(StreamEntry::Configure(Box::new(config)))
+            .await;
     }
 
     /// Proposes an entry that nobody waits for, or applies it where the stream leads alone.
@@ -149,14 +195,22 @@ impl Stream {
     }
 
     /// Has an entry applied, and waits for what it leads to.
-    async fn change(self: &Arc<Self>, entry: impl FnOnce(Origin) -> StreamEntry) -> Result<Answer, NoAnswer> {
+    async fn change(
+        self: &Arc<Self>,
+        entry: impl FnOnce(Origin) -> StreamEntry,
+    ) -> Result<Answer, NoAnswer> {
         self.look_whether_it_writes()?;
         let call = self.answers.begin();
-        let entry = entry(Origin { server: self.context.settings.id, proposal: call.number() });
+        let entry = entry(Origin {
+            server: self.context.settings.id,
+            proposal: call.number(),
+        });
         match self.member.node() {
             Some(node) => {
                 let term = node.status().term;
-                node.propose(Some(term), Self::encode(&entry)).await.map_err(|error| not_proposed(&error))?;
+                node.propose(Some(term), Self::encode(&entry))
+                    .await
+                    .map_err(|error| not_proposed(&error))?;
             }
             None => self.change_alone([entry]).await?,
         }
@@ -170,12 +224,17 @@ impl Stream {
     ) -> Result<Answer, NoAnswer> {
         self.look_whether_it_writes()?;
         let call = self.answers.begin();
-        let entries = entries(Origin { server: self.context.settings.id, proposal: call.number() });
+        let entries = entries(Origin {
+            server: self.context.settings.id,
+            proposal: call.number(),
+        });
         match self.member.node() {
             Some(node) => {
                 let term = node.status().term;
                 let encoded = entries.iter().map(Self::encode).collect();
-                node.propose_all(Some(term), encoded).await.map_err(|error| not_proposed(&error))?;
+                node.propose_all(Some(term), encoded)
+                    .await
+                    .map_err(|error| not_proposed(&error))?;
             }
             None => self.change_alone(entries).await?,
         }
@@ -195,12 +254,19 @@ impl Stream {
     }
 
     /// Applies and makes durable; only then is there an answer.
-    async fn change_alone(self: &Arc<Self>, entries: impl IntoIterator<Item = StreamEntry>) -> Result<(), NoAnswer> {
+    async fn change_alone(
+        self: &Arc<Self>,
+        entries: impl IntoIterator<Item = StreamEntry>,
+    ) -> Result<(), NoAnswer> {
         let (index, settled) = match self.apply_alone(entries) {
             Ok(applied) => applied,
             Err(failure) => {
                 self.latch(&failure).await;
-                return Err(if failure == Failure::Closed { NoAnswer::NotLeader } else { NoAnswer::NotWritten });
+                return Err(if failure == Failure::Closed {
+                    NoAnswer::NotLeader
+                } else {
+                    NoAnswer::NotWritten
+                });
             }
         };
         if !self.until_durable(index).await {
@@ -214,7 +280,9 @@ impl Stream {
 pub(crate) fn not_proposed(error: &ProposeError) -> NoAnswer {
     match error {
         // Nothing was proposed, so it may be asked again.
-        ProposeError::NotLeader { .. } | ProposeError::StaleTerm { .. } | ProposeError::Dropped => NoAnswer::NotLeader,
+        ProposeError::NotLeader { .. } | ProposeError::StaleTerm { .. } | ProposeError::Dropped => {
+            NoAnswer::NotLeader
+        }
         ProposeError::TooLarge | ProposeError::Closed(_) => NoAnswer::Unknown,
     }
 }

@@ -18,19 +18,30 @@ impl Stream {
     /// Waits until this leader has applied everything that was committed when it was asked: what is read then is
     /// linearizable.
     pub(crate) async fn until_current(&self) -> Result<(), NoAnswer> {
-        let leads = self.member.node().map_or_else(|| self.member.leads(), |node| node.status().is_leader());
-        if leads { self.until_caught_up().await } else { Err(NoAnswer::NotLeader) }
+        let leads = self
+            .member
+            .node()
+            .map_or_else(|| self.member.leads(), |node| node.status().is_leader());
+        if leads {
+            self.until_caught_up().await
+        } else {
+            Err(NoAnswer::NotLeader)
+        }
     }
 
     /// The same on any member: it asks the leader.
     pub(crate) async fn until_caught_up(&self) -> Result<(), NoAnswer> {
-        let Some(node) = self.member.node() else { return Ok(()) };
+        let Some(node) = self.member.node() else {
+            return Ok(());
+        };
         let reading = async {
             let index = node.read_index().await.map_err(|_| NoAnswer::NotLeader)?;
             self.until_applied(index).await;
             Ok(())
         };
-        timeout(READ_LIMIT, reading).await.unwrap_or(Err(NoAnswer::Unknown))
+        timeout(READ_LIMIT, reading)
+            .await
+            .unwrap_or(Err(NoAnswer::Unknown))
     }
 
     /// Waits until the monitor has applied the group's log so far. Not for the monitor itself.
@@ -52,7 +63,9 @@ impl Stream {
         drop(inner);
         match found {
             Ok(Some(stored)) => Ok(message(stored)),
-            Ok(None) | Err(StoreError::NotFound(_) | StoreError::Closed) => Err(ApiError::NO_MESSAGE_FOUND),
+            Ok(None) | Err(StoreError::NotFound(_) | StoreError::Closed) => {
+                Err(ApiError::NO_MESSAGE_FOUND)
+            }
             Err(error) => {
                 self.store.warn_of(&error);
                 Err(ApiError::cannot_read(error))
@@ -63,8 +76,20 @@ impl Stream {
     /// Its numbers. Of a store that has failed, what is in it: the state has decided on more.
     pub fn totals(&self) -> StreamTotals {
         if self.store.write_error().is_some() {
-            let Totals { messages, bytes, first_seq, last_seq, .. } = self.store.totals();
-            return StreamTotals { messages, bytes, first_seq, last_seq, consumers: self.consumers().len() as u64 };
+            let Totals {
+                messages,
+                bytes,
+                first_seq,
+                last_seq,
+                ..
+            } = self.store.totals();
+            return StreamTotals {
+                messages,
+                bytes,
+                first_seq,
+                last_seq,
+                consumers: self.consumers().len() as u64,
+            };
         }
         self.decided_totals()
     }
@@ -74,8 +99,20 @@ impl Stream {
     fn decided_totals(&self) -> StreamTotals {
         let consumers = self.consumers().len() as u64;
         let inner = self.inner.lock();
-        let Extent { n_messages, bytes, first_seq, last_seq, .. } = *inner.state.extent();
-        StreamTotals { messages: n_messages, bytes, first_seq, last_seq, consumers }
+        let Extent {
+            n_messages,
+            bytes,
+            first_seq,
+            last_seq,
+            ..
+        } = *inner.state.extent();
+        StreamTotals {
+            messages: n_messages,
+            bytes,
+            first_seq,
+            last_seq,
+            consumers,
+        }
     }
 
     /// Its state for clients.
@@ -83,7 +120,11 @@ impl Stream {
         StreamInfo {
             config: self.config(),
             created_ns: self.created_ns,
-            totals: if self.member.node().is_some() { self.decided_totals() } else { self.totals() },
+            totals: if self.member.node().is_some() {
+                self.decided_totals()
+            } else {
+                self.totals()
+            },
             cluster: self.member.cluster_info(self.context.settings.id),
         }
     }
@@ -91,7 +132,9 @@ impl Stream {
 
 /// A stored message without its envelope.
 pub(crate) fn message(stored: StoredMessage) -> Message {
-    let headers = envelope::unpack(&stored.headers).map(|(_, headers)| headers).unwrap_or_default();
+    let headers = envelope::unpack(&stored.headers)
+        .map(|(_, headers)| headers)
+        .unwrap_or_default();
     Message {
         seq: stored.seq,
         time_ns: stored.time_ns,

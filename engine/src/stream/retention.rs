@@ -72,11 +72,15 @@ struct Readers {
 
 impl Readers {
     fn has_settled(&self, seq: u64, subject: &str) -> bool {
-        self.running.iter().any(|consumer| consumer.has_settled(seq, subject))
+        self.running
+            .iter()
+            .any(|consumer| consumer.has_settled(seq, subject))
     }
 
     fn wants(&self, seq: u64, subject: &str) -> bool {
-        self.running.iter().any(|consumer| consumer.wants(seq, subject))
+        self.running
+            .iter()
+            .any(|consumer| consumer.wants(seq, subject))
     }
 }
 
@@ -92,7 +96,8 @@ impl Stream {
     /// Notes messages that came in: where nobody wants them they go at once.
     pub(super) fn note_stored(&self, first_seq: u64, last_seq: u64) {
         if self.member.leads() {
-            self.candidates.note(|state| state.stored.extend(first_seq..=last_seq));
+            self.candidates
+                .note(|state| state.stored.extend(first_seq..=last_seq));
         }
     }
 
@@ -158,7 +163,10 @@ impl Stream {
         if retention == Retention::Interest && !readers.are_all {
             return candidates;
         }
-        let mut left = State { all: candidates.all && !readers.are_all, ..State::default() };
+        let mut left = State {
+            all: candidates.all && !readers.are_all,
+            ..State::default()
+        };
         // What was proposed and is still there was lost on the way.
         let mut seqs = std::mem::take(&mut candidates.settled);
         seqs.append(&mut candidates.proposed);
@@ -177,7 +185,11 @@ impl Stream {
                 Retention::Interest => self.is_wanted(seq, &readers),
             };
             if !is_needed && self.inner.lock().state.extent().is_live(seq) {
-                self.propose_unawaited(StreamEntry::Remove { origin: Origin::NOBODY, seq }).await;
+                self.propose_unawaited(StreamEntry::Remove {
+                    origin: Origin::NOBODY,
+                    seq,
+                })
+                .await;
                 left.proposed.insert(seq);
             }
         }
@@ -193,7 +205,9 @@ impl Stream {
         // What a server reads for itself keeps nothing, and lets nothing go.
         running.retain(|consumer| !consumer.is_direct());
         let runs = |(name, created_ns): (String, u64)| {
-            running.iter().any(|consumer| consumer.key().name == name && consumer.created_ns() == created_ns)
+            running
+                .iter()
+                .any(|consumer| consumer.key().name == name && consumer.created_ns() == created_ns)
         };
         let are_all = is_current && assigned.is_some_and(|assigned| assigned.into_iter().all(runs));
         Readers { running, are_all }
@@ -206,7 +220,8 @@ impl Stream {
     }
 
     fn is_wanted(&self, seq: u64, readers: &Readers) -> bool {
-        view::facts_of(&self.store, seq)
-            .map_or(true, |facts| facts.is_some_and(|facts| readers.wants(seq, &facts.subject)))
+        view::facts_of(&self.store, seq).map_or(true, |facts| {
+            facts.is_some_and(|facts| readers.wants(seq, &facts.subject))
+        })
     }
 }

@@ -40,7 +40,13 @@ impl Stream {
         let now = Instant::now();
         let mut hold = self.hold.lock();
         match hold.as_mut() {
-            None => *hold = Some(Hold { index, since: now, asked: now }),
+            None => {
+                *hold = Some(Hold {
+                    index,
+                    since: now,
+                    asked: now,
+                })
+            }
             // One that is over stays so until the space was given back.
             Some(held) if held.is_over(now) => {}
             Some(held) => (held.index, held.asked) = (held.index.min(index), now),
@@ -52,7 +58,10 @@ impl Stream {
     pub(super) fn raise_floor(&self, index: u64) {
         let held = {
             let mut hold = self.hold.lock();
-            if hold.as_ref().is_some_and(|held| held.is_over(Instant::now())) {
+            if hold
+                .as_ref()
+                .is_some_and(|held| held.is_over(Instant::now()))
+            {
                 *hold = None;
             }
             hold.as_ref().map_or(u64::MAX, |held| held.index)
@@ -65,9 +74,16 @@ impl Stream {
     ///
     /// # Errors
     /// The store is closed, or its first message cannot be read.
-    pub(crate) fn chunk(&self, index: u64, first_seq: u64, last_seq: u64) -> Result<(Vec<Bytes>, u64), StoreError> {
+    pub(crate) fn chunk(
+        &self,
+        index: u64,
+        first_seq: u64,
+        last_seq: u64,
+    ) -> Result<(Vec<Bytes>, u64), StoreError> {
         let (mut messages, mut n_bytes, mut next) = (Vec::new(), 0, first_seq);
-        let seqs = self.store.seqs_as_of((first_seq, last_seq), index, CHUNK_MESSAGES)?;
+        let seqs = self
+            .store
+            .seqs_as_of((first_seq, last_seq), index, CHUNK_MESSAGES)?;
         let is_all = seqs.len() < CHUNK_MESSAGES;
         for seq in seqs {
             if n_bytes >= CHUNK_BYTES {

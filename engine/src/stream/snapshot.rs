@@ -43,7 +43,10 @@ impl Stream {
         }
         failpoint!("between_flush_and_encode");
         let (covered, data) = self.encoded_state();
-        if let Some(index) = schedule.install(&self.context, checkpoint, data, covered).await {
+        if let Some(index) = schedule
+            .install(&self.context, checkpoint, data, covered)
+            .await
+        {
             self.raise_floor(index);
         }
         Ok(())
@@ -51,7 +54,10 @@ impl Stream {
 
     /// The snapshot of a shutdown: whatever failed before, and whatever is under way.
     pub(super) async fn take_last_snapshot(&self, node: &Node, schedule: &mut Schedule) {
-        let is_wanted = matches!(schedule.judge(Occasion::Shutdown, node, self.covered().clfs), Verdict::Take { .. });
+        let is_wanted = matches!(
+            schedule.judge(Occasion::Shutdown, node, self.covered().clfs),
+            Verdict::Take { .. }
+        );
         if !is_wanted || self.member.write_error.is_set() || !self.is_whole() {
             return;
         }
@@ -68,12 +74,18 @@ impl Stream {
 
     pub(super) async fn flush(&self) -> Result<(), StoreError> {
         let (store, folder) = (self.store.clone(), self.store.folder().to_owned());
-        self.context.disk.run(&folder, move |_vfs| store.flush()).await
+        self.context
+            .disk
+            .run(&folder, move |_vfs| store.flush())
+            .await
     }
 
     fn covered(&self) -> Covered {
         let inner = self.inner.lock();
-        Covered { index: inner.state.applied(), clfs: inner.state.clfs() }
+        Covered {
+            index: inner.state.applied(),
+            clfs: inner.state.clfs(),
+        }
     }
 
     pub(crate) fn is_whole(&self) -> bool {
@@ -83,7 +95,10 @@ impl Stream {
     /// The state and what it covers, of one moment.
     fn encoded_state(&self) -> (Covered, Bytes) {
         let inner = self.inner.lock();
-        let covered = Covered { index: inner.state.applied(), clfs: inner.state.clfs() };
+        let covered = Covered {
+            index: inner.state.applied(),
+            clfs: inner.state.clfs(),
+        };
         (covered, Bytes::from(encode(&inner.state.snapshot())))
     }
 }

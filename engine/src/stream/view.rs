@@ -9,7 +9,11 @@ use crate::store::{Store, StoreError};
 /// Its block cannot be read.
 pub(super) fn facts_of(store: &Store, seq: u64) -> Result<Option<Facts>, StoreError> {
     let found = store.described(seq)?;
-    Ok(found.map(|found| Facts { subject: found.subject.into(), bytes: found.bytes, time_ns: found.time_ns }))
+    Ok(found.map(|found| Facts {
+        subject: found.subject.into(),
+        bytes: found.bytes,
+        time_ns: found.time_ns,
+    }))
 }
 
 /// What cannot be read is logged, and looks as if it were lost: the stream can decide nothing without it.
@@ -31,11 +35,15 @@ impl StoreView for Store {
     }
 
     fn next_of_subject(&self, subject: &str, from: u64) -> Result<Option<u64>, LostMessage> {
-        self.seq_at_or_above(from, Some(subject)).map_err(|error| lost(self, from, &error))
+        self.seq_at_or_above(from, Some(subject))
+            .map_err(|error| lost(self, from, &error))
     }
 
     fn previous_of_subject(&self, subject: &str, below: u64) -> Result<Option<u64>, LostMessage> {
-        let Some(last) = below.checked_sub(1) else { return Ok(None) };
-        self.seq_at_or_below(last, Some(subject)).map_err(|error| lost(self, last, &error))
+        let Some(last) = below.checked_sub(1) else {
+            return Ok(None);
+        };
+        self.seq_at_or_below(last, Some(subject))
+            .map_err(|error| lost(self, last, &error))
     }
 }

@@ -29,7 +29,8 @@ pub fn put_text(buffer: &mut Vec<u8>, text: &str) {
 
 /// Appends a value in postcard, to the end of the body.
 pub(super) fn put_value(buffer: &mut Vec<u8>, value: &impl Serialize) {
-    let bytes = postcard::to_allocvec(value).expect("these types have no map of unknown length and no failing impl");
+    let bytes = postcard::to_allocvec(value)
+        .expect("these types have no map of unknown length and no failing impl");
     buffer.extend_from_slice(&bytes);
 }
 
@@ -47,7 +48,10 @@ impl Body {
 
     /// The error that says what could not be read.
     pub fn unreadable(&self, what: &'static str) -> WireError {
-        WireError::Body { kind: self.kind, what }
+        WireError::Body {
+            kind: self.kind,
+            what,
+        }
     }
 
     /// One byte.
@@ -111,7 +115,11 @@ impl Body {
     ///
     /// # Errors
     /// As [`Self::text`].
-    pub fn optional_text(&mut self, is_there: bool, what: &'static str) -> Result<Option<String>, WireError> {
+    pub fn optional_text(
+        &mut self,
+        is_there: bool,
+        what: &'static str,
+    ) -> Result<Option<String>, WireError> {
         is_there.then(|| self.text(what)).transpose()
     }
 
@@ -119,7 +127,11 @@ impl Body {
     ///
     /// # Errors
     /// As [`Self::number`].
-    pub fn optional_number(&mut self, is_there: bool, what: &'static str) -> Result<Option<u64>, WireError> {
+    pub fn optional_number(
+        &mut self,
+        is_there: bool,
+        what: &'static str,
+    ) -> Result<Option<u64>, WireError> {
         is_there.then(|| self.number(what)).transpose()
     }
 
@@ -132,7 +144,10 @@ impl Body {
     ///
     /// # Errors
     /// It is none of this type, or something follows it.
-    pub(super) fn value<T: DeserializeOwned>(&mut self, what: &'static str) -> Result<T, WireError> {
+    pub(super) fn value<T: DeserializeOwned>(
+        &mut self,
+        what: &'static str,
+    ) -> Result<T, WireError> {
         match postcard::take_from_bytes(&self.remainder()) {
             Ok((value, [])) => Ok(value),
             _ => Err(self.unreadable(what)),
@@ -145,7 +160,11 @@ impl Body {
     /// More than bytes are left.
     pub fn count(&mut self, what: &'static str) -> Result<usize, WireError> {
         let count = usize::try_from(self.number(what)?).unwrap_or(usize::MAX);
-        if count > self.rest.len() { Err(self.unreadable(what)) } else { Ok(count) }
+        if count > self.rest.len() {
+            Err(self.unreadable(what))
+        } else {
+            Ok(count)
+        }
     }
 
     /// Nothing may be left.
@@ -153,7 +172,11 @@ impl Body {
     /// # Errors
     /// Something is.
     pub fn end(&self) -> Result<(), WireError> {
-        if self.rest.is_empty() { Ok(()) } else { Err(self.unreadable("end")) }
+        if self.rest.is_empty() {
+            Ok(())
+        } else {
+            Err(self.unreadable("end"))
+        }
     }
 }
 
@@ -167,7 +190,14 @@ mod tests {
 
     #[test]
     fn numbers_come_back_from_as_few_bytes_as_they_need() {
-        for (number, n_bytes) in [(0, 1), (127, 1), (128, 2), (16_383, 2), (16_384, 3), (u64::MAX, 10)] {
+        for (number, n_bytes) in [
+            (0, 1),
+            (127, 1),
+            (128, 2),
+            (16_383, 2),
+            (16_384, 3),
+            (u64::MAX, 10),
+        ] {
             let mut bytes = Vec::new();
             put_number(&mut bytes, number);
             assert_eq!(bytes.len(), n_bytes, "{number}");
@@ -175,14 +205,21 @@ mod tests {
             assert_eq!(body.number("it"), Ok(number));
             assert_eq!(body.end(), Ok(()));
             for cut in 0..n_bytes {
-                assert!(super::tests::body(&bytes[..cut]).number("it").is_err(), "{number} cut at {cut}");
+                assert!(
+                    super::tests::body(&bytes[..cut]).number("it").is_err(),
+                    "{number} cut at {cut}"
+                );
             }
         }
     }
 
     #[test]
     fn numbers_of_more_than_64_bits_are_refused() {
-        assert!(body(&[0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x02]).number("it").is_err());
+        assert!(
+            body(&[0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x02])
+                .number("it")
+                .is_err()
+        );
         assert!(body(&[0x80; 11]).number("it").is_err());
     }
 
@@ -194,6 +231,9 @@ mod tests {
         assert!(body(&bytes).count("it").is_err());
         bytes.clear();
         put_bytes(&mut bytes, &[0xff, 0xfe]);
-        assert_eq!(body(&bytes).text("it").unwrap_err().to_string(), "a frame of kind 0x01 whose it cannot be read");
+        assert_eq!(
+            body(&bytes).text("it").unwrap_err().to_string(),
+            "a frame of kind 0x01 whose it cannot be read"
+        );
     }
 }

@@ -56,7 +56,10 @@ pub struct FrameReader {
 impl FrameReader {
     /// A reader that refuses bodies above a limit.
     pub fn new(limit: Limit) -> Self {
-        Self { buffer: BytesMut::with_capacity(64 << 10), limit }
+        Self {
+            buffer: BytesMut::with_capacity(64 << 10),
+            limit,
+        }
     }
 
     /// Other bodies are taken from here on.
@@ -80,9 +83,14 @@ impl FrameReader {
     /// # Errors
     /// The bytes are no frame, or one that is refused. The reader is of no use from there on.
     pub fn next_frame(&mut self) -> Result<Option<Frame>, WireError> {
-        let Some((length_bytes, rest)) = self.buffer.split_first_chunk::<4>() else { return Ok(None) };
+        let Some((length_bytes, rest)) = self.buffer.split_first_chunk::<4>() else {
+            return Ok(None);
+        };
         let length = u32::from_le_bytes(*length_bytes);
-        let (min, max) = (COUNTED_HEADER_BYTES as u32, COUNTED_HEADER_BYTES as u32 + self.limit.0);
+        let (min, max) = (
+            COUNTED_HEADER_BYTES as u32,
+            COUNTED_HEADER_BYTES as u32 + self.limit.0,
+        );
         if !(min..=max).contains(&length) {
             return Err(WireError::Length { length, min, max });
         }
@@ -108,7 +116,11 @@ fn whole_frame(mut bytes: Bytes) -> Result<Frame, WireError> {
     if version != VERSION {
         return Err(WireError::Version(version));
     }
-    Ok(Frame { kind: bytes.get_u8(), number: bytes.get_u64_le(), body: bytes })
+    Ok(Frame {
+        kind: bytes.get_u8(),
+        number: bytes.get_u64_le(),
+        body: bytes,
+    })
 }
 
 #[cfg(test)]
@@ -134,7 +146,10 @@ mod tests {
         // 14 bytes of the header behind the length, and 4 of the body.
         assert_eq!(found[..4], [18, 0, 0, 0]);
         assert_eq!(found[4..8], crc32c::crc32c(&found[8..]).to_le_bytes());
-        assert_eq!(found[8..], [1, 7, 42, 0, 0, 0, 0, 0, 0, 0, b'b', b'o', b'd', b'y']);
+        assert_eq!(
+            found[8..],
+            [1, 7, 42, 0, 0, 0, 0, 0, 0, 0, b'b', b'o', b'd', b'y']
+        );
     }
 
     #[test]
@@ -158,9 +173,23 @@ mod tests {
     #[test]
     fn a_frame_above_the_limit_is_refused_by_its_length_alone() {
         let bytes = frame_of(&[0; 101]);
-        assert_eq!(read(&bytes[..4]), Err(WireError::Length { length: 115, min: 14, max: 114 }));
+        assert_eq!(
+            read(&bytes[..4]),
+            Err(WireError::Length {
+                length: 115,
+                min: 14,
+                max: 114
+            })
+        );
         assert!(read(&frame_of(&[0; 100])).unwrap().is_some());
-        assert_eq!(read(&[13, 0, 0, 0]), Err(WireError::Length { length: 13, min: 14, max: 114 }));
+        assert_eq!(
+            read(&[13, 0, 0, 0]),
+            Err(WireError::Length {
+                length: 13,
+                min: 14,
+                max: 114
+            })
+        );
     }
 
     #[test]

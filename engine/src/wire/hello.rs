@@ -39,21 +39,35 @@ pub struct Hello {
 impl Hello {
     /// The hello of this build.
     pub fn new(cluster: impl Into<String>, role: Role) -> Self {
-        Self { version: VERSION, cluster: cluster.into(), role }
+        Self {
+            version: VERSION,
+            cluster: cluster.into(),
+            role,
+        }
     }
 
     /// Why a server of this cluster refuses it, or nothing. `wants_server`: on the listener for servers.
     pub fn refusal(&self, cluster: &str, me: ServerId, wants_server: bool) -> Option<String> {
         if self.version != VERSION {
-            return Some(format!("protocol version {VERSION} is spoken here, not {}", self.version));
+            return Some(format!(
+                "protocol version {VERSION} is spoken here, not {}",
+                self.version
+            ));
         }
         match self.role {
             Role::Client if wants_server => Some("this is the port for servers".to_owned()),
             Role::Server { .. } if !wants_server => Some("this is the port for clients".to_owned()),
             Role::Client if self.cluster.is_empty() => None,
-            _ if self.cluster != cluster => Some(format!("this is cluster `{cluster}`, not `{}`", self.cluster)),
-            Role::Server { you, .. } if you != me => Some(format!("this is server {me}, not {you}")),
-            Role::Server { me: other, .. } if other == me => Some(format!("two servers call themselves {me}")),
+            _ if self.cluster != cluster => Some(format!(
+                "this is cluster `{cluster}`, not `{}`",
+                self.cluster
+            )),
+            Role::Server { you, .. } if you != me => {
+                Some(format!("this is server {me}, not {you}"))
+            }
+            Role::Server { me: other, .. } if other == me => {
+                Some(format!("two servers call themselves {me}"))
+            }
             _ => None,
         }
     }
@@ -118,14 +132,21 @@ impl TryFrom<Frame> for Hello {
         let cluster = body.text("cluster")?;
         let role = match body.byte("role")? {
             0 => Role::Client,
-            1 => Role::Server { me: ServerId(body.number("sender")?), you: ServerId(body.number("receiver")?) },
+            1 => Role::Server {
+                me: ServerId(body.number("sender")?),
+                you: ServerId(body.number("receiver")?),
+            },
             _ => return Err(body.unreadable("role")),
         };
         // What a later version says behind this is none of this one's business: it is refused by its version.
         if version == VERSION {
             body.end()?;
         }
-        Ok(Self { version, cluster, role })
+        Ok(Self {
+            version,
+            cluster,
+            role,
+        })
     }
 }
 
@@ -136,7 +157,10 @@ impl TryFrom<Frame> for Hello {
 pub fn greeting_of(frame: &Frame) -> Result<Option<Greeting>, WireError> {
     let mut body = Body::new(frame.kind, frame.body.clone());
     let greeting = match frame.kind {
-        WELCOME => Greeting::Welcome { cluster: body.text("cluster")?, server: ServerId(body.number("server")?) },
+        WELCOME => Greeting::Welcome {
+            cluster: body.text("cluster")?,
+            server: ServerId(body.number("server")?),
+        },
         REFUSED => Greeting::Refused(body.text("reason")?),
         PING => Greeting::Ping,
         PONG => Greeting::Pong,
@@ -161,16 +185,33 @@ mod tests {
     }
 
     fn server(cluster: &str, me: u64, you: u64) -> Hello {
-        Hello::new(cluster, Role::Server { me: ServerId(me), you: ServerId(you) })
+        Hello::new(
+            cluster,
+            Role::Server {
+                me: ServerId(me),
+                you: ServerId(you),
+            },
+        )
     }
 
     #[test]
     fn greetings_come_back() {
         for hello in [server("c", 1, 2), Hello::new("", Role::Client)] {
-            assert_eq!(Hello::try_from(frame_of(|bytes| put_hello(bytes, &hello))), Ok(hello));
+            assert_eq!(
+                Hello::try_from(frame_of(|bytes| put_hello(bytes, &hello))),
+                Ok(hello)
+            );
         }
-        let welcome = Greeting::Welcome { cluster: "c".to_owned(), server: ServerId(3) };
-        for greeting in [welcome, Greeting::Refused("no".to_owned()), Greeting::Ping, Greeting::Pong] {
+        let welcome = Greeting::Welcome {
+            cluster: "c".to_owned(),
+            server: ServerId(3),
+        };
+        for greeting in [
+            welcome,
+            Greeting::Refused("no".to_owned()),
+            Greeting::Ping,
+            Greeting::Pong,
+        ] {
             let frame = frame_of(|bytes| put_greeting(bytes, &greeting));
             assert_eq!(greeting_of(&frame), Ok(Some(greeting)));
         }
@@ -178,16 +219,44 @@ mod tests {
 
     #[test]
     fn a_server_of_another_cluster_name_or_port_is_refused_with_the_reason() {
-        let refusal = |hello: &Hello, wants_server| hello.refusal("c", ServerId(2), wants_server).unwrap_or_default();
+        let refusal = |hello: &Hello, wants_server| {
+            hello
+                .refusal("c", ServerId(2), wants_server)
+                .unwrap_or_default()
+        };
         assert_eq!(refusal(&server("c", 1, 2), true), "");
-        assert_eq!(refusal(&server("d", 1, 2), true), "this is cluster `c`, not `d`");
-        assert_eq!(refusal(&server("c", 1, 3), true), "this is server s2, not s3");
-        assert_eq!(refusal(&server("c", 2, 2), true), "two servers call themselves s2");
-        assert_eq!(refusal(&server("c", 1, 2), false), "this is the port for clients");
-        assert_eq!(refusal(&Hello::new("", Role::Client), true), "this is the port for servers");
+        assert_eq!(
+            refusal(&server("d", 1, 2), true),
+            "this is cluster `c`, not `d`"
+        );
+        assert_eq!(
+            refusal(&server("c", 1, 3), true),
+            "this is server s2, not s3"
+        );
+        assert_eq!(
+            refusal(&server("c", 2, 2), true),
+            "two servers call themselves s2"
+        );
+        assert_eq!(
+            refusal(&server("c", 1, 2), false),
+            "this is the port for clients"
+        );
+        assert_eq!(
+            refusal(&Hello::new("", Role::Client), true),
+            "this is the port for servers"
+        );
         assert_eq!(refusal(&Hello::new("", Role::Client), false), "");
-        assert_eq!(refusal(&Hello::new("d", Role::Client), false), "this is cluster `c`, not `d`");
-        let newer = Hello { version: 2, ..server("c", 1, 2) };
-        assert_eq!(refusal(&newer, true), "protocol version 1 is spoken here, not 2");
+        assert_eq!(
+            refusal(&Hello::new("d", Role::Client), false),
+            "this is cluster `c`, not `d`"
+        );
+        let newer = Hello {
+            version: 2,
+            ..server("c", 1, 2)
+        };
+        assert_eq!(
+            refusal(&newer, true),
+            "protocol version 1 is spoken here, not 2"
+        );
     }
 }

@@ -5,7 +5,9 @@ use std::time::Duration;
 use super::body::{put_bytes, put_number, put_text, put_value};
 use super::frame::append;
 use super::{Body, Frame, WireError};
-use crate::api::{AckKind, Delivery, Expectations, Fetch, FetchEnd, Message, PubAck, Publish, Request, Response};
+use crate::api::{
+    AckKind, Delivery, Expectations, Fetch, FetchEnd, Message, PubAck, Publish, Request, Response,
+};
 use crate::core::entry::BatchPart;
 
 const PUBLISH: u8 = 0x10;
@@ -46,14 +48,25 @@ const FETCH_ENDS: [FetchEnd; 8] = [
 /// Appends a request as a frame of this number.
 pub fn put_request(buffer: &mut Vec<u8>, number: u64, request: &Request) {
     match request {
-        Request::Publish(publish) => append(buffer, PUBLISH, number, |body| put_publish(body, publish)),
-        Request::Fetch { stream, consumer, fetch } => append(buffer, FETCH, number, |body| {
+        Request::Publish(publish) => {
+            append(buffer, PUBLISH, number, |body| put_publish(body, publish))
+        }
+        Request::Fetch {
+            stream,
+            consumer,
+            fetch,
+        } => append(buffer, FETCH, number, |body| {
             put_text(body, stream);
             put_text(body, consumer);
             put_number(body, u64::from(fetch.batch));
             put_duration(body, fetch.expires);
         }),
-        Request::Ack { stream, consumer, seq, kind } => append(buffer, ACK, number, |body| {
+        Request::Ack {
+            stream,
+            consumer,
+            seq,
+            kind,
+        } => append(buffer, ACK, number, |body| {
             put_text(body, stream);
             put_text(body, consumer);
             put_number(body, *seq);
@@ -66,18 +79,27 @@ pub fn put_request(buffer: &mut Vec<u8>, number: u64, request: &Request) {
 /// Appends a response as a frame of this number.
 pub fn put_response(buffer: &mut Vec<u8>, number: u64, response: &Response) {
     match response {
-        Response::Published(ack) => append(buffer, PUBLISHED, number, |body| put_pub_ack(body, ack)),
+        Response::Published(ack) => {
+            append(buffer, PUBLISHED, number, |body| put_pub_ack(body, ack))
+        }
         Response::Fetched(deliveries, end) => append(buffer, FETCHED, number, |body| {
-            let end = FETCH_ENDS.iter().position(|known| known == end).expect("the list has all of them");
+            let end = FETCH_ENDS
+                .iter()
+                .position(|known| known == end)
+                .expect("the list has all of them");
             body.push(end as u8);
             put_number(body, deliveries.len() as u64);
             for delivery in deliveries {
                 put_delivery(body, delivery);
             }
         }),
-        Response::Message(message) => append(buffer, MESSAGE, number, |body| put_message(body, message)),
+        Response::Message(message) => {
+            append(buffer, MESSAGE, number, |body| put_message(body, message))
+        }
         Response::Done => append(buffer, DONE, number, |_| {}),
-        other => append(buffer, OTHER_RESPONSE, number, |body| put_value(body, other)),
+        other => append(buffer, OTHER_RESPONSE, number, |body| {
+            put_value(body, other)
+        }),
     }
 }
 
@@ -92,7 +114,10 @@ pub fn request_of(frame: &Frame) -> Result<Option<Request>, WireError> {
         FETCH => Request::Fetch {
             stream: body.text("stream")?,
             consumer: body.text("consumer")?,
-            fetch: Fetch { batch: body.short_number("batch")?, expires: duration_of(&mut body)? },
+            fetch: Fetch {
+                batch: body.short_number("batch")?,
+                expires: duration_of(&mut body)?,
+            },
         },
         ACK => Request::Ack {
             stream: body.text("stream")?,
@@ -160,8 +185,14 @@ fn put_publish(body: &mut Vec<u8>, publish: &Publish) {
     put_bytes(body, &publish.payload);
     put_optional_text(body, publish.msg_id.as_ref());
     put_optional_text(body, expect.stream.as_ref());
-    expect.last_seq.into_iter().for_each(|seq| put_number(body, seq));
-    expect.last_subject_seq.into_iter().for_each(|seq| put_number(body, seq));
+    expect
+        .last_seq
+        .into_iter()
+        .for_each(|seq| put_number(body, seq));
+    expect
+        .last_subject_seq
+        .into_iter()
+        .for_each(|seq| put_number(body, seq));
     put_optional_text(body, expect.last_msg_id.as_ref());
     if let Some(batch) = batch {
         put_text(body, &batch.id);
@@ -175,12 +206,19 @@ fn publish_of(body: &mut Body) -> Result<Publish, WireError> {
     if has(1 << 7) || (has(COMMITS_BATCH) && !has(IN_BATCH)) {
         return Err(body.unreadable("flags"));
     }
-    let (subject, headers, payload) = (body.text("subject")?, body.bytes("headers")?, body.bytes("payload")?);
+    let (subject, headers, payload) = (
+        body.text("subject")?,
+        body.bytes("headers")?,
+        body.bytes("payload")?,
+    );
     let msg_id = body.optional_text(has(HAS_MSG_ID), "message id")?;
     let expect = Expectations {
         stream: body.optional_text(has(EXPECTS_STREAM), "expected stream")?,
         last_seq: body.optional_number(has(EXPECTS_LAST_SEQ), "expected sequence")?,
-        last_subject_seq: body.optional_number(has(EXPECTS_LAST_SUBJECT_SEQ), "expected sequence of the subject")?,
+        last_subject_seq: body.optional_number(
+            has(EXPECTS_LAST_SUBJECT_SEQ),
+            "expected sequence of the subject",
+        )?,
         last_msg_id: body.optional_text(has(EXPECTS_LAST_MSG_ID), "expected message id")?,
     };
     let batch = if has(IN_BATCH) {
@@ -192,7 +230,14 @@ fn publish_of(body: &mut Body) -> Result<Publish, WireError> {
     } else {
         None
     };
-    Ok(Publish { subject, headers: headers.into(), payload: payload.into(), msg_id, expect, batch })
+    Ok(Publish {
+        subject,
+        headers: headers.into(),
+        payload: payload.into(),
+        msg_id,
+        expect,
+        batch,
+    })
 }
 
 fn put_ack_kind(body: &mut Vec<u8>, kind: AckKind) {
@@ -221,7 +266,9 @@ fn put_pub_ack(body: &mut Vec<u8>, ack: &PubAck) {
     body.push(flag(ack.duplicate, IS_DUPLICATE) | flag(ack.batch_count.is_some(), HAS_BATCH_COUNT));
     put_text(body, &ack.stream);
     put_number(body, ack.seq);
-    ack.batch_count.into_iter().for_each(|count| put_number(body, count));
+    ack.batch_count
+        .into_iter()
+        .for_each(|count| put_number(body, count));
 }
 
 fn pub_ack_of(body: &mut Body) -> Result<PubAck, WireError> {
@@ -230,8 +277,17 @@ fn pub_ack_of(body: &mut Body) -> Result<PubAck, WireError> {
         return Err(body.unreadable("flags"));
     }
     let (stream, seq) = (body.text("stream")?, body.number("sequence")?);
-    let batch_count = if flags & HAS_BATCH_COUNT == 0 { None } else { Some(body.number("messages of the batch")?) };
-    Ok(PubAck { stream, seq, duplicate: flags & IS_DUPLICATE != 0, batch_count })
+    let batch_count = if flags & HAS_BATCH_COUNT == 0 {
+        None
+    } else {
+        Some(body.number("messages of the batch")?)
+    };
+    Ok(PubAck {
+        stream,
+        seq,
+        duplicate: flags & IS_DUPLICATE != 0,
+        batch_count,
+    })
 }
 
 fn put_message(body: &mut Vec<u8>, message: &Message) {
@@ -273,7 +329,9 @@ fn fetched_of(body: &mut Body) -> Result<Response, WireError> {
     let end = *FETCH_ENDS.get(end).ok_or_else(|| body.unreadable("end"))?;
     let n_deliveries = body.count("number of messages")?;
     // Grows as they are read: a made-up count reserves nothing.
-    let deliveries = (0..n_deliveries).map(|_| delivery_of(body)).collect::<Result<_, _>>()?;
+    let deliveries = (0..n_deliveries)
+        .map(|_| delivery_of(body))
+        .collect::<Result<_, _>>()?;
     Ok(Response::Fetched(deliveries, end))
 }
 

@@ -22,15 +22,29 @@ async fn a_stream_of_one_replica_latches() {
     servers.start_all(&limited(512));
     let mut publisher = servers.stream("T", 1, None, 4096).await;
     let refused = publisher.publish_until_refused().await;
-    assert!(matches!(&refused, ClientError::Refused(error) if *error == ApiError::STORE_FAILED), "{refused}");
-    assert!(publisher.acknowledged.len() > 100, "{} fit", publisher.acknowledged.len());
+    assert!(
+        matches!(&refused, ClientError::Refused(error) if *error == ApiError::STORE_FAILED),
+        "{refused}"
+    );
+    assert!(
+        publisher.acknowledged.len() > 100,
+        "{} fit",
+        publisher.acknowledged.len()
+    );
     servers.until_red(1, &["\"STREAM\"", "write error: ", TOO_LARGE, CLASS]);
     assert_eq!(servers.gauge(1, "interlock_streams_failed"), Some(1));
     assert_eq!(servers.gauge(1, "interlock_engine_enabled"), Some(1));
     servers.kill(1);
     servers.start_all(&directly());
-    publisher.publish_up_to(publisher.acknowledged.len() + 100).await;
-    assert_eq!(check(&servers.client(), &[&publisher]).await.n_unacknowledged, 0);
+    publisher
+        .publish_up_to(publisher.acknowledged.len() + 100)
+        .await;
+    assert_eq!(
+        check(&servers.client(), &[&publisher])
+            .await
+            .n_unacknowledged,
+        0
+    );
 }
 
 /// The group's log is the file that grows: the node ends, its engine does not.
@@ -48,7 +62,11 @@ async fn a_leader_of_three_ends_its_node_and_the_others_go_on() {
     assert_eq!(servers.gauge(1, "interlock_groups_failed"), Some(1));
     let client = servers.client();
     let info = client.stream_info("T").await.unwrap();
-    assert!(info.cluster.leader.is_some_and(|leader| leader.0 != 1), "{:?}", info.cluster);
+    assert!(
+        info.cluster.leader.is_some_and(|leader| leader.0 != 1),
+        "{:?}",
+        info.cluster
+    );
     servers.kill(1);
     servers.start(1, &directly());
     servers.until_well();

@@ -16,7 +16,9 @@ const CLASS: &str = "(class: out of space)";
 async fn expect_failed_store(servers: &Servers, why: &[&str]) {
     servers.until_red(1, &[&["\"STREAM\"", "write error: "], why].concat());
     let jsz = servers.jsz(1);
-    let error = jsz["stream_detail"][0]["interlock"]["write_error"].as_str().unwrap_or_default();
+    let error = jsz["stream_detail"][0]["interlock"]["write_error"]
+        .as_str()
+        .unwrap_or_default();
     assert!(why.iter().all(|word| error.contains(word)), "{jsz}");
     assert_eq!(servers.gauge(1, "interlock_streams_failed"), Some(1));
     assert_eq!(servers.gauge(1, "interlock_engine_enabled"), Some(1));
@@ -25,30 +27,52 @@ async fn expect_failed_store(servers: &Servers, why: &[&str]) {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_stream_of_one_replica_latches_and_the_server_goes_on() {
     let mut servers = Servers::lay_out("full-alone", 1, 256 << 10);
-    let Some(volume) = PrivateVolume::mount("full_volume: one replica", &servers.data(1), "2m") else { return };
+    let Some(volume) = PrivateVolume::mount("full_volume: one replica", &servers.data(1), "2m")
+    else {
+        return;
+    };
     servers.start_all(&volume.enter());
     let mut publisher = servers.stream("T", 1, None, 4096).await;
     let refused = publisher.publish_until_refused().await;
-    assert!(matches!(&refused, ClientError::Refused(error) if *error == ApiError::STORE_FAILED), "{refused}");
-    assert!(publisher.acknowledged.len() > 100, "{} fit", publisher.acknowledged.len());
+    assert!(
+        matches!(&refused, ClientError::Refused(error) if *error == ApiError::STORE_FAILED),
+        "{refused}"
+    );
+    assert!(
+        publisher.acknowledged.len() > 100,
+        "{} fit",
+        publisher.acknowledged.len()
+    );
     expect_failed_store(&servers, &[NO_SPACE, CLASS]).await;
     // Reads go on, and room does not heal what has failed.
     let client = servers.client();
     let readable = read(&client, "T").await;
-    assert!(readable.len() >= publisher.acknowledged.len(), "{} are readable", readable.len());
+    assert!(
+        readable.len() >= publisher.acknowledged.len(),
+        "{} are readable",
+        readable.len()
+    );
     volume.resize("64m");
-    assert!(publisher.publish().await.is_err(), "a failed store takes messages");
+    assert!(
+        publisher.publish().await.is_err(),
+        "a failed store takes messages"
+    );
     expect_failed_store(&servers, &[NO_SPACE, CLASS]).await;
     servers.kill(1);
     servers.start_all(&volume.enter());
-    publisher.publish_up_to(publisher.acknowledged.len() + 100).await;
+    publisher
+        .publish_up_to(publisher.acknowledged.len() + 100)
+        .await;
     assert_eq!(check(&client, &[&publisher]).await.n_unacknowledged, 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_of_three_goes_down_and_the_others_go_on() {
     let mut servers = Servers::lay_out("full-leader", 3, 1 << 20);
-    let Some(volume) = PrivateVolume::mount("full_volume: three replicas", &servers.data(1), "6m") else { return };
+    let Some(volume) = PrivateVolume::mount("full_volume: three replicas", &servers.data(1), "6m")
+    else {
+        return;
+    };
     servers.start(1, &volume.enter());
     servers.start(2, &directly());
     servers.start(3, &directly());
@@ -59,11 +83,20 @@ async fn a_leader_of_three_goes_down_and_the_others_go_on() {
     servers.until_red(1, &why);
     let jsz = servers.jsz(1);
     assert_eq!(jsz["disabled"], true, "{jsz}");
-    assert!(jsz["write_error"].as_str().is_some_and(|error| error.contains(CLASS)), "{jsz}");
+    assert!(
+        jsz["write_error"]
+            .as_str()
+            .is_some_and(|error| error.contains(CLASS)),
+        "{jsz}"
+    );
     assert_eq!(servers.gauge(1, "interlock_engine_enabled"), Some(0));
     let client = servers.client();
     let info = client.stream_info("T").await.unwrap();
-    assert!(info.cluster.leader.is_some_and(|leader| leader.0 != 1), "{:?}", info.cluster);
+    assert!(
+        info.cluster.leader.is_some_and(|leader| leader.0 != 1),
+        "{:?}",
+        info.cluster
+    );
     // A restart alone does not help, and does no harm.
     servers.kill(1);
     servers.start(1, &volume.enter());
@@ -87,7 +120,10 @@ async fn a_block_that_takes_no_byte() {
     let block = servers.block_of_only_stream(2);
     symlink("/dev/full", &block).unwrap();
     let refused = publisher.publish_until_refused().await;
-    assert!(matches!(&refused, ClientError::Refused(error) if *error == ApiError::STORE_FAILED), "{refused}");
+    assert!(
+        matches!(&refused, ClientError::Refused(error) if *error == ApiError::STORE_FAILED),
+        "{refused}"
+    );
     expect_failed_store(&servers, &["2.blk", NO_SPACE, CLASS]).await;
     let client = servers.client();
     compare(&read(&client, "T").await, &[&publisher]);

@@ -52,7 +52,11 @@ async fn operate(client: Client, quit: Token) -> usize {
         let mut publisher = Publisher::new(client.clone(), &name, "p", 0);
         publisher.publish_up_to(5).await;
         insist(&name, || async {
-            if publisher.last_is_there().await? { Ok(()) } else { Err(ClientError::Unexpected) }
+            if publisher.last_is_there().await? {
+                Ok(())
+            } else {
+                Err(ClientError::Unexpected)
+            }
         })
         .await;
         // One that is gone was removed by an attempt whose answer was lost.
@@ -67,7 +71,10 @@ async fn operate(client: Client, quit: Token) -> usize {
     n_streams
 }
 
-async fn insist<T, F: Future<Output = Result<T, ClientError>>>(what: &str, ask: impl Fn() -> F) -> T {
+async fn insist<T, F: Future<Output = Result<T, ClientError>>>(
+    what: &str,
+    ask: impl Fn() -> F,
+) -> T {
     let deadline = Instant::now() + LIMIT;
     loop {
         match ask().await {
@@ -84,17 +91,29 @@ async fn look(publisher: &Shared, round: usize) {
     let deadline = Instant::now() + LIMIT;
     loop {
         let goes_on = publisher.lock().await.acknowledged.len() > before;
-        if goes_on && publisher.lock().await.last_is_there().await.unwrap_or(false) {
+        if goes_on
+            && publisher
+                .lock()
+                .await
+                .last_is_there()
+                .await
+                .unwrap_or(false)
+        {
             return;
         }
-        assert!(Instant::now() < deadline, "round {round}: a publisher hangs after {before} messages");
+        assert!(
+            Instant::now() < deadline,
+            "round {round}: a publisher hangs after {before} messages"
+        );
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
 }
 
 fn publishers(client: &dyn Fn() -> Client, stream: &str, n_publishers: usize) -> Vec<Shared> {
     let publisher = |number: usize| Publisher::new(client(), stream, &format!("p{number}"), 100);
-    (0..n_publishers).map(|number| Arc::new(Mutex::new(publisher(number)))).collect()
+    (0..n_publishers)
+        .map(|number| Arc::new(Mutex::new(publisher(number))))
+        .collect()
 }
 
 fn milliseconds(random: &mut Random, bound: u64) -> Duration {
@@ -112,7 +131,11 @@ async fn round(servers: &mut Servers, random: &mut Random) -> usize {
         1 => (false, true),
         _ => (false, false),
     };
-    let victims = if is_killed { vec![first, second] } else { vec![first] };
+    let victims = if is_killed {
+        vec![first, second]
+    } else {
+        vec![first]
+    };
     if is_paused {
         servers.signal(second, "-STOP");
     }
@@ -132,7 +155,10 @@ async fn round(servers: &mut Servers, random: &mut Random) -> usize {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nothing_acknowledged_is_lost() {
-    let seed = std::env::var(SEED).ok().and_then(|seed| seed.parse().ok()).unwrap_or(1);
+    let seed = std::env::var(SEED)
+        .ok()
+        .and_then(|seed| seed.parse().ok())
+        .unwrap_or(1);
     let n_rounds = if is_full() { N_ROUNDS_FULL } else { N_ROUNDS };
     let mut random = Random::from_seed(seed);
     let mut servers = Servers::lay_out("killed", 3, 1 << 20);
@@ -140,10 +166,16 @@ async fn nothing_acknowledged_is_lost() {
     for (stream, replicas) in [("THREE", 3), ("ONE", 1)] {
         servers.stream(stream, replicas, None, 0).await;
     }
-    let (three, one) = (publishers(&|| servers.client(), "THREE", 4), publishers(&|| servers.client(), "ONE", 2));
+    let (three, one) = (
+        publishers(&|| servers.client(), "THREE", 4),
+        publishers(&|| servers.client(), "ONE", 2),
+    );
     let all: Vec<Shared> = three.iter().chain(&one).cloned().collect();
     let quit = Token::new();
-    let publishing: Vec<_> = all.iter().map(|own| tokio::spawn(publish(own.clone(), quit.clone()))).collect();
+    let publishing: Vec<_> = all
+        .iter()
+        .map(|own| tokio::spawn(publish(own.clone(), quit.clone())))
+        .collect();
     let operating = tokio::spawn(operate(servers.client(), quit.clone()));
     let begun = Instant::now();
     let mut n_kills = 0;
@@ -159,7 +191,10 @@ async fn nothing_acknowledged_is_lost() {
         task.await.unwrap();
     }
     let n_streams = operating.await.unwrap();
-    assert_eq!(servers.client().stream_names().await.unwrap(), ["ONE", "THREE"]);
+    assert_eq!(
+        servers.client().stream_names().await.unwrap(),
+        ["ONE", "THREE"]
+    );
     let took = begun.elapsed().as_secs();
     tell(&format!(
         "killed: seed {seed}, {n_rounds} rounds, {n_kills} kills, {n_streams} streams made and removed in {took} s; comparing"
@@ -169,7 +204,11 @@ async fn nothing_acknowledged_is_lost() {
         for publisher in &own {
             kept.push(publisher.lock().await);
         }
-        let compared = check(&servers.client(), &kept.iter().map(|guard| &**guard).collect::<Vec<_>>()).await;
+        let compared = check(
+            &servers.client(),
+            &kept.iter().map(|guard| &**guard).collect::<Vec<_>>(),
+        )
+        .await;
         tell(&format!("killed: {stream}: {compared:?}"));
         if stream == "THREE" {
             servers.until_all_have(stream, compared.n_kept + compared.n_unacknowledged);

@@ -9,7 +9,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use crate::{is_full, tell};
 
 /// Mounts, says so, and stays until its stdin ends.
-const KEEP: &str = r#"mount -t tmpfs -o size="$1",mode=755 tmpfs "$2" && echo mounted && exec cat > /dev/null"#;
+const KEEP: &str =
+    r#"mount -t tmpfs -o size="$1",mode=755 tmpfs "$2" && echo mounted && exec cat > /dev/null"#;
 /// With a user namespace, as anybody; without, as root.
 const NAMESPACES: [&str; 2] = ["-Urm", "-m"];
 
@@ -34,7 +35,10 @@ impl PrivateVolume {
             }
         }
         let n_skipped = N_SKIPPED.fetch_add(1, Ordering::Relaxed) + 1;
-        let skipped = format!("{test}: SKIPPED, NOT LOOKED AT ({n_skipped} so far): {}", reasons.join("; "));
+        let skipped = format!(
+            "{test}: SKIPPED, NOT LOOKED AT ({n_skipped} so far): {}",
+            reasons.join("; ")
+        );
         assert!(!is_full(), "{skipped}");
         tell(&skipped);
         None
@@ -42,16 +46,34 @@ impl PrivateVolume {
 
     fn try_mount(namespaces: &str, folder: &Path, size: &str) -> Result<Self, String> {
         let mut command = Command::new("unshare");
-        command.args([namespaces, "sh", "-c", KEEP, "sh", size]).arg(folder);
-        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-        let mut keeper = command.spawn().map_err(|error| format!("unshare: {error}"))?;
+        command
+            .args([namespaces, "sh", "-c", KEEP, "sh", size])
+            .arg(folder);
+        command
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped());
+        let mut keeper = command
+            .spawn()
+            .map_err(|error| format!("unshare: {error}"))?;
         let mut said = String::new();
-        BufReader::new(keeper.stdout.take().unwrap()).read_line(&mut said).unwrap();
+        BufReader::new(keeper.stdout.take().unwrap())
+            .read_line(&mut said)
+            .unwrap();
         if said == "mounted\n" {
-            return Ok(Self { keeper, folder: folder.to_owned(), has_users: namespaces.contains('U') });
+            return Ok(Self {
+                keeper,
+                folder: folder.to_owned(),
+                has_users: namespaces.contains('U'),
+            });
         }
         let mut reason = String::new();
-        keeper.stderr.take().unwrap().read_to_string(&mut reason).unwrap();
+        keeper
+            .stderr
+            .take()
+            .unwrap()
+            .read_to_string(&mut reason)
+            .unwrap();
         keeper.wait().unwrap();
         Err(reason.trim().to_owned())
     }
@@ -59,7 +81,12 @@ impl PrivateVolume {
     /// What a command begins with that sees the volume.
     pub(crate) fn enter(&self) -> Vec<String> {
         let process = self.keeper.id().to_string();
-        let mut words = vec!["nsenter".to_owned(), "--target".to_owned(), process, "--mount".to_owned()];
+        let mut words = vec![
+            "nsenter".to_owned(),
+            "--target".to_owned(),
+            process,
+            "--mount".to_owned(),
+        ];
         if self.has_users {
             words.extend(["--user", "--preserve-credentials"].map(str::to_owned));
         }
@@ -69,8 +96,17 @@ impl PrivateVolume {
     #[track_caller]
     fn run(&self, words: &[&str]) {
         let enter = self.enter();
-        let output = Command::new(&enter[0]).args(&enter[1..]).args(words).arg(&self.folder).output().unwrap();
-        assert!(output.status.success(), "{words:?}: {}", String::from_utf8_lossy(&output.stderr));
+        let output = Command::new(&enter[0])
+            .args(&enter[1..])
+            .args(words)
+            .arg(&self.folder)
+            .output()
+            .unwrap();
+        assert!(
+            output.status.success(),
+            "{words:?}: {}",
+            String::from_utf8_lossy(&output.stderr)
+        );
     }
 
     /// Gives the volume another size.

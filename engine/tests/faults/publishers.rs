@@ -22,7 +22,13 @@ impl Publisher {
     /// A publisher of this name to a stream.
     pub(crate) fn new(client: Client, stream: &str, name: &str, payload_bytes: usize) -> Self {
         let (stream, name) = (stream.to_owned(), name.to_owned());
-        Self { client, stream, name, payload_bytes, acknowledged: Vec::new() }
+        Self {
+            client,
+            stream,
+            name,
+            payload_bytes,
+            acknowledged: Vec::new(),
+        }
     }
 
     fn payload(&self, number: usize) -> Vec<u8> {
@@ -50,7 +56,11 @@ impl Publisher {
         let deadline = tokio::time::Instant::now() + crate::LIMIT * 2;
         while self.acknowledged.len() < n_messages {
             if let Err(error) = self.publish().await {
-                assert!(tokio::time::Instant::now() < deadline, "{} of {n_messages}: {error}", self.acknowledged.len());
+                assert!(
+                    tokio::time::Instant::now() < deadline,
+                    "{} of {n_messages}: {error}",
+                    self.acknowledged.len()
+                );
                 tokio::time::sleep(crate::LOOK).await;
             }
         }
@@ -69,8 +79,13 @@ impl Publisher {
 
     /// Whether the last message that was promised is there.
     pub(crate) async fn last_is_there(&self) -> Result<bool, ClientError> {
-        let Some(seq) = self.acknowledged.last() else { return Ok(true) };
-        let message = self.client.message(&self.stream, MessageAt::Sequence(*seq)).await?;
+        let Some(seq) = self.acknowledged.last() else {
+            return Ok(true);
+        };
+        let message = self
+            .client
+            .message(&self.stream, MessageAt::Sequence(*seq))
+            .await?;
         Ok(message.payload == self.payload(self.acknowledged.len() - 1))
     }
 }
@@ -88,7 +103,10 @@ pub(crate) struct Compared {
 /// messages are in order.
 #[track_caller]
 pub(crate) fn compare(payloads: &[Vec<u8>], publishers: &[&Publisher]) -> Compared {
-    let mut next: BTreeMap<&str, usize> = publishers.iter().map(|publisher| (publisher.name.as_str(), 0)).collect();
+    let mut next: BTreeMap<&str, usize> = publishers
+        .iter()
+        .map(|publisher| (publisher.name.as_str(), 0))
+        .collect();
     let mut compared = Compared::default();
     for (seq, payload) in (1..).zip(payloads) {
         let publisher = publishers.iter().find(|publisher| {
@@ -96,21 +114,35 @@ pub(crate) fn compare(payloads: &[Vec<u8>], publishers: &[&Publisher]) -> Compar
             *payload == publisher.payload(number)
         });
         let start = String::from_utf8_lossy(&payload[..payload.len().min(24)]);
-        let publisher = publisher.unwrap_or_else(|| panic!("{seq} is nobody's next message: {start}; {next:?}"));
+        let publisher = publisher
+            .unwrap_or_else(|| panic!("{seq} is nobody's next message: {start}; {next:?}"));
         let number = next.get_mut(publisher.name.as_str()).unwrap();
         match publisher.acknowledged.get(*number) {
             Some(promised) => {
-                assert_eq!(*promised, seq, "{} {number} stands somewhere else", publisher.name);
+                assert_eq!(
+                    *promised, seq,
+                    "{} {number} stands somewhere else",
+                    publisher.name
+                );
                 compared.n_kept += 1;
             }
             None => compared.n_unacknowledged += 1,
         }
         *number += 1;
     }
-    let n_promised: usize = publishers.iter().map(|publisher| publisher.acknowledged.len()).sum();
-    assert_eq!(compared.n_kept, n_promised, "acknowledged messages are lost: {next:?}");
+    let n_promised: usize = publishers
+        .iter()
+        .map(|publisher| publisher.acknowledged.len())
+        .sum();
+    assert_eq!(
+        compared.n_kept, n_promised,
+        "acknowledged messages are lost: {next:?}"
+    );
     // Each has one message at a time on its way.
-    assert!(compared.n_unacknowledged <= publishers.len(), "{compared:?}");
+    assert!(
+        compared.n_unacknowledged <= publishers.len(),
+        "{compared:?}"
+    );
     compared
 }
 
@@ -119,7 +151,10 @@ pub(crate) async fn read(client: &Client, stream: &str) -> Vec<Vec<u8>> {
     let last = client.stream_info(stream).await.unwrap().totals.last_seq;
     let (mut answers, mut payloads) = (VecDeque::new(), Vec::new());
     for seq in 1..=last {
-        let request = Request::MessageGet { stream: stream.to_owned(), at: MessageAt::Sequence(seq) };
+        let request = Request::MessageGet {
+            stream: stream.to_owned(),
+            at: MessageAt::Sequence(seq),
+        };
         answers.push_back(client.begin(request).await.unwrap());
         if answers.len() == IN_FLIGHT || seq == last {
             for answer in answers.drain(..) {
@@ -148,22 +183,40 @@ mod tests {
     fn promised() -> [Publisher; 2] {
         let publisher = |name: &str, acknowledged: &[u64]| {
             let client = Client::new(ClientOptions::new(Vec::new()));
-            Publisher { acknowledged: acknowledged.to_vec(), ..Publisher::new(client, "T", name, 0) }
+            Publisher {
+                acknowledged: acknowledged.to_vec(),
+                ..Publisher::new(client, "T", name, 0)
+            }
         };
         [publisher("a", &[1, 3]), publisher("b", &[2])]
     }
 
     fn compared(stream: &[&str]) -> Compared {
         let [a, b] = promised();
-        let payloads: Vec<Vec<u8>> = stream.iter().map(|payload| format!("{payload} ").into_bytes()).collect();
+        let payloads: Vec<Vec<u8>> = stream
+            .iter()
+            .map(|payload| format!("{payload} ").into_bytes())
+            .collect();
         compare(&payloads, &[&a, &b])
     }
 
     #[tokio::test]
     async fn one_message_more_may_be_there_of_each_publisher() {
         let all = ["a 0", "b 0", "a 1", "b 1", "a 2"];
-        assert_eq!(compared(&all[..3]), Compared { n_kept: 3, n_unacknowledged: 0 });
-        assert_eq!(compared(&all), Compared { n_kept: 3, n_unacknowledged: 2 });
+        assert_eq!(
+            compared(&all[..3]),
+            Compared {
+                n_kept: 3,
+                n_unacknowledged: 0
+            }
+        );
+        assert_eq!(
+            compared(&all),
+            Compared {
+                n_kept: 3,
+                n_unacknowledged: 2
+            }
+        );
     }
 
     #[tokio::test]

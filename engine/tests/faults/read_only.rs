@@ -16,14 +16,22 @@ fn expect_engine_down(servers: &Servers, why: &str) {
     servers.until_red(1, &["the stream engine is not enabled: ", why, CLASS]);
     let jsz = servers.jsz(1);
     assert_eq!(jsz["disabled"], true, "{jsz}");
-    assert!(jsz["write_error"].as_str().is_some_and(|error| error.contains(CLASS)), "{jsz}");
+    assert!(
+        jsz["write_error"]
+            .as_str()
+            .is_some_and(|error| error.contains(CLASS)),
+        "{jsz}"
+    );
     assert_eq!(servers.gauge(1, "interlock_engine_enabled"), Some(0));
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_server_alone_shuts_its_engine_down() {
     let mut servers = Servers::lay_out("read-only-alone", 1, 32_000);
-    let Some(volume) = PrivateVolume::mount("read_only: one replica", &servers.data(1), "64m") else { return };
+    let Some(volume) = PrivateVolume::mount("read_only: one replica", &servers.data(1), "64m")
+    else {
+        return;
+    };
     servers.start_all(&volume.enter());
     let mut publisher = servers.stream("T", 1, None, 1000).await;
     publisher.publish_up_to(50).await;
@@ -35,13 +43,21 @@ async fn a_server_alone_shuts_its_engine_down() {
     volume.unprotect();
     servers.start_all(&volume.enter());
     publisher.publish_up_to(100).await;
-    assert_eq!(check(&servers.client(), &[&publisher]).await.n_unacknowledged, 0);
+    assert_eq!(
+        check(&servers.client(), &[&publisher])
+            .await
+            .n_unacknowledged,
+        0
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_of_three_goes_down_and_the_others_go_on() {
     let mut servers = Servers::lay_out("read-only-leader", 3, 32_000);
-    let Some(volume) = PrivateVolume::mount("read_only: three replicas", &servers.data(1), "64m") else { return };
+    let Some(volume) = PrivateVolume::mount("read_only: three replicas", &servers.data(1), "64m")
+    else {
+        return;
+    };
     servers.start(1, &volume.enter());
     servers.start(2, &directly());
     servers.start(3, &directly());
@@ -63,7 +79,9 @@ async fn a_leader_of_three_goes_down_and_the_others_go_on() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_server_that_starts_on_it_is_read_until_something_is_written() {
     let mut servers = Servers::lay_out("read-only-start", 1, 32_000);
-    let Some(volume) = PrivateVolume::mount("read_only: start", &servers.data(1), "64m") else { return };
+    let Some(volume) = PrivateVolume::mount("read_only: start", &servers.data(1), "64m") else {
+        return;
+    };
     servers.start_all(&volume.enter());
     let mut publisher = servers.stream("T", 1, None, 1000).await;
     publisher.publish_up_to(50).await;
@@ -77,7 +95,12 @@ async fn a_server_that_starts_on_it_is_read_until_something_is_written() {
     volume.unprotect();
     servers.start_all(&volume.enter());
     publisher.publish_up_to(100).await;
-    assert_eq!(check(&servers.client(), &[&publisher]).await.n_unacknowledged, 0);
+    assert_eq!(
+        check(&servers.client(), &[&publisher])
+            .await
+            .n_unacknowledged,
+        0
+    );
 }
 
 /// Needs no right at all: the next block would be a file where nobody can make one, root included.
@@ -95,5 +118,10 @@ async fn a_block_that_may_not_be_made() {
     std::fs::remove_file(block).unwrap();
     servers.start_all(&directly());
     publisher.publish_up_to(100).await;
-    assert_eq!(check(&servers.client(), &[&publisher]).await.n_unacknowledged, 0);
+    assert_eq!(
+        check(&servers.client(), &[&publisher])
+            .await
+            .n_unacknowledged,
+        0
+    );
 }

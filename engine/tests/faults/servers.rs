@@ -18,7 +18,8 @@ use crate::{until, within};
 
 const ENGINE: &str = env!("CARGO_BIN_EXE_interlock-engine");
 /// Elections in well under a second.
-const QUICK: &str = "[timing]\ntick_ms = 25\nheartbeat_ms = 100\nelection_min_ms = 400\nelection_max_ms = 900\n";
+const QUICK: &str =
+    "[timing]\ntick_ms = 25\nheartbeat_ms = 100\nelection_min_ms = 400\nelection_max_ms = 900\n";
 /// How far the ports of peers and pages are above those of clients.
 const PEERS_ABOVE: u16 = 100;
 const HTTP_ABOVE: u16 = 200;
@@ -48,20 +49,30 @@ pub(crate) struct Servers {
 impl Servers {
     /// The folders and configurations of so many servers that do not run yet.
     pub(crate) fn lay_out(name: &str, n_servers: u16, block_bytes: u64) -> Self {
-        let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("faults").join(name);
+        let folder = Path::new(env!("CARGO_TARGET_TMPDIR"))
+            .join("faults")
+            .join(name);
         if folder.exists() {
             std::fs::remove_dir_all(&folder).unwrap();
         }
         let first = free_ports();
         let mut nodes = Vec::new();
         for at in 0..n_servers {
-            let node = Node { folder: folder.join(format!("s{}", at + 1)), port: first + at, child: None };
+            let node = Node {
+                folder: folder.join(format!("s{}", at + 1)),
+                port: first + at,
+                child: None,
+            };
             std::fs::create_dir_all(node.folder.join("data")).unwrap();
             let file = node.folder.join("engine.toml");
             std::fs::write(file, configuration(at, n_servers, first, block_bytes)).unwrap();
             nodes.push(node);
         }
-        Self { folder, nodes, mutation: None }
+        Self {
+            folder,
+            nodes,
+            mutation: None,
+        }
     }
 
     /// The folder of a server's data. Servers are numbered from 1.
@@ -72,17 +83,31 @@ impl Servers {
     /// A block file of the only stream of the first server.
     pub(crate) fn block_of_only_stream(&self, number: u32) -> PathBuf {
         let mut folders = std::fs::read_dir(self.data(1).join("streams")).unwrap();
-        folders.next().unwrap().unwrap().path().join(format!("{number}.blk"))
+        folders
+            .next()
+            .unwrap()
+            .unwrap()
+            .path()
+            .join(format!("{number}.blk"))
     }
 
     /// Starts a server.
     pub(crate) fn start(&mut self, server: usize, through: &Through) {
         let node = &mut self.nodes[server - 1];
-        let words = through.iter().map(String::as_str).chain([ENGINE, "--log", "warn", "serve", "--config"]);
+        let words = through
+            .iter()
+            .map(String::as_str)
+            .chain([ENGINE, "--log", "warn", "serve", "--config"]);
         let words: Vec<&str> = words.collect();
-        let log = File::options().create(true).append(true).open(node.folder.join("log")).unwrap();
+        let log = File::options()
+            .create(true)
+            .append(true)
+            .open(node.folder.join("log"))
+            .unwrap();
         let mut command = Command::new(words[0]);
-        command.args(&words[1..]).arg(node.folder.join("engine.toml"));
+        command
+            .args(&words[1..])
+            .arg(node.folder.join("engine.toml"));
         if let Some(mutation) = self.mutation {
             command.env(interlock_engine::mutation::VARIABLE, mutation);
         }
@@ -108,14 +133,32 @@ impl Servers {
     /// Sends a signal to a server.
     #[track_caller]
     pub(crate) fn signal(&self, server: usize, signal: &str) {
-        let process = self.nodes[server - 1].child.as_ref().unwrap().id().to_string();
-        assert!(Command::new("kill").args([signal, &process]).status().unwrap().success());
+        let process = self.nodes[server - 1]
+            .child
+            .as_ref()
+            .unwrap()
+            .id()
+            .to_string();
+        assert!(
+            Command::new("kill")
+                .args([signal, &process])
+                .status()
+                .unwrap()
+                .success()
+        );
     }
 
     /// A client of all servers.
     pub(crate) fn client(&self) -> Client {
-        let addresses = self.nodes.iter().map(|node| format!("127.0.0.1:{}", node.port)).collect();
-        Client::new(ClientOptions { timeout: Duration::from_secs(5), ..ClientOptions::new(addresses) })
+        let addresses = self
+            .nodes
+            .iter()
+            .map(|node| format!("127.0.0.1:{}", node.port))
+            .collect();
+        Client::new(ClientOptions {
+            timeout: Duration::from_secs(5),
+            ..ClientOptions::new(addresses)
+        })
     }
 
     /// A new stream and its publisher.
@@ -136,7 +179,8 @@ impl Servers {
         };
         client.create_stream(config).await.unwrap();
         let wanted = leader.map(ServerId);
-        while wanted.is_some() && client.stream_info(&name).await.unwrap().cluster.leader != wanted {
+        while wanted.is_some() && client.stream_info(&name).await.unwrap().cluster.leader != wanted
+        {
             // The wish counts only for a member that has everything.
             let _may_be_early = client.step_down_stream(&name, wanted).await;
             tokio::time::sleep(Duration::from_millis(200)).await;
@@ -149,7 +193,11 @@ impl Servers {
         let address = format!("127.0.0.1:{}", self.nodes[server - 1].port + HTTP_ABOVE);
         let mut stream = TcpStream::connect(&address).ok()?;
         stream.set_read_timeout(Some(Duration::from_secs(5))).ok()?;
-        write!(stream, "GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n").ok()?;
+        write!(
+            stream,
+            "GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n"
+        )
+        .ok()?;
         let mut answer = String::new();
         stream.read_to_string(&mut answer).ok()?;
         let (head, body) = answer.split_once("\r\n\r\n")?;
@@ -159,13 +207,16 @@ impl Servers {
     /// A gauge of a server.
     pub(crate) fn gauge(&self, server: usize, name: &str) -> Option<u64> {
         let (_, text) = self.page(server, "/metrics")?;
-        text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' ')?.parse().ok())
+        text.lines()
+            .find_map(|line| line.strip_prefix(name)?.strip_prefix(' ')?.parse().ok())
     }
 
     /// What runs on a server.
     #[track_caller]
     pub(crate) fn jsz(&self, server: usize) -> Value {
-        let (_, text) = self.page(server, "/jsz?streams=1").expect("the server answers");
+        let (_, text) = self
+            .page(server, "/jsz?streams=1")
+            .expect("the server answers");
         serde_json::from_str(&text).unwrap()
     }
 
@@ -181,17 +232,35 @@ impl Servers {
     /// Waits until health is red and says all of this.
     #[track_caller]
     pub(crate) fn until_red(&self, server: usize, words: &[&str]) {
-        let says_all = |(status, text): &(u16, String)| *status == 503 && words.iter().all(|word| text.contains(word));
+        let says_all = |(status, text): &(u16, String)| {
+            *status == 503 && words.iter().all(|word| text.contains(word))
+        };
         let found = within(crate::LIMIT, || self.health(server).filter(says_all));
-        assert!(found.is_some(), "s{server} does not say {words:?}: {:?}", self.health(server));
+        assert!(
+            found.is_some(),
+            "s{server} does not say {words:?}: {:?}",
+            self.health(server)
+        );
     }
 
     /// Waits until all servers are well.
     #[track_caller]
     pub(crate) fn until_well(&self) {
-        let all_well = || (1..=self.nodes.len()).all(|server| self.is_well(server)).then_some(());
-        let state = || (1..=self.nodes.len()).map(|server| self.health(server)).collect::<Vec<_>>();
-        assert!(within(crate::LIMIT, all_well).is_some(), "not well: {:?}", state());
+        let all_well = || {
+            (1..=self.nodes.len())
+                .all(|server| self.is_well(server))
+                .then_some(())
+        };
+        let state = || {
+            (1..=self.nodes.len())
+                .map(|server| self.health(server))
+                .collect::<Vec<_>>()
+        };
+        assert!(
+            within(crate::LIMIT, all_well).is_some(),
+            "not well: {:?}",
+            state()
+        );
     }
 
     /// Waits until the copies of a stream on all servers have this many messages.
@@ -200,7 +269,10 @@ impl Servers {
         for server in 1..=self.nodes.len() {
             until(&format!("{n_messages} messages on s{server}"), || {
                 let jsz = self.jsz(server);
-                let detail = jsz["stream_detail"].as_array()?.iter().find(|detail| detail["name"] == stream)?;
+                let detail = jsz["stream_detail"]
+                    .as_array()?
+                    .iter()
+                    .find(|detail| detail["name"] == stream)?;
                 (detail["state"]["messages"] == n_messages).then_some(())
             });
         }
@@ -222,13 +294,19 @@ impl Drop for Servers {
 
 fn configuration(at: u16, n_servers: u16, first: u16, block_bytes: u64) -> String {
     let address = |at: u16, above: u16| format!("127.0.0.1:{}", first + at + above);
-    let (clients, peers, http) = (address(at, 0), address(at, PEERS_ABOVE), address(at, HTTP_ABOVE));
+    let (clients, peers, http) = (
+        address(at, 0),
+        address(at, PEERS_ABOVE),
+        address(at, HTTP_ABOVE),
+    );
     let mut text = format!("server = {}\ncluster = 'faults'\ndata = 'data'\n", at + 1);
     text += &format!("[listen]\nclients = '{clients}'\npeers = '{peers}'\nhttp = '{http}'\n");
     text += &format!("[store]\nblock_bytes = {block_bytes}\nanswer_failed_writes = true\n{QUICK}");
     if n_servers > 1 {
         text += "[peers]\n";
-        text.extend((0..n_servers).map(|peer| format!("{} = '{}'\n", peer + 1, address(peer, PEERS_ABOVE))));
+        text.extend(
+            (0..n_servers).map(|peer| format!("{} = '{}'\n", peer + 1, address(peer, PEERS_ABOVE))),
+        );
     }
     text
 }
@@ -243,5 +321,11 @@ fn free_ports() -> u16 {
     let is_free = |port: u16| TcpListener::bind(("127.0.0.1", port)).is_ok();
     let first = 20_000 + u16::try_from(std::process::id() % 40).unwrap() * 300;
     let mut candidates = (0..N_PLACES).map(|step| first + (call + step) % N_PLACES * 3);
-    candidates.find(|port| [0, 100, 200].iter().all(|above| (0..3).all(|node| is_free(port + above + node)))).unwrap()
+    candidates
+        .find(|port| {
+            [0, 100, 200]
+                .iter()
+                .all(|above| (0..3).all(|node| is_free(port + above + node)))
+        })
+        .unwrap()
 }

@@ -20,9 +20,14 @@ fn logged(seed: u64) -> String {
         let lines = lines.clone();
         move || Lines(lines.clone())
     };
-    let subscriber =
-        tracing_subscriber::fmt().without_time().with_ansi(false).with_env_filter("interlock_engine=trace");
-    let outcome = tracing::subscriber::with_default(subscriber.with_writer(writer).finish(), || run(seed, None));
+    let subscriber = tracing_subscriber::fmt()
+        .without_time()
+        .with_ansi(false)
+        .with_env_filter("interlock_engine=trace");
+    let outcome =
+        tracing::subscriber::with_default(subscriber.with_writer(writer).finish(), || {
+            run(seed, None)
+        });
     lines.lock().extend(format!("{outcome:?}").into_bytes());
     String::from_utf8(std::mem::take(&mut *lines.lock())).unwrap()
 }
@@ -45,8 +50,14 @@ impl io::Write for Lines {
 fn a_seed_replays_to_the_last_line_of_its_log() {
     for seed in [3, 33, 40, 41, 42, 43] {
         let (first, second) = (logged(seed), logged(seed));
-        assert!(first.lines().count() > 200, "seed {seed} logs next to nothing, which says nothing");
-        let parted = first.lines().zip(second.lines()).position(|(one, other)| one != other);
+        assert!(
+            first.lines().count() > 200,
+            "seed {seed} logs next to nothing, which says nothing"
+        );
+        let parted = first
+            .lines()
+            .zip(second.lines())
+            .position(|(one, other)| one != other);
         assert!(first == second, "seed {seed} parts at line {parted:?}");
     }
 }

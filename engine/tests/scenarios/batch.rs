@@ -27,22 +27,42 @@ struct Stage {
 
 impl Stage {
     async fn new() -> Self {
-        let (disk, told, quit) = (SimulatedDisk::default(), Arc::new(Mutex::new(Vec::new())), Token::new());
+        let (disk, told, quit) = (
+            SimulatedDisk::default(),
+            Arc::new(Mutex::new(Vec::new())),
+            Token::new(),
+        );
         let tell = Box::new({
             let told = told.clone();
             move |abandoned| told.lock().unwrap().push(abandoned)
         });
         let place = Disk::in_place(Arc::new(disk.clone()));
-        let batches = Batches::open(place, PathBuf::from("/s/batches"), Places::default(), tell).await.unwrap();
+        let batches = Batches::open(place, PathBuf::from("/s/batches"), Places::default(), tell)
+            .await
+            .unwrap();
         let batches = Arc::new(batches);
         let (watching, ended) = (batches.clone(), quit.clone());
         task::spawn(async move { watching.watch(ended).await });
-        Self { batches, disk, told, quit }
+        Self {
+            batches,
+            disk,
+            told,
+            quit,
+        }
     }
 
     async fn message(&self, id: &str, seq: u32, commit: bool) -> Outcome {
-        let batch = Some(BatchPart { id: id.to_owned(), seq, commit });
-        self.batches.message(Publish { batch, ..Publish::plain(Origin::NOBODY, "orders", seq.to_string(), 1) }).await
+        let batch = Some(BatchPart {
+            id: id.to_owned(),
+            seq,
+            commit,
+        });
+        self.batches
+            .message(Publish {
+                batch,
+                ..Publish::plain(Origin::NOBODY, "orders", seq.to_string(), 1)
+            })
+            .await
     }
 
     fn told(&self) -> Vec<Abandoned> {
@@ -50,7 +70,10 @@ impl Stage {
     }
 
     fn reasons(&self) -> Vec<AbandonReason> {
-        self.told().into_iter().map(|abandoned| abandoned.reason).collect()
+        self.told()
+            .into_iter()
+            .map(|abandoned| abandoned.reason)
+            .collect()
     }
 }
 

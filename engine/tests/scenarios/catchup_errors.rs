@@ -12,8 +12,8 @@ use interlock_engine::sim::World;
 
 use crate::harness::{Outcome, expect};
 use crate::write_errors::{
-    EIO, MINUTE, SOON, error_on, filled, health, is_red, leader, node, other_than, publish_refused, replicated,
-    step_down, stream, told,
+    EIO, MINUTE, SOON, error_on, filled, health, is_red, leader, node, other_than, publish_refused,
+    replicated, step_down, stream, told,
 };
 
 /// No entry of this engine begins with these bytes.
@@ -21,8 +21,14 @@ const GARBAGE: &[u8] = &[0xff, 0xff, 0xff];
 
 /// Asks for three replicas of a stream that has one: two servers are sent a snapshot and catch up.
 async fn scale_up(world: &World) {
-    let config = world.engine(ServerId(1)).and_then(|engine| engine.stream_assignment("T")).map(|old| old.config);
-    let config = StreamConfig { replicas: 3, ..config.unwrap_or_default() };
+    let config = world
+        .engine(ServerId(1))
+        .and_then(|engine| engine.stream_assignment("T"))
+        .map(|old| old.config);
+    let config = StreamConfig {
+        replicas: 3,
+        ..config.unwrap_or_default()
+    };
     let request = world.ask(Request::StreamUpdate(config));
     // It is answered once all is settled, which some of it never is.
     let _response = tokio::time::timeout(SOON, request).await;
@@ -30,12 +36,16 @@ async fn scale_up(world: &World) {
 
 /// The first sync is that of a new block's header; the second one is the flush.
 fn fail_the_flush(world: &World, id: ServerId) {
-    world.disk(id).fail(Fault::always(Operation::Sync, "streams/T", EIO).nth(2));
+    world
+        .disk(id)
+        .fail(Fault::always(Operation::Sync, "streams/T", EIO).nth(2));
 }
 
 /// The index that a server's part of the group has applied, as it says itself.
 fn applied_on(world: &World, id: ServerId) -> u64 {
-    node(world, id).map(|node| node.status().applied).unwrap_or_default()
+    node(world, id)
+        .map(|node| node.status().applied)
+        .unwrap_or_default()
 }
 
 scenario!(s_74_the_last_flush_of_a_catchup_fails, "S-74", [M84 => "it claims what it lacks"], async {
@@ -51,19 +61,44 @@ scenario!(s_74_the_last_flush_of_a_catchup_fails, "S-74", [M84 => "it claims wha
     expect(is_red(&world, broken, "write error: "), format!("{:?}", health(&world, broken)?))
 });
 
-scenario!(s_75_the_flush_of_a_snapshots_deletes_fails, "S-75", [], async {
-    let world = filled(World::start(3, 75).await, 1).await?;
-    let one = leader(&world)?;
-    let purged = world.request(one, Request::StreamPurge { stream: "T".to_owned(), filter: None, keep: 0 }).await;
-    expect(purged == Response::Removed(10), format!("{purged:?}"))?;
-    let broken = other_than(&world, &[one])?;
-    fail_the_flush(&world, broken);
-    scale_up(&world).await;
-    expect(world.until(SOON, |world| error_on(world, broken).is_some()).await, "the stream has no error")?;
-    expect(applied_on(&world, broken) == 0, "the snapshot was adopted")?;
-    expect(stream(&world, broken)?.applied() == 0, "the snapshot's state was taken over")?;
-    expect(world.network.n_catchup_requests() <= 1, "something was asked for though nothing is missing")
-});
+scenario!(
+    s_75_the_flush_of_a_snapshots_deletes_fails,
+    "S-75",
+    [],
+    async {
+        let world = filled(World::start(3, 75).await, 1).await?;
+        let one = leader(&world)?;
+        let purged = world
+            .request(
+                one,
+                Request::StreamPurge {
+                    stream: "T".to_owned(),
+                    filter: None,
+                    keep: 0,
+                },
+            )
+            .await;
+        expect(purged == Response::Removed(10), format!("{purged:?}"))?;
+        let broken = other_than(&world, &[one])?;
+        fail_the_flush(&world, broken);
+        scale_up(&world).await;
+        expect(
+            world
+                .until(SOON, |world| error_on(world, broken).is_some())
+                .await,
+            "the stream has no error",
+        )?;
+        expect(applied_on(&world, broken) == 0, "the snapshot was adopted")?;
+        expect(
+            stream(&world, broken)?.applied() == 0,
+            "the snapshot's state was taken over",
+        )?;
+        expect(
+            world.network.n_catchup_requests() <= 1,
+            "something was asked for though nothing is missing",
+        )
+    }
+);
 
 scenario!(what_was_deleted_meanwhile_is_not_read, "S-75", [], async {
     let mut world = replicated(751).await?;
@@ -72,7 +107,15 @@ scenario!(what_was_deleted_meanwhile_is_not_read, "S-75", [], async {
     let has_all = |world: &World| world.payloads(straggler, "T").len() == 10;
     expect(world.until(SOON, has_all).await, "not replicated")?;
     world.stop(straggler).await;
-    let deleted = world.request(one, Request::MessageDelete { stream: "T".to_owned(), seq: 5 }).await;
+    let deleted = world
+        .request(
+            one,
+            Request::MessageDelete {
+                stream: "T".to_owned(),
+                seq: 5,
+            },
+        )
+        .await;
     expect(deleted == Response::Done, format!("{deleted:?}"))?;
     // More than the log keeps: the straggler is sent a snapshot.
     for _ in 0..1200 {
@@ -82,12 +125,34 @@ scenario!(what_was_deleted_meanwhile_is_not_read, "S-75", [], async {
     publish_refused(&world, one).await?;
     tokio::time::sleep(SOON).await;
     world.boot(straggler).await;
-    let has_caught_up = |world: &World| world.payloads(straggler, "T").last().is_some_and(|last| last == b"more");
-    expect(world.until(MINUTE, has_caught_up).await, "it does not catch up")?;
-    expect(world.network.n_catchup_requests() > 0, "it was not sent a snapshot: the scenario shows nothing")?;
+    let has_caught_up = |world: &World| {
+        world
+            .payloads(straggler, "T")
+            .last()
+            .is_some_and(|last| last == b"more")
+    };
+    expect(
+        world.until(MINUTE, has_caught_up).await,
+        "it does not catch up",
+    )?;
+    expect(
+        world.network.n_catchup_requests() > 0,
+        "it was not sent a snapshot: the scenario shows nothing",
+    )?;
     step_down(&world, straggler).await?;
-    let read = world.request(one, Request::MessageGet { stream: "T".to_owned(), at: MessageAt::Sequence(5) }).await;
-    expect(read == Response::Error(ApiError::NO_MESSAGE_FOUND), format!("a deleted message is read: {read:?}"))?;
+    let read = world
+        .request(
+            one,
+            Request::MessageGet {
+                stream: "T".to_owned(),
+                at: MessageAt::Sequence(5),
+            },
+        )
+        .await;
+    expect(
+        read == Response::Error(ApiError::NO_MESSAGE_FOUND),
+        format!("a deleted message is read: {read:?}"),
+    )?;
     let n_messages = world.payloads(straggler, "T").len();
     expect(n_messages == 1209, format!("{n_messages} of 1209 messages"))
 });
@@ -132,29 +197,60 @@ scenario!(s_77_an_undecodable_stream_entry, "S-77", [M86 => "applied over the en
 
 scenario!(s_78_an_undecodable_consumer_entry, "S-78", [], async {
     let world = replicated(78).await?;
-    let config = ConsumerConfig { name: "C".to_owned(), durable: true, replicas: 3, ..ConsumerConfig::default() };
+    let config = ConsumerConfig {
+        name: "C".to_owned(),
+        durable: true,
+        replicas: 3,
+        ..ConsumerConfig::default()
+    };
     world.create_consumer("T", config).await?;
-    let config = ConsumerConfig { name: "D".to_owned(), durable: true, replicas: 3, ..ConsumerConfig::default() };
+    let config = ConsumerConfig {
+        name: "D".to_owned(),
+        durable: true,
+        replicas: 3,
+        ..ConsumerConfig::default()
+    };
     world.create_consumer("T", config).await?;
-    let one = world.consumer_leader("T", "C").ok_or("nobody leads the consumer")?;
+    let one = world
+        .consumer_leader("T", "C")
+        .ok_or("nobody leads the consumer")?;
     let consumer = world.consumer(one, "T", "C").ok_or("no consumer")?;
     let node = consumer.member().node().ok_or("no node")?;
-    node.propose(None, GARBAGE.into()).await.map_err(|error| error.to_string())?;
-    let key = ConsumerKey { stream: "T".to_owned(), name: "C".to_owned() };
+    node.propose(None, GARBAGE.into())
+        .await
+        .map_err(|error| error.to_string())?;
+    let key = ConsumerKey {
+        stream: "T".to_owned(),
+        name: "C".to_owned(),
+    };
     let has_error = |world: &World, id: ServerId| {
         let consumer = world.engine(id).and_then(|engine| engine.consumer(&key));
         consumer.is_some_and(|consumer| consumer.member().write_error.is_set())
     };
-    expect(world.until(SOON, |world| has_error(world, one)).await, "the consumer has no error")?;
-    expect(is_red(&world, one, "write error: "), format!("{:?}", health(&world, one)?))?;
-    let of_consumer =
-        |event: &Event| matches!(event, Event::WriteError { source, .. } if source.starts_with("consumer"));
-    expect(told(&world, one, of_consumer).len() == 1, "told more than once")?;
+    expect(
+        world.until(SOON, |world| has_error(world, one)).await,
+        "the consumer has no error",
+    )?;
+    expect(
+        is_red(&world, one, "write error: "),
+        format!("{:?}", health(&world, one)?),
+    )?;
+    let of_consumer = |event: &Event| matches!(event, Event::WriteError { source, .. } if source.starts_with("consumer"));
+    expect(
+        told(&world, one, of_consumer).len() == 1,
+        "told more than once",
+    )?;
     // The stream and its other consumer go on.
     world.publish(one, "T.a", b"after").await?;
-    let fetch = Fetch { batch: 11, expires: SOON };
+    let fetch = Fetch {
+        batch: 11,
+        expires: SOON,
+    };
     let (seqs, _) = world.fetch(one, "T", "D", fetch).await?;
-    expect(seqs.len() == 11 && error_on(&world, one).is_none(), format!("delivered {seqs:?}"))
+    expect(
+        seqs.len() == 11 && error_on(&world, one).is_none(),
+        format!("delivered {seqs:?}"),
+    )
 });
 
 async fn damaged_catchup(world: &World) -> Outcome {
@@ -164,13 +260,25 @@ async fn damaged_catchup(world: &World) -> Outcome {
     scale_up(world).await;
     tokio::time::sleep(MINUTE).await;
     let n_requests = world.network.n_catchup_requests();
-    expect(n_requests <= 2, format!("a damaged message was asked for {n_requests} times"))?;
+    expect(
+        n_requests <= 2,
+        format!("a damaged message was asked for {n_requests} times"),
+    )?;
     for id in world.ids().iter().copied().filter(|id| *id != one) {
         expect(error_on(world, id).is_some(), format!("{id} has no error"))?;
-        expect(is_red(world, id, "damaged"), format!("{id}: {:?}", health(world, id)?))?;
-        expect(told(world, id, |event| matches!(event, Event::Reset { .. })).is_empty(), "it was reset")?;
+        expect(
+            is_red(world, id, "damaged"),
+            format!("{id}: {:?}", health(world, id)?),
+        )?;
+        expect(
+            told(world, id, |event| matches!(event, Event::Reset { .. })).is_empty(),
+            "it was reset",
+        )?;
     }
-    expect(error_on(world, one).is_none(), format!("the leader has {:?}", error_on(world, one)))
+    expect(
+        error_on(world, one).is_none(),
+        format!("the leader has {:?}", error_on(world, one)),
+    )
 }
 
 scenario!(s_79_a_damaged_catchup_message, "S-79", [M87 => "a damaged message was asked for"], async {
@@ -180,10 +288,18 @@ scenario!(s_79_a_damaged_catchup_message, "S-79", [M87 => "a damaged message was
 scenario!(s_79_a_failing_append_during_a_catchup, "S-79", [], async {
     let world = filled(World::start(3, 791).await, 1).await?;
     let broken = other_than(&world, &[leader(&world)?])?;
-    world.disk(broken).fail(Fault::always(Operation::Write, "streams/T", EIO));
+    world
+        .disk(broken)
+        .fail(Fault::always(Operation::Write, "streams/T", EIO));
     scale_up(&world).await;
     tokio::time::sleep(Duration::from_secs(30)).await;
-    expect(error_on(&world, broken).is_some(), "the stream has no error")?;
+    expect(
+        error_on(&world, broken).is_some(),
+        "the stream has no error",
+    )?;
     expect(world.network.n_catchup_requests() <= 2, "a retry storm")?;
-    world.publish(leader(&world)?, "T.a", b"after").await.map(|_| ())
+    world
+        .publish(leader(&world)?, "T.a", b"after")
+        .await
+        .map(|_| ())
 });

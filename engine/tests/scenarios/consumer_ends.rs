@@ -12,15 +12,20 @@ use interlock_sync::token::Token;
 use tokio::time::{Instant, sleep};
 
 use crate::consumers::{
-    FIRED, LONG, NO_WAIT, SOON, ack, away_from_meta, created_ns, ephemeral, fill_meta, is_gone, is_here, key, meta_has,
-    n_deletions, n_proposals, others, proposals, with_consumer, with_stream,
+    FIRED, LONG, NO_WAIT, SOON, ack, away_from_meta, created_ns, ephemeral, fill_meta, is_gone,
+    is_here, key, meta_has, n_deletions, n_proposals, others, proposals, with_consumer,
+    with_stream,
 };
 use crate::harness::{Outcome, expect};
 
 /// Whether a server has a file of a consumer without a group.
 fn has_folder(world: &World, id: ServerId, name: &str) -> bool {
     let folder = World::folder(id).join("consumers");
-    world.disk(id).files().keys().any(|path| path.starts_with(&folder) && path.to_string_lossy().contains(name))
+    world
+        .disk(id)
+        .files()
+        .keys()
+        .any(|path| path.starts_with(&folder) && path.to_string_lossy().contains(name))
 }
 
 scenario!(s_43_a_direct_consumer_in_a_cluster, "S-43", [M43 => "a direct consumer leaks"], async {
@@ -56,14 +61,23 @@ scenario!(s_44_without_a_cluster, "S-44", [], async {
     world.publish(here, "T.a", b"one").await?;
     world.create_consumer("T", ephemeral(1)).await?;
     sleep(Duration::from_secs(5)).await;
-    expect(is_here(&world, here) && has_folder(&world, here, "T-C"), "deleted too early")?;
+    expect(
+        is_here(&world, here) && has_folder(&world, here, "T-C"),
+        "deleted too early",
+    )?;
     sleep(Duration::from_millis(1500)).await;
     expect(is_gone(&world), "an inactive consumer stays")?;
     expect(!has_folder(&world, here, "T-C"), "its folder is left")?;
-    expect(n_deletions(&world, here) == 1 && n_proposals(&world) == 0, "a removal was proposed")?;
+    expect(
+        n_deletions(&world, here) == 1 && n_proposals(&world) == 0,
+        "a removal was proposed",
+    )?;
     world.crash(here);
     world.boot(here).await;
-    expect(is_gone(&world) && world.stream(here, "T").is_some(), "it is there again after a restart")
+    expect(
+        is_gone(&world) && world.stream(here, "T").is_some(),
+        "it is there again after a restart",
+    )
 });
 
 /// An inactive consumer whose server waits to propose its removal again, and that server.
@@ -230,12 +244,23 @@ scenario!(s_45h_inactive_over_a_restart, "S-45h", [], async {
         for id in world.ids().to_vec() {
             world.boot(id).await;
         }
-        expect(world.until(SOON, |world| world.consumer_leader("T", "C").is_some()).await, "it does not come back")?;
-        expect(world.until(Duration::from_secs(75), is_gone).await, "a ghost after the restart")?;
+        expect(
+            world
+                .until(SOON, |world| world.consumer_leader("T", "C").is_some())
+                .await,
+            "it does not come back",
+        )?;
+        expect(
+            world.until(Duration::from_secs(75), is_gone).await,
+            "a ghost after the restart",
+        )?;
         sleep(Duration::from_secs(120)).await;
         expect(is_gone(&world), "it was made again")?;
         let n_here: usize = world.ids().iter().map(|id| n_deletions(&world, *id)).sum();
-        expect(n_here == usize::from(replicas), format!("{n_here} deletions of {replicas} replicas"))?;
+        expect(
+            n_here == usize::from(replicas),
+            format!("{n_here} deletions of {replicas} replicas"),
+        )?;
     }
     Ok(())
 });
@@ -254,39 +279,74 @@ async fn fill_meta_of_all(world: &World) -> Outcome {
     }
 }
 
-scenario!(s_45i_deleted_while_its_server_was_away, "S-45i", [], async {
-    for (replicas, by_snapshot) in [(1, false), (1, true), (3, true)] {
-        let mut world = with_consumer(ConsumerConfig { inactive_threshold: LONG, ..ephemeral(replicas) }).await?;
-        let here = away_from_meta(&world).await?;
-        let group = world.engine(here).and_then(|engine| engine.consumer_assignment(&key())).ok_or("not assigned")?;
-        world.fetch(here, "T", "C", NO_WAIT).await?;
-        world.stop(here).await;
-        let via = others(&world, here)[0];
-        let request = Request::ConsumerDelete { stream: "T".to_owned(), consumer: "C".to_owned() };
-        let deleted = world.request(via, request).await;
-        expect(deleted == Response::Done, format!("not deleted: {deleted:?}"))?;
-        if by_snapshot {
-            fill_meta(&world, via).await?;
+scenario!(
+    s_45i_deleted_while_its_server_was_away,
+    "S-45i",
+    [],
+    async {
+        for (replicas, by_snapshot) in [(1, false), (1, true), (3, true)] {
+            let mut world = with_consumer(ConsumerConfig {
+                inactive_threshold: LONG,
+                ..ephemeral(replicas)
+            })
+            .await?;
+            let here = away_from_meta(&world).await?;
+            let group = world
+                .engine(here)
+                .and_then(|engine| engine.consumer_assignment(&key()))
+                .ok_or("not assigned")?;
+            world.fetch(here, "T", "C", NO_WAIT).await?;
+            world.stop(here).await;
+            let via = others(&world, here)[0];
+            let request = Request::ConsumerDelete {
+                stream: "T".to_owned(),
+                consumer: "C".to_owned(),
+            };
+            let deleted = world.request(via, request).await;
+            expect(
+                deleted == Response::Done,
+                format!("not deleted: {deleted:?}"),
+            )?;
+            if by_snapshot {
+                fill_meta(&world, via).await?;
+            }
+            world.boot(here).await;
+            expect(world.until(SOON, is_gone).await, "a stale consumer stays")?;
+            sleep(Duration::from_secs(60)).await;
+            expect(
+                is_gone(&world) && !has_folder(&world, here, "T-C"),
+                "its folder is left",
+            )?;
+            let folder = World::folder(here)
+                .join("groups")
+                .join(group.group.name.as_str());
+            let left = world
+                .disk(here)
+                .files()
+                .into_keys()
+                .find(|path| path.starts_with(&folder));
+            expect(left.is_none(), format!("{left:?} is left"))?;
+            expect(
+                world.consumer_leader("T", "C").is_none() && n_proposals(&world) == 0,
+                "a removal was proposed",
+            )?;
         }
-        world.boot(here).await;
-        expect(world.until(SOON, is_gone).await, "a stale consumer stays")?;
-        sleep(Duration::from_secs(60)).await;
-        expect(is_gone(&world) && !has_folder(&world, here, "T-C"), "its folder is left")?;
-        let folder = World::folder(here).join("groups").join(group.group.name.as_str());
-        let left = world.disk(here).files().into_keys().find(|path| path.starts_with(&folder));
-        expect(left.is_none(), format!("{left:?} is left"))?;
-        expect(world.consumer_leader("T", "C").is_none() && n_proposals(&world) == 0, "a removal was proposed")?;
+        Ok(())
     }
-    Ok(())
-});
+);
 
 /// Whether the consumer is everywhere where it is assigned and nowhere else, or gone.
 fn is_whole(world: &World) -> bool {
-    let assigned = world.engine(ServerId(1)).and_then(|engine| engine.consumer_assignment(&key()));
-    let Some(assigned) = assigned else { return is_gone(world) };
+    let assigned = world
+        .engine(ServerId(1))
+        .and_then(|engine| engine.consumer_assignment(&key()));
+    let Some(assigned) = assigned else {
+        return is_gone(world);
+    };
     let created = Some(assigned.created_ns);
-    world.ids().iter().all(|id| is_here(world, *id) == assigned.group.has(*id) && created_ns(world, *id) == created)
-        && world.consumer_leader("T", "C").is_some()
+    world.ids().iter().all(|id| {
+        is_here(world, *id) == assigned.group.has(*id) && created_ns(world, *id) == created
+    }) && world.consumer_leader("T", "C").is_some()
 }
 
 scenario!(s_110_inactive_while_its_stream_moves, "S-110", [], async {
@@ -295,17 +355,36 @@ scenario!(s_110_inactive_while_its_stream_moves, "S-110", [], async {
         world.create_stream("T", 3).await?;
         world.publish(ServerId(1), "T.a", b"one").await?;
         world.create_consumer("T", ephemeral(3)).await?;
-        let assigned = world.engine(ServerId(1)).and_then(|engine| engine.stream_assignment("T")).ok_or("no stream")?;
+        let assigned = world
+            .engine(ServerId(1))
+            .and_then(|engine| engine.stream_assignment("T"))
+            .ok_or("no stream")?;
         let mut peers = assigned.group.peers;
         if round % 2 == 1 {
-            let other = world.ids().iter().copied().find(|id| !peers.contains(id)).ok_or("no other server")?;
+            let other = world
+                .ids()
+                .iter()
+                .copied()
+                .find(|id| !peers.contains(id))
+                .ok_or("no other server")?;
             peers[usize::try_from(round / 2 % 3).unwrap()] = other;
         }
         // The timer fires between 5.1 and 6 s.
         sleep(Duration::from_millis(4900 + 150 * round)).await;
         let via = world.meta_leader().ok_or("no meta leader")?;
-        let _moved = world.request(via, Request::StreamMove { stream: "T".to_owned(), peers }).await;
-        expect(world.until(Duration::from_secs(120), is_whole).await, format!("round {round}: half a consumer"))?;
+        let _moved = world
+            .request(
+                via,
+                Request::StreamMove {
+                    stream: "T".to_owned(),
+                    peers,
+                },
+            )
+            .await;
+        expect(
+            world.until(Duration::from_secs(120), is_whole).await,
+            format!("round {round}: half a consumer"),
+        )?;
         expect(
             world.until(Duration::from_secs(120), is_gone).await,
             format!("round {round}: the consumer is a ghost"),
@@ -316,8 +395,13 @@ scenario!(s_110_inactive_while_its_stream_moves, "S-110", [], async {
             engines.map(|engine| engine.groups().len()).sum()
         };
         // The stream's own group, once it has moved.
-        let moved = world.until(Duration::from_secs(60), |world| n_groups(world) == 3).await;
-        expect(moved, format!("round {round}: {} nodes are left", n_groups(&world)))?;
+        let moved = world
+            .until(Duration::from_secs(60), |world| n_groups(world) == 3)
+            .await;
+        expect(
+            moved,
+            format!("round {round}: {} nodes are left", n_groups(&world)),
+        )?;
     }
     Ok(())
 });

@@ -24,15 +24,25 @@ pub(crate) const INTERVAL_MAX: Duration = Duration::from_secs(310);
 /// A threshold that no scenario lives to see.
 pub(crate) const LONG: Duration = Duration::from_secs(24 * 3600);
 
-pub(crate) const NO_WAIT: Fetch = Fetch { batch: 1, expires: Duration::ZERO };
+pub(crate) const NO_WAIT: Fetch = Fetch {
+    batch: 1,
+    expires: Duration::ZERO,
+};
 
 pub(crate) fn key() -> ConsumerKey {
-    ConsumerKey { stream: "T".to_owned(), name: "C".to_owned() }
+    ConsumerKey {
+        stream: "T".to_owned(),
+        name: "C".to_owned(),
+    }
 }
 
 /// An ephemeral consumer: it expires after 5 s.
 pub(crate) fn ephemeral(replicas: u8) -> ConsumerConfig {
-    ConsumerConfig { name: "C".to_owned(), replicas, ..ConsumerConfig::default() }
+    ConsumerConfig {
+        name: "C".to_owned(),
+        replicas,
+        ..ConsumerConfig::default()
+    }
 }
 
 /// A cluster of three with a stream of three replicas that has ten messages.
@@ -43,7 +53,12 @@ pub(crate) async fn with_stream(seed: u64) -> Result<World, String> {
         world.publish(ServerId(1), "T.a", &[n]).await?;
     }
     // A consumer reads the stream of its own server.
-    let has_all = |world: &World| world.ids().iter().all(|id| world.payloads(*id, "T").len() == 10);
+    let has_all = |world: &World| {
+        world
+            .ids()
+            .iter()
+            .all(|id| world.payloads(*id, "T").len() == 10)
+    };
     expect(world.until(SOON, has_all).await, "a replica stays behind")?;
     Ok(world)
 }
@@ -58,18 +73,29 @@ pub(crate) async fn with_consumer(config: ConsumerConfig) -> Result<World, Strin
 /// Who leads the consumer, once that is not the leader of the meta layer: its proposals are passed on.
 pub(crate) async fn away_from_meta(world: &World) -> Result<ServerId, String> {
     for _ in 0..10 {
-        let here = world.consumer_leader("T", "C").ok_or("nobody leads the consumer")?;
+        let here = world
+            .consumer_leader("T", "C")
+            .ok_or("nobody leads the consumer")?;
         if world.meta_leader().is_some_and(|leader| leader != here) {
             return Ok(here);
         }
         let _stepped_down = world.request(here, Request::MetaStepDown).await;
-        world.until(SOON, |world| world.meta_leader().is_some_and(|leader| leader != here)).await;
+        world
+            .until(SOON, |world| {
+                world.meta_leader().is_some_and(|leader| leader != here)
+            })
+            .await;
     }
     Err("the leader of the meta layer does not change".to_owned())
 }
 
 pub(crate) fn others(world: &World, id: ServerId) -> Vec<ServerId> {
-    world.ids().iter().copied().filter(|other| *other != id).collect()
+    world
+        .ids()
+        .iter()
+        .copied()
+        .filter(|other| *other != id)
+        .collect()
 }
 
 pub(crate) fn created_ns(world: &World, id: ServerId) -> Option<u64> {
@@ -87,68 +113,143 @@ pub(crate) fn is_here(world: &World, id: ServerId) -> bool {
 
 /// Whether no server has the consumer, and no meta layer lists it.
 pub(crate) fn is_gone(world: &World) -> bool {
-    world.running().into_iter().all(|id| !is_here(world, id) && !meta_has(world, id))
+    world
+        .running()
+        .into_iter()
+        .all(|id| !is_here(world, id) && !meta_has(world, id))
 }
 
 /// Of each proposal of a server to remove the consumer: how many there were before.
 pub(crate) fn proposals(world: &World, id: ServerId) -> Vec<u64> {
-    let Some(server) = world.server(id) else { return Vec::new() };
-    let proposed = server.context().events.matching(|event| matches!(event, Event::RemovalProposed { .. }));
-    let n_earlier = |event| if let Event::RemovalProposed { n_earlier, .. } = event { n_earlier } else { 0 };
+    let Some(server) = world.server(id) else {
+        return Vec::new();
+    };
+    let proposed = server
+        .context()
+        .events
+        .matching(|event| matches!(event, Event::RemovalProposed { .. }));
+    let n_earlier = |event| {
+        if let Event::RemovalProposed { n_earlier, .. } = event {
+            n_earlier
+        } else {
+            0
+        }
+    };
     proposed.into_iter().map(n_earlier).collect()
 }
 
 pub(crate) fn n_proposals(world: &World) -> usize {
-    world.running().into_iter().map(|id| proposals(world, id).len()).sum()
+    world
+        .running()
+        .into_iter()
+        .map(|id| proposals(world, id).len())
+        .sum()
 }
 
 /// How often the consumer was deleted on a server.
 pub(crate) fn n_deletions(world: &World, id: ServerId) -> usize {
-    let Some(server) = world.server(id) else { return 0 };
-    server.context().events.matching(|event| matches!(event, Event::ConsumerDeleted { .. })).len()
+    let Some(server) = world.server(id) else {
+        return 0;
+    };
+    server
+        .context()
+        .events
+        .matching(|event| matches!(event, Event::ConsumerDeleted { .. }))
+        .len()
 }
 
 /// Why an inactive consumer stays, as often as a server has said so.
 pub(crate) fn reasons(world: &World, id: ServerId) -> Vec<&'static str> {
-    let Some(server) = world.server(id) else { return Vec::new() };
-    let told = server.context().events.matching(|event| matches!(event, Event::RemovalWaits { .. }));
-    let reason = |event| if let Event::RemovalWaits { reason, .. } = event { reason } else { "" };
+    let Some(server) = world.server(id) else {
+        return Vec::new();
+    };
+    let told = server
+        .context()
+        .events
+        .matching(|event| matches!(event, Event::RemovalWaits { .. }));
+    let reason = |event| {
+        if let Event::RemovalWaits { reason, .. } = event {
+            reason
+        } else {
+            ""
+        }
+    };
     told.into_iter().map(reason).collect()
 }
 
 pub(crate) async fn answers(world: &World, via: ServerId) -> bool {
-    let request = Request::ConsumerInfo { stream: "T".to_owned(), consumer: "C".to_owned() };
+    let request = Request::ConsumerInfo {
+        stream: "T".to_owned(),
+        consumer: "C".to_owned(),
+    };
     matches!(world.request(via, request).await, Response::Consumer(_))
 }
 
 /// Waits until the consumer's leader has asked for its removal so often.
 pub(crate) async fn until_proposed(world: &World, here: ServerId, n: usize) -> Outcome {
-    let proposed = world.until(INTERVAL_MAX, |world| proposals(world, here).len() >= n).await;
-    expect(proposed, format!("no proposal number {n}: the consumer is a ghost"))
+    let proposed = world
+        .until(INTERVAL_MAX, |world| proposals(world, here).len() >= n)
+        .await;
+    expect(
+        proposed,
+        format!("no proposal number {n}: the consumer is a ghost"),
+    )
 }
 
 /// Deletes the consumer and makes another one of its name, on behalf of a client of this server.
 async fn renew(world: &World, via: ServerId) -> Outcome {
     let (stream, consumer) = ("T".to_owned(), "C".to_owned());
-    let deleted = world.request(via, Request::ConsumerDelete { stream: stream.clone(), consumer }).await;
-    expect(deleted == Response::Done, format!("not deleted: {deleted:?}"))?;
-    let config = ConsumerConfig { inactive_threshold: LONG, ..ephemeral(1) };
+    let deleted = world
+        .request(
+            via,
+            Request::ConsumerDelete {
+                stream: stream.clone(),
+                consumer,
+            },
+        )
+        .await;
+    expect(
+        deleted == Response::Done,
+        format!("not deleted: {deleted:?}"),
+    )?;
+    let config = ConsumerConfig {
+        inactive_threshold: LONG,
+        ..ephemeral(1)
+    };
     // Where it is assigned to a server that is cut off there is no answer.
-    let _response = timeout(SOON, world.request(via, Request::ConsumerCreate { stream, config })).await;
+    let _response = timeout(
+        SOON,
+        world.request(via, Request::ConsumerCreate { stream, config }),
+    )
+    .await;
     expect(meta_has(world, via), "not made anew")
 }
 
 /// So many entries of the meta log, which change nothing, that it is cut behind its next snapshot.
 pub(crate) async fn fill_meta(world: &World, via: ServerId) -> Outcome {
     let engine = world.engine(via).ok_or("no engine")?;
-    let nobody = ConsumerKey { stream: "T".to_owned(), name: "nobody".to_owned() };
+    let nobody = ConsumerKey {
+        stream: "T".to_owned(),
+        name: "nobody".to_owned(),
+    };
     for _ in 0..1300 {
-        let identity = Identity { key: nobody.clone(), created_ns: 1, group: GroupName::new("none") };
+        let identity = Identity {
+            key: nobody.clone(),
+            created_ns: 1,
+            group: GroupName::new("none"),
+        };
         engine.propose_removal(identity).await;
     }
     let meta = engine.meta().ok_or("no meta layer")?;
-    let snapshot = world.until(Duration::from_secs(200), |_| meta.status().snapshot_index > 1300).await;
-    expect(snapshot, format!("no snapshot of the meta layer: {:?}", meta.status()))
+    let snapshot = world
+        .until(Duration::from_secs(200), |_| {
+            meta.status().snapshot_index > 1300
+        })
+        .await;
+    expect(
+        snapshot,
+        format!("no snapshot of the meta layer: {:?}", meta.status()),
+    )
 }
 
 scenario!(s_28_removed_by_one_proposal, "S-28", [M30 => "gone before its removal was committed"], async {
@@ -217,7 +318,12 @@ scenario!(s_30_without_quorum_it_stays, "S-30", [
 
 pub(crate) fn ack(seq: u64) -> Request {
     let kind = interlock_engine::api::AckKind::Ack;
-    Request::Ack { stream: "T".to_owned(), consumer: "C".to_owned(), seq, kind }
+    Request::Ack {
+        stream: "T".to_owned(),
+        consumer: "C".to_owned(),
+        seq,
+        kind,
+    }
 }
 
 scenario!(s_31_a_raised_threshold_is_respected, "S-31", [M32 => "deleted by its own server"], async {
@@ -350,10 +456,19 @@ scenario!(s_36_a_remapped_consumer, "S-36", [M37 => "the timer of a living consu
 
 /// Hands the consumer's leadership over.
 async fn hand_over(world: &World, to: ServerId) -> Outcome {
-    let leader = world.consumer_leader("T", "C").ok_or("nobody leads the consumer")?;
-    let node = world.consumer(leader, "T", "C").and_then(|consumer| consumer.member().node()).ok_or("no node")?;
-    node.step_down(Some(to)).await.map_err(|closed| format!("{closed:?}"))?;
-    let leads = world.until(SOON, |world| world.consumer_leader("T", "C") == Some(to)).await;
+    let leader = world
+        .consumer_leader("T", "C")
+        .ok_or("nobody leads the consumer")?;
+    let node = world
+        .consumer(leader, "T", "C")
+        .and_then(|consumer| consumer.member().node())
+        .ok_or("no node")?;
+    node.step_down(Some(to))
+        .await
+        .map_err(|closed| format!("{closed:?}"))?;
+    let leads = world
+        .until(SOON, |world| world.consumer_leader("T", "C") == Some(to))
+        .await;
     expect(leads, format!("{to} does not lead"))
 }
 
@@ -408,24 +523,45 @@ scenario!(s_39_the_meta_leader_changes_meanwhile, "S-39", [], async {
         failpoint::hold("between_capture_and_proposal");
         let seen = failpoint::arrivals("between_capture_and_proposal");
         failpoint::arrival_after("between_capture_and_proposal", seen).await;
-        let assigned = world.engine(via).and_then(|engine| engine.consumer_assignment(&key())).ok_or("not assigned")?;
+        let assigned = world
+            .engine(via)
+            .and_then(|engine| engine.consumer_assignment(&key()))
+            .ok_or("not assigned")?;
         failpoint::release("between_capture_and_proposal");
         let _stepped_down = world.request(via, Request::MetaStepDown).await;
-        expect(world.until(Duration::from_secs(70), is_gone).await, "never deleted")?;
+        expect(
+            world.until(Duration::from_secs(70), is_gone).await,
+            "never deleted",
+        )?;
         // A second removal is none, and neither is one that comes late, when there is another consumer of the name.
         for id in world.ids() {
-            world.engine(*id).ok_or("no engine")?.propose_removal(Identity::of(&assigned)).await;
+            world
+                .engine(*id)
+                .ok_or("no engine")?
+                .propose_removal(Identity::of(&assigned))
+                .await;
         }
         world.create_consumer("T", ephemeral(3)).await?;
-        for identity in earlier.replace(Identity::of(&assigned)).into_iter().chain([Identity::of(&assigned)]) {
-            world.engine(via).ok_or("no engine")?.propose_removal(identity).await;
+        for identity in earlier
+            .replace(Identity::of(&assigned))
+            .into_iter()
+            .chain([Identity::of(&assigned)])
+        {
+            world
+                .engine(via)
+                .ok_or("no engine")?
+                .propose_removal(identity)
+                .await;
         }
         sleep(Duration::from_secs(2)).await;
         expect(meta_has(&world, via), "a late removal hit another consumer")?;
     }
     for id in world.ids() {
         let engine = world.engine(*id).ok_or("no engine")?;
-        expect(engine.meta_error().is_none() && engine.meta_is_monitored(), format!("{id}: the meta layer failed"))?;
+        expect(
+            engine.meta_error().is_none() && engine.meta_is_monitored(),
+            format!("{id}: the meta layer failed"),
+        )?;
     }
     Ok(())
 });

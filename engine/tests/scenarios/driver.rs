@@ -19,13 +19,23 @@ const SECOND: Duration = Duration::from_secs(1);
 
 /// A message of a server that is not there, with the log of a founded group of three voters.
 fn puppet(kind: MessageType, from: u64, term: u64) -> Message {
-    let mut message = Message { from, to: 1, term, index: 3, log_term: 1, ..Message::default() };
+    let mut message = Message {
+        from,
+        to: 1,
+        term,
+        index: 3,
+        log_term: 1,
+        ..Message::default()
+    };
     message.set_msg_type(kind);
     message
 }
 
 fn adding(server: u64) -> ConfChangeV2 {
-    let mut single = ConfChangeSingle { node_id: server, ..ConfChangeSingle::default() };
+    let mut single = ConfChangeSingle {
+        node_id: server,
+        ..ConfChangeSingle::default()
+    };
     single.set_change_type(ConfChangeType::AddNode);
     let mut change = ConfChangeV2::default();
     change.mut_changes().push(single);
@@ -78,7 +88,10 @@ async fn with_a_laggard(host: NodeHost) -> (World, u64) {
     pause(4000).await;
     for server in [1, 2] {
         let checkpoint = world.node(server).checkpoint(false).unwrap();
-        checkpoint.install(world.applied(server).encode()).await.unwrap();
+        checkpoint
+            .install(world.applied(server).encode())
+            .await
+            .unwrap();
     }
     (world, leader)
 }
@@ -226,89 +239,165 @@ scenario!(s_104_a_stalled_disk_stalls_nobody_else, "S-104", [M115 => "the lock i
     .await
 });
 
-scenario!(s_107_an_undecodable_change_of_members_is_fatal, "S-107", [], async {
-    with_both_hosts(|host| async move {
-        let mut world = World::new(3, host, 107);
-        world.start(1).await.map_err(|error| error.to_string())?;
-        let mut entry = Entry { index: 4, term: 2, data: Bytes::from_static(&[0xff; 9]), ..Entry::default() };
-        entry.set_entry_type(EntryType::EntryConfChangeV2);
-        let mut append = puppet(MessageType::MsgAppend, 2, 2);
-        append.mut_entries().push(entry);
-        append.commit = 4;
-        world.node(1).step(append);
-        pause(100).await;
-        let error = world.node(1).write_error().map(|error| error.to_string()).unwrap_or_default();
-        expect(error.contains("undecodable"), format!("the error is {error:?}"))?;
-        expect(world.node(1).status().role == Role::Closed, "goes on")?;
-        expect(world.applied(1).index < 4, "applied beyond the entry")
-    })
-    .await
-});
+scenario!(
+    s_107_an_undecodable_change_of_members_is_fatal,
+    "S-107",
+    [],
+    async {
+        with_both_hosts(|host| async move {
+            let mut world = World::new(3, host, 107);
+            world.start(1).await.map_err(|error| error.to_string())?;
+            let mut entry = Entry {
+                index: 4,
+                term: 2,
+                data: Bytes::from_static(&[0xff; 9]),
+                ..Entry::default()
+            };
+            entry.set_entry_type(EntryType::EntryConfChangeV2);
+            let mut append = puppet(MessageType::MsgAppend, 2, 2);
+            append.mut_entries().push(entry);
+            append.commit = 4;
+            world.node(1).step(append);
+            pause(100).await;
+            let error = world
+                .node(1)
+                .write_error()
+                .map(|error| error.to_string())
+                .unwrap_or_default();
+            expect(
+                error.contains("undecodable"),
+                format!("the error is {error:?}"),
+            )?;
+            expect(world.node(1).status().role == Role::Closed, "goes on")?;
+            expect(world.applied(1).index < 4, "applied beyond the entry")
+        })
+        .await
+    }
+);
 
-scenario!(s_108_a_leader_is_known_before_its_entries, "S-108", [], async {
-    with_both_hosts(|host| async move {
-        let mut world = World::new(3, host, 108);
-        world.start(1).await.map_err(|error| error.to_string())?;
-        let mut append = puppet(MessageType::MsgAppend, 2, 2);
-        append.mut_entries().push(Entry { index: 4, term: 2, data: "old".into(), ..Entry::default() });
-        world.node(1).step(append);
-        pause(100).await;
-        // One turn: another leader, and an entry that is committed by it.
-        let mut append = puppet(MessageType::MsgAppend, 3, 3);
-        (append.index, append.log_term, append.commit) = (4, 2, 4);
-        world.node(1).step(append);
-        pause(100).await;
-        let shown = world.applied(1).shown.get(&4).cloned().ok_or("the entry was not delivered")?;
-        let found = format!("delivered in term {} of {:?}", shown.term, shown.leader);
-        expect(shown.term == 3 && shown.leader == Some(ServerId(3)), found)
-    })
-    .await
-});
+scenario!(
+    s_108_a_leader_is_known_before_its_entries,
+    "S-108",
+    [],
+    async {
+        with_both_hosts(|host| async move {
+            let mut world = World::new(3, host, 108);
+            world.start(1).await.map_err(|error| error.to_string())?;
+            let mut append = puppet(MessageType::MsgAppend, 2, 2);
+            append.mut_entries().push(Entry {
+                index: 4,
+                term: 2,
+                data: "old".into(),
+                ..Entry::default()
+            });
+            world.node(1).step(append);
+            pause(100).await;
+            // One turn: another leader, and an entry that is committed by it.
+            let mut append = puppet(MessageType::MsgAppend, 3, 3);
+            (append.index, append.log_term, append.commit) = (4, 2, 4);
+            world.node(1).step(append);
+            pause(100).await;
+            let shown = world
+                .applied(1)
+                .shown
+                .get(&4)
+                .cloned()
+                .ok_or("the entry was not delivered")?;
+            let found = format!("delivered in term {} of {:?}", shown.term, shown.leader);
+            expect(shown.term == 3 && shown.leader == Some(ServerId(3)), found)
+        })
+        .await
+    }
+);
 
-scenario!(s_114_proposals_of_an_old_term_are_refused, "S-114", [], async {
-    with_both_hosts(|host| async move {
-        let world = World::started(3, host, 114).await;
-        let leader = world.elect().await;
-        let node = world.node(leader);
-        let term = node.status().term;
-        node.propose(Some(term), "now".into()).await.map_err(|error| error.to_string())?;
-        node.step_down(None).await.map_err(|error| error.to_string())?;
-        let other = world.elect().await;
-        let refused = node.propose(Some(term), "late".into()).await;
-        expect(matches!(refused, Err(ProposeError::NotLeader { .. })), format!("on a follower: {refused:?}"))?;
-        pause(3000).await;
-        world.node(other).step_down(Some(ServerId(leader))).await.map_err(|error| error.to_string())?;
-        expect(world.elect().await == leader, "leadership did not come back")?;
-        let refused = node.propose(Some(term), "late".into()).await;
-        expect(matches!(refused, Err(ProposeError::StaleTerm { .. })), format!("after it came back: {refused:?}"))
-    })
-    .await
-});
+scenario!(
+    s_114_proposals_of_an_old_term_are_refused,
+    "S-114",
+    [],
+    async {
+        with_both_hosts(|host| async move {
+            let world = World::started(3, host, 114).await;
+            let leader = world.elect().await;
+            let node = world.node(leader);
+            let term = node.status().term;
+            node.propose(Some(term), "now".into())
+                .await
+                .map_err(|error| error.to_string())?;
+            node.step_down(None)
+                .await
+                .map_err(|error| error.to_string())?;
+            let other = world.elect().await;
+            let refused = node.propose(Some(term), "late".into()).await;
+            expect(
+                matches!(refused, Err(ProposeError::NotLeader { .. })),
+                format!("on a follower: {refused:?}"),
+            )?;
+            pause(3000).await;
+            world
+                .node(other)
+                .step_down(Some(ServerId(leader)))
+                .await
+                .map_err(|error| error.to_string())?;
+            expect(
+                world.elect().await == leader,
+                "leadership did not come back",
+            )?;
+            let refused = node.propose(Some(term), "late".into()).await;
+            expect(
+                matches!(refused, Err(ProposeError::StaleTerm { .. })),
+                format!("after it came back: {refused:?}"),
+            )
+        })
+        .await
+    }
+);
 
-scenario!(an_append_whose_entries_do_not_follow_it_is_not_acknowledged, "S-00", [], async {
-    with_both_hosts(|host| async move {
-        let mut world = World::new(3, host, 90);
-        world.start(1).await.map_err(|error| error.to_string())?;
-        let mut append = puppet(MessageType::MsgAppend, 2, 2);
-        append.mut_entries().push(Entry { term: 2, index: 5, ..Entry::default() });
-        world.node(1).step(append.clone());
-        pause(100).await;
-        let responses = |world: &World| world.wire.sent(1, MessageType::MsgAppendResponse);
-        let claimed = responses(&world).iter().filter(|answer| !answer.reject).map(|answer| answer.index).max();
-        expect(claimed.is_none_or(|index| index <= 3), format!("it claims {claimed:?}, and was sent no entry 4"))?;
-        // The one that follows is taken.
-        append.mut_entries()[0].index = 4;
-        world.node(1).step(append);
-        pause(100).await;
-        let claims = responses(&world).iter().any(|answer| !answer.reject && answer.index == 4);
-        expect(claims, "it takes nothing, which shows nothing")
-    })
-    .await
-});
+scenario!(
+    an_append_whose_entries_do_not_follow_it_is_not_acknowledged,
+    "S-00",
+    [],
+    async {
+        with_both_hosts(|host| async move {
+            let mut world = World::new(3, host, 90);
+            world.start(1).await.map_err(|error| error.to_string())?;
+            let mut append = puppet(MessageType::MsgAppend, 2, 2);
+            append.mut_entries().push(Entry {
+                term: 2,
+                index: 5,
+                ..Entry::default()
+            });
+            world.node(1).step(append.clone());
+            pause(100).await;
+            let responses = |world: &World| world.wire.sent(1, MessageType::MsgAppendResponse);
+            let claimed = responses(&world)
+                .iter()
+                .filter(|answer| !answer.reject)
+                .map(|answer| answer.index)
+                .max();
+            expect(
+                claimed.is_none_or(|index| index <= 3),
+                format!("it claims {claimed:?}, and was sent no entry 4"),
+            )?;
+            // The one that follows is taken.
+            append.mut_entries()[0].index = 4;
+            world.node(1).step(append);
+            pause(100).await;
+            let claims = responses(&world)
+                .iter()
+                .any(|answer| !answer.reject && answer.index == 4);
+            expect(claims, "it takes nothing, which shows nothing")
+        })
+        .await
+    }
+);
 
 /// Whether a vote was granted to this server.
 fn has_granted(world: &World, to: u64) -> bool {
-    world.wire.sent(1, MessageType::MsgRequestVoteResponse).iter().any(|answer| answer.to == to && !answer.reject)
+    world
+        .wire
+        .sent(1, MessageType::MsgRequestVoteResponse)
+        .iter()
+        .any(|answer| answer.to == to && !answer.reject)
 }
 
 scenario!(s_58_the_class_handler_runs_first, "S-58", [M70 => "the class handler was not told"], async {
@@ -376,12 +465,22 @@ async fn founded(n_proposals: u8, host: NodeHost) -> World {
 }
 
 async fn snapshot(world: &World) -> Result<(), String> {
-    let checkpoint = world.node(1).checkpoint(false).map_err(|refused| refused.to_string())?;
-    checkpoint.install(world.applied(1).encode()).await.map_err(|error| error.to_string())
+    let checkpoint = world
+        .node(1)
+        .checkpoint(false)
+        .map_err(|refused| refused.to_string())?;
+    checkpoint
+        .install(world.applied(1).encode())
+        .await
+        .map_err(|error| error.to_string())
 }
 
 fn files_with(world: &World, part: &str) -> Vec<String> {
-    let paths = world.servers[&1].disk.files().into_keys().map(|path| path.to_string_lossy().into_owned());
+    let paths = world.servers[&1]
+        .disk
+        .files()
+        .into_keys()
+        .map(|path| path.to_string_lossy().into_owned());
     paths.filter(|path| path.contains(part)).collect()
 }
 
@@ -431,31 +530,55 @@ scenario!(s_84_a_snapshot_of_a_closed_node_is_no_error, "S-84", [M93 => "false w
 
 async fn forced_over_async(host: NodeHost) -> Outcome {
     let mut world = founded(20, host).await;
-    let checkpoint = world.node(1).checkpoint(false).map_err(|refused| refused.to_string())?;
+    let checkpoint = world
+        .node(1)
+        .checkpoint(false)
+        .map_err(|refused| refused.to_string())?;
     let early = checkpoint.index();
     world.servers[&1].disk.stall("/1.new");
     let installing = tokio::spawn(checkpoint.install(world.applied(1).encode()));
     pause(100).await;
     for number in 0..5u8 {
-        world.write(vec![number; 100]).await.ok_or("a write failed")?;
+        world
+            .write(vec![number; 100])
+            .await
+            .ok_or("a write failed")?;
     }
-    let forced = world.node(1).install_forced(world.applied(1).encode()).await;
+    let forced = world
+        .node(1)
+        .install_forced(world.applied(1).encode())
+        .await;
     expect(forced == Ok(true), format!("forced: {forced:?}"))?;
     world.write("one more").await.ok_or("a write failed")?;
     // The late end of the aborted one comes while a third one is in progress.
-    let third = world.node(1).checkpoint(false).map_err(|refused| refused.to_string())?;
+    let third = world
+        .node(1)
+        .checkpoint(false)
+        .map_err(|refused| refused.to_string())?;
     let (late, state) = (third.index(), world.applied(1));
     world.servers[&1].disk.release("/1.new");
     let aborted = installing.await.map_err(|error| error.to_string())?;
-    expect(aborted.is_err(), "stale snapshot: the aborted one was installed")?;
-    third.install(state.encode()).await.map_err(|error| format!("its abort ended the newer one: {error}"))?;
+    expect(
+        aborted.is_err(),
+        "stale snapshot: the aborted one was installed",
+    )?;
+    third
+        .install(state.encode())
+        .await
+        .map_err(|error| format!("its abort ended the newer one: {error}"))?;
     pause(1000).await;
     let shown = world.node(1).status().snapshot_index;
-    expect(shown == late && late > early, format!("the snapshot ends at {shown}, and not at {late}"))?;
+    expect(
+        shown == late && late > early,
+        format!("the snapshot ends at {shown}, and not at {late}"),
+    )?;
     world.stop(1).await;
     world.start(1).await.map_err(|error| error.to_string())?;
     pause(100).await;
-    expect(world.node(1).status().snapshot_index == late, "another snapshot after a restart")
+    expect(
+        world.node(1).status().snapshot_index == late,
+        "another snapshot after a restart",
+    )
 }
 
 scenario!(s_21_a_forced_snapshot_wins, "S-21", [M17 => "stale snapshot"], async {

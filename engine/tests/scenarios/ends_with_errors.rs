@@ -14,15 +14,26 @@ use interlock_engine::sim::World;
 
 use crate::harness::{Outcome, expect};
 use crate::write_errors::{
-    EIO, MINUTE, SOON, alone, break_store, copies, error_on, filled, has_files, health, is_red, leader, node,
-    other_than, publish_refused, replicated, stream, told,
+    EIO, MINUTE, SOON, alone, break_store, copies, error_on, filled, has_files, health, is_red,
+    leader, node, other_than, publish_refused, replicated, stream, told,
 };
 
 async fn remap(world: &World) -> Outcome {
     let peers = world.ids().to_vec();
     let via = world.meta_leader().ok_or("no meta leader")?;
-    let response = world.request(via, Request::StreamMove { stream: "T".to_owned(), peers }).await;
-    expect(matches!(response, Response::Stream(_)), format!("not remapped: {response:?}"))
+    let response = world
+        .request(
+            via,
+            Request::StreamMove {
+                stream: "T".to_owned(),
+                peers,
+            },
+        )
+        .await;
+    expect(
+        matches!(response, Response::Stream(_)),
+        format!("not remapped: {response:?}"),
+    )
 }
 
 scenario!(s_21_the_last_snapshot_wins, "S-21", [M17 => "stale snapshot"], async {
@@ -123,10 +134,18 @@ async fn polled(world: &World, n_rounds: u32) -> Outcome {
         for n in 0..n_rounds {
             let name = format!("U{n}");
             world.create_stream(&name, 3).await?;
-            let config = ConsumerConfig { name: "C".to_owned(), durable: true, replicas: 1, ..Default::default() };
+            let config = ConsumerConfig {
+                name: "C".to_owned(),
+                durable: true,
+                replicas: 1,
+                ..Default::default()
+            };
             world.create_consumer(&name, config).await?;
             let deleted = world.ask(Request::StreamDelete(name)).await;
-            expect(deleted == Response::Done, format!("not deleted: {deleted:?}"))?;
+            expect(
+                deleted == Response::Done,
+                format!("not deleted: {deleted:?}"),
+            )?;
         }
         Ok::<(), String>(())
     };
@@ -213,17 +232,35 @@ scenario!(s_109_a_remap_behind_a_nodes_error, "S-109", [], async {
     let broken = other_than(&world, &[leader(&world)?])?;
     let via = leader(&world)?;
     let old = node(&world, broken)?;
-    world.disk(broken).fail(Fault::always(Operation::Write, "groups/S-T", EIO));
+    world
+        .disk(broken)
+        .fail(Fault::always(Operation::Write, "groups/S-T", EIO));
     world.publish(via, "T.a", b"one").await?;
-    expect(world.until(SOON, |_| old.is_closed() && old.write_error().is_some()).await, "the node goes on")?;
-    expect(is_red(&world, broken, "node write error: "), format!("{:?}", health(&world, broken)?))?;
+    expect(
+        world
+            .until(SOON, |_| old.is_closed() && old.write_error().is_some())
+            .await,
+        "the node goes on",
+    )?;
+    expect(
+        is_red(&world, broken, "node write error: "),
+        format!("{:?}", health(&world, broken)?),
+    )?;
     // The new group's folder is on a healthy disk.
     world.disk(broken).heal();
     remap(&world).await?;
     let green = |world: &World| health(world, broken).is_ok_and(|report| report.http_status == 200);
-    expect(world.until(SOON, green).await, format!("{:?}", health(&world, broken)?))?;
+    expect(
+        world.until(SOON, green).await,
+        format!("{:?}", health(&world, broken)?),
+    )?;
     world.publish(via, "T.a", b"two").await?;
-    expect(world.until(SOON, |world| world.payloads(broken, "T").len() == 12).await, "it lacks messages")
+    expect(
+        world
+            .until(SOON, |world| world.payloads(broken, "T").len() == 12)
+            .await,
+        "it lacks messages",
+    )
 });
 
 scenario!(s_109_a_remap_behind_a_stores_error, "S-109", [], async {
@@ -232,7 +269,12 @@ scenario!(s_109_a_remap_behind_a_stores_error, "S-109", [], async {
     let via = other_than(&world, &[broken])?;
     break_store(&world, broken, Operation::Write);
     world.publish(via, "T.a", b"one").await.ok();
-    expect(world.until(SOON, |world| error_on(world, broken).is_some()).await, "the stream has no error")?;
+    expect(
+        world
+            .until(SOON, |world| error_on(world, broken).is_some())
+            .await,
+        "the stream has no error",
+    )?;
     let first = error_on(&world, broken);
     world.disk(broken).heal();
     remap(&world).await?;
@@ -241,33 +283,73 @@ scenario!(s_109_a_remap_behind_a_stores_error, "S-109", [], async {
     }
     // The store is the same one, and what it lost is lost until a restart.
     expect(error_on(&world, broken) == first, "the error was cleared")?;
-    expect(is_red(&world, broken, "write error: "), format!("{:?}", health(&world, broken)?))?;
-    expect(world.stream_leader("T") != Some(broken), "the broken replica leads")?;
+    expect(
+        is_red(&world, broken, "write error: "),
+        format!("{:?}", health(&world, broken)?),
+    )?;
+    expect(
+        world.stream_leader("T") != Some(broken),
+        "the broken replica leads",
+    )?;
     let other = other_than(&world, &[broken, via])?;
-    let is_there = |world: &World| (0..5).all(|n| copies(world, other).contains_key([n].as_slice()));
-    expect(world.until(SOON, is_there).await, "the group does not go on")
+    let is_there =
+        |world: &World| (0..5).all(|n| copies(world, other).contains_key([n].as_slice()));
+    expect(
+        world.until(SOON, is_there).await,
+        "the group does not go on",
+    )
 });
 
-scenario!(s_111_a_write_error_in_the_middle_of_a_downgrade, "S-111", [], async {
-    let mut world = replicated(111).await?;
-    let kept = leader(&world)?;
-    // Its flush fails as the group's log is about to go.
-    break_store(&world, kept, Operation::Sync);
-    let config = stream(&world, kept)?.config();
-    let request = Request::StreamUpdate(StreamConfig { replicas: 1, ..config });
-    let _response = tokio::time::timeout(SOON, world.request(kept, request)).await;
-    let is_alone = |world: &World| stream(world, kept).is_ok_and(|stream| !stream.member().group().is_replicated());
-    expect(world.until(MINUTE, is_alone).await, "it is not downgraded")?;
-    let others = |world: &World| world.ids().iter().filter(|id| world.stream(**id, "T").is_some()).count();
-    expect(world.until(MINUTE, |world| others(world) == 1).await, "other copies stay")?;
-    expect(error_on(&world, kept).is_some(), "the flush's error is gone")?;
-    let red = world.until(SOON, |world| is_red(world, kept, "write error: ")).await;
-    expect(red, format!("{:?}", health(&world, kept)?))?;
-    expect(world.publish(kept, "T.a", b"lost").await.is_err(), "acknowledged after an error")?;
-    expect(world.payloads(kept, "T").len() == 10, "messages cannot be read")?;
-    world.stop(kept).await;
-    Ok(())
-});
+scenario!(
+    s_111_a_write_error_in_the_middle_of_a_downgrade,
+    "S-111",
+    [],
+    async {
+        let mut world = replicated(111).await?;
+        let kept = leader(&world)?;
+        // Its flush fails as the group's log is about to go.
+        break_store(&world, kept, Operation::Sync);
+        let config = stream(&world, kept)?.config();
+        let request = Request::StreamUpdate(StreamConfig {
+            replicas: 1,
+            ..config
+        });
+        let _response = tokio::time::timeout(SOON, world.request(kept, request)).await;
+        let is_alone = |world: &World| {
+            stream(world, kept).is_ok_and(|stream| !stream.member().group().is_replicated())
+        };
+        expect(world.until(MINUTE, is_alone).await, "it is not downgraded")?;
+        let others = |world: &World| {
+            world
+                .ids()
+                .iter()
+                .filter(|id| world.stream(**id, "T").is_some())
+                .count()
+        };
+        expect(
+            world.until(MINUTE, |world| others(world) == 1).await,
+            "other copies stay",
+        )?;
+        expect(
+            error_on(&world, kept).is_some(),
+            "the flush's error is gone",
+        )?;
+        let red = world
+            .until(SOON, |world| is_red(world, kept, "write error: "))
+            .await;
+        expect(red, format!("{:?}", health(&world, kept)?))?;
+        expect(
+            world.publish(kept, "T.a", b"lost").await.is_err(),
+            "acknowledged after an error",
+        )?;
+        expect(
+            world.payloads(kept, "T").len() == 10,
+            "messages cannot be read",
+        )?;
+        world.stop(kept).await;
+        Ok(())
+    }
+);
 
 scenario!(s_111_an_upgrade_with_a_write_error, "S-111", [], async {
     for broken in [Operation::Write, Operation::Sync] {
@@ -275,82 +357,151 @@ scenario!(s_111_an_upgrade_with_a_write_error, "S-111", [], async {
         let owner = leader(&world)?;
         let via = other_than(&world, &[owner])?;
         break_store(&world, owner, broken);
-        expect(world.publish(owner, "T.a", b"lost").await.is_err(), "acknowledged a lost message")?;
+        expect(
+            world.publish(owner, "T.a", b"lost").await.is_err(),
+            "acknowledged a lost message",
+        )?;
         let config = stream(&world, owner)?.config();
-        let request = Request::StreamUpdate(StreamConfig { replicas: 3, ..config });
+        let request = Request::StreamUpdate(StreamConfig {
+            replicas: 3,
+            ..config
+        });
         let _response = tokio::time::timeout(SOON, world.request(via, request)).await;
         tokio::time::sleep(SOON).await;
         for from in world.ids().to_vec() {
-            let request = Request::MessageGet { stream: "T".to_owned(), at: MessageAt::Sequence(10) };
+            let request = Request::MessageGet {
+                stream: "T".to_owned(),
+                at: MessageAt::Sequence(10),
+            };
             let read = world.request(from, request).await;
-            expect(matches!(read, Response::Message(_)), format!("not read through {from}: {read:?}"))?;
+            expect(
+                matches!(read, Response::Message(_)),
+                format!("not read through {from}: {read:?}"),
+            )?;
         }
         expect(is_red(&world, owner, "streams/T"), "health is green")?;
-        expect(world.publish(via, "T.a", b"lost").await.is_err(), "acknowledged after an error")?;
+        expect(
+            world.publish(via, "T.a", b"lost").await.is_err(),
+            "acknowledged after an error",
+        )?;
         world.stop(owner).await;
         world.disk(owner).heal();
         world.boot(owner).await;
         let complete = |world: &World| {
-            world.stream_leader("T").is_some() && world.ids().iter().all(|id| world.payloads(*id, "T").len() >= 10)
+            world.stream_leader("T").is_some()
+                && world
+                    .ids()
+                    .iter()
+                    .all(|id| world.payloads(*id, "T").len() >= 10)
         };
-        expect(world.until(MINUTE, complete).await, "the group is not founded after the restart")?;
+        expect(
+            world.until(MINUTE, complete).await,
+            "the group is not founded after the restart",
+        )?;
         world.publish(via, "T.a", b"after").await?;
     }
     Ok(())
 });
 
-scenario!(a_downgrade_is_durable_before_the_log_goes, "S-111", [], async {
-    let mut world = replicated(1112).await?;
-    let kept = leader(&world)?;
-    let config = stream(&world, kept)?.config();
-    let request = Request::StreamUpdate(StreamConfig { replicas: 1, ..config });
-    let _response = tokio::time::timeout(SOON, world.request(kept, request)).await;
-    let is_alone = |world: &World| {
-        stream(world, kept).is_ok_and(|stream| stream.member().node().is_none() && stream.member().leads())
-    };
-    expect(world.until(MINUTE, is_alone).await, "it is not downgraded")?;
-    world.crash(kept);
-    world.boot(kept).await;
-    let complete = |world: &World| world.payloads(kept, "T").len() == 10;
-    expect(world.until(MINUTE, complete).await, format!("{} of 10 messages", world.payloads(kept, "T").len()))
-});
-
-scenario!(s_112_a_permission_error_while_a_remap_waits, "S-112", [], async {
-    let mut world = replicated(112).await?;
-    let barred = other_than(&world, &[leader(&world)?, world.meta_leader().ok_or("no meta leader")?])?;
-    world.create_stream("U", 3).await?;
-    failpoint::hold("monitor_exit_guard");
-    let seen = failpoint::arrivals("monitor_exit_guard");
-    let remapping = async {
-        let peers = world.ids().to_vec();
-        let via = world.meta_leader().unwrap_or(ServerId(1));
-        let request = world.request(via, Request::StreamMove { stream: "T".to_owned(), peers });
-        let _response = tokio::time::timeout(MINUTE, request).await;
-    };
-    let failing = async {
-        // All three remaps wait for their monitors when one of the servers loses its permission.
-        failpoint::arrival_after("monitor_exit_guard", seen + 2).await;
-        world.disk(barred).fail(Fault::always(Operation::Write, "streams/U", 13));
-        let _ack = world.publish(barred, "U.a", b"one").await;
-        let is_told =
-            |world: &World| !told(world, barred, |event| matches!(event, Event::PermissionDenied { .. })).is_empty();
-        let reacted = world.until(SOON, is_told).await;
-        tokio::time::sleep(Duration::from_secs(1)).await;
-        failpoint::release("monitor_exit_guard");
-        reacted
-    };
-    let ((), reacted) = tokio::join!(remapping, failing);
-    expect(reacted, "the handler did not run")?;
-    expect(world.until(MINUTE, |world| world.engine(barred).is_none()).await, "the shutdown hangs")?;
-    for part in ["/meta/", "/groups/S-T", "/streams/T", "/streams/U"] {
-        expect(has_files(&world, barred, part), format!("{part} is gone"))?;
+scenario!(
+    a_downgrade_is_durable_before_the_log_goes,
+    "S-111",
+    [],
+    async {
+        let mut world = replicated(1112).await?;
+        let kept = leader(&world)?;
+        let config = stream(&world, kept)?.config();
+        let request = Request::StreamUpdate(StreamConfig {
+            replicas: 1,
+            ..config
+        });
+        let _response = tokio::time::timeout(SOON, world.request(kept, request)).await;
+        let is_alone = |world: &World| {
+            stream(world, kept)
+                .is_ok_and(|stream| stream.member().node().is_none() && stream.member().leads())
+        };
+        expect(world.until(MINUTE, is_alone).await, "it is not downgraded")?;
+        world.crash(kept);
+        world.boot(kept).await;
+        let complete = |world: &World| world.payloads(kept, "T").len() == 10;
+        expect(
+            world.until(MINUTE, complete).await,
+            format!("{} of 10 messages", world.payloads(kept, "T").len()),
+        )
     }
-    world.stop(barred).await;
-    world.disk(barred).heal();
-    world.boot(barred).await;
-    let via = other_than(&world, &[barred])?;
-    let served = world.until(MINUTE, |world| world.stream_leader("T").is_some()).await;
-    expect(served, "nobody leads after the restart")?;
-    world.publish(via, "T.a", b"after").await?;
-    expect(world.until(MINUTE, |world| world.payloads(barred, "T").len() == 11).await, "it does not rejoin")
-});
+);
+
+scenario!(
+    s_112_a_permission_error_while_a_remap_waits,
+    "S-112",
+    [],
+    async {
+        let mut world = replicated(112).await?;
+        let barred = other_than(
+            &world,
+            &[
+                leader(&world)?,
+                world.meta_leader().ok_or("no meta leader")?,
+            ],
+        )?;
+        world.create_stream("U", 3).await?;
+        failpoint::hold("monitor_exit_guard");
+        let seen = failpoint::arrivals("monitor_exit_guard");
+        let remapping = async {
+            let peers = world.ids().to_vec();
+            let via = world.meta_leader().unwrap_or(ServerId(1));
+            let request = world.request(
+                via,
+                Request::StreamMove {
+                    stream: "T".to_owned(),
+                    peers,
+                },
+            );
+            let _response = tokio::time::timeout(MINUTE, request).await;
+        };
+        let failing = async {
+            // All three remaps wait for their monitors when one of the servers loses its permission.
+            failpoint::arrival_after("monitor_exit_guard", seen + 2).await;
+            world
+                .disk(barred)
+                .fail(Fault::always(Operation::Write, "streams/U", 13));
+            let _ack = world.publish(barred, "U.a", b"one").await;
+            let is_told = |world: &World| {
+                !told(world, barred, |event| {
+                    matches!(event, Event::PermissionDenied { .. })
+                })
+                .is_empty()
+            };
+            let reacted = world.until(SOON, is_told).await;
+            tokio::time::sleep(Duration::from_secs(1)).await;
+            failpoint::release("monitor_exit_guard");
+            reacted
+        };
+        let ((), reacted) = tokio::join!(remapping, failing);
+        expect(reacted, "the handler did not run")?;
+        expect(
+            world
+                .until(MINUTE, |world| world.engine(barred).is_none())
+                .await,
+            "the shutdown hangs",
+        )?;
+        for part in ["/meta/", "/groups/S-T", "/streams/T", "/streams/U"] {
+            expect(has_files(&world, barred, part), format!("{part} is gone"))?;
+        }
+        world.stop(barred).await;
+        world.disk(barred).heal();
+        world.boot(barred).await;
+        let via = other_than(&world, &[barred])?;
+        let served = world
+            .until(MINUTE, |world| world.stream_leader("T").is_some())
+            .await;
+        expect(served, "nobody leads after the restart")?;
+        world.publish(via, "T.a", b"after").await?;
+        expect(
+            world
+                .until(MINUTE, |world| world.payloads(barred, "T").len() == 11)
+                .await,
+            "it does not rejoin",
+        )
+    }
+);

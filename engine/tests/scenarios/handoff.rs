@@ -30,36 +30,67 @@ async fn with_stream() -> Result<World, String> {
 async fn remap(world: &World, name: &str) -> Response {
     let peers = world.ids().to_vec();
     let via = world.meta_leader().unwrap_or(ServerId(1));
-    world.request(via, Request::StreamMove { stream: name.to_owned(), peers }).await
+    world
+        .request(
+            via,
+            Request::StreamMove {
+                stream: name.to_owned(),
+                peers,
+            },
+        )
+        .await
 }
 
 /// Whether a task drives the stream on this server, on the node of its assignment.
 fn is_monitored(world: &World, id: ServerId, name: &str) -> bool {
-    let (Some(engine), Some(stream)) = (world.engine(id), world.stream(id, name)) else { return false };
-    let Some(assignment) = engine.stream_assignment(name) else { return false };
-    let Some(node) = stream.member().node() else { return false };
+    let (Some(engine), Some(stream)) = (world.engine(id), world.stream(id, name)) else {
+        return false;
+    };
+    let Some(assignment) = engine.stream_assignment(name) else {
+        return false;
+    };
+    let Some(node) = stream.member().node() else {
+        return false;
+    };
     let status = stream.member().slot.status();
-    status.running && status.count == 1 && *node.group() == assignment.group.name && !node.is_closed()
+    status.running
+        && status.count == 1
+        && *node.group() == assignment.group.name
+        && !node.is_closed()
 }
 
 fn all_monitored(world: &World, name: &str) -> bool {
-    world.running().into_iter().all(|id| is_monitored(world, id, name))
+    world
+        .running()
+        .into_iter()
+        .all(|id| is_monitored(world, id, name))
 }
 
 fn group_of(world: &World, name: &str) -> String {
-    let assignment = world.engine(ServerId(1)).and_then(|engine| engine.stream_assignment(name));
-    assignment.map(|assignment| assignment.group.name.to_string()).unwrap_or_default()
+    let assignment = world
+        .engine(ServerId(1))
+        .and_then(|engine| engine.stream_assignment(name));
+    assignment
+        .map(|assignment| assignment.group.name.to_string())
+        .unwrap_or_default()
 }
 
 fn has_group_folder(world: &World, id: ServerId, group: &str) -> bool {
     let folder = World::folder(id).join("groups").join(group);
-    world.disk(id).files().keys().any(|path| path.starts_with(&folder))
+    world
+        .disk(id)
+        .files()
+        .keys()
+        .any(|path| path.starts_with(&folder))
 }
 
 async fn is_served(world: &World, name: &str) -> Outcome {
     let monitored = world.until(SOON, |world| all_monitored(world, name)).await;
     expect(monitored, "unmonitored")?;
-    world.publish(ServerId(1), &format!("{name}.b"), b"after").await.map(|_| ())
+    world
+        .publish(ServerId(1), &format!("{name}.b"), b"after")
+        .await
+        .map(|_| ())
 }
 
 scenario!(s_01_remap, "S-01", [M01 => "unmonitored"], async {
@@ -126,23 +157,35 @@ scenario!(s_04_scale_down_in_a_burst, "S-04", [], async {
     let world = World::start(3, 11).await;
     for n in 0..10 {
         world.create_stream(&format!("B{n}"), 3).await?;
-        world.publish(ServerId(1), &format!("B{n}.a"), b"one").await?;
+        world
+            .publish(ServerId(1), &format!("B{n}.a"), b"one")
+            .await?;
     }
     for id in world.ids() {
-        world.engine(*id).and_then(|engine| engine.meta()).ok_or("no meta")?.block_snapshots(true);
+        world
+            .engine(*id)
+            .and_then(|engine| engine.meta())
+            .ok_or("no meta")?
+            .block_snapshots(true);
     }
     for n in 0..10 {
         scale(&world, &format!("B{n}"), 1).await?;
     }
     for n in 0..10 {
         let name = format!("B{n}");
-        let one = world.until(Duration::from_secs(60), |world| copies(world, &name).len() == 1).await;
+        let one = world
+            .until(Duration::from_secs(60), |world| {
+                copies(world, &name).len() == 1
+            })
+            .await;
         expect(one, format!("{name} is on {:?}", copies(&world, &name)))?;
         for id in world.ids() {
             let info = world.request(*id, Request::StreamInfo(name.clone())).await;
             expect(matches!(info, Response::Stream(_)), format!("{info:?}"))?;
         }
-        world.publish(ServerId(1), &format!("{name}.a"), b"two").await?;
+        world
+            .publish(ServerId(1), &format!("{name}.a"), b"two")
+            .await?;
         let kept = copies(&world, &name)[0];
         expect(world.payloads(kept, &name).len() == 2, "messages are lost")?;
     }
@@ -153,14 +196,21 @@ async fn scale(world: &World, name: &str, replicas: u8) -> Outcome {
     let engine = world.engine(ServerId(1)).ok_or("no engine")?;
     let mut config = engine.stream_assignment(name).ok_or("not assigned")?.config;
     config.replicas = replicas;
-    match world.request(ServerId(1), Request::StreamUpdate(config)).await {
+    match world
+        .request(ServerId(1), Request::StreamUpdate(config))
+        .await
+    {
         Response::Stream(_) => Ok(()),
         other => Err(format!("not scaled: {other:?}")),
     }
 }
 
 fn copies(world: &World, name: &str) -> Vec<ServerId> {
-    world.running().into_iter().filter(|id| world.stream(*id, name).is_some()).collect()
+    world
+        .running()
+        .into_iter()
+        .filter(|id| world.stream(*id, name).is_some())
+        .collect()
 }
 
 scenario!(s_06_collapsed_updates_are_a_remap, "S-06", [M04 => "unmonitored"], async {
@@ -184,36 +234,65 @@ scenario!(s_06_collapsed_updates_are_a_remap, "S-06", [M04 => "unmonitored"], as
 scenario!(s_06_a_restart_replays_down_and_up, "S-06", [], async {
     let mut world = with_stream().await?;
     for id in world.ids() {
-        world.engine(*id).and_then(|engine| engine.meta()).ok_or("no meta")?.block_snapshots(true);
+        world
+            .engine(*id)
+            .and_then(|engine| engine.meta())
+            .ok_or("no meta")?
+            .block_snapshots(true);
     }
     let asked = [Some(ServerId(1)), world.stream_leader("T")];
-    let late = world.ids().iter().copied().find(|id| !asked.contains(&Some(*id))).ok_or("no follower")?;
+    let late = world
+        .ids()
+        .iter()
+        .copied()
+        .find(|id| !asked.contains(&Some(*id)))
+        .ok_or("no follower")?;
     world.stop(late).await;
-    expect(world.until(SOON, |world| world.meta_leader().is_some()).await, "no leader of the meta layer")?;
+    expect(
+        world
+            .until(SOON, |world| world.meta_leader().is_some())
+            .await,
+        "no leader of the meta layer",
+    )?;
     // Its log ends with the first of three groups; the leader has the other two, and no snapshot in their place.
     let mut groups = vec![group_of(&world, "T")];
     for replicas in [1, 3] {
         // Three are whole only once the late server is back: the answer may be that it takes time.
         let _taken = scale(&world, "T", replicas).await;
         let is_settled = |world: &World| {
-            let assigned = world.engine(ServerId(1)).and_then(|engine| engine.stream_assignment("T"));
+            let assigned = world
+                .engine(ServerId(1))
+                .and_then(|engine| engine.stream_assignment("T"));
             assigned.is_some_and(|assigned| assigned.group.peers.len() == usize::from(replicas))
         };
-        expect(world.until(SOON, is_settled).await, format!("no {replicas} replicas"))?;
+        expect(
+            world.until(SOON, is_settled).await,
+            format!("no {replicas} replicas"),
+        )?;
         groups.push(group_of(&world, "T"));
     }
     expect(groups[2] != groups[0], format!("the groups are {groups:?}"))?;
     world.boot(late).await;
     is_served(&world, "T").await?;
     for round in ["behind the others", "from its own log"] {
-        let assigned = world.until(SOON, |world| is_monitored(world, late, "T")).await;
+        let assigned = world
+            .until(SOON, |world| is_monitored(world, late, "T"))
+            .await;
         expect(assigned, format!("{round}: unmonitored"))?;
         tokio::time::sleep(Duration::from_secs(60)).await;
         let last = group_of(&world, "T");
-        let of_stream =
-            group_folders(&world, late).into_iter().filter(|name| name.starts_with("S-")).collect::<Vec<_>>();
-        expect(of_stream == [last.clone()], format!("{round}: folders {of_stream:?}, the group is {last}"))?;
-        expect(world.payloads(late, "T").len() == 11, format!("{round}: messages are lost"))?;
+        let of_stream = group_folders(&world, late)
+            .into_iter()
+            .filter(|name| name.starts_with("S-"))
+            .collect::<Vec<_>>();
+        expect(
+            of_stream == [last.clone()],
+            format!("{round}: folders {of_stream:?}, the group is {last}"),
+        )?;
+        expect(
+            world.payloads(late, "T").len() == 11,
+            format!("{round}: messages are lost"),
+        )?;
         // Once more: now its own log has all of it.
         world.stop(late).await;
         world.boot(late).await;
@@ -225,18 +304,35 @@ scenario!(s_06_a_restart_replays_down_and_up, "S-06", [], async {
 fn group_folders(world: &World, id: ServerId) -> std::collections::BTreeSet<String> {
     let home = World::folder(id).join("groups");
     let files = world.disk(id).files();
-    let names = files.keys().filter_map(|path| path.strip_prefix(&home).ok()?.iter().next());
-    names.map(|name| name.to_string_lossy().into_owned()).collect()
+    let names = files
+        .keys()
+        .filter_map(|path| path.strip_prefix(&home).ok()?.iter().next());
+    names
+        .map(|name| name.to_string_lossy().into_owned())
+        .collect()
 }
 
 fn other_than(world: &World, id: ServerId) -> ServerId {
-    world.ids().iter().copied().find(|other| *other != id).unwrap_or(id)
+    world
+        .ids()
+        .iter()
+        .copied()
+        .find(|other| *other != id)
+        .unwrap_or(id)
 }
 
 async fn remap_without(world: &World, late: ServerId) {
     let peers = world.ids().to_vec();
     let via = other_than(world, late);
-    let _response = world.request(via, Request::StreamMove { stream: "T".to_owned(), peers }).await;
+    let _response = world
+        .request(
+            via,
+            Request::StreamMove {
+                stream: "T".to_owned(),
+                peers,
+            },
+        )
+        .await;
     tokio::time::sleep(Duration::from_secs(2)).await;
 }
 
@@ -274,14 +370,26 @@ scenario!(s_11_delete_behind_a_remap, "S-11", [], async {
     let deletion = world.request(via, Request::StreamDelete("T".to_owned()));
     let (_remapped, deleted) = tokio::join!(remap(&world, "T"), deletion);
     expect(deleted == Response::Done, format!("{deleted:?}"))?;
-    let gone = world.until(SOON, |world| copies(world, "T").is_empty()).await;
+    let gone = world
+        .until(SOON, |world| copies(world, "T").is_empty())
+        .await;
     expect(gone, "the stream is there")?;
     tokio::time::sleep(Duration::from_secs(60)).await;
     for id in world.ids() {
         let engine = world.engine(*id).ok_or("no engine")?;
-        expect(engine.groups().is_empty(), format!("{id} has {:?}", engine.groups()))?;
-        expect(!has_group_folder(&world, *id, &old), "the old group's folder is there")?;
-        let left = world.disk(*id).files().into_keys().find(|path| path.to_string_lossy().contains("/streams/T"));
+        expect(
+            engine.groups().is_empty(),
+            format!("{id} has {:?}", engine.groups()),
+        )?;
+        expect(
+            !has_group_folder(&world, *id, &old),
+            "the old group's folder is there",
+        )?;
+        let left = world
+            .disk(*id)
+            .files()
+            .into_keys()
+            .find(|path| path.to_string_lossy().contains("/streams/T"));
         expect(left.is_none(), format!("{left:?} is left"))?;
     }
     Ok(())
@@ -335,19 +443,30 @@ scenario!(s_13_many_remaps, "S-13", [], async {
 
 /// Each server has one driver of the stream, on the node of its group, and no task, group or folder more than before.
 fn at_rest(world: &World, round: u16, n_tasks: &mut Option<Vec<usize>>) -> Outcome {
-    expect(all_monitored(world, "T"), format!("round {round}: unmonitored"))?;
+    expect(
+        all_monitored(world, "T"),
+        format!("round {round}: unmonitored"),
+    )?;
     let group = group_of(world, "T");
     for id in world.ids() {
         let groups = world.engine(*id).ok_or("no engine")?.groups();
         let is_only = groups.iter().map(|name| name.as_str()).eq([group.as_str()]);
         expect(is_only, format!("round {round}: groups {groups:?}"))?;
         let folders = group_folders(world, *id);
-        expect(folders.len() == 1, format!("round {round}: group folders {folders:?}"))?;
+        expect(
+            folders.len() == 1,
+            format!("round {round}: group folders {folders:?}"),
+        )?;
     }
     let servers = world.ids().iter().filter_map(|id| world.server(*id));
-    let now: Vec<usize> = servers.map(|server| server.context().tasks.n_running()).collect();
+    let now: Vec<usize> = servers
+        .map(|server| server.context().tasks.n_running())
+        .collect();
     let before = n_tasks.get_or_insert_with(|| now.clone());
-    expect(now == *before, format!("round {round}: {before:?} tasks became {now:?}"))
+    expect(
+        now == *before,
+        format!("round {round}: {before:?} tasks became {now:?}"),
+    )
 }
 
 scenario!(s_14_the_node_handle_is_lost, "S-14", [M10 => "the monitor stays"], async {
@@ -547,29 +666,54 @@ scenario!(s_22_only_the_engine_goes_down, "S-22", [M18 => "no snapshot was taken
     world.publish(other, "T.b", b"after").await.map(|_| ())
 });
 
-scenario!(s_26_a_monitor_that_leaves_takes_no_entries_along, "S-26", [], async {
-    let world = with_stream().await?;
-    let id = other_than(&world, world.stream_leader("T").ok_or("no leader")?);
-    let node = world.stream(id, "T").and_then(|stream| stream.member().node()).ok_or("no node")?;
-    node.pause_apply();
-    let leading = world.stream_leader("T").and_then(|leader| world.stream(leader, "T"));
-    let leading = leading.and_then(|stream| stream.member().node()).ok_or("no leading node")?;
-    let entry = |n: u16| {
-        let publish = Publish::plain(Origin::NOBODY, "T.a", n.to_be_bytes().to_vec(), u64::from(n));
-        Bytes::from(StreamEntry::Publish(publish).encode())
-    };
-    for piece in 0..100_u16 {
-        let entries = (0..100).map(|n| entry(piece * 100 + n)).collect();
-        leading.propose_all(None, entries).await.map_err(|error| error.to_string())?;
-        tokio::time::sleep(Duration::from_millis(50)).await;
+scenario!(
+    s_26_a_monitor_that_leaves_takes_no_entries_along,
+    "S-26",
+    [],
+    async {
+        let world = with_stream().await?;
+        let id = other_than(&world, world.stream_leader("T").ok_or("no leader")?);
+        let node = world
+            .stream(id, "T")
+            .and_then(|stream| stream.member().node())
+            .ok_or("no node")?;
+        node.pause_apply();
+        let leading = world
+            .stream_leader("T")
+            .and_then(|leader| world.stream(leader, "T"));
+        let leading = leading
+            .and_then(|stream| stream.member().node())
+            .ok_or("no leading node")?;
+        let entry = |n: u16| {
+            let publish = Publish::plain(
+                Origin::NOBODY,
+                "T.a",
+                n.to_be_bytes().to_vec(),
+                u64::from(n),
+            );
+            Bytes::from(StreamEntry::Publish(publish).encode())
+        };
+        for piece in 0..100_u16 {
+            let entries = (0..100).map(|n| entry(piece * 100 + n)).collect();
+            leading
+                .propose_all(None, entries)
+                .await
+                .map_err(|error| error.to_string())?;
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+        expect(
+            world.until(SOON, |_| node.n_waiting() >= 10_000).await,
+            format!("{} entries wait", node.n_waiting()),
+        )?;
+        remap(&world, "T").await;
+        is_served(&world, "T").await?;
+        expect(node.n_waiting() == 0, "the old node keeps entries")?;
+        let complete = world
+            .until(SOON, |world| world.payloads(id, "T").len() == 10_011)
+            .await;
+        expect(complete, "messages are lost")
     }
-    expect(world.until(SOON, |_| node.n_waiting() >= 10_000).await, format!("{} entries wait", node.n_waiting()))?;
-    remap(&world, "T").await;
-    is_served(&world, "T").await?;
-    expect(node.n_waiting() == 0, "the old node keeps entries")?;
-    let complete = world.until(SOON, |world| world.payloads(id, "T").len() == 10_011).await;
-    expect(complete, "messages are lost")
-});
+);
 
 scenario!(s_27_the_last_assignment_counts, "S-27", [], async {
     let world = with_stream().await?;
@@ -587,19 +731,29 @@ scenario!(s_27_the_last_assignment_counts, "S-27", [], async {
     };
     updating.await?;
     let all_have_it = |world: &World| {
-        world
-            .running()
-            .into_iter()
-            .all(|id| world.stream(id, "T").is_some_and(|stream| stream.config().max_msgs == Some(300)))
+        world.running().into_iter().all(|id| {
+            world
+                .stream(id, "T")
+                .is_some_and(|stream| stream.config().max_msgs == Some(300))
+        })
     };
     expect(world.until(SOON, all_have_it).await, "an update was lost")
 });
 
 /// A consumer of one replica: on which server it is.
 async fn with_consumer(world: &World, name: &str) -> Result<ServerId, String> {
-    let config = ConsumerConfig { name: name.to_owned(), durable: true, replicas: 1, ..ConsumerConfig::default() };
+    let config = ConsumerConfig {
+        name: name.to_owned(),
+        durable: true,
+        replicas: 1,
+        ..ConsumerConfig::default()
+    };
     world.create_consumer("T", config).await?;
-    let here = world.ids().iter().copied().find(|id| world.consumer(*id, "T", name).is_some());
+    let here = world
+        .ids()
+        .iter()
+        .copied()
+        .find(|id| world.consumer(*id, "T", name).is_some());
     here.ok_or_else(|| "the consumer runs nowhere".to_owned())
 }
 
@@ -722,6 +876,11 @@ scenario!(s_24_a_reset_races_an_update, "S-24", [], async {
     is_served(&world, "T").await?;
     let stream = world.stream(id, "T").ok_or("no stream")?;
     expect(stream.member().slot.status().count == 1, "accounted twice")?;
-    let complete = world.until(SOON, |world| world.payloads(id, "T").len() == 12).await;
-    expect(complete, format!("{} messages", world.payloads(id, "T").len()))
+    let complete = world
+        .until(SOON, |world| world.payloads(id, "T").len() == 12)
+        .await;
+    expect(
+        complete,
+        format!("{} messages", world.payloads(id, "T").len()),
+    )
 });

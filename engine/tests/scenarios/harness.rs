@@ -83,7 +83,10 @@ pub(crate) fn holds(id: &str, body: Body) {
 pub(crate) fn is_caught(id: &str, bug: Mutation, symptom: &str, body: Body) {
     match run(Some(bug), NodeHost::Actor, body).outcome {
         Ok(()) => panic!("{id} does not catch {bug}: {}", bug.bug()),
-        Err(found) => assert!(found.contains(symptom), "{id} fails under {bug} for another reason: {found}"),
+        Err(found) => assert!(
+            found.contains(symptom),
+            "{id} fails under {bug} for another reason: {found}"
+        ),
     }
 }
 
@@ -92,7 +95,10 @@ const LOG: &str = "INTERLOCK_LOG";
 
 fn print_logs() {
     if let Ok(filter) = std::env::var(LOG) {
-        let subscriber = tracing_subscriber::fmt().without_time().with_env_filter(filter).with_test_writer();
+        let subscriber = tracing_subscriber::fmt()
+            .without_time()
+            .with_env_filter(filter)
+            .with_test_writer();
         // The first test of the process has set it.
         let _already = subscriber.try_init();
     }
@@ -114,19 +120,30 @@ fn run(bug: Option<Mutation>, host: NodeHost, body: Body) -> Ran {
         signs_of_thread.note_thread();
         mutation::set(bug);
         World::host_by(host);
-        let outcome = std::panic::catch_unwind(AssertUnwindSafe(|| in_virtual_time(body, signs_of_thread)));
-        let outcome = outcome.unwrap_or_else(|panic| Err(format!("panic: {}", text_of(panic.as_ref()))));
+        let outcome =
+            std::panic::catch_unwind(AssertUnwindSafe(|| in_virtual_time(body, signs_of_thread)));
+        let outcome =
+            outcome.unwrap_or_else(|panic| Err(format!("panic: {}", text_of(panic.as_ref()))));
         // Nobody listens to a thread that was left behind.
-        let _late = sender.send(Ran { outcome, n_worlds: World::n_made() });
+        let _late = sender.send(Ran {
+            outcome,
+            n_worlds: World::n_made(),
+        });
     };
-    std::thread::Builder::new().stack_size(8 << 20).spawn(work).unwrap();
+    std::thread::Builder::new()
+        .stack_size(8 << 20)
+        .spawn(work)
+        .unwrap();
     wait_for(&receiver, &signs)
 }
 
 /// Waits for the thread; one that is blocked is left behind. How busy the machine is makes no difference: a thread that
 /// waits for its turn has had some of the processor by then, and one that waits for a lock has had none.
 fn wait_for(receiver: &Receiver<Ran>, signs: &Signs) -> Ran {
-    let blocked = || Ran { outcome: Err("the thread is blocked".to_owned()), n_worlds: 0 };
+    let blocked = || Ran {
+        outcome: Err("the thread is blocked".to_owned()),
+        n_worlds: 0,
+    };
     let (mut seen, mut n_idle, mut n_busy) = (signs.look(), 0, 0);
     loop {
         match receiver.recv_timeout(LOOK) {
@@ -157,26 +174,36 @@ impl Signs {
     /// Called by the thread itself.
     fn note_thread(&self) {
         let own = std::fs::read_link("/proc/thread-self").ok();
-        let number = own.as_deref().and_then(|path| path.file_name()?.to_str()?.parse().ok());
+        let number = own
+            .as_deref()
+            .and_then(|path| path.file_name()?.to_str()?.parse().ok());
         self.thread.store(number.unwrap_or(0), Ordering::Relaxed);
     }
 
     /// The rests, and the ticks of the processor that the thread has had.
     fn look(&self) -> (u64, u64) {
         let thread = self.thread.load(Ordering::Relaxed);
-        let stat = std::fs::read_to_string(format!("/proc/self/task/{thread}/stat")).unwrap_or_default();
+        let stat =
+            std::fs::read_to_string(format!("/proc/self/task/{thread}/stat")).unwrap_or_default();
         // Behind the name, which may have blanks: the state, ten others, and the ticks of its own and of the system.
         let fields = stat.rsplit(") ").next().unwrap_or_default().split(' ');
-        let ticks = fields.skip(11).take(2).filter_map(|field| field.parse::<u64>().ok()).sum();
+        let ticks = fields
+            .skip(11)
+            .take(2)
+            .filter_map(|field| field.parse::<u64>().ok())
+            .sum();
         (self.n_rests.load(Ordering::Relaxed), ticks)
     }
 }
 
 fn in_virtual_time(body: Body, signs: Arc<Signs>) -> Outcome {
     let mut runtime = tokio::runtime::Builder::new_current_thread();
-    runtime.enable_time().start_paused(true).on_thread_park(move || {
-        signs.n_rests.fetch_add(1, Ordering::Relaxed);
-    });
+    runtime
+        .enable_time()
+        .start_paused(true)
+        .on_thread_park(move || {
+            signs.n_rests.fetch_add(1, Ordering::Relaxed);
+        });
     runtime.build().unwrap().block_on(async {
         let ended = tokio::time::timeout(VIRTUAL_LIMIT, body()).await;
         ended.unwrap_or_else(|_| Err("the scenario hangs".to_owned()))
@@ -185,7 +212,8 @@ fn in_virtual_time(body: Body, signs: Arc<Signs>) -> Outcome {
 
 fn text_of(panic: &(dyn std::any::Any + Send)) -> String {
     let text = panic.downcast_ref::<String>().cloned();
-    text.or_else(|| panic.downcast_ref::<&str>().map(|text| (*text).to_owned())).unwrap_or_default()
+    text.or_else(|| panic.downcast_ref::<&str>().map(|text| (*text).to_owned()))
+        .unwrap_or_default()
 }
 
 #[cfg(test)]
@@ -212,7 +240,10 @@ mod tests {
                 Ok(())
             })
         });
-        assert_eq!(*HOSTS.lock().unwrap(), [NodeHost::Actor, NodeHost::SharedLock]);
+        assert_eq!(
+            *HOSTS.lock().unwrap(),
+            [NodeHost::Actor, NodeHost::SharedLock]
+        );
     }
 
     #[test]
@@ -250,7 +281,10 @@ mod tests {
             std::hint::black_box(signs.look());
         }
         let after = signs.look();
-        assert!(after.1 > before.1 || !std::path::Path::new("/proc/self/task").exists(), "{before:?}, {after:?}");
+        assert!(
+            after.1 > before.1 || !std::path::Path::new("/proc/self/task").exists(),
+            "{before:?}, {after:?}"
+        );
     }
 
     #[test]

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use interlock_engine::failpoint;
 use interlock_engine::heartbeat::{
-    ElectionFailed, ElectionWorker, Elector, Partition, Receiver, Table, TimeoutMonitor, Timing, TriggerSender,
-    triggers,
+    ElectionFailed, ElectionWorker, Elector, Partition, Receiver, Table, TimeoutMonitor, Timing,
+    TriggerSender, triggers,
 };
 use interlock_engine::raft::{Node, NodeHost};
 use interlock_sync::lock::Mutex;
@@ -47,12 +47,15 @@ impl Elector for Counting {
 }
 
 fn partitions(topic: &str, n_partitions: u32) -> Vec<Partition> {
-    (0..n_partitions).map(|number| Partition::new(topic, number)).collect()
+    (0..n_partitions)
+        .map(|number| Partition::new(topic, number))
+        .collect()
 }
 
 /// Two partitions whose entries share a lock, in a map of the table's hasher and number of shards.
 fn two_of_one_shard(among: &[Partition]) -> (Partition, Partition) {
-    let map: ConcurrentMap<Partition, ()> = ConcurrentMap::with_hasher_and_shard_amount(Default::default(), 16);
+    let map: ConcurrentMap<Partition, ()> =
+        ConcurrentMap::with_hasher_and_shard_amount(Default::default(), 16);
     for partition in among {
         map.insert(partition.clone(), ());
     }
@@ -74,16 +77,27 @@ impl Elector for ByGroup {
     fn elect<'a>(&'a self, partition: &'a Partition) -> Election<'a> {
         Box::pin(async move {
             let failed = |why: String| ElectionFailed(why);
-            let shared = self.node.shared().ok_or_else(|| failed("the node has no lock".to_owned()))?;
+            let shared = self
+                .node
+                .shared()
+                .ok_or_else(|| failed("the node has no lock".to_owned()))?;
             if !shared.lock().await.is_leader() {
                 return Err(failed("led elsewhere".to_owned()));
             }
             let proposal = format!("elect {partition}").into();
-            let proposed = self.node.propose(None, proposal).await.map_err(|error| failed(error.to_string()))?;
+            let proposed = self
+                .node
+                .propose(None, proposal)
+                .await
+                .map_err(|error| failed(error.to_string()))?;
             // It is an election once a majority has it.
             let mut status = self.node.watch();
-            let committed = status.wait_for(|status| status.commit >= proposed.index).await;
-            committed.map(|_| ()).map_err(|_| failed("the node is closed".to_owned()))
+            let committed = status
+                .wait_for(|status| status.commit >= proposed.index)
+                .await;
+            committed
+                .map(|_| ())
+                .map_err(|_| failed("the node is closed".to_owned()))
         })
     }
 }
@@ -105,15 +119,23 @@ async fn stall_under_load() -> (usize, u64, Duration) {
     let world = World::started(3, NodeHost::SharedLock, 89).await;
     let leader = world.elect().await;
     // An election takes longer than it is to the next frame.
-    world.wire.set_weather(Weather { delay_ms: (20, 30), ..FAIR });
+    world.wire.set_weather(Weather {
+        delay_ms: (20, 30),
+        ..FAIR
+    });
     let node = world.node(leader).clone();
-    let receiver = Receiver::start(Arc::new(ByGroup { node: node.clone() }), Timing::default(), &Token::new());
+    let receiver = Receiver::start(
+        Arc::new(ByGroup { node: node.clone() }),
+        Timing::default(),
+        &Token::new(),
+    );
     let quit = Token::new();
     let writer = task::spawn(write_on(node, quit.clone()));
     let (mut busy, mut link) = (receiver.connect(), receiver.connect());
     let (many, one) = (partitions("busy", 64), Partition::new("stalled", 0));
     for step in 0..6000_u32 {
-        many.iter().for_each(|partition| busy.data_frame(partition, Instant::now()));
+        many.iter()
+            .for_each(|partition| busy.data_frame(partition, Instant::now()));
         // Of 60 s, it is silent from 9.5 to 40.5.
         if !(950..4050).contains(&step) {
             link.data_frame(&one, Instant::now());
@@ -125,7 +147,11 @@ async fn stall_under_load() -> (usize, u64, Duration) {
     let n_queued = receiver.status().monitor.n_queued;
     receiver.stop().await;
     let applied = world.applied(leader);
-    let n_elections = applied.data.iter().filter(|(_, data)| data.starts_with(b"elect ")).count();
+    let n_elections = applied
+        .data
+        .iter()
+        .filter(|(_, data)| data.starts_with(b"elect "))
+        .count();
     (n_elections, n_queued, longest)
 }
 
@@ -151,11 +177,18 @@ async fn scan_beside_inserts() -> (bool, usize) {
     }
     let inserter = std::thread::spawn({
         let table = table.clone();
-        move || partitions("new", 10_000).iter().for_each(|partition| _ = table.refresh(partition, later))
+        move || {
+            partitions("new", 10_000)
+                .iter()
+                .for_each(|partition| _ = table.refresh(partition, later))
+        }
     });
     monitor.scan(later).await;
     inserter.join().unwrap();
-    (table.last_seen(&first).is_none() && table.last_seen(&second).is_none(), table.n_watched())
+    (
+        table.last_seen(&first).is_none() && table.last_seen(&second).is_none(),
+        table.n_watched(),
+    )
 }
 
 scenario!(s_90_silent_partitions_of_one_shard_are_removed_after_the_scan, "S-90", [
@@ -277,7 +310,9 @@ async fn elects_beside(n_stuck: u32, limit: Duration) -> (bool, usize) {
     let (elector, table) = (Arc::new(Counting::default()), Arc::new(Table::default()));
     let (sender, quit) = worker(&elector, &table);
     let other = Partition::new("fine", 0);
-    partitions("stuck", n_stuck).iter().for_each(|partition| _ = sender.offer(partition));
+    partitions("stuck", n_stuck)
+        .iter()
+        .for_each(|partition| _ = sender.offer(partition));
     task::yield_now().await;
     sender.offer(&other);
     sleep(limit).await;

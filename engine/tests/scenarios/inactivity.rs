@@ -9,8 +9,8 @@ use interlock_engine::core::config::{ConsumerConfig, DeliverMode};
 use interlock_engine::core::consumer::ConsumerState;
 use interlock_engine::core::entry::{ConsumerEntry, Origin};
 use interlock_engine::core::inactivity::{
-    Activity, Decision, Event, Facts, Fired, LeaveReason, MetaFacts, RETRY_START, Retry, RetryFacts, Step, decide,
-    on_fire,
+    Activity, Decision, Event, Facts, Fired, LeaveReason, MetaFacts, RETRY_START, Retry,
+    RetryFacts, Step, decide, on_fire,
 };
 use interlock_engine::core::names::{GroupName, ServerId};
 use interlock_sync::random::Random;
@@ -23,10 +23,19 @@ const THRESHOLD: Duration = Duration::from_secs(5);
 fn assignment() -> ConsumerAssignment {
     ConsumerAssignment {
         stream: "ORDERS".to_owned(),
-        config: ConsumerConfig { name: "C".to_owned(), ..ConsumerConfig::default() },
+        config: ConsumerConfig {
+            name: "C".to_owned(),
+            ..ConsumerConfig::default()
+        },
         created_ns: 1,
-        group: RaftGroup::fresh(GroupName::new("C-R3F-1"), vec![ServerId(1), ServerId(2), ServerId(3)]),
-        asker: Asker { server: Some(ServerId(2)), request: 7 },
+        group: RaftGroup::fresh(
+            GroupName::new("C-R3F-1"),
+            vec![ServerId(1), ServerId(2), ServerId(3)],
+        ),
+        asker: Asker {
+            server: Some(ServerId(2)),
+            request: 7,
+        },
         revision: 0,
     }
 }
@@ -70,11 +79,20 @@ impl World {
             assignment: Some(Arc::new(own.clone())),
         };
         let now_ns = 100 * SECOND_NS;
-        Self { consumer, assigned: Some(own), now_ns, proposals_ns: Vec::new(), deletions: 0 }
+        Self {
+            consumer,
+            assigned: Some(own),
+            now_ns,
+            proposals_ns: Vec::new(),
+            deletions: 0,
+        }
     }
 
     fn meta(&self) -> Option<MetaFacts<'_>> {
-        Some(MetaFacts { assigned: self.assigned.as_ref(), is_recovering: false })
+        Some(MetaFacts {
+            assigned: self.assigned.as_ref(),
+            is_recovering: false,
+        })
     }
 
     /// Fires the timer and follows all decisions for so long. `look` may change the world before each look of the loop.
@@ -122,7 +140,10 @@ impl World {
 
     /// Seconds between the proposals.
     fn waits_s(&self) -> Vec<f64> {
-        self.proposals_ns.windows(2).map(|pair| (pair[1] - pair[0]) as f64 / SECOND_NS as f64).collect()
+        self.proposals_ns
+            .windows(2)
+            .map(|pair| (pair[1] - pair[0]) as f64 / SECOND_NS as f64)
+            .collect()
     }
 }
 
@@ -172,14 +193,25 @@ scenario!(s_43_a_direct_consumer_is_deleted_where_it_is, "S-43", [M43 => "a dire
     expect(world.proposals_ns.is_empty(), "a direct consumer is proposed to the meta layer")
 });
 
-scenario!(s_44_a_standalone_server_deletes_at_once, "S-44", [], async {
-    let mut world = World::inactive();
-    (world.consumer.is_clustered, world.assigned) = (false, None);
-    let fired_ns = world.now_ns;
-    let end = world.fire(Duration::ZERO, HOUR, |_| {});
-    expect(end == End::Deleted && world.now_ns == fired_ns, format!("it ends as {end:?}"))?;
-    expect(world.proposals_ns.is_empty(), "there is nobody to propose to")
-});
+scenario!(
+    s_44_a_standalone_server_deletes_at_once,
+    "S-44",
+    [],
+    async {
+        let mut world = World::inactive();
+        (world.consumer.is_clustered, world.assigned) = (false, None);
+        let fired_ns = world.now_ns;
+        let end = world.fire(Duration::ZERO, HOUR, |_| {});
+        expect(
+            end == End::Deleted && world.now_ns == fired_ns,
+            format!("it ends as {end:?}"),
+        )?;
+        expect(
+            world.proposals_ns.is_empty(),
+            "there is nobody to propose to",
+        )
+    }
+);
 
 scenario!(s_45b_waits_double_up_to_five_minutes, "S-45b", [
     M45 => "the interval does not double",

@@ -22,14 +22,21 @@ async fn moving(seed: u64) -> Result<(World, ServerId, ServerId), String> {
     let via = other_than(&world, &[owner, joiner])?;
     let server = world.server(via).ok_or("no server")?;
     drop(tokio::spawn(async move {
-        server.handle(Request::StreamMove { stream: "T".to_owned(), peers: vec![joiner] }).await
+        server
+            .handle(Request::StreamMove {
+                stream: "T".to_owned(),
+                peers: vec![joiner],
+            })
+            .await
     }));
     Ok((world, owner, joiner))
 }
 
 /// Whether the move is decided, and not done, as a server sees it.
 fn is_decided(world: &World, id: ServerId) -> bool {
-    let assigned = world.engine(id).and_then(|engine| engine.stream_assignment("T"));
+    let assigned = world
+        .engine(id)
+        .and_then(|engine| engine.stream_assignment("T"));
     assigned.is_some_and(|assigned| assigned.group.target.is_some())
 }
 
@@ -46,15 +53,33 @@ async fn publish_within(world: &World, via: ServerId, limit: Duration, payload: 
 /// The stream is where it shall be, alone, with everything that was acknowledged.
 async fn has_moved(world: &World, joiner: ServerId, n_acknowledged: usize, when: &str) -> Outcome {
     let is_there = |world: &World| {
-        let owners: Vec<ServerId> = world.ids().iter().copied().filter(|id| world.stream(*id, "T").is_some()).collect();
-        let alone = |id| world.stream(id, "T").is_some_and(|stream| !stream.member().group().is_replicated());
+        let owners: Vec<ServerId> = world
+            .ids()
+            .iter()
+            .copied()
+            .filter(|id| world.stream(*id, "T").is_some())
+            .collect();
+        let alone = |id| {
+            world
+                .stream(id, "T")
+                .is_some_and(|stream| !stream.member().group().is_replicated())
+        };
         owners == [joiner] && alone(joiner) && world.stream_leader("T") == Some(joiner)
     };
-    expect(world.until(MINUTE, is_there).await, format!("{when}: it has not moved"))?;
+    expect(
+        world.until(MINUTE, is_there).await,
+        format!("{when}: it has not moved"),
+    )?;
     let n_messages = world.payloads(joiner, "T").len();
-    expect(n_messages >= n_acknowledged, format!("{when}: {n_messages} of {n_acknowledged} messages are left"))?;
+    expect(
+        n_messages >= n_acknowledged,
+        format!("{when}: {n_messages} of {n_acknowledged} messages are left"),
+    )?;
     for n in 0..10_u8 {
-        expect(world.payloads(joiner, "T")[usize::from(n)] == [n], format!("{when}: other messages"))?;
+        expect(
+            world.payloads(joiner, "T")[usize::from(n)] == [n],
+            format!("{when}: other messages"),
+        )?;
     }
     world.publish(joiner, "T.a", b"after").await.map(|_| ())
 }
@@ -73,19 +98,36 @@ scenario!(the_joiner_dies_on_the_way, "S-00", [], async {
         sleep(Duration::from_secs(5)).await;
         if is_owner_left && !is_served {
             // Then the joiner is the only voter already: it has everything.
-            expect(moment_ms >= 30, format!("{when}: not served, and not moved"))?;
+            expect(
+                moment_ms >= 30,
+                format!("{when}: not served, and not moved"),
+            )?;
         }
         world.boot(joiner).await;
         // A move that nobody had decided by then is asked for again.
         let via = other_than(&world, &[owner, joiner])?;
         let is_settled = |world: &World| world.stream(owner, "T").is_none();
         if !is_decided(&world, via) && !is_settled(&world) {
-            let moved = world.request(via, Request::StreamMove { stream: "T".to_owned(), peers: vec![joiner] }).await;
-            expect(matches!(moved, Response::Stream(_)), format!("{when}: not moved: {moved:?}"))?;
+            let moved = world
+                .request(
+                    via,
+                    Request::StreamMove {
+                        stream: "T".to_owned(),
+                        peers: vec![joiner],
+                    },
+                )
+                .await;
+            expect(
+                matches!(moved, Response::Stream(_)),
+                format!("{when}: not moved: {moved:?}"),
+            )?;
         }
         has_moved(&world, joiner, 10 + usize::from(is_served), &when).await?;
     }
-    expect(n_served >= 3, format!("served {n_served} times only while the joiner was away"))
+    expect(
+        n_served >= 3,
+        format!("served {n_served} times only while the joiner was away"),
+    )
 });
 
 scenario!(the_owner_dies_on_the_way, "S-00", [], async {
@@ -98,15 +140,31 @@ scenario!(the_owner_dies_on_the_way, "S-00", [], async {
         // Who leads meanwhile has all of it.
         if world.stream_leader("T") == Some(joiner) {
             let n_messages = world.payloads(joiner, "T").len();
-            expect(n_messages == 10, format!("{when}: led with {n_messages} of 10 messages"))?;
+            expect(
+                n_messages == 10,
+                format!("{when}: led with {n_messages} of 10 messages"),
+            )?;
         }
         world.boot(owner).await;
         let via = other_than(&world, &[owner, joiner])?;
-        let is_settled = |world: &World| world.stream(owner, "T").is_none() && world.stream_leader("T") == Some(joiner);
+        let is_settled = |world: &World| {
+            world.stream(owner, "T").is_none() && world.stream_leader("T") == Some(joiner)
+        };
         sleep(SOON).await;
         if !is_decided(&world, via) && !is_settled(&world) {
-            let moved = world.request(via, Request::StreamMove { stream: "T".to_owned(), peers: vec![joiner] }).await;
-            expect(matches!(moved, Response::Stream(_)), format!("{when}: not moved: {moved:?}"))?;
+            let moved = world
+                .request(
+                    via,
+                    Request::StreamMove {
+                        stream: "T".to_owned(),
+                        peers: vec![joiner],
+                    },
+                )
+                .await;
+            expect(
+                matches!(moved, Response::Stream(_)),
+                format!("{when}: not moved: {moved:?}"),
+            )?;
         }
         has_moved(&world, joiner, 10, &when).await?;
     }

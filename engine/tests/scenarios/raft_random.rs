@@ -9,7 +9,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use interlock_engine::disk::{Fault, Operation};
-use interlock_engine::raft::eraftpb::{ConfChangeSingle, ConfChangeType, ConfChangeV2, Message, MessageType};
+use interlock_engine::raft::eraftpb::{
+    ConfChangeSingle, ConfChangeType, ConfChangeV2, Message, MessageType,
+};
 use interlock_engine::raft::{Apply, NodeHost, Role};
 use interlock_sync::random::Random;
 
@@ -34,13 +36,20 @@ struct Run {
 
 impl Run {
     async fn new(seed: u64) -> Result<Self, String> {
-        let host = if seed.is_multiple_of(2) { NodeHost::Actor } else { NodeHost::SharedLock };
+        let host = if seed.is_multiple_of(2) {
+            NodeHost::Actor
+        } else {
+            NodeHost::SharedLock
+        };
         let mut world = World::new(N_FOUNDERS, host, seed);
         world.limits.segment_bytes = 2 << 10;
         world.limits.recent_bytes = 512;
         world.limits.kept_entries = seed % 5;
         for server in 1..=N_SERVERS {
-            world.start(server).await.map_err(|error| error.to_string())?;
+            world
+                .start(server)
+                .await
+                .map_err(|error| error.to_string())?;
         }
         Ok(Self {
             world,
@@ -58,19 +67,31 @@ impl Run {
 
     /// Proposes on a leader, and counts it as acknowledged once that server has applied it at its index.
     fn propose(&mut self) {
-        let Some(leader) = self.world.leader() else { return };
+        let Some(leader) = self.world.leader() else {
+            return;
+        };
         self.n_proposed += 1;
         let n_bytes = 8 + usize::try_from(self.random.below(200)).unwrap();
         let mut data = self.n_proposed.to_le_bytes().to_vec();
         data.resize(n_bytes, 7);
         let data = Bytes::from(data);
         let node = self.world.node(leader).clone();
-        let (applied, acknowledged) = (self.world.servers[&leader].applied.clone(), self.acknowledged.clone());
+        let (applied, acknowledged) = (
+            self.world.servers[&leader].applied.clone(),
+            self.acknowledged.clone(),
+        );
         let _proposing = tokio::spawn(async move {
-            let Ok(proposed) = node.propose(None, data.clone()).await else { return };
+            let Ok(proposed) = node.propose(None, data.clone()).await else {
+                return;
+            };
             for _ in 0..200 {
                 if applied.lock().unwrap().index >= proposed.index {
-                    let is_own = applied.lock().unwrap().data.iter().any(|(_, own)| *own == data);
+                    let is_own = applied
+                        .lock()
+                        .unwrap()
+                        .data
+                        .iter()
+                        .any(|(_, own)| *own == data);
                     if is_own {
                         acknowledged.lock().unwrap().insert(data);
                     }
@@ -106,7 +127,9 @@ impl Run {
 
     /// What a leader's state machine does when a follower asks for a snapshot.
     fn give_snapshot(&mut self) {
-        let Some(leader) = self.world.leader() else { return };
+        let Some(leader) = self.world.leader() else {
+            return;
+        };
         let status = self.world.node(leader).status();
         if status.wanted_snapshot > status.snapshot_index {
             self.snapshot(leader);
@@ -123,26 +146,51 @@ impl Run {
         }
         self.n_checked.remove(&server);
         pause(self.random.below(2000)).await;
-        self.world.start(server).await.map_err(|error| format!("server {server} does not start again: {error}"))
+        self.world
+            .start(server)
+            .await
+            .map_err(|error| format!("server {server} does not start again: {error}"))
     }
 
     fn change_weather(&mut self) {
         let (lost, doubled) = (self.random.below(30), self.random.below(20));
         let delay_ms = (1, 1 + self.random.below(300));
-        self.world.wire.set_weather(Weather { delay_ms, lost, doubled });
+        self.world.wire.set_weather(Weather {
+            delay_ms,
+            lost,
+            doubled,
+        });
     }
 
     fn break_disk(&mut self, server: u64) {
-        let operations = [Operation::Write, Operation::Sync, Operation::Rename, Operation::Create, Operation::Remove];
+        let operations = [
+            Operation::Write,
+            Operation::Sync,
+            Operation::Rename,
+            Operation::Create,
+            Operation::Remove,
+        ];
         let operation = operations[usize::try_from(self.random.below(5)).unwrap()];
         let fault = Fault::always(operation, "", 5).nth(1 + self.random.below(10));
-        self.world.servers[&server].disk.fail(if self.random.chance(30) { fault.short() } else { fault });
+        self.world.servers[&server]
+            .disk
+            .fail(if self.random.chance(30) {
+                fault.short()
+            } else {
+                fault
+            });
     }
 
     /// Makes a server a member, a learner or neither; or swaps it for another in one step.
     fn change_members(&mut self, server: u64) {
-        let Some(leader) = self.world.leader() else { return };
-        let kinds = [ConfChangeType::AddNode, ConfChangeType::RemoveNode, ConfChangeType::AddLearnerNode];
+        let Some(leader) = self.world.leader() else {
+            return;
+        };
+        let kinds = [
+            ConfChangeType::AddNode,
+            ConfChangeType::RemoveNode,
+            ConfChangeType::AddLearnerNode,
+        ];
         let kind = kinds[usize::try_from(self.random.below(3)).unwrap()];
         let voters = self.world.node(leader).status().voters;
         if server == leader || (kind != ConfChangeType::AddNode && voters.len() <= 2) {
@@ -166,12 +214,16 @@ impl Run {
             if voters.len() as u64 == N_SERVERS {
                 return Ok(());
             }
-            let missing = (1..=N_SERVERS).find(|server| !voters.iter().any(|voter| voter.0 == *server));
+            let missing =
+                (1..=N_SERVERS).find(|server| !voters.iter().any(|voter| voter.0 == *server));
             if let Some(missing) = missing {
                 let change = change(&[(ConfChangeType::AddNode, missing)]);
                 // Refused while another change is under way.
                 let changed = self.world.node(leader).change_members(change).await;
-                last = format!("adding {missing}: {changed:?} of {:?}", self.world.node(leader).status());
+                last = format!(
+                    "adding {missing}: {changed:?} of {:?}",
+                    self.world.node(leader).status()
+                );
             }
             pause(500).await;
         }
@@ -180,7 +232,9 @@ impl Run {
 
     fn snapshot(&mut self, server: u64) {
         let server = &self.world.servers[&server];
-        let Ok(checkpoint) = server.node.checkpoint(false) else { return };
+        let Ok(checkpoint) = server.node.checkpoint(false) else {
+            return;
+        };
         let applied = server.applied.lock().unwrap().clone();
         if applied.index == checkpoint.index() {
             let _installing = tokio::spawn(checkpoint.install(applied.encode()));
@@ -196,15 +250,28 @@ impl Run {
             let is_snapshot = matches!(apply, Apply::Snapshot { .. });
             // One that was asked for may be of the last entry.
             let is_behind = index > last || (is_snapshot && index == last);
-            expect(is_behind, format!("server {server} was given {index} after {last}"))?;
+            expect(
+                is_behind,
+                format!("server {server} was given {index} after {last}"),
+            )?;
             let is_next = index == last + 1 || is_snapshot;
-            expect(is_next, format!("server {server} was given {index} after {last}: a hole"))?;
+            expect(
+                is_next,
+                format!("server {server} was given {index} after {last}: a hole"),
+            )?;
             last = index;
-            if let (Apply::Entry { term, data, .. }, true) =
-                (apply, number >= self.n_checked.get(&server).copied().unwrap_or(0))
-            {
-                let agreed = self.agreed.entry(index).or_insert_with(|| (*term, data.clone()));
-                expect(*agreed == (*term, data.clone()), format!("two entries at {index}: on {server} and before"))?;
+            if let (Apply::Entry { term, data, .. }, true) = (
+                apply,
+                number >= self.n_checked.get(&server).copied().unwrap_or(0),
+            ) {
+                let agreed = self
+                    .agreed
+                    .entry(index)
+                    .or_insert_with(|| (*term, data.clone()));
+                expect(
+                    *agreed == (*term, data.clone()),
+                    format!("two entries at {index}: on {server} and before"),
+                )?;
             }
         }
         self.n_checked.insert(server, applied.given.len());
@@ -220,7 +287,10 @@ impl Run {
             if self.world.node(server).status().role == Role::Closed {
                 self.world.stop(server).await;
                 self.n_checked.remove(&server);
-                self.world.start(server).await.map_err(|error| format!("server {server} does not start: {error}"))?;
+                self.world
+                    .start(server)
+                    .await
+                    .map_err(|error| format!("server {server} does not start: {error}"))?;
             }
         }
         // What was on its way may still take the first leader, or a member.
@@ -229,7 +299,10 @@ impl Run {
             self.gather().await?;
             self.world.elect().await;
             last = self.world.write("the last").await;
-            let n_voters = self.world.leader().map(|leader| self.world.node(leader).status().voters.len());
+            let n_voters = self
+                .world
+                .leader()
+                .map(|leader| self.world.node(leader).status().voters.len());
             if last.is_some() && n_voters == Some(N_SERVERS as usize) {
                 break;
             }
@@ -238,14 +311,26 @@ impl Run {
         let last = last.ok_or("no write at the end")?;
         let leader = self.world.elect().await;
         for server in 1..=N_SERVERS {
-            let applies = self.world.applies(server, last, Duration::from_secs(30)).await;
-            let (own, leading) = (self.world.node(server).status(), self.world.node(leader).status());
-            expect(applies, format!("server {server} does not catch up to {last}: {own:?} behind {leading:?}"))?;
+            let applies = self
+                .world
+                .applies(server, last, Duration::from_secs(30))
+                .await;
+            let (own, leading) = (
+                self.world.node(server).status(),
+                self.world.node(leader).status(),
+            );
+            expect(
+                applies,
+                format!("server {server} does not catch up to {last}: {own:?} behind {leading:?}"),
+            )?;
             self.check(server)?;
         }
         let state = self.world.applied(leader).data;
         for server in 1..=N_SERVERS {
-            expect(self.world.applied(server).data == state, format!("server {server} has another state"))?;
+            expect(
+                self.world.applied(server).data == state,
+                format!("server {server} has another state"),
+            )?;
         }
         let kept: BTreeSet<Bytes> = state.into_iter().map(|(_, data)| data).collect();
         let lost = self.acknowledged.lock().unwrap().difference(&kept).count();
@@ -259,7 +344,10 @@ impl Run {
 fn change(changes: &[(ConfChangeType, u64)]) -> ConfChangeV2 {
     let mut change = ConfChangeV2::default();
     for (kind, server) in changes {
-        let mut single = ConfChangeSingle { node_id: *server, ..ConfChangeSingle::default() };
+        let mut single = ConfChangeSingle {
+            node_id: *server,
+            ..ConfChangeSingle::default()
+        };
         single.set_change_type(*kind);
         change.mut_changes().push(single);
     }
@@ -274,7 +362,10 @@ fn one_leader_per_term(messages: &[Message]) -> Outcome {
             MessageType::MsgAppend | MessageType::MsgHeartbeat | MessageType::MsgSnapshot
         ) {
             let leader = *leaders.entry(message.term).or_insert(message.from);
-            expect(leader == message.from, format!("two leaders in term {}", message.term))?;
+            expect(
+                leader == message.from,
+                format!("two leaders in term {}", message.term),
+            )?;
         }
     }
     Ok(())
@@ -289,17 +380,33 @@ fn one_vote_per_term(messages: &[Message]) -> Outcome {
             _ => continue,
         };
         let voted = *votes.entry((message.from, message.term)).or_insert(vote);
-        expect(voted == vote, format!("server {} voted twice in term {}", message.from, message.term))?;
+        expect(
+            voted == vote,
+            format!(
+                "server {} voted twice in term {}",
+                message.from, message.term
+            ),
+        )?;
     }
     Ok(())
 }
 
 /// Raft builds appends that do not, and the receiver's refusal would hide that they are sent.
 fn entries_follow_their_index(messages: &[Message]) -> Outcome {
-    let appends = messages.iter().filter(|message| message.get_msg_type() == MessageType::MsgAppend);
+    let appends = messages
+        .iter()
+        .filter(|message| message.get_msg_type() == MessageType::MsgAppend);
     for append in appends {
-        let follows = (append.index + 1..).zip(append.entries.iter()).all(|(index, entry)| entry.index == index);
-        expect(follows, format!("server {} sends entries that do not follow {}", append.from, append.index))?;
+        let follows = (append.index + 1..)
+            .zip(append.entries.iter())
+            .all(|(index, entry)| entry.index == index);
+        expect(
+            follows,
+            format!(
+                "server {} sends entries that do not follow {}",
+                append.from, append.index
+            ),
+        )?;
     }
     Ok(())
 }
@@ -316,11 +423,19 @@ async fn run(seed: u64) -> Result<(u64, usize), String> {
 
 /// Seeds of one test: they are divided among some, which run side by side.
 fn seeds(part: u64) -> Vec<u64> {
-    let number = |name: &str| std::env::var(name).ok().and_then(|value| value.parse().ok());
+    let number = |name: &str| {
+        std::env::var(name)
+            .ok()
+            .and_then(|value| value.parse().ok())
+    };
     if let Some(seed) = number("INTERLOCK_SEED") {
         return if part == 0 { vec![seed] } else { Vec::new() };
     }
-    let n_seeds = if std::env::var("INTERLOCK_SCALE").as_deref() == Ok("full") { 2000 } else { 200 };
+    let n_seeds = if std::env::var("INTERLOCK_SCALE").as_deref() == Ok("full") {
+        2000
+    } else {
+        200
+    };
     (0..n_seeds).filter(|seed| seed % N_PARTS == part).collect()
 }
 
@@ -329,14 +444,22 @@ const N_PARTS: u64 = 4;
 fn run_part(part: u64) {
     let (mut n_proposed, mut n_acknowledged) = (0, 0);
     for seed in seeds(part) {
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
-        let (proposed, acknowledged) =
-            runtime.block_on(run(seed)).unwrap_or_else(|symptom| panic!("seed {seed}: {symptom}"));
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_time()
+            .start_paused(true)
+            .build()
+            .unwrap();
+        let (proposed, acknowledged) = runtime
+            .block_on(run(seed))
+            .unwrap_or_else(|symptom| panic!("seed {seed}: {symptom}"));
         n_proposed += proposed;
         n_acknowledged += acknowledged;
     }
     if seeds(part).len() > 1 {
-        assert!(n_acknowledged as u64 * 4 > n_proposed, "only {n_acknowledged} of {n_proposed} were acknowledged");
+        assert!(
+            n_acknowledged as u64 * 4 > n_proposed,
+            "only {n_acknowledged} of {n_proposed} were acknowledged"
+        );
     }
 }
 
@@ -364,7 +487,11 @@ fn seeded_faults_3() {
 #[test]
 fn a_seed_replays() {
     let messages = |seed| {
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_time()
+            .start_paused(true)
+            .build()
+            .unwrap();
         runtime.block_on(async {
             let mut run = Run::new(seed).await.unwrap();
             for _ in 0..N_STEPS {

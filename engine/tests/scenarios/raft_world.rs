@@ -13,8 +13,8 @@ use interlock_engine::core::write_error::WriteError;
 use interlock_engine::disk::{Disk, SimulatedDisk};
 use interlock_engine::raft::eraftpb::{Message, MessageType};
 use interlock_engine::raft::{
-    Apply, ApplyQueue, CheckpointRefused, GroupOptions, Limits, Network, Node, NodeContext, NodeHost, Reactions, Role,
-    Status, Timing, codec,
+    Apply, ApplyQueue, CheckpointRefused, GroupOptions, Limits, Network, Node, NodeContext,
+    NodeHost, Reactions, Role, Status, Timing, codec,
 };
 use interlock_sync::random::Random;
 
@@ -28,7 +28,11 @@ pub(crate) struct Weather {
     pub(crate) doubled: u64,
 }
 
-pub(crate) const FAIR: Weather = Weather { delay_ms: (1, 3), lost: 0, doubled: 0 };
+pub(crate) const FAIR: Weather = Weather {
+    delay_ms: (1, 3),
+    lost: 0,
+    doubled: 0,
+};
 
 struct Wires {
     random: Random,
@@ -68,7 +72,11 @@ impl Network for Wire {
 impl Wire {
     fn arrive(&self, link: (u64, u64), bytes: &Bytes) {
         let wires = self.0.lock().unwrap();
-        if let Some(node) = wires.nodes.get(&link.1).filter(|_| !wires.cut.contains(&link)) {
+        if let Some(node) = wires
+            .nodes
+            .get(&link.1)
+            .filter(|_| !wires.cut.contains(&link))
+        {
             node.step(codec::decode(bytes).unwrap());
         }
     }
@@ -76,7 +84,12 @@ impl Wire {
     /// All messages of a kind that a server sent so far.
     pub(crate) fn sent(&self, from: u64, kind: MessageType) -> Vec<Message> {
         let wires = self.0.lock().unwrap();
-        wires.sent.iter().filter(|m| m.from == from && m.get_msg_type() == kind).cloned().collect()
+        wires
+            .sent
+            .iter()
+            .filter(|m| m.from == from && m.get_msg_type() == kind)
+            .cloned()
+            .collect()
     }
 
     pub(crate) fn all_sent(&self) -> Vec<Message> {
@@ -107,13 +120,22 @@ impl Wire {
 /// What a server's engine was told of write errors, whether the node was closed by then, and how often a snapshot was in
 /// progress then.
 #[derive(Clone, Default)]
-pub(crate) struct Told(Arc<Mutex<Vec<(WriteError, bool)>>>, Arc<Mutex<Option<Node>>>, Arc<Mutex<usize>>);
+pub(crate) struct Told(
+    Arc<Mutex<Vec<(WriteError, bool)>>>,
+    Arc<Mutex<Option<Node>>>,
+    Arc<Mutex<usize>>,
+);
 
 impl Reactions for Told {
     fn on_write_error(&self, _group: &GroupName, error: &WriteError) {
         let is_closed = self.1.lock().unwrap().as_ref().is_some_and(Node::is_closed);
         self.0.lock().unwrap().push((error.clone(), is_closed));
-        let refused = self.1.lock().unwrap().as_ref().and_then(|node| node.checkpoint(false).err());
+        let refused = self
+            .1
+            .lock()
+            .unwrap()
+            .as_ref()
+            .and_then(|node| node.checkpoint(false).err());
         *self.2.lock().unwrap() += usize::from(refused == Some(CheckpointRefused::InProgress));
     }
 }
@@ -165,7 +187,10 @@ impl Applied {
     }
 
     pub(crate) fn n_snapshots(&self) -> usize {
-        self.given.iter().filter(|apply| matches!(apply, Apply::Snapshot { .. })).count()
+        self.given
+            .iter()
+            .filter(|apply| matches!(apply, Apply::Snapshot { .. }))
+            .count()
     }
 }
 
@@ -200,11 +225,21 @@ pub(crate) struct World {
 }
 
 pub(crate) fn timing() -> Timing {
-    Timing { tick: Duration::from_millis(100), heartbeat_ticks: 10, election_ticks: 40..90, ..Timing::default() }
+    Timing {
+        tick: Duration::from_millis(100),
+        heartbeat_ticks: 10,
+        election_ticks: 40..90,
+        ..Timing::default()
+    }
 }
 
 pub(crate) fn small_limits() -> Limits {
-    Limits { segment_bytes: 16 << 10, recent_bytes: 4 << 10, kept_entries: 8, ..Limits::default() }
+    Limits {
+        segment_bytes: 16 << 10,
+        recent_bytes: 4 << 10,
+        kept_entries: 8,
+        ..Limits::default()
+    }
 }
 
 pub(crate) fn folder() -> PathBuf {
@@ -246,8 +281,13 @@ impl World {
     }
 
     fn options(&self, server: u64) -> GroupOptions {
-        let voters = if self.voters.contains(&ServerId(server)) { self.voters.clone() } else { Vec::new() };
-        let mut options = GroupOptions::new(GroupName::new("g"), ServerId(server), voters, folder());
+        let voters = if self.voters.contains(&ServerId(server)) {
+            self.voters.clone()
+        } else {
+            Vec::new()
+        };
+        let mut options =
+            GroupOptions::new(GroupName::new("g"), ServerId(server), voters, folder());
         options.host = self.host;
         options.timing = timing();
         options.limits = self.limits.clone();
@@ -266,10 +306,23 @@ impl World {
         };
         let (node, queue) = Node::start(self.options(server), context).await?;
         *told.1.lock().unwrap() = Some(node.clone());
-        self.wire.0.lock().unwrap().nodes.insert(server, node.clone());
+        self.wire
+            .0
+            .lock()
+            .unwrap()
+            .nodes
+            .insert(server, node.clone());
         let applied = Arc::new(Mutex::new(Applied::default()));
         let _machine = tokio::spawn(run(queue, node.clone(), applied.clone()));
-        self.servers.insert(server, Server { node, disk, told, applied });
+        self.servers.insert(
+            server,
+            Server {
+                node,
+                disk,
+                told,
+                applied,
+            },
+        );
         Ok(())
     }
 
@@ -300,15 +353,23 @@ impl World {
 
     /// The leader of the highest term, if one is known.
     pub(crate) fn leader(&self) -> Option<u64> {
-        let leaders = self.servers.iter().filter(|(_, server)| server.node.status().role == Role::Leader);
-        leaders.max_by_key(|(_, server)| server.node.status().term).map(|(id, _)| *id)
+        let leaders = self
+            .servers
+            .iter()
+            .filter(|(_, server)| server.node.status().role == Role::Leader);
+        leaders
+            .max_by_key(|(_, server)| server.node.status().term)
+            .map(|(id, _)| *id)
     }
 
     /// Waits for a leader that everybody who is running follows.
     pub(crate) async fn elect(&self) -> u64 {
         for _ in 0..6000 {
-            let follows =
-                |leader| self.servers.values().all(|server| server.node.status().leader == Some(ServerId(leader)));
+            let follows = |leader| {
+                self.servers
+                    .values()
+                    .all(|server| server.node.status().leader == Some(ServerId(leader)))
+            };
             match self.leader() {
                 Some(leader) if follows(leader) => return leader,
                 _ => tokio::time::sleep(Duration::from_millis(10)).await,
@@ -322,8 +383,15 @@ impl World {
         for _ in 0..6000 {
             if let Some(leader) = self.leader() {
                 let voters = self.node(leader).status().voters;
-                let of = |voter: &&ServerId| self.servers.get(&voter.0).map(|server| server.node.status().leader);
-                let n_following = voters.iter().filter(|voter| of(voter) == Some(Some(ServerId(leader)))).count();
+                let of = |voter: &&ServerId| {
+                    self.servers
+                        .get(&voter.0)
+                        .map(|server| server.node.status().leader)
+                };
+                let n_following = voters
+                    .iter()
+                    .filter(|voter| of(voter) == Some(Some(ServerId(leader))))
+                    .count();
                 if n_following * 2 > voters.len() {
                     return leader;
                 }
@@ -338,7 +406,9 @@ impl World {
         let leader = self.leader()?;
         let data = data.into();
         let proposed = self.node(leader).propose(None, data.clone()).await.ok()?;
-        self.applies(leader, proposed.index, Duration::from_secs(30)).await.then_some(proposed.index)
+        self.applies(leader, proposed.index, Duration::from_secs(30))
+            .await
+            .then_some(proposed.index)
     }
 
     /// Whether a server applies up to an index within this time.
@@ -356,9 +426,13 @@ impl World {
 }
 
 /// Runs a scenario with a node that its driver owns, and with one behind a lock.
-pub(crate) async fn with_both_hosts<F: Future<Output = Outcome>>(scenario: impl Fn(NodeHost) -> F) -> Outcome {
+pub(crate) async fn with_both_hosts<F: Future<Output = Outcome>>(
+    scenario: impl Fn(NodeHost) -> F,
+) -> Outcome {
     for host in [NodeHost::Actor, NodeHost::SharedLock] {
-        scenario(host).await.map_err(|symptom| format!("{host:?}: {symptom}"))?;
+        scenario(host)
+            .await
+            .map_err(|symptom| format!("{host:?}: {symptom}"))?;
     }
     Ok(())
 }

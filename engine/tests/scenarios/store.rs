@@ -6,7 +6,9 @@ use std::time::Duration;
 
 use interlock_engine::core::write_error::{ErrorClass, WriteError};
 use interlock_engine::disk::{Disk, Fault, Operation, SimulatedDisk, Vfs};
-use interlock_engine::store::{NewMessage, Store, StoreError, StoreOptions, SyncPolicy, Totals, flusher};
+use interlock_engine::store::{
+    NewMessage, Store, StoreError, StoreOptions, SyncPolicy, Totals, flusher,
+};
 use interlock_sync::random::Random;
 use interlock_sync::token::Token;
 
@@ -63,14 +65,25 @@ impl World {
 
 fn options(disk: &SimulatedDisk, sync: SyncPolicy) -> StoreOptions {
     let disk = Disk::in_place(Arc::new(disk.clone()));
-    StoreOptions { block_bytes: 500, sync, ..StoreOptions::new(FOLDER, disk) }
+    StoreOptions {
+        block_bytes: 500,
+        sync,
+        ..StoreOptions::new(FOLDER, disk)
+    }
 }
 
 /// Appends a message of 140 bytes, its index ten times its sequence.
 pub(crate) fn append(store: &Store, seq: u64) -> Result<(), StoreError> {
     let subject = if seq.is_multiple_of(2) { "even" } else { "odd" };
     let payload = [seq as u8; 96];
-    store.append(&NewMessage { seq, index: seq * 10, time_ns: seq, subject, headers: b"", payload: &payload })
+    store.append(&NewMessage {
+        seq,
+        index: seq * 10,
+        time_ns: seq,
+        subject,
+        headers: b"",
+        payload: &payload,
+    })
 }
 
 fn block(number: u64) -> String {
@@ -78,7 +91,11 @@ fn block(number: u64) -> String {
 }
 
 fn holds(store: &Store, seqs: impl IntoIterator<Item = u64>) -> bool {
-    seqs.into_iter().all(|seq| store.load(seq).is_ok_and(|message| message.payload[..] == [seq as u8; 96]))
+    seqs.into_iter().all(|seq| {
+        store
+            .load(seq)
+            .is_ok_and(|message| message.payload[..] == [seq as u8; 96])
+    })
 }
 
 /// Every call that changes a store, by name.
@@ -99,11 +116,23 @@ fn mutating_calls(store: &Store) -> Vec<(&'static str, Result<(), StoreError>)> 
 fn stays_broken(store: &Store, first: &WriteError, before: Totals) -> Outcome {
     for (call, result) in mutating_calls(store) {
         let told = result.err().and_then(|error| error.write_error().cloned());
-        expect(told.as_ref() == Some(first), format!("{call} reported success, or another error: {told:?}"))?;
-        expect(store.totals() == before, format!("{call} changed a broken store"))?;
+        expect(
+            told.as_ref() == Some(first),
+            format!("{call} reported success, or another error: {told:?}"),
+        )?;
+        expect(
+            store.totals() == before,
+            format!("{call} changed a broken store"),
+        )?;
     }
-    expect(store.write_error().as_ref() == Some(first), "the first error did not stay")?;
-    expect(holds(store, [1, 2, 3]), "a broken store does not read any more")
+    expect(
+        store.write_error().as_ref() == Some(first),
+        "the first error did not stay",
+    )?;
+    expect(
+        holds(store, [1, 2, 3]),
+        "a broken store does not read any more",
+    )
 }
 
 scenario!(s_47_failed_write, "S-47", [M61 => "acknowledged a message that is not stored"], async {
@@ -158,16 +187,31 @@ scenario!(s_62_failed_removal, "S-62", [], async {
             "compact" => world.store.compact(4, 900).map(drop),
             _ => (1..=3).try_for_each(|seq| world.store.remove(seq, 900).map(drop)),
         };
-        expect(failed.is_err(), format!("{name}: a failed removal is silent"))?;
+        expect(
+            failed.is_err(),
+            format!("{name}: a failed removal is silent"),
+        )?;
         let first = world.store.write_error().ok_or("the error was forgotten")?;
-        expect(first.class() == ErrorClass::Other, "the class is another one")?;
+        expect(
+            first.class() == ErrorClass::Other,
+            "the class is another one",
+        )?;
         world.disk.heal();
-        expect(append(&world.store, 9).is_err() && world.store.sync_pass().is_err(), "the removal was tried again")?;
-        expect(world.disk.exists(Path::new(&block(1))), "the removal was tried again")?;
+        expect(
+            append(&world.store, 9).is_err() && world.store.sync_pass().is_err(),
+            "the removal was tried again",
+        )?;
+        expect(
+            world.disk.exists(Path::new(&block(1))),
+            "the removal was tried again",
+        )?;
         let restarted = world.restarted();
         restarted.sync_pass().map_err(|error| error.to_string())?;
         expect(!world.disk.exists(Path::new(&block(1))), "the file leaked")?;
-        expect(restarted.totals().first_seq == 4 && holds(&restarted, 4..=8), "messages were lost")?;
+        expect(
+            restarted.totals().first_seq == 4 && holds(&restarted, 4..=8),
+            "messages were lost",
+        )?;
     }
     Ok(())
 });
@@ -202,10 +246,22 @@ scenario!(s_64_block_vanished, "S-64", [], async {
     let world = World::with_messages(SyncPolicy::OnFlush, 4);
     world.disk.remove_file(Path::new(&block(2))).unwrap();
     append(&world.store, 5).unwrap();
-    expect(world.store.sync_pass().is_err(), "a block is gone and nobody says so")?;
-    let first = world.store.write_error().ok_or("a block is gone and the store goes on")?;
-    expect(first.class() == ErrorClass::Other, "a missing block counts as a race")?;
-    expect(append(&world.store, 6).is_err() && world.store.load(1).is_ok(), "the store goes on")
+    expect(
+        world.store.sync_pass().is_err(),
+        "a block is gone and nobody says so",
+    )?;
+    let first = world
+        .store
+        .write_error()
+        .ok_or("a block is gone and the store goes on")?;
+    expect(
+        first.class() == ErrorClass::Other,
+        "a missing block counts as a race",
+    )?;
+    expect(
+        append(&world.store, 6).is_err() && world.store.load(1).is_ok(),
+        "the store goes on",
+    )
 });
 
 scenario!(s_65_read_errors, "S-65", [M75 => "a read error stays"], async {

@@ -20,7 +20,9 @@ const MEANWHILE: Duration = Duration::from_millis(500);
 const PROMPT: Duration = Duration::from_secs(2);
 
 /// Starts a call on a thread of its own, with the same bug put back; the receiver tells when it is done.
-fn start<T: Send + 'static>(call: impl FnOnce() -> T + Send + 'static) -> (JoinHandle<()>, mpsc::Receiver<T>) {
+fn start<T: Send + 'static>(
+    call: impl FnOnce() -> T + Send + 'static,
+) -> (JoinHandle<()>, mpsc::Receiver<T>) {
     let bug = mutation::active();
     let (sender, receiver) = mpsc::channel();
     let work = move || {
@@ -35,7 +37,11 @@ fn start<T: Send + 'static>(call: impl FnOnce() -> T + Send + 'static) -> (JoinH
 type Between = Arc<Mutex<Option<JoinHandle<()>>>>;
 
 /// The first time that a call comes to the point, another call is made on another thread, and given a moment.
-fn meanwhile(store: &Arc<Store>, point: &'static str, call: impl Fn(&Store) + Send + Sync + 'static) -> Between {
+fn meanwhile(
+    store: &Arc<Store>,
+    point: &'static str,
+    call: impl Fn(&Store) + Send + Sync + 'static,
+) -> Between {
     let between: Between = Arc::default();
     let (running, call, of_call) = (between.clone(), Arc::new(call), store.clone());
     let is_first = AtomicBool::new(true);
@@ -51,13 +57,24 @@ fn meanwhile(store: &Arc<Store>, point: &'static str, call: impl Fn(&Store) + Se
 }
 
 fn join(between: &Between) -> bool {
-    between.lock().unwrap().take().is_some_and(|thread| thread.join().is_ok())
+    between
+        .lock()
+        .unwrap()
+        .take()
+        .is_some_and(|thread| thread.join().is_ok())
 }
 
 fn append_next(store: &Store, subject: &str) -> Result<u64, StoreError> {
     loop {
         let seq = store.totals().last_seq + 1;
-        match store.append(&NewMessage { seq, index: 0, time_ns: seq, subject, headers: b"", payload: b"contended" }) {
+        match store.append(&NewMessage {
+            seq,
+            index: 0,
+            time_ns: seq,
+            subject,
+            headers: b"",
+            payload: b"contended",
+        }) {
             Ok(()) => return Ok(seq),
             Err(StoreError::Sequence { .. }) => {}
             Err(error) => return Err(error),
@@ -90,7 +107,10 @@ fn contend(store: &Store, role: u64) -> Result<(), StoreError> {
             2 => drop(store.remove(totals.first_seq, 0)?),
             3 => drop(store.compact(totals.last_seq.saturating_sub(1), 0)?),
             4 => store.sync_pass()?,
-            _ => match store.next(totals.first_seq, Some("a")).and_then(|_| store.last_of("b")) {
+            _ => match store
+                .next(totals.first_seq, Some("a"))
+                .and_then(|_| store.last_of("b"))
+            {
                 Ok(_) | Err(StoreError::NotFound(_)) => {}
                 Err(error) => return Err(error),
             },
@@ -150,19 +170,34 @@ scenario!(s_54_written_during_a_sync, "S-54", [M96 => "a flushed message was los
 scenario!(s_54_another_sync_fails_meanwhile, "S-54", [], async {
     let world = World::with_messages(SyncPolicy::OnFlush, 1);
     append(&world.store, 2).map_err(|error| error.to_string())?;
-    world.disk.fail(Fault::always(Operation::Sync, "1.blk", 5).nth(1));
+    world
+        .disk
+        .fail(Fault::always(Operation::Sync, "1.blk", 5).nth(1));
     // The flush is about to sync the block, and a publisher does first, who begins the next one.
     let between = meanwhile(&world.store, "store_owes_a_sync", |store| {
         let payload = [0; 400];
-        let message = NewMessage { seq: 3, index: 0, time_ns: 3, subject: "next", headers: b"", payload: &payload };
+        let message = NewMessage {
+            seq: 3,
+            index: 0,
+            time_ns: 3,
+            subject: "next",
+            headers: b"",
+            payload: &payload,
+        };
         let _fails_with_the_sync = store.append(&message);
     });
     let flushed = world.store.flush();
     world.store.set_hook(None);
     expect(join(&between), "nothing was synced")?;
-    let error = world.store.write_error().ok_or("the publisher's sync did not fail")?;
+    let error = world
+        .store
+        .write_error()
+        .ok_or("the publisher's sync did not fail")?;
     let told = flushed.err().map(|error| error.to_string());
-    expect(told == Some(StoreError::Write(error).to_string()), format!("a failed sync was believed: {told:?}"))
+    expect(
+        told == Some(StoreError::Write(error).to_string()),
+        format!("a failed sync was believed: {told:?}"),
+    )
 });
 
 scenario!(s_68_new_block_behind_a_broken_one, "S-68", [M78 => "a reader of the block hangs"], async {
@@ -233,28 +268,44 @@ scenario!(s_71_compact_and_store, "S-71", [M81 => "a stored message was purged"]
     expect(removed == Ok(10) && totals.messages == 1, format!("{removed:?} removed, {} left", totals.messages))
 });
 
-scenario!(a_flush_that_fails_loses_what_is_logged_meanwhile, "S-67", [], async {
-    let world = World::with_messages(SyncPolicy::OnFlush, 4);
-    append(&world.store, 5).map_err(|error| error.to_string())?;
-    world.disk.fail(Fault::always(Operation::Write, "2.blk", 5));
-    let (store, appending): (_, Between) = (world.store.clone(), Arc::default());
-    let (thread, result): (_, Arc<Mutex<Option<_>>>) = (appending.clone(), Arc::default());
-    let appended = result.clone();
-    world.store.set_hook(Some(Arc::new(move |at| match at {
-        // The flush knows its block: the other call comes to where its record is logged, and stays there.
-        "store_flushes" => {
-            let (publisher, appended) = (store.clone(), appended.clone());
-            *thread.lock().unwrap() = Some(start(move || *appended.lock().unwrap() = Some(append(&publisher, 6))).0);
-            std::thread::sleep(MEANWHILE);
-        }
-        "store_locked_in_log" => std::thread::sleep(2 * MEANWHILE),
-        _ => {}
-    })));
-    expect(world.store.flush().is_err(), "the flush does not fail")?;
-    expect(join(&appending), "nothing was appended meanwhile")?;
-    world.store.set_hook(None);
-    let appended = result.lock().unwrap().take().ok_or("nothing was appended meanwhile")?;
-    let lost = world.store.lost_range();
-    expect(appended.is_err() || lost == Some((5, 6)), format!("{appended:?}, and {lost:?} is lost"))?;
-    expect(world.store.totals().last_seq == 4, "the state has what the disk has not")
-});
+scenario!(
+    a_flush_that_fails_loses_what_is_logged_meanwhile,
+    "S-67",
+    [],
+    async {
+        let world = World::with_messages(SyncPolicy::OnFlush, 4);
+        append(&world.store, 5).map_err(|error| error.to_string())?;
+        world.disk.fail(Fault::always(Operation::Write, "2.blk", 5));
+        let (store, appending): (_, Between) = (world.store.clone(), Arc::default());
+        let (thread, result): (_, Arc<Mutex<Option<_>>>) = (appending.clone(), Arc::default());
+        let appended = result.clone();
+        world.store.set_hook(Some(Arc::new(move |at| match at {
+            // The flush knows its block: the other call comes to where its record is logged, and stays there.
+            "store_flushes" => {
+                let (publisher, appended) = (store.clone(), appended.clone());
+                *thread.lock().unwrap() =
+                    Some(start(move || *appended.lock().unwrap() = Some(append(&publisher, 6))).0);
+                std::thread::sleep(MEANWHILE);
+            }
+            "store_locked_in_log" => std::thread::sleep(2 * MEANWHILE),
+            _ => {}
+        })));
+        expect(world.store.flush().is_err(), "the flush does not fail")?;
+        expect(join(&appending), "nothing was appended meanwhile")?;
+        world.store.set_hook(None);
+        let appended = result
+            .lock()
+            .unwrap()
+            .take()
+            .ok_or("nothing was appended meanwhile")?;
+        let lost = world.store.lost_range();
+        expect(
+            appended.is_err() || lost == Some((5, 6)),
+            format!("{appended:?}, and {lost:?} is lost"),
+        )?;
+        expect(
+            world.store.totals().last_seq == 4,
+            "the state has what the disk has not",
+        )
+    }
+);

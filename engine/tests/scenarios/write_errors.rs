@@ -40,15 +40,22 @@ pub(crate) async fn filled(world: World, replicas: u8) -> Result<World, String> 
 }
 
 pub(crate) fn stream(world: &World, id: ServerId) -> Result<Arc<Stream>, String> {
-    world.stream(id, "T").ok_or_else(|| format!("no stream on {id}"))
+    world
+        .stream(id, "T")
+        .ok_or_else(|| format!("no stream on {id}"))
 }
 
 pub(crate) fn node(world: &World, id: ServerId) -> Result<Node, String> {
-    stream(world, id)?.member().node().ok_or_else(|| format!("no node on {id}"))
+    stream(world, id)?
+        .member()
+        .node()
+        .ok_or_else(|| format!("no node on {id}"))
 }
 
 pub(crate) fn leader(world: &World) -> Result<ServerId, String> {
-    world.stream_leader("T").ok_or_else(|| "no leader".to_owned())
+    world
+        .stream_leader("T")
+        .ok_or_else(|| "no leader".to_owned())
 }
 
 /// A server that is none of these.
@@ -63,25 +70,41 @@ pub(crate) fn error_on(world: &World, id: ServerId) -> Option<WriteError> {
 
 /// Makes all writes to the stream's blocks fail on a server.
 pub(crate) fn break_store(world: &World, id: ServerId, operation: Operation) {
-    world.disk(id).fail(Fault::always(operation, "streams/T", EIO));
+    world
+        .disk(id)
+        .fail(Fault::always(operation, "streams/T", EIO));
 }
 
 pub(crate) fn health(world: &World, id: ServerId) -> Result<Report, String> {
-    Ok(world.server(id).ok_or("no server")?.health(&Options::default()))
+    Ok(world
+        .server(id)
+        .ok_or("no server")?
+        .health(&Options::default()))
 }
 
 pub(crate) fn is_red(world: &World, id: ServerId, text: &str) -> bool {
     health(world, id).is_ok_and(|report| {
-        report.http_status == 503 && report.problems.iter().any(|problem| problem.error.contains(text))
+        report.http_status == 503
+            && report
+                .problems
+                .iter()
+                .any(|problem| problem.error.contains(text))
     })
 }
 
 pub(crate) fn told(world: &World, id: ServerId, fits: impl Fn(&Event) -> bool) -> Vec<Event> {
-    world.server(id).map(|server| server.context().events.matching(fits)).unwrap_or_default()
+    world
+        .server(id)
+        .map(|server| server.context().events.matching(fits))
+        .unwrap_or_default()
 }
 
 pub(crate) fn has_files(world: &World, id: ServerId, part: &str) -> bool {
-    world.disk(id).files().keys().any(|path| path.to_string_lossy().contains(part))
+    world
+        .disk(id)
+        .files()
+        .keys()
+        .any(|path| path.to_string_lossy().contains(part))
 }
 
 /// How often each payload is in the stream on a server.
@@ -95,16 +118,31 @@ pub(crate) fn copies(world: &World, id: ServerId) -> BTreeMap<Vec<u8>, usize> {
 
 /// A message that no replica takes: it makes the replicas write a snapshot each.
 pub(crate) async fn publish_refused(world: &World, via: ServerId) -> Outcome {
-    let expect_wrong = Expectations { last_seq: Some(999_999), ..Expectations::default() };
-    let publish = Publish { subject: "T.a".to_owned(), expect: expect_wrong, ..Publish::default() };
+    let expect_wrong = Expectations {
+        last_seq: Some(999_999),
+        ..Expectations::default()
+    };
+    let publish = Publish {
+        subject: "T.a".to_owned(),
+        expect: expect_wrong,
+        ..Publish::default()
+    };
     let response = world.request(via, Request::Publish(publish)).await;
-    expect(matches!(response, Response::Error(_)), format!("taken: {response:?}"))
+    expect(
+        matches!(response, Response::Error(_)),
+        format!("taken: {response:?}"),
+    )
 }
 
 pub(crate) async fn step_down(world: &World, to: ServerId) -> Outcome {
-    let request = Request::StreamStepDown { stream: "T".to_owned(), preferred: Some(to) };
+    let request = Request::StreamStepDown {
+        stream: "T".to_owned(),
+        preferred: Some(to),
+    };
     world.request(other_than(world, &[to])?, request).await;
-    let moved = world.until(SOON, |world| world.stream_leader("T") == Some(to)).await;
+    let moved = world
+        .until(SOON, |world| world.stream_leader("T") == Some(to))
+        .await;
     expect(moved, format!("{to} does not lead"))
 }
 
@@ -138,13 +176,25 @@ scenario!(s_48_health_without_a_cluster, "S-48", [], async {
     let world = alone(48).await?;
     let one = ServerId(1);
     world.create_stream("U", 1).await?;
-    expect(health(&world, one)?.http_status == 200, "red before the error")?;
+    expect(
+        health(&world, one)?.http_status == 200,
+        "red before the error",
+    )?;
     break_store(&world, one, Operation::Write);
-    expect(world.publish(one, "T.a", b"lost").await.is_err(), "acknowledged a lost message")?;
-    expect(is_red(&world, one, "write error: "), format!("{:?}", health(&world, one)?))?;
+    expect(
+        world.publish(one, "T.a", b"lost").await.is_err(),
+        "acknowledged a lost message",
+    )?;
+    expect(
+        is_red(&world, one, "write error: "),
+        format!("{:?}", health(&world, one)?),
+    )?;
     world.publish(one, "U.a", b"elsewhere").await?;
     let names = world.request(one, Request::StreamNames).await;
-    expect(names == Response::Names(vec!["T".to_owned(), "U".to_owned()]), format!("{names:?}"))
+    expect(
+        names == Response::Names(vec!["T".to_owned(), "U".to_owned()]),
+        format!("{names:?}"),
+    )
 });
 
 scenario!(s_49_health_of_one_replica_in_a_cluster, "S-49", [M62 => "healthy with a write error"], async {
@@ -207,7 +257,12 @@ async fn broken_follower(seed: u64) -> Result<bool, String> {
     bad_node.block_snapshots(true);
     break_store(&world, broken, Operation::Sync);
     let limit = Duration::from_secs(130);
-    expect(world.until(limit, |world| error_on(world, broken).is_some()).await, "the sync pass did not fail")?;
+    expect(
+        world
+            .until(limit, |world| error_on(world, broken).is_some())
+            .await,
+        "the sync pass did not fail",
+    )?;
     world.crash(dying);
     let mut status = bad_node.watch();
     let asks = async move {
@@ -225,7 +280,12 @@ async fn broken_follower(seed: u64) -> Result<bool, String> {
     expect(led, "the group of two elects nobody")?;
     world.boot(dying).await;
     let via = other_than(&world, &[broken, dying])?;
-    expect(world.until(MINUTE, |world| world.stream_leader("T").is_some()).await, "nobody leads two good replicas")?;
+    expect(
+        world
+            .until(MINUTE, |world| world.stream_leader("T").is_some())
+            .await,
+        "nobody leads two good replicas",
+    )?;
     world.publish(via, "T.a", b"after").await?;
     Ok(bad_node.status().observer)
 }
@@ -242,23 +302,46 @@ scenario!(s_51_a_follower_with_a_write_error, "S-51", [M64 => "the broken follow
 scenario!(s_52_two_of_three_with_write_errors, "S-52", [], async {
     let mut world = replicated(52).await?;
     let good = leader(&world)?;
-    let bad: Vec<ServerId> = world.ids().iter().copied().filter(|id| *id != good).collect();
+    let bad: Vec<ServerId> = world
+        .ids()
+        .iter()
+        .copied()
+        .filter(|id| *id != good)
+        .collect();
     for id in &bad {
         break_store(&world, *id, Operation::Write);
     }
     world.publish(good, "T.a", b"the last one").await?;
-    let both = world.until(SOON, |world| bad.iter().all(|id| error_on(world, *id).is_some())).await;
+    let both = world
+        .until(SOON, |world| {
+            bad.iter().all(|id| error_on(world, *id).is_some())
+        })
+        .await;
     expect(both, "the followers have no errors")?;
     world.crash(good);
-    let led = world.until(MINUTE, |world| world.stream_leader("T").is_some()).await;
+    let led = world
+        .until(MINUTE, |world| world.stream_leader("T").is_some())
+        .await;
     expect(!led, "a broken replica leads")?;
     for id in &bad {
-        expect(world.publish(*id, "T.a", b"false").await.is_err(), "a false acknowledgement")?;
-        expect(is_red(&world, *id, "write error: "), format!("{id} is healthy"))?;
+        expect(
+            world.publish(*id, "T.a", b"false").await.is_err(),
+            "a false acknowledgement",
+        )?;
+        expect(
+            is_red(&world, *id, "write error: "),
+            format!("{id} is healthy"),
+        )?;
     }
     world.boot(good).await;
-    expect(world.until(SOON, |world| is_red(world, good, "")).await, "the good one is healthy alone")?;
-    expect(world.publish(good, "T.a", b"false").await.is_err(), "a false acknowledgement")
+    expect(
+        world.until(SOON, |world| is_red(world, good, "")).await,
+        "the good one is healthy alone",
+    )?;
+    expect(
+        world.publish(good, "T.a", b"false").await.is_err(),
+        "a false acknowledgement",
+    )
 });
 
 scenario!(s_53_a_failing_flush_before_a_snapshot, "S-53", [M65 => "leadership was not handed over"], async {
@@ -356,21 +439,55 @@ scenario!(s_69_changes_of_a_broken_stream, "S-69", [], async {
     let world = alone(69).await?;
     let one = ServerId(1);
     break_store(&world, one, Operation::Write);
-    expect(world.publish(one, "T.a", b"lost").await.is_err(), "acknowledged a lost message")?;
+    expect(
+        world.publish(one, "T.a", b"lost").await.is_err(),
+        "acknowledged a lost message",
+    )?;
     let before = stream(&world, one)?.totals();
     let name = "T".to_owned();
     let asked = [
-        (Request::StreamPurge { stream: name.clone(), filter: None, keep: 0 }, 10110),
-        (Request::StreamPurge { stream: name.clone(), filter: Some("T.a".to_owned()), keep: 2 }, 10110),
-        (Request::MessageDelete { stream: name.clone(), seq: 1 }, 10057),
+        (
+            Request::StreamPurge {
+                stream: name.clone(),
+                filter: None,
+                keep: 0,
+            },
+            10110,
+        ),
+        (
+            Request::StreamPurge {
+                stream: name.clone(),
+                filter: Some("T.a".to_owned()),
+                keep: 2,
+            },
+            10110,
+        ),
+        (
+            Request::MessageDelete {
+                stream: name.clone(),
+                seq: 1,
+            },
+            10057,
+        ),
     ];
     for (request, err_code) in asked {
         let response = world.request(one, request.clone()).await;
-        let Response::Error(error) = response else { return Err(format!("{request:?}: {response:?}")) };
-        expect(error.err_code == err_code, format!("{request:?}: {error:?}"))?;
-        expect(error.description.contains("streams/T"), format!("the cause is not told: {error:?}"))?;
+        let Response::Error(error) = response else {
+            return Err(format!("{request:?}: {response:?}"));
+        };
+        expect(
+            error.err_code == err_code,
+            format!("{request:?}: {error:?}"),
+        )?;
+        expect(
+            error.description.contains("streams/T"),
+            format!("the cause is not told: {error:?}"),
+        )?;
     }
-    expect(stream(&world, one)?.totals() == before, "the stream has changed")?;
+    expect(
+        stream(&world, one)?.totals() == before,
+        "the stream has changed",
+    )?;
     expect(world.payloads(one, "T").len() == 10, "messages are gone")
 });
 
@@ -382,7 +499,10 @@ async fn with_small_blocks(replicas: u8, seed: u64) -> Result<World, String> {
         world.boot(id).await;
     }
     let is_led = |world: &World| world.running().len() == 1 || world.meta_leader().is_some();
-    expect(world.until(MINUTE, is_led).await, "no leader of the meta layer")?;
+    expect(
+        world.until(MINUTE, is_led).await,
+        "no leader of the meta layer",
+    )?;
     filled(world, replicas).await
 }
 
@@ -419,8 +539,17 @@ scenario!(s_87_a_restart_with_a_healthy_disk, "S-87", [], async {
     let via = other_than(&world, &[broken])?;
     break_store(&world, broken, Operation::Write);
     world.publish(via, "T.a", b"one").await.ok();
-    expect(world.until(SOON, |world| error_on(world, broken).is_some()).await, "the stream has no error")?;
-    let led = world.until(SOON, |world| world.stream_leader("T").is_some_and(|id| id != broken)).await;
+    expect(
+        world
+            .until(SOON, |world| error_on(world, broken).is_some())
+            .await,
+        "the stream has no error",
+    )?;
+    let led = world
+        .until(SOON, |world| {
+            world.stream_leader("T").is_some_and(|id| id != broken)
+        })
+        .await;
     expect(led, "nobody took over")?;
     world.publish(via, "T.a", b"two").await?;
     world.stop(broken).await;
@@ -428,10 +557,20 @@ scenario!(s_87_a_restart_with_a_healthy_disk, "S-87", [], async {
     world.boot(broken).await;
     let caught_up = |world: &World| copies(world, broken).contains_key(b"two".as_slice());
     expect(world.until(MINUTE, caught_up).await, "it does not catch up")?;
-    expect(error_on(&world, broken).is_none(), "the error outlives the restart")?;
-    expect(!node(&world, broken)?.status().observer, "it is an observer")?;
     expect(
-        world.until(SOON, |world| health(world, broken).is_ok_and(|report| report.http_status == 200)).await,
+        error_on(&world, broken).is_none(),
+        "the error outlives the restart",
+    )?;
+    expect(
+        !node(&world, broken)?.status().observer,
+        "it is an observer",
+    )?;
+    expect(
+        world
+            .until(SOON, |world| {
+                health(world, broken).is_ok_and(|report| report.http_status == 200)
+            })
+            .await,
         "red",
     )?;
     step_down(&world, broken).await?;

@@ -14,7 +14,11 @@ const N_AT_A_TIME: usize = 4;
 
 /// Seeds of a run of the tests: a few on each change, all of them for an acceptance.
 fn n_seeds() -> u64 {
-    if std::env::var("INTERLOCK_SCALE").as_deref() == Ok("full") { 2_000 } else { 40 }
+    if std::env::var("INTERLOCK_SCALE").as_deref() == Ok("full") {
+        2_000
+    } else {
+        40
+    }
 }
 
 /// One seed, from the environment: to look at it again.
@@ -24,7 +28,10 @@ fn replayed() -> Option<u64> {
 
 fn print_logs() {
     if let Ok(filter) = std::env::var("INTERLOCK_LOG") {
-        let subscriber = tracing_subscriber::fmt().without_time().with_env_filter(filter).with_test_writer();
+        let subscriber = tracing_subscriber::fmt()
+            .without_time()
+            .with_env_filter(filter)
+            .with_test_writer();
         // Another test of the process has set it.
         let _already = subscriber.try_init();
     }
@@ -55,7 +62,10 @@ fn no_seed_breaks_a_promise() {
     for (seed, result) in runs {
         match result {
             Ok(figures) => total.add(figures),
-            Err((what, log)) => panic!("seed {seed}: {what}\nINTERLOCK_SEED={seed} replays it\n{}", log.join("\n")),
+            Err((what, log)) => panic!(
+                "seed {seed}: {what}\nINTERLOCK_SEED={seed} replays it\n{}",
+                log.join("\n")
+            ),
         }
     }
     // A run in which nothing gets through proves nothing.
@@ -73,20 +83,35 @@ struct Row {
 fn rows() -> Vec<Row> {
     let table = include_str!("../../../docs/engine/simulation.md");
     let row = |line: &'static str| {
-        let mut cells = line.strip_prefix("| ")?.strip_suffix(" |")?.splitn(3, " | ");
-        Some(Row { bug: cells.next()?.parse().ok()?, seed: cells.next()?.parse().ok()?, violation: cells.next()? })
+        let mut cells = line
+            .strip_prefix("| ")?
+            .strip_suffix(" |")?
+            .splitn(3, " | ");
+        Some(Row {
+            bug: cells.next()?.parse().ok()?,
+            seed: cells.next()?.parse().ok()?,
+            violation: cells.next()?,
+        })
     };
     table.lines().filter_map(row).collect()
 }
 
 /// What is wrong with a row, where something is: its seed must hold as shipped, and show the bug in the way that it says.
-fn wrong(Row { bug, seed, violation }: &Row) -> Option<String> {
+fn wrong(
+    Row {
+        bug,
+        seed,
+        violation,
+    }: &Row,
+) -> Option<String> {
     if let Err((without, _)) = run(*seed, None) {
         return Some(format!("seed {seed} without {bug}: {without}"));
     }
     match run(*seed, Some(*bug)) {
         Ok(_) => Some(format!("seed {seed} does not see {bug}")),
-        Err((seen, _)) => (seen.lines().next() != Some(violation)).then(|| format!("| {bug} | {seed} | {seen} |")),
+        Err((seen, _)) => {
+            (seen.lines().next() != Some(violation)).then(|| format!("| {bug} | {seed} | {seen} |"))
+        }
     }
 }
 
@@ -96,5 +121,9 @@ fn each_bug_of_the_table_is_seen_by_its_seed() {
     assert!(all.len() >= 40, "{} bugs are in the table", all.len());
     let mut found: Vec<String> = side_by_side(&all, wrong).into_iter().flatten().collect();
     found.sort();
-    assert!(found.is_empty(), "`simulate find 1000` makes the table anew:\n{}", found.join("\n"));
+    assert!(
+        found.is_empty(),
+        "`simulate find 1000` makes the table anew:\n{}",
+        found.join("\n")
+    );
 }

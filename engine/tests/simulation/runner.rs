@@ -25,10 +25,15 @@ pub(crate) fn run(seed: u64, bug: Option<Mutation>) -> Result<Figures, (String, 
         let _listening = tracing::dispatcher::set_default(&listener);
         mutation::set(bug);
         let mut runtime = tokio::runtime::Builder::new_current_thread();
-        runtime.enable_time().start_paused(true).on_thread_park(move || {
-            counted.fetch_add(1, Ordering::Relaxed);
-        });
-        let runtime = runtime.build().expect("a runtime of one thread needs nothing");
+        runtime
+            .enable_time()
+            .start_paused(true)
+            .on_thread_park(move || {
+                counted.fetch_add(1, Ordering::Relaxed);
+            });
+        let runtime = runtime
+            .build()
+            .expect("a runtime of one thread needs nothing");
         // Nobody listens where it took too long.
         let _late = sender.send(runtime.block_on(plan::run(seed)));
     };
@@ -45,7 +50,9 @@ pub(crate) fn run(seed: u64, bug: Option<Mutation>) -> Result<Figures, (String, 
                     return Err(("a thread hangs".to_owned(), Vec::new()));
                 }
             }
-            Err(RecvTimeoutError::Disconnected) => return Err(("the run panicked".to_owned(), Vec::new())),
+            Err(RecvTimeoutError::Disconnected) => {
+                return Err(("the run panicked".to_owned(), Vec::new()));
+            }
         }
     }
 }

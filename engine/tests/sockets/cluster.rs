@@ -27,7 +27,11 @@ struct Running {
 
 async fn three(folder: &Path) -> Vec<Running> {
     let ports = [free_port().await, free_port().await, free_port().await];
-    let peers: String = ports.iter().enumerate().map(|(n, port)| format!("{} = '127.0.0.1:{port}'\n", n + 1)).collect();
+    let peers: String = ports
+        .iter()
+        .enumerate()
+        .map(|(n, port)| format!("{} = '127.0.0.1:{port}'\n", n + 1))
+        .collect();
     let mut running = Vec::new();
     for (n, port) in ports.iter().enumerate() {
         let (clients, http) = (free_port().await, free_port().await);
@@ -52,7 +56,10 @@ async fn page(server: &Running, path: &str) -> Option<String> {
     let address = server.config.listen.http.clone();
     let path = path.to_owned();
     let get = crate::pages::get(&address, &path);
-    tokio::time::timeout(Duration::from_secs(5), get).await.ok()?.map(|(_, body)| body)
+    tokio::time::timeout(Duration::from_secs(5), get)
+        .await
+        .ok()?
+        .map(|(_, body)| body)
 }
 
 /// What a server says of the others on `/varz`.
@@ -63,12 +70,19 @@ async fn liveness(server: &Running) -> Option<Value> {
 
 fn n_alive(liveness: &Value) -> usize {
     let peers = liveness["peers"].as_array();
-    peers.map_or(0, |peers| peers.iter().filter(|peer| peer["alive"] == true).count())
+    peers.map_or(0, |peers| {
+        peers.iter().filter(|peer| peer["alive"] == true).count()
+    })
 }
 
 fn n_led(liveness: &Value) -> u64 {
     let peers = liveness["peers"].as_array();
-    peers.map_or(0, |peers| peers.iter().filter_map(|peer| peer["groups_led"].as_u64()).sum())
+    peers.map_or(0, |peers| {
+        peers
+            .iter()
+            .filter_map(|peer| peer["groups_led"].as_u64())
+            .sum()
+    })
 }
 
 /// Waits until a server sees the others so.
@@ -93,16 +107,29 @@ async fn servers_see_each_other_live_and_die() {
     for server in &servers {
         until_seen(server, "all alive", |seen| n_alive(seen) == 2).await;
     }
-    let client = Client::new(ClientOptions::new(vec![servers[0].config.listen.clients.clone()]));
-    let stream =
-        StreamConfig { name: "T".to_owned(), subjects: vec!["T.>".to_owned()], replicas: 3, ..StreamConfig::default() };
+    let client = Client::new(ClientOptions::new(vec![
+        servers[0].config.listen.clients.clone(),
+    ]));
+    let stream = StreamConfig {
+        name: "T".to_owned(),
+        subjects: vec!["T.>".to_owned()],
+        replicas: 3,
+        ..StreamConfig::default()
+    };
     client.create_stream(stream).await.unwrap();
     // The meta layer and the stream have a leader each; a server hears of those of the others.
     for server in &servers {
-        until_seen(server, "led", |seen| n_led(seen) > 0 || seen["groups_watched"].as_u64() > Some(0)).await;
+        until_seen(server, "led", |seen| {
+            n_led(seen) > 0 || seen["groups_watched"].as_u64() > Some(0)
+        })
+        .await;
     }
     let metrics = page(&servers[0], "/metrics").await.unwrap();
-    assert!(metrics.contains("\ninterlock_peers 2\n") && metrics.contains("\ninterlock_peers_alive 2\n"), "{metrics}");
+    assert!(
+        metrics.contains("\ninterlock_peers 2\n")
+            && metrics.contains("\ninterlock_peers_alive 2\n"),
+        "{metrics}"
+    );
     let stopped = servers.remove(2);
     stopped.quit.cancel();
     stopped.task.await.unwrap().unwrap();

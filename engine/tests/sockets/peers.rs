@@ -34,12 +34,24 @@ fn limits() -> PeerLimits {
 fn transport(cluster: &str, me: ServerId, you: (ServerId, &str)) -> (Arc<Peers>, Counters) {
     let counters = Counters::default();
     let addresses = BTreeMap::from([(you.0, you.1.to_owned())]);
-    let options = PeerOptions { cluster: cluster.to_owned(), me, addresses, limits: limits() };
+    let options = PeerOptions {
+        cluster: cluster.to_owned(),
+        me,
+        addresses,
+        limits: limits(),
+    };
     (Peers::new(options, counters.clone()), counters)
 }
 
 fn frame(number: u64) -> PeerFrame {
-    PeerFrame::CatchupRequest { id: number, stream: "S".to_owned(), created_ns: 0, index: 0, first_seq: 0, last_seq: 0 }
+    PeerFrame::CatchupRequest {
+        id: number,
+        stream: "S".to_owned(),
+        created_ns: 0,
+        index: 0,
+        first_seq: 0,
+        last_seq: 0,
+    }
 }
 
 fn numbers(host: &StandIn) -> Vec<u64> {
@@ -73,7 +85,14 @@ impl Pair {
         one.start(listener_one, &at_one, &quit);
         two.start(listener_two, &at_two, &quit);
         until("a connection", || one.is_reachable(TWO)).await;
-        Self { one, counters, at_one, at_two, line, quit }
+        Self {
+            one,
+            counters,
+            at_one,
+            at_two,
+            line,
+            quit,
+        }
     }
 }
 
@@ -86,7 +105,14 @@ async fn frames_arrive_in_order_and_share_writes() {
     }
     until("all frames", || pair.at_two.n_delivered() == 64).await;
     assert_eq!(numbers(&pair.at_two), (0..64).collect::<Vec<_>>());
-    assert!(pair.at_two.delivered.lock().unwrap().iter().all(|(from, _)| *from == ONE));
+    assert!(
+        pair.at_two
+            .delivered
+            .lock()
+            .unwrap()
+            .iter()
+            .all(|(from, _)| *from == ONE)
+    );
     // The sender's task did not run in between on this one thread; a sign of life may have had a write of its own.
     let n_writes = pair.counters.peer_writes.get() - writes_before;
     assert!(n_writes <= 3, "{n_writes} writes");
@@ -102,7 +128,10 @@ async fn a_full_queue_drops_and_counts() {
     }
     assert_eq!(pair.counters.peer_frames_dropped.get(), 36);
     until("what was queued", || pair.at_two.n_delivered() == 64).await;
-    let large = || PeerFrame::Proposal { group: GroupName::new("g"), data: Bytes::from(vec![0; 700 << 10]) };
+    let large = || PeerFrame::Proposal {
+        group: GroupName::new("g"),
+        data: Bytes::from(vec![0; 700 << 10]),
+    };
     pair.one.send(TWO, large());
     pair.one.send(TWO, large());
     assert_eq!(pair.counters.peer_frames_dropped.get(), 37);
@@ -115,7 +144,13 @@ async fn a_full_queue_drops_and_counts() {
 async fn what_no_server_takes_is_not_sent_and_ends_no_connection() {
     let pair = Pair::new().await;
     let data = Bytes::from(vec![0; Limit::PEER.0 as usize + 1]);
-    pair.one.send(TWO, PeerFrame::Proposal { group: GroupName::new("g"), data });
+    pair.one.send(
+        TWO,
+        PeerFrame::Proposal {
+            group: GroupName::new("g"),
+            data,
+        },
+    );
     pair.one.send(TWO, frame(1));
     until("the one behind it", || pair.at_two.n_delivered() == 1).await;
     assert_eq!(numbers(&pair.at_two), [1]);
@@ -134,9 +169,16 @@ async fn a_cut_connection_is_made_again() {
         pair.line.set(Line::Good);
         until("a new connection", || pair.one.is_reachable(TWO)).await;
         pair.one.send(TWO, frame(round));
-        until("the frame", || pair.at_two.n_delivered() == usize::try_from(round).unwrap()).await;
+        until("the frame", || {
+            pair.at_two.n_delivered() == usize::try_from(round).unwrap()
+        })
+        .await;
     }
-    assert_eq!(numbers(&pair.at_two), [1, 2, 3], "nothing that was sent into the cut");
+    assert_eq!(
+        numbers(&pair.at_two),
+        [1, 2, 3],
+        "nothing that was sent into the cut"
+    );
     assert_eq!(pair.counters.peer_frames_dropped.get(), 3);
     // Both ends are told, so that nobody waits for an answer that was on the way.
     assert_eq!(*pair.at_one.lost.lock().unwrap(), [TWO; 3]);
@@ -185,17 +227,33 @@ async fn a_server_that_comes_back_is_connected_to_at_once() {
     let (listener_one, address_one) = listener().await;
     drop(listener_one);
     let (listener_two, address_two) = listener().await;
-    let patient = PeerLimits { reconnect_max: Duration::from_secs(3600), ..limits() };
+    let patient = PeerLimits {
+        reconnect_max: Duration::from_secs(3600),
+        ..limits()
+    };
     let addresses = BTreeMap::from([(ONE, address_one.clone())]);
-    let options = PeerOptions { cluster: "c".to_owned(), me: TWO, addresses, limits: patient };
+    let options = PeerOptions {
+        cluster: "c".to_owned(),
+        me: TWO,
+        addresses,
+        limits: patient,
+    };
     let two = Peers::new(options, Counters::default());
     two.start(listener_two, &StandIn::new(), &quit);
     // By now two waits between attempts for longer than a second and a half.
     tokio::time::sleep(Duration::from_millis(1700)).await;
     let (one, _) = transport("c", ONE, (TWO, &address_two));
-    one.start(tokio::net::TcpListener::bind(&address_one).await.unwrap(), &StandIn::new(), &quit);
-    let both = until("connections both ways", || one.is_reachable(TWO) && two.is_reachable(ONE));
-    tokio::time::timeout(Duration::from_secs(1), both).await.expect("two waits although one has come");
+    one.start(
+        tokio::net::TcpListener::bind(&address_one).await.unwrap(),
+        &StandIn::new(),
+        &quit,
+    );
+    let both = until("connections both ways", || {
+        one.is_reachable(TWO) && two.is_reachable(ONE)
+    });
+    tokio::time::timeout(Duration::from_secs(1), both)
+        .await
+        .expect("two waits although one has come");
 }
 
 #[tokio::test]

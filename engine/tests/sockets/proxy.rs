@@ -28,7 +28,10 @@ impl Proxy {
     /// A good line to this address.
     pub(crate) async fn to(target: String) -> Arc<Self> {
         let (listener, address) = crate::listener().await;
-        let proxy = Arc::new(Self { address, line: watch::Sender::new(Line::Good) });
+        let proxy = Arc::new(Self {
+            address,
+            line: watch::Sender::new(Line::Good),
+        });
         tokio::spawn(accept(listener, target, proxy.line.clone()));
         proxy
     }
@@ -43,7 +46,9 @@ async fn accept(listener: TcpListener, target: String, line: watch::Sender<Line>
         if *line.borrow() == Line::Cut {
             continue;
         }
-        let Ok(outer) = TcpStream::connect(&target).await else { continue };
+        let Ok(outer) = TcpStream::connect(&target).await else {
+            continue;
+        };
         let (inner_read, inner_write) = inner.into_split();
         let (outer_read, outer_write) = outer.into_split();
         tokio::spawn(carry(inner_read, outer_write, line.subscribe()));

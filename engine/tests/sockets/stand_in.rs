@@ -87,7 +87,11 @@ impl Host for StandIn {
                 if publish.subject == "silence" {
                     return Response::Silence;
                 }
-                Response::Published(PubAck { stream: publish.subject, seq, ..PubAck::default() })
+                Response::Published(PubAck {
+                    stream: publish.subject,
+                    seq,
+                    ..PubAck::default()
+                })
             }
             Request::Fetch { .. } => {
                 let mut counted = Counted(Some(&self.n_cancelled));
@@ -111,8 +115,14 @@ impl Host for StandIn {
         let of_stream = problem(Subject::Stream, None, "write error: EIO");
         let of_consumer = problem(Subject::Consumer, Some("D"), "monitor not running");
         match options.stream {
-            None => Report { http_status: 200, problems: Vec::new() },
-            Some(_) => Report { http_status: 503, problems: vec![of_stream, of_consumer] },
+            None => Report {
+                http_status: 200,
+                problems: Vec::new(),
+            },
+            Some(_) => Report {
+                http_status: 503,
+                problems: vec![of_stream, of_consumer],
+            },
         }
     }
 

@@ -44,7 +44,12 @@ async fn run(config: Config, host: Arc<StandIn>, quit: Token) -> Result<(), Serv
         let quit = quit.clone();
         tokio::spawn(async move {
             while !quit.is_cancelled() {
-                peers.send(other, PeerFrame::Heartbeat { partitions: Vec::new() });
+                peers.send(
+                    other,
+                    PeerFrame::Heartbeat {
+                        partitions: Vec::new(),
+                    },
+                );
                 tokio::time::sleep(Duration::from_millis(5)).await;
             }
         });
@@ -63,11 +68,16 @@ async fn both_are_led() -> bool {
     tokio::time::sleep(Duration::from_millis(100)).await;
     let second = tokio::spawn(run(two, hosts[1].clone(), quit.clone()));
     let led = until("a leader", || hosts.iter().all(|host| host.is_led()));
-    let is_led = tokio::time::timeout(Duration::from_millis(1500), led).await.is_ok();
+    let is_led = tokio::time::timeout(Duration::from_millis(1500), led)
+        .await
+        .is_ok();
     quit.cancel();
     first.await.unwrap().unwrap();
     second.await.unwrap().unwrap();
-    assert!(hosts.iter().all(|host| *host.is_down.borrow()), "the host is shut down with its sockets");
+    assert!(
+        hosts.iter().all(|host| *host.is_down.borrow()),
+        "the host is shut down with its sockets"
+    );
     is_led
 }
 
@@ -88,7 +98,13 @@ async fn a_taken_address_is_named_with_its_key() {
     let (taken, address) = listener().await;
     let [mut config, _] = pair().await;
     config.listen.http = address.clone();
-    let error = run(config, StandIn::new(), Token::new()).await.unwrap_err().to_string();
-    assert!(error.starts_with(&format!("failed to listen on {address} (`listen.http`): ")), "{error}");
+    let error = run(config, StandIn::new(), Token::new())
+        .await
+        .unwrap_err()
+        .to_string();
+    assert!(
+        error.starts_with(&format!("failed to listen on {address} (`listen.http`): ")),
+        "{error}"
+    );
     drop(taken);
 }

@@ -30,7 +30,11 @@ impl Run {
     pub(crate) fn new(seed: u64, sync: SyncPolicy, snapshot: Option<u64>) -> Self {
         let disk = SimulatedDisk::default();
         let of_store = Disk::in_place(Arc::new(disk.clone()));
-        let options = StoreOptions { block_bytes: 1500, sync, ..StoreOptions::new("/stream", of_store) };
+        let options = StoreOptions {
+            block_bytes: 1500,
+            sync,
+            ..StoreOptions::new("/stream", of_store)
+        };
         let store = Store::open(options.clone(), snapshot).expect("nothing fails yet");
         let states = vec![Model::default()];
         let random = Random::from_seed(seed);
@@ -54,7 +58,14 @@ impl Run {
     }
 
     fn context(&self) -> String {
-        let Self { seed, index, durable, snapshot, trace, .. } = self;
+        let Self {
+            seed,
+            index,
+            durable,
+            snapshot,
+            trace,
+            ..
+        } = self;
         let trace = trace[trace.len().saturating_sub(30)..].join("\n");
         format!("{trace}\nseed {seed} index {index} durable {durable} snapshot {snapshot:?}")
     }
@@ -63,7 +74,8 @@ impl Run {
     pub(crate) fn step(&mut self) -> Result<(), StoreError> {
         self.n_states_before = self.states.len();
         let draw = self.random.below(100);
-        self.trace.push(format!("step {draw} from {:?}", self.now()));
+        self.trace
+            .push(format!("step {draw} from {:?}", self.now()));
         match draw {
             0..5 => self.flush(),
             5..8 => {
@@ -95,7 +107,10 @@ impl Run {
     }
 
     fn operate(&mut self) -> Result<(), StoreError> {
-        let operation = Operation::draw(&mut self.random, self.states.last().expect("there is always a state"));
+        let operation = Operation::draw(
+            &mut self.random,
+            self.states.last().expect("there is always a state"),
+        );
         if operation.is_truncation() && self.snapshot.is_some() {
             // A replica is never truncated: its log is.
             return Ok(());
@@ -121,9 +136,13 @@ impl Run {
             self.lose_power();
         }
         if self.random.chance(30) {
-            self.disk.fail(Fault::always(DiskOperation::AnyWrite, "", 5).nth(1 + self.random.below(6)));
+            self.disk
+                .fail(Fault::always(DiskOperation::AnyWrite, "", 5).nth(1 + self.random.below(6)));
             let opened = Store::open(self.options.clone(), self.snapshot);
-            self.trace.push(format!("  first attempt: {:?}", opened.as_ref().map(|_| ())));
+            self.trace.push(format!(
+                "  first attempt: {:?}",
+                opened.as_ref().map(|_| ())
+            ));
             drop(opened);
             self.disk.heal();
             if loses_power {
@@ -136,15 +155,20 @@ impl Run {
     /// The last operation stopped at a read: the store is in one of the states that it leads through.
     pub(crate) fn resume(&mut self) {
         let held = Model::of(&self.store);
-        let reached = (self.n_states_before - 1..self.states.len()).find(|at| self.states[*at].holds_same(&held));
-        let Some(at) = reached else { panic!("{}: a failed read left {held:?}", self.context()) };
+        let reached = (self.n_states_before - 1..self.states.len())
+            .find(|at| self.states[*at].holds_same(&held));
+        let Some(at) = reached else {
+            panic!("{}: a failed read left {held:?}", self.context())
+        };
         self.states.truncate(at + 1);
     }
 
     /// Whether the store may hold this after a call failed: a state that the call leads through, without what was lost.
     pub(crate) fn accepts(&self, held: &Model) -> bool {
         let lost = self.store.lost_range();
-        self.states[self.n_states_before - 1..].iter().any(|state| state.without(lost).holds_same(held))
+        self.states[self.n_states_before - 1..]
+            .iter()
+            .any(|state| state.without(lost).holds_same(held))
     }
 
     fn lose_power(&mut self) {
@@ -162,17 +186,26 @@ impl Run {
                 let state = self.states.iter().rposition(|state| state.index <= index);
                 state.filter(|at| self.states[*at].holds_same(&held))
             }
-            None => (self.durable..self.states.len()).rev().find(|at| self.states[*at].holds_same(&held)),
+            None => (self.durable..self.states.len())
+                .rev()
+                .find(|at| self.states[*at].holds_same(&held)),
         };
         let Some(at) = found else {
-            panic!("{context}: holds {held:?}, durable was {:?}, now {:?}", self.states[self.durable], self.now());
+            panic!(
+                "{context}: holds {held:?}, durable was {:?}, now {:?}",
+                self.states[self.durable],
+                self.now()
+            );
         };
         self.states[at].check(&self.store, &context);
         self.index = self.snapshot.unwrap_or(self.index);
         if lost_power || self.snapshot.is_some() {
             // What came back is durable, or the log is replayed from there on.
             let state = self.states.swap_remove(at);
-            self.states = vec![Model { index: self.index, ..state }];
+            self.states = vec![Model {
+                index: self.index,
+                ..state
+            }];
             self.durable = 0;
         } else {
             self.states.truncate(at + 1);
@@ -183,8 +216,13 @@ impl Run {
     fn round(&mut self) {
         let n_steps = self.random.below(120);
         if self.random.chance(70) {
-            let fault = Fault::always(DiskOperation::AnyWrite, "", 5).nth(1 + self.random.below(80));
-            self.disk.fail(if self.random.chance(50) { fault.short() } else { fault });
+            let fault =
+                Fault::always(DiskOperation::AnyWrite, "", 5).nth(1 + self.random.below(80));
+            self.disk.fail(if self.random.chance(50) {
+                fault.short()
+            } else {
+                fault
+            });
         }
         for _ in 0..n_steps {
             let stepped = self.step();

@@ -12,11 +12,23 @@ const RECORD_BYTES: usize = 40 + 1 + 59;
 
 fn options(disk: &SimulatedDisk) -> StoreOptions {
     let of_store = Disk::in_place(Arc::new(disk.clone()));
-    StoreOptions { block_bytes: (HEADER_BYTES + 4 * RECORD_BYTES) as u64, ..StoreOptions::new("/stream", of_store) }
+    StoreOptions {
+        block_bytes: (HEADER_BYTES + 4 * RECORD_BYTES) as u64,
+        ..StoreOptions::new("/stream", of_store)
+    }
 }
 
 fn append(store: &Store, seq: u64, payload: &[u8]) {
-    store.append(&NewMessage { seq, index: 0, time_ns: seq, subject: "s", headers: b"", payload }).unwrap();
+    store
+        .append(&NewMessage {
+            seq,
+            index: 0,
+            time_ns: seq,
+            subject: "s",
+            headers: b"",
+            payload,
+        })
+        .unwrap();
 }
 
 /// Messages 1 to 6, each flushed: four in the first block, two in the second.
@@ -56,9 +68,16 @@ fn each_changed_byte_is_reported_but_in_the_last_flush_where_it_may_be_a_torn_wr
                 Err(StoreError::Read { path, .. }) if !in_last_record => {
                     assert_eq!(path, block(number));
                     disk.corrupt(&block(number), |bytes| bytes[at] ^= 0x10);
-                    assert_eq!(disk.files(), before, "block {number} byte {at}: something was changed");
+                    assert_eq!(
+                        disk.files(),
+                        before,
+                        "block {number} byte {at}: something was changed"
+                    );
                 }
-                other => panic!("block {number} byte {at}: {:?}", other.map(|store| store.totals())),
+                other => panic!(
+                    "block {number} byte {at}: {:?}",
+                    other.map(|store| store.totals())
+                ),
             }
         }
     }
@@ -70,7 +89,10 @@ fn a_cut_file_loses_what_is_behind_the_cut_in_the_last_block_and_is_reported_els
         let disk = filled();
         disk.corrupt(&block(2), |bytes| bytes.truncate(n_bytes));
         let store = Store::open(options(&disk), None).unwrap();
-        assert_eq!(n_whole(&store), 4 + ((n_bytes - HEADER_BYTES) / RECORD_BYTES) as u64);
+        assert_eq!(
+            n_whole(&store),
+            4 + ((n_bytes - HEADER_BYTES) / RECORD_BYTES) as u64
+        );
         // It goes on where it was cut.
         let next = store.totals().last_seq + 1;
         append(&store, next, &[next as u8; 59]);
@@ -78,8 +100,13 @@ fn a_cut_file_loses_what_is_behind_the_cut_in_the_last_block_and_is_reported_els
         assert_eq!(n_whole(&Store::open(options(&disk), None).unwrap()), next);
     }
     let disk = filled();
-    disk.corrupt(&block(1), |bytes| bytes.truncate(HEADER_BYTES + RECORD_BYTES + 10));
-    assert!(matches!(Store::open(options(&disk), None), Err(StoreError::Read { .. })));
+    disk.corrupt(&block(1), |bytes| {
+        bytes.truncate(HEADER_BYTES + RECORD_BYTES + 10)
+    });
+    assert!(matches!(
+        Store::open(options(&disk), None),
+        Err(StoreError::Read { .. })
+    ));
 }
 
 #[test]
@@ -98,9 +125,16 @@ fn a_record_inside_a_payload_proves_nothing() {
 
 #[test]
 fn a_store_that_cannot_be_repaired_does_not_open_and_is_not_harmed() {
-    for operation in [Operation::Create, Operation::Write, Operation::Sync, Operation::SyncFolder] {
+    for operation in [
+        Operation::Create,
+        Operation::Write,
+        Operation::Sync,
+        Operation::SyncFolder,
+    ] {
         let disk = filled();
-        disk.corrupt(&block(2), |bytes| bytes.truncate(HEADER_BYTES + RECORD_BYTES + 50));
+        disk.corrupt(&block(2), |bytes| {
+            bytes.truncate(HEADER_BYTES + RECORD_BYTES + 50)
+        });
         disk.fail(Fault::always(operation, "", 30));
         let failed = Store::open(options(&disk), None).map(|store| store.totals());
         let is_told = matches!(&failed, Err(StoreError::Write(error)) if error.to_string().contains("os error 30"));
@@ -113,7 +147,14 @@ fn a_store_that_cannot_be_repaired_does_not_open_and_is_not_harmed() {
 #[test]
 fn a_closed_or_idle_store_keeps_no_file_open_and_a_deleted_one_leaves_nothing() {
     let disk = filled();
-    let store = Store::open(StoreOptions { idle_after: std::time::Duration::ZERO, ..options(&disk) }, None).unwrap();
+    let store = Store::open(
+        StoreOptions {
+            idle_after: std::time::Duration::ZERO,
+            ..options(&disk)
+        },
+        None,
+    )
+    .unwrap();
     assert_eq!(n_whole(&store), 6);
     assert_eq!(store.usage().n_open_files, 2);
     store.sync_pass().unwrap();

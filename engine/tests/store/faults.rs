@@ -20,12 +20,20 @@ const FAULTS: [(DiskOperation, i32); 6] = [
 fn with_fault(n: u64, (operation, errno): (DiskOperation, i32), sync: SyncPolicy) -> bool {
     let mut run = Run::new(7, sync, None);
     let fault = Fault::always(operation, "", errno).nth(n);
-    run.disk.fail(if n.is_multiple_of(2) { fault.short() } else { fault });
+    run.disk.fail(if n.is_multiple_of(2) {
+        fault.short()
+    } else {
+        fault
+    });
     for _ in 0..120 {
         match run.step() {
             Ok(()) => {}
             Err(StoreError::Read { .. }) => {
-                assert_eq!(operation, DiskOperation::Read, "nothing else makes reads fail");
+                assert_eq!(
+                    operation,
+                    DiskOperation::Read,
+                    "nothing else makes reads fail"
+                );
                 assert_eq!(run.store.write_error(), None, "a read error stays");
                 run.resume();
             }
@@ -62,7 +70,9 @@ fn stays(run: &Run, first: &StoreError, n: u64) {
 
 fn at_every_operation(sync: SyncPolicy) {
     for fault in FAULTS {
-        let last = (1..).find(|n| !with_fault(*n, fault, sync)).unwrap_or_default();
+        let last = (1..)
+            .find(|n| !with_fault(*n, fault, sync))
+            .unwrap_or_default();
         assert!(last > 20, "{fault:?} struck only {last} times");
     }
 }

@@ -20,17 +20,32 @@ fn open(disk: &SimulatedDisk, replay_from: Option<u64>) -> Arc<Store> {
 fn append(store: &Store, seqs: std::ops::RangeInclusive<u64>) {
     for seq in seqs {
         let payload = [seq as u8; 96];
-        let message = NewMessage { seq, index: seq, time_ns: seq, subject: "a", headers: b"", payload: &payload };
+        let message = NewMessage {
+            seq,
+            index: seq,
+            time_ns: seq,
+            subject: "a",
+            headers: b"",
+            payload: &payload,
+        };
         store.append(&message).unwrap();
     }
 }
 
 /// The sequences that were there at an index; each of them is read.
 fn as_of(store: &Store, index: u64) -> Vec<u64> {
-    let seqs = store.seqs_as_of((0, u64::MAX - 1), index, usize::MAX).unwrap();
+    let seqs = store
+        .seqs_as_of((0, u64::MAX - 1), index, usize::MAX)
+        .unwrap();
     for seq in &seqs {
-        let message = store.load_kept(*seq).unwrap().expect("a sequence that is held has its record");
-        assert_eq!((message.seq, message.payload.as_ref()), (*seq, [*seq as u8; 96].as_slice()));
+        let message = store
+            .load_kept(*seq)
+            .unwrap()
+            .expect("a sequence that is held has its record");
+        assert_eq!(
+            (message.seq, message.payload.as_ref()),
+            (*seq, [*seq as u8; 96].as_slice())
+        );
     }
     seqs
 }
@@ -99,7 +114,10 @@ fn a_block_that_is_written_anew_has_what_is_held() {
     store.flush().unwrap();
     let before = store.usage().file_bytes;
     store.sync_pass().unwrap();
-    assert!(store.usage().file_bytes < before, "the block was written anew");
+    assert!(
+        store.usage().file_bytes < before,
+        "the block was written anew"
+    );
     assert_eq!(as_of(&store, 11), (3..=11).collect::<Vec<_>>());
     assert_eq!(store.load_kept(2).unwrap(), None);
 }
@@ -119,7 +137,10 @@ fn a_replay_after_a_restart_holds_again() {
     // A restart behind a later snapshot knows of nothing that is held.
     store.flush().unwrap();
     drop(store);
-    assert_eq!(as_of(&open(&disk, Some(12)), 10), (4..=11).collect::<Vec<_>>());
+    assert_eq!(
+        as_of(&open(&disk, Some(12)), 10),
+        (4..=11).collect::<Vec<_>>()
+    );
 }
 
 #[test]

@@ -20,15 +20,28 @@ impl S {
 fn finds(lint: &str, methods: &str) -> bool {
     let text = format!("{HEAD}{methods}\n}}");
     let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &text));
-    let report = run(&workspace, &LockGraph::build(&workspace), &Config::default());
-    report.findings.iter().any(|finding| finding.lint.id == lint && finding.level > Level::Note)
+    let report = run(
+        &workspace,
+        &LockGraph::build(&workspace),
+        &Config::default(),
+    );
+    report
+        .findings
+        .iter()
+        .any(|finding| finding.lint.id == lint && finding.level > Level::Note)
 }
 
 /// Holds each pair of a silent text and its twin with the bug against what is found.
 fn compare(lint: &str, pairs: &[(&str, &str)]) {
-    let expected: Vec<_> = pairs.iter().map(|(silent, bug)| ((*silent, false), (*bug, true))).collect();
+    let expected: Vec<_> = pairs
+        .iter()
+        .map(|(silent, bug)| ((*silent, false), (*bug, true)))
+        .collect();
     let found = |text| (text, finds(lint, text));
-    let found: Vec<_> = pairs.iter().map(|(silent, bug)| (found(*silent), found(*bug))).collect();
+    let found: Vec<_> = pairs
+        .iter()
+        .map(|(silent, bug)| (found(*silent), found(*bug)))
+        .collect();
     assert_eq!(found, expected);
 }
 
@@ -37,8 +50,14 @@ fn a_helper_has_the_object_alone_if_all_its_callers_have() {
     compare(
         "lock-order-inversion",
         &[
-            ("pub fn close(&mut self) { self.ba(); }", "pub fn close(&self) { self.ba(); }"),
-            ("pub fn close(self) { self.ba(); }", "pub fn close(self: Arc<Self>) { self.ba(); }"),
+            (
+                "pub fn close(&mut self) { self.ba(); }",
+                "pub fn close(&self) { self.ba(); }",
+            ),
+            (
+                "pub fn close(self) { self.ba(); }",
+                "pub fn close(self: Arc<Self>) { self.ba(); }",
+            ),
             (
                 "pub fn close(&mut self) { self.flush(); } fn flush(&self) { self.ba(); }",
                 "pub fn close(&mut self) { self.flush(); } pub fn flush(&self) { self.ba(); }",
@@ -87,7 +106,10 @@ fn an_object_is_alone_again_when_all_tasks_have_ended() {
                 "pub fn go() { let s = S::default(); scope(|t| { t.spawn(|| s.ab()); }); s.ba(); }",
                 "pub fn go() { let s = S::default(); scope(|t| { t.spawn(|| s.ab()); s.ba(); }); }",
             ),
-            (&all("for one in all { one.join().unwrap(); }"), &all("all.pop().unwrap().join().unwrap();")),
+            (
+                &all("for one in all { one.join().unwrap(); }"),
+                &all("all.pop().unwrap().join().unwrap();"),
+            ),
         ],
     );
 }

@@ -27,8 +27,15 @@ fn levels(start: &str, awaited: &str) -> Vec<Level> {
 fn levels_of(text: &str) -> Vec<Level> {
     let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, text));
     assert_eq!(workspace.coverage().unparsed, []);
-    let report = run(&workspace, &LockGraph::build(&workspace), &Config::default());
-    let found = report.findings.iter().filter(|finding| finding.lint.id == "guard-across-await");
+    let report = run(
+        &workspace,
+        &LockGraph::build(&workspace),
+        &Config::default(),
+    );
+    let found = report
+        .findings
+        .iter()
+        .filter(|finding| finding.lint.id == "guard-across-await");
     found.map(|finding| finding.level).collect()
 }
 
@@ -39,7 +46,10 @@ const THREAD: &str = "std::thread::spawn(move || futures::executor::block_on(sel
 fn a_task_that_waits_for_the_network_is_an_error() {
     assert_eq!(levels(TASK, "net::answer()"), [Level::Deny]);
     assert_eq!(levels(TASK, "peer.ask()"), [Level::Deny]);
-    assert_eq!(levels(TASK, "net::after(peer.queue.send(1))"), [Level::Deny]);
+    assert_eq!(
+        levels(TASK, "net::after(peer.queue.send(1))"),
+        [Level::Deny]
+    );
 }
 
 #[test]
@@ -82,7 +92,10 @@ fn a_block_on_in_one_of_several_implementations_is_a_warning() {
 fn a_send_to_a_receiver_that_needs_the_lock_is_an_error() {
     let receiver = "let other = self.clone(); let (_, mut queue) = tokio::sync::mpsc::channel::<u8>(1);
         tokio::spawn(async move { while let Some(id) = queue.recv().await { other.all.remove(&id); } })";
-    assert_eq!(levels(&format!("{receiver}; {TASK}"), "peer.tell()"), [Level::Deny]);
+    assert_eq!(
+        levels(&format!("{receiver}; {TASK}"), "peer.tell()"),
+        [Level::Deny]
+    );
 }
 
 #[test]

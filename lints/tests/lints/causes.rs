@@ -14,15 +14,27 @@ fn report(functions: &str) -> Report {
     let text = format!("{functions}\n{SUPPORT}");
     let workspace = Workspace::analyse(Sources::of_text("t", Edition::E2021, &text));
     assert_eq!(workspace.coverage().unparsed, []);
-    run(&workspace, &LockGraph::build(&workspace), &Config::default())
+    run(
+        &workspace,
+        &LockGraph::build(&workspace),
+        &Config::default(),
+    )
 }
 
 /// The lines that each finding of a lint names, primary place and steps.
 fn lines(report: &Report, lint: &str) -> Vec<Vec<u32>> {
-    let own = report.findings.iter().filter(|finding| finding.lint.id == lint);
+    let own = report
+        .findings
+        .iter()
+        .filter(|finding| finding.lint.id == lint);
     own.map(|finding| {
-        let steps = finding.steps.iter().map(|step| step.place.span.range.start.line);
-        let mut lines: Vec<u32> = steps.chain([finding.primary.span.range.start.line]).collect();
+        let steps = finding
+            .steps
+            .iter()
+            .map(|step| step.place.span.range.start.line);
+        let mut lines: Vec<u32> = steps
+            .chain([finding.primary.span.range.start.line])
+            .collect();
         lines.sort_unstable();
         lines.dedup();
         lines
@@ -97,11 +109,17 @@ fn a_call_that_comes_back_to_its_lock_closes_no_ring_of_its_own() {
                 fn pass(&self) {{ let b = self.b.lock().unwrap(); self.take(); }}
             }}"
         ));
-        report.findings.iter().map(|finding| finding.lint.id).collect::<Vec<_>>()
+        report
+            .findings
+            .iter()
+            .map(|finding| finding.lint.id)
+            .collect::<Vec<_>>()
     };
     assert_eq!(found(""), ["reentrant-lock"]);
     assert_eq!(
-        found("drop(a); let b = self.b.lock().unwrap(); self.take(); drop(b); let a = self.a.lock().unwrap();"),
+        found(
+            "drop(a); let b = self.b.lock().unwrap(); self.take(); drop(b); let a = self.a.lock().unwrap();"
+        ),
         ["reentrant-lock"]
     );
 }
@@ -121,19 +139,28 @@ fn a_suppressed_place_hides_no_other() {
 
 #[test]
 fn many_guards_are_one_finding_that_names_each() {
-    let guards: String = (0..60).map(|n| format!("let g{n} = s.many[{n}].lock().unwrap();\n")).collect();
+    let guards: String = (0..60)
+        .map(|n| format!("let g{n} = s.many[{n}].lock().unwrap();\n"))
+        .collect();
     let report = report(&format!("fn f(s: &S) {{\n{guards}}}"));
-    assert_eq!(lines(&report, "reentrant-lock"), [(2..62).collect::<Vec<u32>>()]);
+    assert_eq!(
+        lines(&report, "reentrant-lock"),
+        [(2..62).collect::<Vec<u32>>()]
+    );
 }
 
 #[test]
 fn a_mistake_of_a_thousand_functions_is_told_of_some_and_counted() {
-    let functions: String =
-        (0..300).map(|n| format!("fn f{n}(s: &S) {{ let g = s.a.lock().unwrap(); s.take(); }}\n")).collect();
+    let functions: String = (0..300)
+        .map(|n| format!("fn f{n}(s: &S) {{ let g = s.a.lock().unwrap(); s.take(); }}\n"))
+        .collect();
     let report = report(&functions);
     assert_eq!(lines(&report, "reentrant-lock").len(), 64);
     let notes = &report.coverage.notes;
-    assert!(notes[0].ends_with("64 functions that hold `t::S::a`, and not of 236 others"), "{notes:?}");
+    assert!(
+        notes[0].ends_with("64 functions that hold `t::S::a`, and not of 236 others"),
+        "{notes:?}"
+    );
 }
 
 fn only(report: &Report) -> &Finding {
@@ -143,7 +170,9 @@ fn only(report: &Report) -> &Finding {
 
 #[test]
 fn the_argument_ends_with_the_primary_place() {
-    let report = report("fn f(s: &S) { let g = s.a.lock().unwrap(); s.a.lock().unwrap(); s.a.lock().unwrap(); }");
+    let report = report(
+        "fn f(s: &S) { let g = s.a.lock().unwrap(); s.a.lock().unwrap(); s.a.lock().unwrap(); }",
+    );
     let (argument, further) = only(&report).story();
     assert_eq!(argument.last().unwrap().place, only(&report).primary);
     assert_eq!((argument.len(), further.len()), (2, 1));
@@ -151,13 +180,31 @@ fn the_argument_ends_with_the_primary_place() {
 
 #[test]
 fn a_step_says_what_keeps_a_temporary_guard() {
-    let of = |body: &str| only(&report(&format!("fn f(s: &S) {{ {body} }}"))).steps[0].message.clone();
-    let kept = of("if let Some(n) = s.list.lock().unwrap().pop() { s.list.lock().unwrap().push(n); }");
-    assert!(kept.ends_with(", kept by this `if let` to its end"), "{kept}");
-    let long = of("match s.list.lock().unwrap().pop() {\n Some(n) => s.list.lock().unwrap().push(n),\n None => {}\n}");
-    assert!(long.ends_with(", kept by this `match` until line 4"), "{long}");
-    let needed = of("if let Some(n) = s.list.lock().unwrap().first() {\n s.list.lock().unwrap().push(*n);\n}");
-    assert!(needed.ends_with(", kept by this `if let` until line 3"), "{needed}");
+    let of = |body: &str| {
+        only(&report(&format!("fn f(s: &S) {{ {body} }}"))).steps[0]
+            .message
+            .clone()
+    };
+    let kept =
+        of("if let Some(n) = s.list.lock().unwrap().pop() { s.list.lock().unwrap().push(n); }");
+    assert!(
+        kept.ends_with(", kept by this `if let` to its end"),
+        "{kept}"
+    );
+    let long = of(
+        "match s.list.lock().unwrap().pop() {\n Some(n) => s.list.lock().unwrap().push(n),\n None => {}\n}",
+    );
+    assert!(
+        long.ends_with(", kept by this `match` until line 4"),
+        "{long}"
+    );
+    let needed = of(
+        "if let Some(n) = s.list.lock().unwrap().first() {\n s.list.lock().unwrap().push(*n);\n}",
+    );
+    assert!(
+        needed.ends_with(", kept by this `if let` until line 3"),
+        "{needed}"
+    );
     let named = of("let mut list = s.list.lock().unwrap(); s.list.lock().unwrap();");
     assert!(!named.contains("kept"), "{named}");
 }

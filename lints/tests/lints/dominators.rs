@@ -16,14 +16,22 @@ fn levels(lint: &str, methods: &str) -> Vec<Level> {
     );
     let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &text));
     assert_eq!(workspace.coverage().unparsed, []);
-    let report = run(&workspace, &LockGraph::build(&workspace), &Config::default());
-    report.findings.iter().filter(|finding| finding.lint.id == lint).map(|finding| finding.level).collect()
+    let report = run(
+        &workspace,
+        &LockGraph::build(&workspace),
+        &Config::default(),
+    );
+    report
+        .findings
+        .iter()
+        .filter(|finding| finding.lint.id == lint)
+        .map(|finding| finding.level)
+        .collect()
 }
 
 const AB: &str = "fn ab(&self) { let a = self.a.lock().unwrap(); *self.b.lock().unwrap() += *a; }";
 const BA: &str = "fn ba(&self) { let b = self.b.lock().unwrap(); *self.a.lock().unwrap() += *b; }";
-const READS: &str =
-    "fn reads(&self) -> u8 { let first = self.limit.read().unwrap(); *first + *self.limit.read().unwrap() }";
+const READS: &str = "fn reads(&self) -> u8 { let first = self.limit.read().unwrap(); *first + *self.limit.read().unwrap() }";
 const WRITES: &str = "fn writes(&self) { *self.limit.write().unwrap() += 1; }";
 
 fn ring(callers: &str) -> Vec<Level> {
@@ -36,8 +44,14 @@ fn reads(callers: &str) -> Vec<Level> {
 
 #[test]
 fn two_steps_of_one_function_are_a_warning() {
-    assert_eq!(ring("fn tick(&self, n: u8) { self.ab(); self.ba(); }"), [Level::Warn]);
-    assert_eq!(reads("fn tick(&self, n: u8) { self.reads(); self.writes(); }"), [Level::Warn]);
+    assert_eq!(
+        ring("fn tick(&self, n: u8) { self.ab(); self.ba(); }"),
+        [Level::Warn]
+    );
+    assert_eq!(
+        reads("fn tick(&self, n: u8) { self.reads(); self.writes(); }"),
+        [Level::Warn]
+    );
 }
 
 #[test]
@@ -70,14 +84,28 @@ fn a_further_doubt_makes_it_a_note() {
         let a = if n > 3 { Some(self.a.lock().unwrap()) } else { None };
         *self.b.lock().unwrap() += 1;
     }";
-    let ring = |callers: &str| levels("lock-order-inversion", &format!("{sometimes} {BA} {callers}"));
-    assert_eq!(ring("fn tick(&self, n: u8) { self.ab(n); self.ba(); }"), [Level::Note]);
-    assert_eq!(ring("pub fn x(&self, n: u8) { self.ab(n); } pub fn y(&self) { self.ba(); }"), [Level::Warn]);
+    let ring = |callers: &str| {
+        levels(
+            "lock-order-inversion",
+            &format!("{sometimes} {BA} {callers}"),
+        )
+    };
+    assert_eq!(
+        ring("fn tick(&self, n: u8) { self.ab(n); self.ba(); }"),
+        [Level::Note]
+    );
+    assert_eq!(
+        ring("pub fn x(&self, n: u8) { self.ab(n); } pub fn y(&self) { self.ba(); }"),
+        [Level::Warn]
+    );
 }
 
 #[test]
 fn a_function_that_only_outside_code_calls_runs_on_any_number_of_threads() {
-    assert_eq!(ring("pub fn both(&self) { self.ab(); self.ba(); }"), [Level::Deny]);
+    assert_eq!(
+        ring("pub fn both(&self) { self.ab(); self.ba(); }"),
+        [Level::Deny]
+    );
 }
 
 #[test]

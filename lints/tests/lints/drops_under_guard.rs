@@ -27,8 +27,16 @@ fn found_in(edition: Edition, body: &str) -> usize {
     let text = format!("{SUPPORT}\nimpl Hotel {{ pub fn f(self: &Arc<Self>) {{ {body} }} }}\n");
     let workspace = Workspace::analyse(Sources::of_text("example", edition, &text));
     assert_eq!(workspace.coverage().unparsed, []);
-    let findings = run(&workspace, &LockGraph::build(&workspace), &Config::default()).findings;
-    findings.iter().filter(|finding| finding.lint.id == "reentrant-lock").count()
+    let findings = run(
+        &workspace,
+        &LockGraph::build(&workspace),
+        &Config::default(),
+    )
+    .findings;
+    findings
+        .iter()
+        .filter(|finding| finding.lint.id == "reentrant-lock")
+        .count()
 }
 
 #[test]
@@ -61,14 +69,22 @@ fn what_outlives_the_guard_is_the_fix() {
 
 #[test]
 fn what_has_another_name_is_dropped_too() {
-    assert_eq!(found("let lease = lease(self); let rooms = self.rooms.lock().unwrap(); drop(lease);"), 1);
-    assert_eq!(found("let lease = lease(self); let rooms = self.rooms.lock().unwrap(); drop(rooms);"), 0);
+    assert_eq!(
+        found("let lease = lease(self); let rooms = self.rooms.lock().unwrap(); drop(lease);"),
+        1
+    );
+    assert_eq!(
+        found("let lease = lease(self); let rooms = self.rooms.lock().unwrap(); drop(rooms);"),
+        0
+    );
 }
 
 #[test]
 fn what_a_closure_hands_out_goes_later() {
     let under_guard = |made: &str| {
-        found(&format!("let gone = {made}; let guard = self.suite.lock().unwrap(); drop(gone); drop(guard);"))
+        found(&format!(
+            "let gone = {made}; let guard = self.suite.lock().unwrap(); drop(gone); drop(guard);"
+        ))
     };
     for made in [
         "self.rooms.lock().map(|mut rooms| rooms.remove(&1))",
@@ -77,7 +93,9 @@ fn what_a_closure_hands_out_goes_later() {
     ] {
         assert_eq!(under_guard(made), 1, "{made}");
         assert_eq!(
-            found(&format!("let gone = {made}; drop(gone); let guard = self.suite.lock().unwrap();")),
+            found(&format!(
+                "let gone = {made}; drop(gone); let guard = self.suite.lock().unwrap();"
+            )),
             0,
             "{made}"
         );
@@ -97,9 +115,15 @@ fn an_assignment_drops_what_was_there() {
     let new = "Some(Stay { hotel: self.clone() })";
     assert_eq!(found(&format!("*self.suite.lock().unwrap() = {new};")), 1);
     for body in [
-        format!("let mut suite = self.suite.lock().unwrap(); if suite.is_none() {{ *suite = {new}; }}"),
-        format!("let mut suite = self.suite.lock().unwrap(); if let Some(_) = &*suite {{ return; }} *suite = {new};"),
-        format!("let mut suite = self.suite.lock().unwrap(); let old = suite.take(); *suite = {new}; drop(suite);"),
+        format!(
+            "let mut suite = self.suite.lock().unwrap(); if suite.is_none() {{ *suite = {new}; }}"
+        ),
+        format!(
+            "let mut suite = self.suite.lock().unwrap(); if let Some(_) = &*suite {{ return; }} *suite = {new};"
+        ),
+        format!(
+            "let mut suite = self.suite.lock().unwrap(); let old = suite.take(); *suite = {new}; drop(suite);"
+        ),
     ] {
         assert_eq!(found(&body), 0, "{body}");
     }
@@ -109,11 +133,23 @@ fn an_assignment_drops_what_was_there() {
 fn the_parts_of_a_condition_go_in_reverse() {
     let last = |taken: &str, asked: &str| {
         let next = "let next = Some(Stay { hotel: self.clone() });";
-        found_in(Edition::E2024, &format!("{next} {taken} if let Some(stay) = next && {asked} {{ at(); }}"))
+        found_in(
+            Edition::E2024,
+            &format!("{next} {taken} if let Some(stay) = next && {asked} {{ at(); }}"),
+        )
     };
-    assert_eq!(last("", "let Some(_) = stay.hotel.rooms.lock().unwrap().get(&1)"), 0);
+    assert_eq!(
+        last("", "let Some(_) = stay.hotel.rooms.lock().unwrap().get(&1)"),
+        0
+    );
     assert_eq!(last("", "let Ok(rooms) = stay.hotel.rooms.lock()"), 0);
-    assert_eq!(last("let rooms = self.rooms.lock().unwrap();", "rooms.is_empty()"), 1);
+    assert_eq!(
+        last(
+            "let rooms = self.rooms.lock().unwrap();",
+            "rooms.is_empty()"
+        ),
+        1
+    );
 }
 
 /// How many times a shop can wait for itself where it drops what may own a clerk.
@@ -136,8 +172,16 @@ impl Shop {{
     );
     let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &text));
     assert_eq!(workspace.coverage().unparsed, []);
-    let findings = run(&workspace, &LockGraph::build(&workspace), &Config::default()).findings;
-    findings.iter().filter(|finding| finding.lint.id == "reentrant-lock").count()
+    let findings = run(
+        &workspace,
+        &LockGraph::build(&workspace),
+        &Config::default(),
+    )
+    .findings;
+    findings
+        .iter()
+        .filter(|finding| finding.lint.id == "reentrant-lock")
+        .count()
 }
 
 #[test]
@@ -181,8 +225,16 @@ fn a_drop_within_a_callee_is_a_note() {
             "{SUPPORT} fn visit() {{ let _guest = Guest {{}}; }} pub fn f() {{ let live = LIVE.lock().unwrap(); {then} }}"
         );
         let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &text));
-        let findings = run(&workspace, &LockGraph::build(&workspace), &Config::default()).findings;
-        findings.iter().map(|finding| finding.level).collect::<Vec<_>>()
+        let findings = run(
+            &workspace,
+            &LockGraph::build(&workspace),
+            &Config::default(),
+        )
+        .findings;
+        findings
+            .iter()
+            .map(|finding| finding.level)
+            .collect::<Vec<_>>()
     };
     assert_eq!(levels("let _guest = Guest {};"), [Level::Warn]);
     assert_eq!(levels("visit();"), [Level::Note]);

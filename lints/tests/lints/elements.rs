@@ -17,8 +17,16 @@ fn lints(methods: &str) -> Vec<&'static str> {
     let text = format!("{HOTEL}\nimpl Hotel {{ {methods} }}\n");
     let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &text));
     assert_eq!(workspace.coverage().unparsed, []);
-    let report = run(&workspace, &LockGraph::build(&workspace), &Config::default());
-    report.findings.iter().map(|finding| finding.lint.id).collect()
+    let report = run(
+        &workspace,
+        &LockGraph::build(&workspace),
+        &Config::default(),
+    );
+    report
+        .findings
+        .iter()
+        .map(|finding| finding.lint.id)
+        .collect()
 }
 
 fn with_look_up(body: &str) -> Vec<&'static str> {

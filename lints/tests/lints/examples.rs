@@ -24,8 +24,18 @@ fn examples(lint: &Lint) -> Vec<Example> {
     for line in lint.docs {
         let line = line.strip_prefix(' ').unwrap_or(line);
         match (line.trim_end(), &mut current) {
-            ("```rust,fires", None) => current = Some(Example { fires: true, text: String::new() }),
-            ("```rust,silent", None) => current = Some(Example { fires: false, text: String::new() }),
+            ("```rust,fires", None) => {
+                current = Some(Example {
+                    fires: true,
+                    text: String::new(),
+                })
+            }
+            ("```rust,silent", None) => {
+                current = Some(Example {
+                    fires: false,
+                    text: String::new(),
+                })
+            }
             ("```", Some(_)) => examples.extend(current.take()),
             (_, Some(example)) => {
                 example.text.push_str(line);
@@ -47,7 +57,10 @@ fn expectations(text: &str) -> Vec<Expectation> {
             code_line = at + 1;
             continue;
         };
-        assert!(before.trim().is_empty(), "a marker stands alone on its line: {line}");
+        assert!(
+            before.trim().is_empty(),
+            "a marker stands alone on its line: {line}"
+        );
         let column = before.chars().count() + 3;
         let message = marker.trim_start_matches('^').trim().to_owned();
         found.push(Expectation {
@@ -66,7 +79,11 @@ fn reported(workspace: &Workspace, findings: &[&Finding]) -> Vec<Expectation> {
     let mut push = |place: &interlock_lints::Place, message: &str| {
         let start = place.span.range.start;
         assert_eq!(workspace.file(place.span.file).path, "src/lib.rs");
-        found.push(Expectation { line: start.line, column: start.column, message: message.to_owned() });
+        found.push(Expectation {
+            line: start.line,
+            column: start.column,
+            message: message.to_owned(),
+        });
     };
     for finding in findings {
         push(&finding.primary, &finding.message);
@@ -82,11 +99,20 @@ fn reported(workspace: &Workspace, findings: &[&Finding]) -> Vec<Expectation> {
 fn judge(lint: &Lint, example: &Example) -> Result<(), String> {
     let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &example.text));
     if !workspace.coverage().unparsed.is_empty() {
-        return Err(format!("does not parse: {:?}", workspace.coverage().unparsed));
+        return Err(format!(
+            "does not parse: {:?}",
+            workspace.coverage().unparsed
+        ));
     }
-    let report = run(&workspace, &LockGraph::build(&workspace), &Config::default());
-    let (own, others): (Vec<&Finding>, Vec<&Finding>) =
-        report.findings.iter().partition(|finding| finding.lint.id == lint.id);
+    let report = run(
+        &workspace,
+        &LockGraph::build(&workspace),
+        &Config::default(),
+    );
+    let (own, others): (Vec<&Finding>, Vec<&Finding>) = report
+        .findings
+        .iter()
+        .partition(|finding| finding.lint.id == lint.id);
     let (expected, found) = (expectations(&example.text), reported(&workspace, &own));
     if example.fires && own.is_empty() {
         return Err("does not fire".to_owned());
@@ -96,10 +122,16 @@ fn judge(lint: &Lint, example: &Example) -> Result<(), String> {
     }
     // An example shows one lint. A task that loops is spawned on purpose in the example of its own lint only.
     if !others.is_empty() {
-        let ids: Vec<_> = others.iter().map(|finding| (finding.lint.id, &finding.message)).collect();
+        let ids: Vec<_> = others
+            .iter()
+            .map(|finding| (finding.lint.id, &finding.message))
+            .collect();
         return Err(format!("other lints fire: {ids:?}"));
     }
-    let missing: Vec<_> = expected.iter().filter(|wanted| !found.iter().any(|one| fits(wanted, one))).collect();
+    let missing: Vec<_> = expected
+        .iter()
+        .filter(|wanted| !found.iter().any(|one| fits(wanted, one)))
+        .collect();
     if !missing.is_empty() {
         return Err(format!("expected {missing:#?}\nfound {found:#?}"));
     }
@@ -108,7 +140,8 @@ fn judge(lint: &Lint, example: &Example) -> Result<(), String> {
 
 /// A message may be longer than what is drawn.
 fn fits(wanted: &Expectation, found: &Expectation) -> bool {
-    (wanted.line, wanted.column) == (found.line, found.column) && found.message.starts_with(&wanted.message)
+    (wanted.line, wanted.column) == (found.line, found.column)
+        && found.message.starts_with(&wanted.message)
 }
 
 #[test]
@@ -116,11 +149,23 @@ fn every_example_does_what_it_says() {
     let mut failures = Vec::new();
     for lint in lints() {
         let examples = examples(lint);
-        assert!(examples.iter().any(|example| example.fires), "{} has no firing example", lint.id);
-        assert!(examples.iter().any(|example| !example.fires), "{} has no silent example", lint.id);
+        assert!(
+            examples.iter().any(|example| example.fires),
+            "{} has no firing example",
+            lint.id
+        );
+        assert!(
+            examples.iter().any(|example| !example.fires),
+            "{} has no silent example",
+            lint.id
+        );
         for example in &examples {
             if example.fires {
-                assert!(!expectations(&example.text).is_empty(), "{}: nothing is drawn", lint.id);
+                assert!(
+                    !expectations(&example.text).is_empty(),
+                    "{}: nothing is drawn",
+                    lint.id
+                );
             }
             if let Err(problem) = judge(lint, example) {
                 failures.push(format!("{}: {problem}\n{}", lint.id, example.text));
@@ -133,16 +178,34 @@ fn every_example_does_what_it_says() {
 #[test]
 fn the_documentation_has_its_headings() {
     for lint in lints() {
-        let headings: Vec<&str> =
-            lint.docs.iter().map(|line| line.trim()).filter(|line| line.starts_with("## ")).collect();
+        let headings: Vec<&str> = lint
+            .docs
+            .iter()
+            .map(|line| line.trim())
+            .filter(|line| line.starts_with("## "))
+            .collect();
         assert_eq!(
             headings,
-            ["## What it finds", "## Why it matters", "## Fires", "## Silent", "## Limits"],
+            [
+                "## What it finds",
+                "## Why it matters",
+                "## Fires",
+                "## Silent",
+                "## Limits"
+            ],
             "{}",
             lint.id
         );
-        assert!(lint.summary.starts_with(char::is_lowercase), "{}: the summary is lower case", lint.id);
-        assert!(!lint.summary.ends_with('.'), "{}: the summary has no full stop", lint.id);
+        assert!(
+            lint.summary.starts_with(char::is_lowercase),
+            "{}: the summary is lower case",
+            lint.id
+        );
+        assert!(
+            !lint.summary.ends_with('.'),
+            "{}: the summary has no full stop",
+            lint.id
+        );
     }
 }
 
@@ -162,17 +225,50 @@ mod harness {
     #[test]
     fn a_marker_at_the_wrong_place_fails() {
         let lint = find("unawaited-future").unwrap();
-        let right = UNPOLLED.replace("    f();\n", "    f();\n  //^^^ the future of `example::f` is dropped\n");
-        let wrong = UNPOLLED.replace("    f();\n", "    f();\n   //^^ the future of `example::f` is dropped\n");
+        let right = UNPOLLED.replace(
+            "    f();\n",
+            "    f();\n  //^^^ the future of `example::f` is dropped\n",
+        );
+        let wrong = UNPOLLED.replace(
+            "    f();\n",
+            "    f();\n   //^^ the future of `example::f` is dropped\n",
+        );
         // The marker of the first is one column short of `f`: its caret is at column 5.
-        assert_eq!(judge(lint, &Example { fires: true, text: right }), Ok(()));
-        assert!(judge(lint, &Example { fires: true, text: wrong }).is_err());
+        assert_eq!(
+            judge(
+                lint,
+                &Example {
+                    fires: true,
+                    text: right
+                }
+            ),
+            Ok(())
+        );
+        assert!(
+            judge(
+                lint,
+                &Example {
+                    fires: true,
+                    text: wrong
+                }
+            )
+            .is_err()
+        );
     }
 
     #[test]
     fn a_silent_example_that_fires_fails() {
         let lint = find("unawaited-future").unwrap();
-        assert!(judge(lint, &Example { fires: false, text: UNPOLLED.to_owned() }).is_err());
+        assert!(
+            judge(
+                lint,
+                &Example {
+                    fires: false,
+                    text: UNPOLLED.to_owned()
+                }
+            )
+            .is_err()
+        );
     }
 
     #[test]
@@ -185,6 +281,15 @@ mod harness {
     #[test]
     fn another_lint_that_fires_fails() {
         let lint = find("reentrant-lock").unwrap();
-        assert!(judge(lint, &Example { fires: false, text: UNPOLLED.to_owned() }).is_err());
+        assert!(
+            judge(
+                lint,
+                &Example {
+                    fires: false,
+                    text: UNPOLLED.to_owned()
+                }
+            )
+            .is_err()
+        );
     }
 }

@@ -15,15 +15,26 @@ fn lost(body: &str) -> usize {
     );
     let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &text));
     assert_eq!(workspace.coverage().unparsed, []);
-    let report = run(&workspace, &LockGraph::build(&workspace), &Config::default());
-    report.findings.iter().filter(|finding| finding.lint.id == "unawaited-future").count()
+    let report = run(
+        &workspace,
+        &LockGraph::build(&workspace),
+        &Config::default(),
+    );
+    report
+        .findings
+        .iter()
+        .filter(|finding| finding.lint.id == "unawaited-future")
+        .count()
 }
 
 #[test]
 fn a_future_in_a_place_of_somebody_else_is_his_to_poll() {
     assert_eq!(lost("self.job.replace(Box::pin(one()));"), 0);
     assert_eq!(lost("self.job.insert(Box::pin(one()));"), 0);
-    assert_eq!(lost("std::mem::replace(&mut self.now, Box::pin(one()));"), 0);
+    assert_eq!(
+        lost("std::mem::replace(&mut self.now, Box::pin(one()));"),
+        0
+    );
     assert_eq!(lost("one();"), 1);
     assert_eq!(lost("Some(one());"), 1);
 }

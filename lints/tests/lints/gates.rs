@@ -11,10 +11,22 @@ async fn tick() {}
 
 /// How many findings that are no notes a lint has in a text.
 fn found(lint: &str, text: &str) -> usize {
-    let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &format!("{HEAD}{text}")));
+    let workspace = Workspace::analyse(Sources::of_text(
+        "example",
+        Edition::E2021,
+        &format!("{HEAD}{text}"),
+    ));
     assert_eq!(workspace.coverage().unparsed, []);
-    let report = run(&workspace, &LockGraph::build(&workspace), &Config::default());
-    report.findings.iter().filter(|finding| finding.lint.id == lint).count()
+    let report = run(
+        &workspace,
+        &LockGraph::build(&workspace),
+        &Config::default(),
+    );
+    report
+        .findings
+        .iter()
+        .filter(|finding| finding.lint.id == lint)
+        .count()
 }
 
 const AB: &str = "fn ab(&self) { let a = self.a.lock().unwrap(); *self.b.lock().unwrap() += *a; }";
@@ -24,19 +36,31 @@ const BA: &str = "fn ba(&self) { let b = self.b.lock().unwrap(); *self.a.lock().
 fn rings(x: &str, y: &str) -> usize {
     let fields = "big: RwLock<()>, a: Mutex<u8>, b: Mutex<u8>";
     let methods = format!("{AB} {BA} pub fn x(&self) {{ {x} }} pub fn y(&self) {{ {y} }}");
-    found("lock-order-inversion", &format!("pub struct S {{ {fields} }} impl S {{ {methods} }}"))
+    found(
+        "lock-order-inversion",
+        &format!("pub struct S {{ {fields} }} impl S {{ {methods} }}"),
+    )
 }
 
 #[test]
 fn a_lock_that_all_callers_hold_is_a_gate() {
-    let (writes, reads) = ("let _g = self.big.write().unwrap();", "let _g = self.big.read().unwrap();");
+    let (writes, reads) = (
+        "let _g = self.big.write().unwrap();",
+        "let _g = self.big.read().unwrap();",
+    );
     let call = |gate: &str, method: &str| format!("{gate} self.{method}();");
     assert_eq!(rings(&call(writes, "ab"), &call(writes, "ba")), 0);
     assert_eq!(rings(&call(writes, "ab"), &call(reads, "ba")), 0);
     assert_eq!(rings(&call(reads, "ab"), &call(reads, "ba")), 1);
     assert_eq!(rings(&call(writes, "ab"), &call("", "ba")), 1);
     // One of two callers does without it.
-    assert_eq!(rings(&call(writes, "ab"), &format!("self.ab(); {}", call(writes, "ba"))), 1);
+    assert_eq!(
+        rings(
+            &call(writes, "ab"),
+            &format!("self.ab(); {}", call(writes, "ba"))
+        ),
+        1
+    );
     let released = "{ let _g = self.big.write().unwrap(); }";
     assert_eq!(rings(&call(released, "ab"), &call(released, "ba")), 1);
 }
@@ -63,15 +87,22 @@ fn the_lock_around_an_object_is_a_gate_of_its_own_locks() {
 fn a_semaphore_with_one_permit_is_a_gate() {
     let ring = |permits: &str| {
         let method = |name: &str, [one, other]: [&str; 2]| {
-            let locks = format!("let x = self.{one}.lock().unwrap(); let y = self.{other}.lock().unwrap();");
-            format!("pub async fn {name}(&self) {{ let _p = self.one.acquire().await.unwrap(); {locks} }}")
+            let locks = format!(
+                "let x = self.{one}.lock().unwrap(); let y = self.{other}.lock().unwrap();"
+            );
+            format!(
+                "pub async fn {name}(&self) {{ let _p = self.one.acquire().await.unwrap(); {locks} }}"
+            )
         };
         let new = format!(
             "pub fn new() -> S {{ S {{ one: tokio::sync::Semaphore::new({permits}), a: Mutex::new(0), b: Mutex::new(0) }} }}"
         );
         let methods = [new, method("ab", ["a", "b"]), method("ba", ["b", "a"])].concat();
         let fields = "one: tokio::sync::Semaphore, a: Mutex<u8>, b: Mutex<u8>";
-        found("lock-order-inversion", &format!("pub struct S {{ {fields} }} impl S {{ {methods} }}"))
+        found(
+            "lock-order-inversion",
+            &format!("pub struct S {{ {fields} }} impl S {{ {methods} }}"),
+        )
     };
     assert_eq!((ring("1"), ring("2")), (0, 1));
 }
@@ -79,7 +110,9 @@ fn a_semaphore_with_one_permit_is_a_gate() {
 #[test]
 fn a_thread_does_not_wait_for_the_locks_of_another() {
     let ring = |statics: &str, a: &str, b: &str| {
-        let nested = |name: &str, first: &str, second: &str| format!("pub fn {name}() {{ {first} {second} }}");
+        let nested = |name: &str, first: &str, second: &str| {
+            format!("pub fn {name}() {{ {first} {second} }}")
+        };
         let both = [nested("ab", a, b), nested("ba", b, a)].concat();
         found("lock-order-inversion", &format!("{statics} {both}"))
     };
@@ -92,11 +125,22 @@ fn a_thread_does_not_wait_for_the_locks_of_another() {
     assert_eq!(
         found(
             "lock-order-inversion",
-            &format!("{own} pub fn ab() {{ {} }} pub fn ba() {{ {} }}", within("A", "B"), within("B", "A"))
+            &format!(
+                "{own} pub fn ab() {{ {} }} pub fn ba() {{ {} }}",
+                within("A", "B"),
+                within("B", "A")
+            )
         ),
         0
     );
-    assert_eq!(ring(shared, "let a = A.lock().unwrap();", "let b = B.lock().unwrap();"), 1);
+    assert_eq!(
+        ring(
+            shared,
+            "let a = A.lock().unwrap();",
+            "let b = B.lock().unwrap();"
+        ),
+        1
+    );
 }
 
 #[test]
@@ -112,16 +156,26 @@ fn who_waits_at_a_gate_waits_for_no_lock_behind_it() {
         );
         found("guard-across-await", &text)
     };
-    assert_eq!((awaits("let _g = self.big.lock().await;"), awaits("")), (0, 1));
+    assert_eq!(
+        (awaits("let _g = self.big.lock().await;"), awaits("")),
+        (0, 1)
+    );
 
     let reads = |gate: &str| {
         let twice = "fn twice(&self) -> u8 { let t = self.t.read().unwrap(); *t + *self.t.read().unwrap() }";
         let writes = "fn write(&self) { *self.t.write().unwrap() += 1; }";
-        let calls = format!("pub fn x(&self) {{ {gate} self.twice(); }} pub fn y(&self) {{ {gate} self.write(); }}");
+        let calls = format!(
+            "pub fn x(&self) {{ {gate} self.twice(); }} pub fn y(&self) {{ {gate} self.write(); }}"
+        );
         found(
             "recursive-read",
-            &format!("pub struct S {{ big: Mutex<()>, t: RwLock<u8> }} impl S {{ {twice} {writes} {calls} }}"),
+            &format!(
+                "pub struct S {{ big: Mutex<()>, t: RwLock<u8> }} impl S {{ {twice} {writes} {calls} }}"
+            ),
         )
     };
-    assert_eq!((reads("let _g = self.big.lock().unwrap();"), reads("")), (0, 1));
+    assert_eq!(
+        (reads("let _g = self.big.lock().unwrap();"), reads("")),
+        (0, 1)
+    );
 }

@@ -6,8 +6,17 @@ use interlock_source::{Edition, Sources, Workspace};
 
 fn levels(lint: &str, text: &str) -> Vec<Level> {
     let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, text));
-    let found = run(&workspace, &LockGraph::build(&workspace), &Config::default()).findings;
-    found.into_iter().filter(|finding| finding.lint.id == lint).map(|finding| finding.level).collect()
+    let found = run(
+        &workspace,
+        &LockGraph::build(&workspace),
+        &Config::default(),
+    )
+    .findings;
+    found
+        .into_iter()
+        .filter(|finding| finding.lint.id == lint)
+        .map(|finding| finding.level)
+        .collect()
 }
 
 /// A method that holds `m` while it runs the code, and another one that locks it.
@@ -41,17 +50,37 @@ fn what_a_combinator_is_given_runs_where_its_future_is_awaited() {
         "retry(|| self.one(1))",
     ];
     for made in made {
-        assert_eq!(under_guard(&format!("{made}.await;")), [Level::Deny], "{made}");
-        assert_eq!(under_guard(&format!("drop(g); {made}.await;")), [], "{made}");
-        assert_eq!(under_guard(&format!("let later = {made}; drop(g); later.await;")), [], "{made}");
+        assert_eq!(
+            under_guard(&format!("{made}.await;")),
+            [Level::Deny],
+            "{made}"
+        );
+        assert_eq!(
+            under_guard(&format!("drop(g); {made}.await;")),
+            [],
+            "{made}"
+        );
+        assert_eq!(
+            under_guard(&format!("let later = {made}; drop(g); later.await;")),
+            [],
+            "{made}"
+        );
     }
 }
 
 #[test]
 fn a_collection_of_futures_runs_them_where_it_is_polled() {
     let filled = "let mut all = FuturesUnordered::new(); for n in 0..3 { all.push(self.one(n)); }";
-    assert_eq!(under_guard(&format!("{filled} while all.next().await.is_some() {{}}")), [Level::Deny]);
-    assert_eq!(under_guard(&format!("{filled} drop(g); while all.next().await.is_some() {{}}")), []);
+    assert_eq!(
+        under_guard(&format!("{filled} while all.next().await.is_some() {{}}")),
+        [Level::Deny]
+    );
+    assert_eq!(
+        under_guard(&format!(
+            "{filled} drop(g); while all.next().await.is_some() {{}}"
+        )),
+        []
+    );
 }
 
 #[test]
@@ -92,21 +121,38 @@ fn in_main(code: &str) -> Vec<Level> {
 fn threads_of_a_pool_run_beside_each_other() {
     assert_eq!(in_main("rayon::join(|| s.ab(), || s.ba());"), [Level::Deny]);
     assert_eq!(in_main("rayon::join(|| { s.ab(); s.ba(); }, || {});"), []);
-    assert_eq!(in_main("let t = s.clone(); rayon::spawn(move || t.ba()); s.ab();"), [Level::Deny]);
+    assert_eq!(
+        in_main("let t = s.clone(); rayon::spawn(move || t.ba()); s.ab();"),
+        [Level::Deny]
+    );
     let both = "for_each(|n| if n == 1 { s.ab() } else { s.ba() });";
-    assert_eq!(in_main(&format!("(0..9).into_par_iter().{both}")), [Level::Deny]);
+    assert_eq!(
+        in_main(&format!("(0..9).into_par_iter().{both}")),
+        [Level::Deny]
+    );
     assert_eq!(in_main(&format!("(0..9).into_iter().{both}")), []);
 }
 
 #[test]
 fn what_borrows_nothing_may_be_kept_and_run_by_another_thread() {
     let t = "let t = s.clone();";
-    assert_eq!(in_main(&format!("{t} outside::on_signal(move || t.ba()); s.ab();")), [Level::Warn]);
-    assert_eq!(in_main("outside::register(s.clone(), turn); s.ab();"), [Level::Warn]);
+    assert_eq!(
+        in_main(&format!("{t} outside::on_signal(move || t.ba()); s.ab();")),
+        [Level::Warn]
+    );
+    assert_eq!(
+        in_main("outside::register(s.clone(), turn); s.ab();"),
+        [Level::Warn]
+    );
     assert_eq!(in_main("outside::register(turn); s.ab();"), []);
     // Whoever borrows from `main` is done before `main` goes on.
     assert_eq!(in_main("outside::visit(|| s.ba()); s.ab();"), []);
-    assert_eq!(in_main(&format!("{t} outside::list().map(move |_| t.ba()); s.ab();")), []);
+    assert_eq!(
+        in_main(&format!(
+            "{t} outside::list().map(move |_| t.ba()); s.ab();"
+        )),
+        []
+    );
 }
 
 #[test]
@@ -128,13 +174,27 @@ fn a_guard_that_the_callee_drops_is_not_held_twice() {
             }}"
         );
         let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &text));
-        let findings = run(&workspace, &LockGraph::build(&workspace), &Config::default()).findings;
-        findings.iter().map(|finding| finding.lint.id).collect::<Vec<_>>()
+        let findings = run(
+            &workspace,
+            &LockGraph::build(&workspace),
+            &Config::default(),
+        )
+        .findings;
+        findings
+            .iter()
+            .map(|finding| finding.lint.id)
+            .collect::<Vec<_>>()
     };
     assert_eq!(found("drop(state);", "self.tell(state)"), [""; 0]);
     assert_eq!(
-        found("drop(state);", "let other = self.tell(self.state.lock().unwrap()); drop(state); other"),
+        found(
+            "drop(state);",
+            "let other = self.tell(self.state.lock().unwrap()); drop(state); other"
+        ),
         ["reentrant-lock"]
     );
-    assert_eq!(found("*state += 1;", "self.tell(state)"), ["reentrant-lock"]);
+    assert_eq!(
+        found("*state += 1;", "self.tell(state)"),
+        ["reentrant-lock"]
+    );
 }

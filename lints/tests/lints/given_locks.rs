@@ -16,13 +16,22 @@ fn found(code: &str) -> Vec<&'static str> {
     let text = format!("{SUPPORT}\n{code}\n");
     let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &text));
     assert_eq!(workspace.coverage().unparsed, []);
-    let findings = run(&workspace, &LockGraph::build(&workspace), &Config::default()).findings;
+    let findings = run(
+        &workspace,
+        &LockGraph::build(&workspace),
+        &Config::default(),
+    )
+    .findings;
     findings.iter().map(|finding| finding.lint.id).collect()
 }
 
 #[test]
 fn one_lock_that_is_given_twice_is_locked_twice() {
-    let of = |callee: &str| found(&format!("impl Shop {{ pub fn f(&self) {{ {callee}(&self.till, &self.till); }} }}"));
+    let of = |callee: &str| {
+        found(&format!(
+            "impl Shop {{ pub fn f(&self) {{ {callee}(&self.till, &self.till); }} }}"
+        ))
+    };
     assert_eq!(of("both"), ["reentrant-lock"]);
     assert_eq!(of("handed_on"), ["reentrant-lock"]);
     assert_eq!(of("one_by_one"), [""; 0]);
@@ -32,9 +41,14 @@ fn one_lock_that_is_given_twice_is_locked_twice() {
 fn locks_that_are_given_in_both_orders_make_a_ring() {
     let of = |callee: &str, second: &str| {
         let first = format!("pub fn f(&self) {{ {callee}(&self.till, &self.safe); }}");
-        found(&format!("impl Shop {{ {first} pub fn g(&self) {{ {callee}({second}); }} }}"))
+        found(&format!(
+            "impl Shop {{ {first} pub fn g(&self) {{ {callee}({second}); }} }}"
+        ))
     };
-    assert_eq!(of("both", "&self.safe, &self.till"), ["lock-order-inversion"]);
+    assert_eq!(
+        of("both", "&self.safe, &self.till"),
+        ["lock-order-inversion"]
+    );
     assert_eq!(of("both", "&self.till, &self.safe"), [""; 0]);
     assert_eq!(of("one_by_one", "&self.safe, &self.till"), [""; 0]);
 }
@@ -53,8 +67,17 @@ fn accounts(before: &str, caller: &str) -> Vec<&'static str> {
 #[test]
 fn two_objects_that_callers_name_in_any_order_are_found() {
     assert_eq!(accounts("", ""), ["lock-order-inversion"]);
-    assert_eq!(accounts("if self.id > to.id { return to.pay(self); }", ""), [""; 0]);
-    assert_eq!(accounts("", "pub fn gather(&self) { for part in &self.parts { self.pay(part); } }"), [""; 0]);
+    assert_eq!(
+        accounts("if self.id > to.id { return to.pay(self); }", ""),
+        [""; 0]
+    );
+    assert_eq!(
+        accounts(
+            "",
+            "pub fn gather(&self) { for part in &self.parts { self.pay(part); } }"
+        ),
+        [""; 0]
+    );
     let handed_on = "pub fn send(&self, to: &Account) { self.pay(to); }";
     assert_eq!(accounts("", handed_on), ["lock-order-inversion"]);
     let named = "fn close(&self, id: u64) { let rest = Account::open(id); self.pay(&rest); }
@@ -63,22 +86,34 @@ fn two_objects_that_callers_name_in_any_order_are_found() {
     let unseen = "pub fn settle(&self, all: &dyn elsewhere::All) { let other = all.next(); self.pay(&other); }";
     assert_eq!(accounts("", unseen), [""; 0]);
     // Others may still call what only hands both on.
-    assert_eq!(accounts("", &format!("{handed_on} {named}")), ["lock-order-inversion"]);
+    assert_eq!(
+        accounts("", &format!("{handed_on} {named}")),
+        ["lock-order-inversion"]
+    );
 }
 
 #[test]
 fn a_task_is_told_which_locks_it_is_given() {
     let one = "async fn one(a: Arc<Mutex<u32>>, b: Arc<Mutex<u8>>) { let x = a.lock(); let y = b.lock(); }";
-    let two = "fn two(a: Arc<Mutex<u32>>, b: Arc<Mutex<u8>>) { let y = b.lock(); let x = a.lock(); }";
+    let two =
+        "fn two(a: Arc<Mutex<u32>>, b: Arc<Mutex<u8>>) { let y = b.lock(); let x = a.lock(); }";
     let levels = |order: &str| {
         let start = format!("tokio::spawn(one({order})); std::thread::spawn(move || two(a, b));");
         let made = "let a = Arc::new(Mutex::new(0u32)); let b = Arc::new(Mutex::new(0u8));";
         let clones = "let (c, d) = (a.clone(), b.clone());";
-        let text =
-            format!("use std::sync::{{Arc, Mutex}};\n{one}\n{two}\npub fn start() {{ {made} {clones} {start} }}");
+        let text = format!(
+            "use std::sync::{{Arc, Mutex}};\n{one}\n{two}\npub fn start() {{ {made} {clones} {start} }}"
+        );
         let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &text));
-        let found = run(&workspace, &LockGraph::build(&workspace), &Config::default()).findings;
-        let orders = found.iter().filter(|finding| finding.lint.id == "lock-order-inversion");
+        let found = run(
+            &workspace,
+            &LockGraph::build(&workspace),
+            &Config::default(),
+        )
+        .findings;
+        let orders = found
+            .iter()
+            .filter(|finding| finding.lint.id == "lock-order-inversion");
         orders.map(|finding| finding.level).collect::<Vec<_>>()
     };
     assert_eq!(levels("c, d"), [Level::Deny]);

@@ -21,8 +21,16 @@ fn found(methods: &str) -> usize {
     let text = format!("{SUPPORT}\nimpl Depot {{ {methods} }}\n");
     let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &text));
     assert_eq!(workspace.coverage().unparsed, []);
-    let findings = run(&workspace, &LockGraph::build(&workspace), &Config::default()).findings;
-    findings.iter().filter(|finding| ["reentrant-lock", "lock-order-inversion"].contains(&finding.lint.id)).count()
+    let findings = run(
+        &workspace,
+        &LockGraph::build(&workspace),
+        &Config::default(),
+    )
+    .findings;
+    findings
+        .iter()
+        .filter(|finding| ["reentrant-lock", "lock-order-inversion"].contains(&finding.lint.id))
+        .count()
 }
 
 fn found_in_pause(pause: &str) -> usize {
@@ -50,12 +58,20 @@ const LOCK_BOTH: &str = "shelf = self.shelf.lock().unwrap(); desk = self.desk.lo
 
 #[test]
 fn a_callee_may_lock_again_what_it_has_dropped() {
-    assert_eq!(found_in_pause(&format!("if *desk > 9 {{ drop(desk); drop(shelf); {LOCK_BOTH} }}")), 0);
+    assert_eq!(
+        found_in_pause(&format!(
+            "if *desk > 9 {{ drop(desk); drop(shelf); {LOCK_BOTH} }}"
+        )),
+        0
+    );
 }
 
 #[test]
 fn a_guard_that_the_callee_keeps_is_held_there() {
-    assert_eq!(found_in_pause(&format!("if *desk > 9 {{ drop(shelf); {LOCK_BOTH} }}")), 1);
+    assert_eq!(
+        found_in_pause(&format!("if *desk > 9 {{ drop(shelf); {LOCK_BOTH} }}")),
+        1
+    );
 }
 
 #[test]

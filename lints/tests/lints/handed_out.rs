@@ -13,9 +13,20 @@ impl Drop for Entry { fn drop(&mut self) { println!(\"{}\", self.n); } }
 
 /// Lints that find more than a note.
 fn found(text: &str) -> Vec<&'static str> {
-    let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &format!("{HEAD}{text}")));
-    let report = run(&workspace, &LockGraph::build(&workspace), &Config::default());
-    let loud = report.findings.iter().filter(|finding| finding.level > Level::Note);
+    let workspace = Workspace::analyse(Sources::of_text(
+        "example",
+        Edition::E2021,
+        &format!("{HEAD}{text}"),
+    ));
+    let report = run(
+        &workspace,
+        &LockGraph::build(&workspace),
+        &Config::default(),
+    );
+    let loud = report
+        .findings
+        .iter()
+        .filter(|finding| finding.level > Level::Note);
     loud.map(|finding| finding.lint.id).collect()
 }
 
@@ -57,8 +68,14 @@ fn the_pairs_of_slog_are_evaluated_from_the_last() {
             }}"
         ))
     };
-    assert_eq!(shown("\"first\" => self.all.read().first().copied(), \"size\" => self.size()"), [""; 0]);
-    assert_eq!(shown("\"size\" => self.size(), \"first\" => self.all.read().first().copied()"), ["recursive-read"]);
+    assert_eq!(
+        shown("\"first\" => self.all.read().first().copied(), \"size\" => self.size()"),
+        [""; 0]
+    );
+    assert_eq!(
+        shown("\"size\" => self.size(), \"first\" => self.all.read().first().copied()"),
+        ["recursive-read"]
+    );
 }
 
 #[test]
@@ -74,7 +91,10 @@ fn elements_that_two_functions_take_are_two() {
         ))
     };
     assert_eq!(passed("self.hold(from)"), [""; 0]);
-    assert_eq!(passed("self.list[from].lock().unwrap()"), ["reentrant-lock"]);
+    assert_eq!(
+        passed("self.list[from].lock().unwrap()"),
+        ["reentrant-lock"]
+    );
 }
 
 #[test]
@@ -117,9 +137,21 @@ fn a_guard_that_its_type_only_calls_a_value_to_drop_is_held() {
             pub fn read(&self) -> u32 {{ let held = self.hold(); let n = *self.count.lock().unwrap(); drop(held); n }}"
         ))
     };
-    assert_eq!(hold("impl Drop + '_", "self.count.lock().unwrap()"), ["reentrant-lock"]);
-    assert_eq!(hold("impl Sized + Send + '_", "self.count.lock().unwrap()"), ["reentrant-lock"]);
-    assert_eq!(hold("impl Drop + '_", "*self.count.lock().unwrap() = 1; Entry { n: 1 }"), [""; 0]);
+    assert_eq!(
+        hold("impl Drop + '_", "self.count.lock().unwrap()"),
+        ["reentrant-lock"]
+    );
+    assert_eq!(
+        hold("impl Sized + Send + '_", "self.count.lock().unwrap()"),
+        ["reentrant-lock"]
+    );
+    assert_eq!(
+        hold(
+            "impl Drop + '_",
+            "*self.count.lock().unwrap() = 1; Entry { n: 1 }"
+        ),
+        [""; 0]
+    );
 }
 
 #[test]
@@ -146,20 +178,42 @@ fn one_of_two_guards_that_a_callee_drops_is_not_the_other() {
             pub fn run(&self) {{ let count = self.count.lock().unwrap(); let rest = self.close(count, {shelf}); drop(rest); }}"
         ))
     };
-    assert_eq!(close("Some(self.shelf.write().unwrap())"), ["reentrant-lock"]);
+    assert_eq!(
+        close("Some(self.shelf.write().unwrap())"),
+        ["reentrant-lock"]
+    );
     assert_eq!(close("None"), [""; 0]);
 }
 
 #[test]
 fn a_call_that_writes_under_its_lock_may_be_meant_for_that() {
     let entered = |first: &str, lock: &str| {
-        let of = if lock == "shelf.read()" { "std::sync::RwLockReadGuard" } else { "MutexGuard" };
+        let of = if lock == "shelf.read()" {
+            "std::sync::RwLockReadGuard"
+        } else {
+            "MutexGuard"
+        };
         in_desk(&format!(
             "fn enter(&self) -> {of}<'_, u32> {{ {first}; self.{lock}.unwrap() }}
             pub fn print(&self) {{ let _ = self.enter(); println!(\"alone\"); }}"
         ))
     };
-    assert_eq!(entered("*self.shelf.write().unwrap() = 1", "shelf.read()"), [""; 0]);
-    assert_eq!(entered("println!(\"{}\", *self.shelf.read().unwrap())", "shelf.read()"), ["let-underscore-guard"]);
-    assert_eq!(entered("println!(\"{}\", *self.count.lock().unwrap())", "count.lock()"), ["let-underscore-guard"]);
+    assert_eq!(
+        entered("*self.shelf.write().unwrap() = 1", "shelf.read()"),
+        [""; 0]
+    );
+    assert_eq!(
+        entered(
+            "println!(\"{}\", *self.shelf.read().unwrap())",
+            "shelf.read()"
+        ),
+        ["let-underscore-guard"]
+    );
+    assert_eq!(
+        entered(
+            "println!(\"{}\", *self.count.lock().unwrap())",
+            "count.lock()"
+        ),
+        ["let-underscore-guard"]
+    );
 }

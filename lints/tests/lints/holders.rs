@@ -22,9 +22,20 @@ impl Writer { fn write(&self) { self.cache.add(); } }
 
 /// Levels of the findings about two reads.
 fn levels(text: &str) -> Vec<Level> {
-    let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &format!("{CACHE}{text}")));
-    let report = run(&workspace, &LockGraph::build(&workspace), &Config::default());
-    let found = report.findings.into_iter().filter(|finding| finding.lint.id == "recursive-read");
+    let workspace = Workspace::analyse(Sources::of_text(
+        "example",
+        Edition::E2021,
+        &format!("{CACHE}{text}"),
+    ));
+    let report = run(
+        &workspace,
+        &LockGraph::build(&workspace),
+        &Config::default(),
+    );
+    let found = report
+        .findings
+        .into_iter()
+        .filter(|finding| finding.lint.id == "recursive-read");
     found.map(|found| found.level).collect()
 }
 

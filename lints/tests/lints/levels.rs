@@ -15,12 +15,16 @@ fn findings(text: &str) -> Vec<Finding> {
 
 /// A struct with a lock, and a method body.
 fn method(body: &str) -> String {
-    format!("use std::sync::Mutex;\nstruct S {{ m: Mutex<u8> }}\nimpl S {{ fn f(&self, b: bool) {{ {body} }} }}\n")
+    format!(
+        "use std::sync::Mutex;\nstruct S {{ m: Mutex<u8> }}\nimpl S {{ fn f(&self, b: bool) {{ {body} }} }}\n"
+    )
 }
 
 #[test]
 fn a_guard_held_on_some_paths_is_assumed_and_never_deny() {
-    let found = findings(&method("let g = self.m.lock(); if b { drop(g); } let h = self.m.lock();"));
+    let found = findings(&method(
+        "let g = self.m.lock(); if b { drop(g); } let h = self.m.lock();",
+    ));
     assert_eq!(found.len(), 1);
     assert!(matches!(found[0].certainty, Certainty::Assumed(_)));
     assert_eq!(found[0].level, Level::Warn);
@@ -28,8 +32,13 @@ fn a_guard_held_on_some_paths_is_assumed_and_never_deny() {
 
 #[test]
 fn a_guard_held_on_every_path_is_derived_and_deny() {
-    let found = findings(&method("let g = self.m.lock(); if b { return; } let h = self.m.lock();"));
-    assert_eq!((found.len(), &found[0].certainty, found[0].level), (1, &Certainty::Derived, Level::Deny));
+    let found = findings(&method(
+        "let g = self.m.lock(); if b { return; } let h = self.m.lock();",
+    ));
+    assert_eq!(
+        (found.len(), &found[0].certainty, found[0].level),
+        (1, &Certainty::Derived, Level::Deny)
+    );
 }
 
 /// Levels of what is found in a test with a discarded guard and a dropped future, with the attribute and without.
@@ -38,24 +47,47 @@ fn levels_in_a_test(attribute: &str) -> Vec<Level> {
     let text = format!(
         "use std::sync::Mutex;\nasync fn later() {{}}\n#[test]\n{attribute}\nfn f() {{ let m = Mutex::new(0); {body} }}"
     );
-    findings(&text).iter().map(|finding| finding.level).collect()
+    findings(&text)
+        .iter()
+        .map(|finding| finding.level)
+        .collect()
 }
 
 #[test]
 fn what_a_test_that_is_to_panic_drops_is_assumed_to_be_there() {
-    assert_eq!(levels_in_a_test("#[should_panic]"), [Level::Warn, Level::Warn]);
-    assert_eq!(levels_in_a_test("#[should_panic(expected = \"full\")]"), [Level::Warn, Level::Warn]);
+    assert_eq!(
+        levels_in_a_test("#[should_panic]"),
+        [Level::Warn, Level::Warn]
+    );
+    assert_eq!(
+        levels_in_a_test("#[should_panic(expected = \"full\")]"),
+        [Level::Warn, Level::Warn]
+    );
     assert_eq!(levels_in_a_test("#[inline]"), [Level::Deny, Level::Deny]);
 }
 
 #[test]
 fn a_blocking_call_in_async_code_may_never_give_a_guard() {
     let discarded = |head: &str, tail: &str| {
-        let text = format!("use tokio::sync::RwLock;\n{head} {{ let _ = lock.blocking_write(); (); }} {tail}");
-        findings(&text).iter().map(|finding| finding.level).collect::<Vec<_>>()
+        let text = format!(
+            "use tokio::sync::RwLock;\n{head} {{ let _ = lock.blocking_write(); (); }} {tail}"
+        );
+        findings(&text)
+            .iter()
+            .map(|finding| finding.level)
+            .collect::<Vec<_>>()
     };
-    assert_eq!(discarded("async fn f(lock: &RwLock<u8>)", ""), [Level::Warn]);
-    assert_eq!(discarded("fn f(lock: &RwLock<u8>) { let block = async move", "; spawn(block); }"), [Level::Warn]);
+    assert_eq!(
+        discarded("async fn f(lock: &RwLock<u8>)", ""),
+        [Level::Warn]
+    );
+    assert_eq!(
+        discarded(
+            "fn f(lock: &RwLock<u8>) { let block = async move",
+            "; spawn(block); }"
+        ),
+        [Level::Warn]
+    );
     assert_eq!(discarded("fn f(lock: &RwLock<u8>)", ""), [Level::Deny]);
 }
 
@@ -70,7 +102,10 @@ fn one_of_several_implementations_is_assumed() {
         fn f(s: &S, step: &dyn Step) { let g = s.m.lock(); step.step(s); }";
     let found = findings(text);
     assert_eq!(found.len(), 1, "{found:?}");
-    assert!(matches!(found[0].certainty, Certainty::Assumed(_)), "{found:?}");
+    assert!(
+        matches!(found[0].certainty, Certainty::Assumed(_)),
+        "{found:?}"
+    );
     assert_eq!(found[0].level, Level::Warn);
 }
 
@@ -80,7 +115,13 @@ fn the_same_element_is_an_assumption() {
         use std::sync::Mutex;
         fn f(locks: &[Mutex<u8>]) { let g = locks[0].lock(); let h = locks[1].lock(); }";
     let found = findings(text);
-    assert_eq!(found.iter().map(|finding| finding.level).collect::<Vec<_>>(), [Level::Warn]);
+    assert_eq!(
+        found
+            .iter()
+            .map(|finding| finding.level)
+            .collect::<Vec<_>>(),
+        [Level::Warn]
+    );
 }
 
 #[test]
@@ -89,7 +130,10 @@ fn another_path_to_the_class_is_a_matter_of_order() {
         use std::sync::Mutex;
         struct S { m: Mutex<u8> }
         fn f(a: &S, b: &S) { let g = a.m.lock(); let h = b.m.lock(); }";
-    let found: Vec<_> = findings(text).iter().map(|finding| (finding.lint.id, finding.level)).collect();
+    let found: Vec<_> = findings(text)
+        .iter()
+        .map(|finding| (finding.lint.id, finding.level))
+        .collect();
     assert_eq!(found, [("lock-order-inversion", Level::Note)]);
 }
 
@@ -97,8 +141,14 @@ fn another_path_to_the_class_is_a_matter_of_order() {
 fn the_configuration_sets_the_level_of_derived_findings() {
     let text = method("let g = self.m.lock(); let h = self.m.lock();");
     let level = |level| {
-        let config = Config { levels: [("reentrant-lock".to_owned(), level)].into() };
-        report_with(&text, &config).findings.iter().map(|finding| finding.level).collect::<Vec<_>>()
+        let config = Config {
+            levels: [("reentrant-lock".to_owned(), level)].into(),
+        };
+        report_with(&text, &config)
+            .findings
+            .iter()
+            .map(|finding| finding.level)
+            .collect::<Vec<_>>()
     };
     assert_eq!(level(Level::Note), [Level::Note]);
     assert_eq!(level(Level::Allow), []);
@@ -106,8 +156,9 @@ fn the_configuration_sets_the_level_of_derived_findings() {
 
 #[test]
 fn a_suppression_moves_the_finding_with_its_reason() {
-    let text =
-        method("let g = self.m.lock();\n let h = self.m.lock(); // interlock: allow(reentrant-lock): shown safe\n");
+    let text = method(
+        "let g = self.m.lock();\n let h = self.m.lock(); // interlock: allow(reentrant-lock): shown safe\n",
+    );
     let report = report_with(&text, &Config::default());
     assert_eq!(report.findings, []);
     assert_eq!(report.suppressed.len(), 1);
@@ -116,16 +167,29 @@ fn a_suppression_moves_the_finding_with_its_reason() {
 
 #[test]
 fn a_suppression_without_a_reason_suppresses_nothing() {
-    let text = method("let g = self.m.lock();\n let h = self.m.lock(); // interlock: allow(reentrant-lock)\n");
-    let ids: Vec<&str> = findings(&text).iter().map(|finding| finding.lint.id).collect();
+    let text = method(
+        "let g = self.m.lock();\n let h = self.m.lock(); // interlock: allow(reentrant-lock)\n",
+    );
+    let ids: Vec<&str> = findings(&text)
+        .iter()
+        .map(|finding| finding.lint.id)
+        .collect();
     assert_eq!(ids, ["reentrant-lock", "suppression-without-reason"]);
 }
 
 #[test]
 fn fingerprints_do_not_move_with_lines_and_tell_twins_apart() {
     let body = "let _ = self.m.lock(); let _ = self.m.lock(); let _ = self.m.lock(); let n = 1;";
-    let prints = |text: &str| findings(text).iter().map(|finding| finding.fingerprint.clone()).collect::<Vec<_>>();
-    let (here, below) = (prints(&method(body)), prints(&format!("// one\n// more\n\n{}", method(body))));
+    let prints = |text: &str| {
+        findings(text)
+            .iter()
+            .map(|finding| finding.fingerprint.clone())
+            .collect::<Vec<_>>()
+    };
+    let (here, below) = (
+        prints(&method(body)),
+        prints(&format!("// one\n// more\n\n{}", method(body))),
+    );
     assert_eq!(here, below);
     let mut distinct = here.clone();
     distinct.sort();
@@ -165,7 +229,9 @@ fn one_object_reached_from_two_types_is_a_cycle() {
 
 /// A struct with a reader-writer lock, read twice in `f`, and more functions of its impl.
 fn read_twice(lock: &str, reads: &str, more: &str) -> String {
-    format!("use {lock};\nstruct S {{ m: RwLock<u8> }}\nimpl S {{\nfn f(&self, b: bool) {{ {reads} }}\n{more}\n}}\n")
+    format!(
+        "use {lock};\nstruct S {{ m: RwLock<u8> }}\nimpl S {{\nfn f(&self, b: bool) {{ {reads} }}\n{more}\n}}\n"
+    )
 }
 
 const STD: &str = "std::sync::RwLock";
@@ -182,7 +248,13 @@ fn a_writer_elsewhere_raises_a_recursive_read_to_deny() {
         let writer = WRITER.replace(".unwrap()", if lock == STD { ".unwrap()" } else { "" });
         let found = findings(&read_twice(lock, READS, &writer));
         assert_eq!((found.len(), found[0].level), (1, Level::Deny), "{lock}");
-        assert!(found[0].raised_by.as_ref().is_some_and(|step| found[0].steps.contains(step)), "{lock}");
+        assert!(
+            found[0]
+                .raised_by
+                .as_ref()
+                .is_some_and(|step| found[0].steps.contains(step)),
+            "{lock}"
+        );
     }
     let same_function = format!("{{ {READS} }} *self.m.write().unwrap() = 1;");
     assert_eq!(levels(&read_twice(STD, &same_function, "")), [Level::Deny]);
@@ -218,22 +290,41 @@ fn an_assumed_recursive_read_is_never_raised() {
 fn readers_that_do_not_queue_are_silent_beside_a_writer() {
     let recursive = "let g = self.m.read(); let h = self.m.read_recursive();";
     let writer = WRITER.replace(".unwrap()", "");
-    assert_eq!(findings(&read_twice("parking_lot::RwLock", recursive, &writer)), []);
+    assert_eq!(
+        findings(&read_twice("parking_lot::RwLock", recursive, &writer)),
+        []
+    );
     assert_eq!(findings(&read_twice("spin::RwLock", READS, &writer)), []);
 }
 
 #[test]
 fn a_level_that_the_user_has_set_is_not_raised() {
-    let config = Config { levels: [("recursive-read".to_owned(), Level::Warn)].into() };
+    let config = Config {
+        levels: [("recursive-read".to_owned(), Level::Warn)].into(),
+    };
     let found = report_with(&read_twice(STD, READS, WRITER), &config).findings;
-    assert_eq!(found.iter().map(|finding| finding.level).collect::<Vec<_>>(), [Level::Warn]);
+    assert_eq!(
+        found
+            .iter()
+            .map(|finding| finding.level)
+            .collect::<Vec<_>>(),
+        [Level::Warn]
+    );
 }
 
 #[test]
 fn what_raises_a_level_is_no_part_of_the_identity() {
-    let prints = |text: &str| findings(text).iter().map(|found| found.fingerprint.clone()).collect::<Vec<_>>();
+    let prints = |text: &str| {
+        findings(text)
+            .iter()
+            .map(|found| found.fingerprint.clone())
+            .collect::<Vec<_>>()
+    };
     let other = WRITER.replace("fn w", "fn other");
-    assert_eq!(prints(&read_twice(STD, READS, WRITER)), prints(&read_twice(STD, READS, &other)));
+    assert_eq!(
+        prints(&read_twice(STD, READS, WRITER)),
+        prints(&read_twice(STD, READS, &other))
+    );
 }
 
 /// A struct with a concurrent map, and a method body.
@@ -248,7 +339,10 @@ fn on_map(body: &str) -> String {
 fn a_map_is_used_under_its_own_reference() {
     let one = |body: &str| {
         let found = findings(&on_map(body));
-        found.iter().map(|found| (found.lint.id, found.level)).collect::<Vec<_>>()
+        found
+            .iter()
+            .map(|found| (found.lint.id, found.level))
+            .collect::<Vec<_>>()
     };
     let reentry = |level| vec![("dashmap-guard-reentry", level)];
     let mut wrong = Vec::new();
@@ -291,19 +385,38 @@ fn a_discarded_guard_is_graded_by_what_it_guards() {
     let levels = |body: &str| {
         let locks = "m: tokio::sync::Mutex<u8>, p: tokio::sync::Semaphore, c: std::cell::RefCell<u8>, \
             d: dashmap::DashMap<u8, u8>, w: tokio::sync::watch::Receiver<u8>, r: parking_lot::RwLock<u8>";
-        let text = format!("struct S {{ {locks} }}\nimpl S {{ async fn f(&self) {{ {body} (); }} }}\n");
-        findings(&text).iter().map(|finding| (finding.level, finding.certainty.word())).collect::<Vec<_>>()
+        let text =
+            format!("struct S {{ {locks} }}\nimpl S {{ async fn f(&self) {{ {body} (); }} }}\n");
+        findings(&text)
+            .iter()
+            .map(|finding| (finding.level, finding.certainty.word()))
+            .collect::<Vec<_>>()
     };
-    assert_eq!(levels("let _ = self.m.lock().await;"), [(Level::Deny, "derived")]);
-    assert_eq!(levels("let _ = self.m.try_lock();"), [(Level::Warn, "assumed")]);
-    assert_eq!(levels("let _ = self.p.acquire().await;"), [(Level::Warn, "derived")]);
+    assert_eq!(
+        levels("let _ = self.m.lock().await;"),
+        [(Level::Deny, "derived")]
+    );
+    assert_eq!(
+        levels("let _ = self.m.try_lock();"),
+        [(Level::Warn, "assumed")]
+    );
+    assert_eq!(
+        levels("let _ = self.p.acquire().await;"),
+        [(Level::Warn, "derived")]
+    );
     assert_eq!(levels("let _ = self.p.acquire_many(8).await;"), []);
     assert_eq!(levels("let _ = self.c.borrow_mut();"), []);
     assert_eq!(levels("let _ = self.d.get(&1);"), []);
     assert_eq!(levels("let _ = self.d.get_mut(&1);"), []);
     assert_eq!(levels("let _ = self.w.borrow();"), []);
-    assert_eq!(levels("let _ = self.r.try_read();"), [(Level::Warn, "assumed")]);
-    assert_eq!(levels("let _ = self.r.write();"), [(Level::Deny, "derived")]);
+    assert_eq!(
+        levels("let _ = self.r.try_read();"),
+        [(Level::Warn, "assumed")]
+    );
+    assert_eq!(
+        levels("let _ = self.r.write();"),
+        [(Level::Deny, "derived")]
+    );
 }
 
 #[test]
@@ -335,12 +448,21 @@ fn a_permit_that_is_dropped_at_once_is_for_the_wait_where_others_are_kept() {
             pub struct S {{ room: Semaphore }}
             impl S {{ pub async fn put(&self) {{ {discards} }} pub async fn other(&self) {{ {other} }} }}"
         );
-        findings(&text).iter().map(|finding| finding.level).collect()
+        findings(&text)
+            .iter()
+            .map(|finding| finding.level)
+            .collect()
     };
     let discards = "let _ = self.room.acquire().await; println!(\"put\");";
     assert_eq!(levels(discards, ""), [Level::Warn]);
     assert_eq!(levels(discards, discards), [Level::Warn, Level::Warn]);
-    assert_eq!(levels(discards, "let _permit = self.room.acquire().await; println!(\"other\");"), [Level::Note]);
+    assert_eq!(
+        levels(
+            discards,
+            "let _permit = self.room.acquire().await; println!(\"other\");"
+        ),
+        [Level::Note]
+    );
     assert_eq!(levels(discards, "self.room.add_permits(1);"), [Level::Note]);
     assert_eq!(levels("_ = self.room.acquire().await", ""), []);
 }
@@ -358,8 +480,14 @@ fn a_call_that_has_written_may_return_a_guard_that_nobody_wants() {
                 fn next(&self) {{}}
             }}"
         );
-        findings(&text).iter().filter(|finding| finding.lint.id == "let-underscore-guard").count()
+        findings(&text)
+            .iter()
+            .filter(|finding| finding.lint.id == "let-underscore-guard")
+            .count()
     };
-    assert_eq!(discarded("let mut m = self.m.write().await; *m += 1; Ok(m.downgrade())"), 0);
+    assert_eq!(
+        discarded("let mut m = self.m.write().await; *m += 1; Ok(m.downgrade())"),
+        0
+    );
     assert_eq!(discarded("Ok(self.m.read().await)"), 1);
 }

@@ -14,15 +14,30 @@ fn findings(code: &str) -> Vec<Finding> {
     let text = format!("{SUPPORT}\n{code}\n");
     let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &text));
     assert_eq!(workspace.coverage().unparsed, []);
-    let found = run(&workspace, &LockGraph::build(&workspace), &Config::default()).findings;
-    found.into_iter().filter(|finding| finding.lint.id == "lock-order-inversion").collect()
+    let found = run(
+        &workspace,
+        &LockGraph::build(&workspace),
+        &Config::default(),
+    )
+    .findings;
+    found
+        .into_iter()
+        .filter(|finding| finding.lint.id == "lock-order-inversion")
+        .collect()
 }
 
 /// Checks the levels of the findings about methods of `S`.
 #[track_caller]
 fn expect(methods: &str, levels: &[Level]) {
     let found = findings(&format!("impl S {{ {methods} }}"));
-    assert_eq!(found.iter().map(|finding| finding.level).collect::<Vec<_>>(), levels, "{found:#?}");
+    assert_eq!(
+        found
+            .iter()
+            .map(|finding| finding.level)
+            .collect::<Vec<_>>(),
+        levels,
+        "{found:#?}"
+    );
 }
 
 const AB: &str = "pub fn ab(&self) { let a = self.a.lock(); let b = self.b.lock(); }";
@@ -35,35 +50,63 @@ fn every_place_that_closes_the_ring_is_named() {
     assert_eq!(found.len(), 1);
     for item in ["ab", "again", "ba"] {
         let path = format!("example::S::{item}");
-        assert_eq!(found[0].steps.iter().filter(|step| step.place.item == path).count(), 2, "{item}");
+        assert_eq!(
+            found[0]
+                .steps
+                .iter()
+                .filter(|step| step.place.item == path)
+                .count(),
+            2,
+            "{item}"
+        );
     }
 }
 
 #[test]
 fn a_suppression_hides_no_ring_that_another_place_closes() {
-    let allowed = AB.replace("let b", "\n// interlock: allow(lock-order-inversion): runs at the start\nlet b");
+    let allowed = AB.replace(
+        "let b",
+        "\n// interlock: allow(lock-order-inversion): runs at the start\nlet b",
+    );
     let items = |methods: &str| -> Vec<String> {
         let found = findings(&format!("impl S {{ {methods} }}"));
-        found.iter().map(|finding| finding.primary.item.clone()).collect()
+        found
+            .iter()
+            .map(|finding| finding.primary.item.clone())
+            .collect()
     };
     assert_eq!(items(&format!("{AB} {BA}")), ["example::S::ab"]);
     assert_eq!(items(&format!("{allowed}\n{BA}")), Vec::<String>::new());
     let again = AB.replace("ab(", "again(");
-    assert_eq!(items(&format!("{allowed}\n{again}\n{BA}")), ["example::S::again"]);
+    assert_eq!(
+        items(&format!("{allowed}\n{again}\n{BA}")),
+        ["example::S::again"]
+    );
 }
 
 #[test]
 fn rings_among_the_locks_of_one_type_are_one_finding() {
-    let [bc, cb] = [AB.replace("b.", "c."), BA.replace("b.", "c.")].map(|method| method.replace("fn ", "fn c_"));
+    let [bc, cb] = [AB.replace("b.", "c."), BA.replace("b.", "c.")]
+        .map(|method| method.replace("fn ", "fn c_"));
     let found = findings(&format!("impl S {{ {AB} {BA} {bc} {cb} }}"));
     assert_eq!(found.len(), 1);
-    assert_eq!(found[0].locks, ["example::S::a", "example::S::b", "example::S::c"]);
+    assert_eq!(
+        found[0].locks,
+        ["example::S::a", "example::S::b", "example::S::c"]
+    );
 }
 
 #[test]
 fn rings_that_share_no_lock_are_two_findings() {
-    let other = [AB, BA].concat().replace("a.", "c.").replace("b.", "gate.").replace("fn ", "fn c_");
-    assert_eq!(findings(&format!("impl S {{ {AB} {BA} {other} }}")).len(), 2);
+    let other = [AB, BA]
+        .concat()
+        .replace("a.", "c.")
+        .replace("b.", "gate.")
+        .replace("fn ", "fn c_");
+    assert_eq!(
+        findings(&format!("impl S {{ {AB} {BA} {other} }}")).len(),
+        2
+    );
 }
 
 const READ_R_WRITE_Q: &str = "pub fn rq(&self) { let r = self.r.read(); let q = self.q.write(); }";
@@ -72,9 +115,19 @@ const READ_Q_READ_R: &str = "pub fn qr(&self) { let q = self.q.read(); let r = s
 #[test]
 fn a_reader_waits_behind_a_writer_that_waits_for_a_reader() {
     let writer = "pub fn w(&self) { *self.r.write().unwrap() = 1; }";
-    expect(&[READ_R_WRITE_Q, READ_Q_READ_R, writer].concat(), &[Level::Warn]);
-    let found = findings(&format!("impl S {{ {READ_R_WRITE_Q} {READ_Q_READ_R} {writer} }}"));
-    assert!(found[0].steps.iter().any(|step| step.place.item == "example::S::w"));
+    expect(
+        &[READ_R_WRITE_Q, READ_Q_READ_R, writer].concat(),
+        &[Level::Warn],
+    );
+    let found = findings(&format!(
+        "impl S {{ {READ_R_WRITE_Q} {READ_Q_READ_R} {writer} }}"
+    ));
+    assert!(
+        found[0]
+            .steps
+            .iter()
+            .any(|step| step.place.item == "example::S::w")
+    );
 }
 
 #[test]
@@ -86,12 +139,20 @@ fn readers_share_a_lock_that_nobody_waits_to_write() {
 
 #[test]
 fn a_gate_excludes_where_it_is_one_object() {
-    let gated = |method: &str, gate: &str| method.replace("{ let", &format!("{{ let gate = {gate}.lock(); let"));
-    expect(&[gated(AB, "self.gate"), gated(BA, "self.gate")].concat(), &[]);
+    let gated = |method: &str, gate: &str| {
+        method.replace("{ let", &format!("{{ let gate = {gate}.lock(); let"))
+    };
+    expect(
+        &[gated(AB, "self.gate"), gated(BA, "self.gate")].concat(),
+        &[],
+    );
     let of_peer = |method: &str| gated(method, "peer.gate").replace("&self", "&self, peer: &Peer");
     expect(&[of_peer(AB), of_peer(BA)].concat(), &[Level::Note]);
     // One of them alone holds it.
-    expect(&[gated(AB, "self.gate"), BA.to_owned()].concat(), &[Level::Deny]);
+    expect(
+        &[gated(AB, "self.gate"), BA.to_owned()].concat(),
+        &[Level::Deny],
+    );
 }
 
 #[test]
@@ -100,9 +161,16 @@ fn methods_that_borrow_one_object_exclusively_may_not_meet() {
         let [ab, ba] = [AB, BA].map(|method| method.replace("pub ", ""));
         let calls = "fn received(&mut self) { self.s.ab(); } fn notify(RECEIVER) { self.s.ba(); }";
         let calls = calls.replace("RECEIVER", other);
-        findings(&format!("impl S {{ {ab} {ba} }} pub struct Handler {{ s: Arc<S> }} impl Handler {{ {calls} }}"))
+        findings(&format!(
+            "impl S {{ {ab} {ba} }} pub struct Handler {{ s: Arc<S> }} impl Handler {{ {calls} }}"
+        ))
     };
-    let levels = |other: &str| handler(other).iter().map(|finding| finding.level).collect::<Vec<_>>();
+    let levels = |other: &str| {
+        handler(other)
+            .iter()
+            .map(|finding| finding.level)
+            .collect::<Vec<_>>()
+    };
     assert_eq!(levels("&mut self"), [Level::Note]);
     assert_eq!(levels("&self"), [Level::Deny]);
 }
@@ -111,13 +179,23 @@ fn methods_that_borrow_one_object_exclusively_may_not_meet() {
 fn who_borrows_the_whole_may_not_meet_who_borrows_a_part() {
     let levels = |field: &str, way: &str| {
         let ab = AB.replace("&self", "&mut self").replace("self.", "self.s.");
-        let ba = BA.replace("&self", "&mut self").replace("self.", &format!("self.{way}.s."));
+        let ba = BA
+            .replace("&self", "&mut self")
+            .replace("self.", &format!("self.{way}.s."));
         let part = format!("pub struct Part {{ s: Arc<S> }} impl Part {{ {ab} }}");
-        let found = findings(&format!("{part} pub struct Whole {{ part: {field} }} impl Whole {{ {ba} }}"));
-        found.iter().map(|finding| finding.level).collect::<Vec<_>>()
+        let found = findings(&format!(
+            "{part} pub struct Whole {{ part: {field} }} impl Whole {{ {ba} }}"
+        ));
+        found
+            .iter()
+            .map(|finding| finding.level)
+            .collect::<Vec<_>>()
     };
     assert_eq!(levels("Part", "part"), [Level::Note]);
-    assert_eq!(levels("Arc<Mutex<Part>>", "part.lock().unwrap()"), [Level::Deny]);
+    assert_eq!(
+        levels("Arc<Mutex<Part>>", "part.lock().unwrap()"),
+        [Level::Deny]
+    );
 }
 
 #[test]
@@ -125,9 +203,11 @@ fn a_variable_that_one_run_locks_in_both_orders_is_no_ring() {
     let both = "{ let x = a.lock(); let y = b.lock(); } { let y = b.lock(); let x = a.lock(); }";
     let made = "let a = Arc::new(Mutex::new(1)); let b = Arc::new(Mutex::new(2));";
     assert_eq!(findings(&format!("pub fn f() {{ {made} {both} }}")), []);
-    let other =
-        "let (c, d) = (a.clone(), b.clone()); std::thread::spawn(move || { let y = d.lock(); let x = c.lock(); });";
-    assert_eq!(findings(&format!("pub fn f() {{ {made} {other} {both} }}")).len(), 1);
+    let other = "let (c, d) = (a.clone(), b.clone()); std::thread::spawn(move || { let y = d.lock(); let x = c.lock(); });";
+    assert_eq!(
+        findings(&format!("pub fn f() {{ {made} {other} {both} }}")).len(),
+        1
+    );
 }
 
 /// The orders that a loop over `ids` takes with the locks of a map, as levels.
@@ -139,26 +219,48 @@ fn in_loop(params: &str, before: &str, head: &str, lock: &str) -> Vec<Level> {
             for {head} {{ held.push({lock}.lock().unwrap()); }}
         }} }}"
     );
-    findings(&code).iter().map(|finding| finding.level).collect()
+    findings(&code)
+        .iter()
+        .map(|finding| finding.level)
+        .collect()
 }
 
 #[test]
 fn locks_that_a_loop_keeps_in_the_callers_order_are_found() {
     let of_key = |params, before, head| in_loop(params, before, head, "self.all[id]");
     assert_eq!(of_key("ids: &[u32]", "", "id in ids"), [Level::Warn]);
-    assert_eq!(of_key("ids: &HashSet<u32>", "", "(at, id) in ids.iter().enumerate()"), [Level::Warn]);
-    assert_eq!(of_key("ids: impl IntoIterator<Item = u32>", "", "id in ids"), [Level::Warn]);
-    assert_eq!(of_key("ids: &[u32]", "let own = ids.to_vec();", "id in &own"), [Level::Warn]);
-    assert_eq!(in_loop("ids: &[u32]", "", "id in ids", "self.all.get(id).unwrap()"), [Level::Warn]);
+    assert_eq!(
+        of_key(
+            "ids: &HashSet<u32>",
+            "",
+            "(at, id) in ids.iter().enumerate()"
+        ),
+        [Level::Warn]
+    );
+    assert_eq!(
+        of_key("ids: impl IntoIterator<Item = u32>", "", "id in ids"),
+        [Level::Warn]
+    );
+    assert_eq!(
+        of_key("ids: &[u32]", "let own = ids.to_vec();", "id in &own"),
+        [Level::Warn]
+    );
+    assert_eq!(
+        in_loop("ids: &[u32]", "", "id in ids", "self.all.get(id).unwrap()"),
+        [Level::Warn]
+    );
 }
 
 #[test]
 fn guards_that_are_collected_in_the_callers_order_are_found() {
     let of = |ids: &str| {
         let held = "ids.iter().map(|id| self.all[id].lock().unwrap()).collect::<Vec<_>>()";
-        let regions = "use std::collections::*; pub struct Regions { all: HashMap<u32, Mutex<u32>> }";
-        findings(&format!("{regions} impl Regions {{ pub fn alter(&self, ids: {ids}) {{ let held = {held}; }} }}"))
-            .len()
+        let regions =
+            "use std::collections::*; pub struct Regions { all: HashMap<u32, Mutex<u32>> }";
+        findings(&format!(
+            "{regions} impl Regions {{ pub fn alter(&self, ids: {ids}) {{ let held = {held}; }} }}"
+        ))
+        .len()
     };
     assert_eq!((of("&[u32]"), of("&BTreeSet<u32>")), (1, 0));
 }
@@ -167,10 +269,32 @@ fn guards_that_are_collected_in_the_callers_order_are_found() {
 fn locks_that_a_loop_keeps_in_one_order_are_none() {
     let of_key = |params, before, head| in_loop(params, before, head, "self.all[id]");
     assert_eq!(of_key("ids: &BTreeSet<u32>", "", "id in ids"), []);
-    assert_eq!(of_key("ids: &[u32]", "let ids: BTreeSet<u32> = ids.iter().copied().collect();", "id in &ids"), []);
-    assert_eq!(of_key("ids: &[u32]", "let mut own = ids.to_vec(); own.sort();", "id in &own"), []);
+    assert_eq!(
+        of_key(
+            "ids: &[u32]",
+            "let ids: BTreeSet<u32> = ids.iter().copied().collect();",
+            "id in &ids"
+        ),
+        []
+    );
+    assert_eq!(
+        of_key(
+            "ids: &[u32]",
+            "let mut own = ids.to_vec(); own.sort();",
+            "id in &own"
+        ),
+        []
+    );
     assert_eq!(in_loop("n: usize", "", "id in 0..n", "self.row[id]"), []);
-    assert_eq!(in_loop("ids: &[u32]", "", "(at, id) in ids.iter().enumerate()", "self.row[at]"), []);
+    assert_eq!(
+        in_loop(
+            "ids: &[u32]",
+            "",
+            "(at, id) in ids.iter().enumerate()",
+            "self.row[at]"
+        ),
+        []
+    );
     assert_eq!(in_loop("n: usize", "", "one in &self.row", "one"), []);
     assert_eq!(in_loop("row: &[Mutex<u32>]", "", "one in row", "one"), []);
 }
@@ -180,12 +304,19 @@ fn exclusive_receivers_keep_each_other_out() {
     let exclusive = [AB, BA].concat().replace("&self", "&mut self");
     expect(&exclusive, &[]);
     let shared = |methods: &str| {
-        let found =
-            findings(&format!("pub struct H {{ a: Arc<Mutex<u32>>, b: Arc<Mutex<u32>> }} impl H {{ {methods} }}"));
-        found.iter().map(|finding| finding.level).collect::<Vec<_>>()
+        let found = findings(&format!(
+            "pub struct H {{ a: Arc<Mutex<u32>>, b: Arc<Mutex<u32>> }} impl H {{ {methods} }}"
+        ));
+        found
+            .iter()
+            .map(|finding| finding.level)
+            .collect::<Vec<_>>()
     };
     assert_eq!(shared(&exclusive), [Level::Note]);
-    assert_eq!(shared(&[&AB.replace("&self", "&mut self"), BA].concat()), [Level::Note]);
+    assert_eq!(
+        shared(&[&AB.replace("&self", "&mut self"), BA].concat()),
+        [Level::Note]
+    );
     assert_eq!(shared(&[AB, BA].concat()), [Level::Deny]);
 }
 
@@ -205,7 +336,10 @@ fn others_rarely_have_what_a_function_has_just_made() {
                 }}
             }}"
         ));
-        found.iter().map(|finding| finding.level).collect::<Vec<_>>()
+        found
+            .iter()
+            .map(|finding| finding.level)
+            .collect::<Vec<_>>()
     };
     assert_eq!(levels("new"), [Level::Note]);
     assert_eq!(levels("other"), [Level::Warn]);
@@ -219,7 +353,10 @@ fn locks_of_two_parts_are_not_those_of_one() {
             impl S {{ {AB} }}
             impl Pair {{ pub fn cross(&self) {{ let b = self.left.b.lock(); let a = self.{other}.a.lock(); }} }}"
         ));
-        found.iter().map(|finding| finding.level).collect::<Vec<_>>()
+        found
+            .iter()
+            .map(|finding| finding.level)
+            .collect::<Vec<_>>()
     };
     assert_eq!(levels("right"), [Level::Note]);
     assert_eq!(levels("left"), [Level::Deny]);
@@ -228,15 +365,19 @@ fn locks_of_two_parts_are_not_those_of_one() {
 #[test]
 fn a_reader_behind_a_writer_borrows_no_object_that_the_other_one_has_exclusively() {
     let levels = |receiver: &str| {
-        let first = READ_R_WRITE_Q.replace("write", "read").replace("&self", receiver);
-        let writers =
-            "pub fn w(&self) { *self.r.write().unwrap() = 1; } pub fn v(&self) { *self.q.write().unwrap() = 1; }";
+        let first = READ_R_WRITE_Q
+            .replace("write", "read")
+            .replace("&self", receiver);
+        let writers = "pub fn w(&self) { *self.r.write().unwrap() = 1; } pub fn v(&self) { *self.q.write().unwrap() = 1; }";
         let found = findings(&format!(
             "pub struct H {{ r: Arc<RwLock<u32>>, q: Arc<RwLock<u32>>, m: Mutex<u32> }}
             impl H {{ {first} {} {writers} }}",
             READ_Q_READ_R.replace("q.read", "q.write"),
         ));
-        found.iter().map(|finding| finding.level).collect::<Vec<_>>()
+        found
+            .iter()
+            .map(|finding| finding.level)
+            .collect::<Vec<_>>()
     };
     assert_eq!(levels("&mut self"), []);
     assert_eq!(levels("&self"), [Level::Warn]);
@@ -244,10 +385,14 @@ fn a_reader_behind_a_writer_borrows_no_object_that_the_other_one_has_exclusively
 
 #[test]
 fn many_readers_do_not_hide_a_writer() {
-    let reader = |at| format!("pub fn r{at}(&self) {{ let r = self.r.read(); let q = self.q.read(); }}");
+    let reader =
+        |at| format!("pub fn r{at}(&self) {{ let r = self.r.read(); let q = self.q.read(); }}");
     let readers: String = (0..70).map(reader).collect();
     let writer = "pub fn w(&self) { let r = self.r.write(); let q = self.q.write(); }";
-    expect(&[readers.as_str(), writer, READ_Q_READ_R].concat(), &[Level::Deny]);
+    expect(
+        &[readers.as_str(), writer, READ_Q_READ_R].concat(),
+        &[Level::Deny],
+    );
 }
 
 #[test]
@@ -310,15 +455,21 @@ fn a_function_that_calls_itself_can_lock_one_object_in_both_orders() {
 #[test]
 fn keys_that_every_caller_sorts_have_one_order() {
     let of = |given: &str| {
-        let regions = "use std::collections::*; pub struct Regions { all: HashMap<u32, Mutex<u32>> }";
+        let regions =
+            "use std::collections::*; pub struct Regions { all: HashMap<u32, Mutex<u32>> }";
         let alter = "fn alter(&self, ids: &[u32]) { let mut held = Vec::new(); for id in ids { held.push(self.all[id].lock().unwrap()); } }";
         let caller = format!("pub fn f(&self, mut ids: Vec<u32>) {{ {given} }}");
         findings(&format!("{regions} impl Regions {{ {alter} {caller} }}")).len()
     };
     assert_eq!(of("ids.sort(); self.alter(&ids);"), 0);
     assert_eq!(
-        of("let ids: Vec<u32> = ids.into_iter().collect::<BTreeSet<_>>().into_iter().collect(); self.alter(&ids);"),
+        of(
+            "let ids: Vec<u32> = ids.into_iter().collect::<BTreeSet<_>>().into_iter().collect(); self.alter(&ids);"
+        ),
         0
     );
-    assert_eq!(of("self.resort(); let n = BTreeSet::from([1]); self.alter(&ids);"), 1);
+    assert_eq!(
+        of("self.resort(); let n = BTreeSet::from([1]); self.alter(&ids);"),
+        1
+    );
 }

@@ -5,21 +5,36 @@ use interlock_lockgraph::LockGraph;
 use interlock_source::{Edition, Sources, Workspace};
 
 fn findings(text: &str) -> Vec<Finding> {
-    let text = format!("use std::sync::{{Arc, Weak}}; use parking_lot::*; use dashmap::DashMap;\n{text}");
+    let text =
+        format!("use std::sync::{{Arc, Weak}}; use parking_lot::*; use dashmap::DashMap;\n{text}");
     let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &text));
     assert_eq!(workspace.coverage().unparsed, []);
-    let found = run(&workspace, &LockGraph::build(&workspace), &Config::default()).findings;
-    found.into_iter().filter(|finding| finding.level > Level::Note).collect()
+    let found = run(
+        &workspace,
+        &LockGraph::build(&workspace),
+        &Config::default(),
+    )
+    .findings;
+    found
+        .into_iter()
+        .filter(|finding| finding.level > Level::Note)
+        .collect()
 }
 
 fn lints(text: &str) -> Vec<&'static str> {
-    findings(text).iter().map(|finding| finding.lint.id).collect()
+    findings(text)
+        .iter()
+        .map(|finding| finding.lint.id)
+        .collect()
 }
 
 /// The text is silent with the first words in the place of `HERE`, and has a finding of the lint with the second.
 #[track_caller]
 fn check(lint: &str, text: &str, [harmless, bug]: [&str; 2]) {
-    assert!(!lints(&text.replace("HERE", harmless)).contains(&lint), "{harmless}");
+    assert!(
+        !lints(&text.replace("HERE", harmless)).contains(&lint),
+        "{harmless}"
+    );
     assert!(lints(&text.replace("HERE", bug)).contains(&lint), "{bug}");
 }
 
@@ -73,7 +88,11 @@ fn a_second_lookup_finds_what_the_first_one_made() {
             pub fn twice(&self) { let first = self.get(); let second = self.get(); }
         }";
     let lookup = "{ let all = self.all.read(); if !all.is_empty() { return all; } }";
-    check("reentrant-lock", text, [lookup, "let n = self.all.read().len();"]);
+    check(
+        "reentrant-lock",
+        text,
+        [lookup, "let n = self.all.read().len();"],
+    );
     assert_eq!(lints(&text.replace("HERE", lookup)), ["recursive-read"]);
 }
 
@@ -98,15 +117,26 @@ fn a_ring_that_other_places_close_is_not_told_as_a_second_lock() {
             fn last(&self) { let b = self.b.lock(); }
             HERE
         }";
-    check("lock-order-inversion", text, ["", "pub fn sum(&self) { let a = self.a.lock(); self.count(); }"]);
+    check(
+        "lock-order-inversion",
+        text,
+        [
+            "",
+            "pub fn sum(&self) { let a = self.a.lock(); self.count(); }",
+        ],
+    );
 }
 
 #[test]
 fn a_fingerprint_changes_when_one_of_its_rings_goes() {
     let fingerprint = |more: &str| {
-        let pair =
-            |first: &str, second: &str| format!("{{ let x = self.{first}.lock(); let y = self.{second}.lock(); }}");
-        let (up, down) = (pair("a", "b") + &pair("b", "c"), pair("b", "a") + &pair("c", "b") + &pair("c", more));
+        let pair = |first: &str, second: &str| {
+            format!("{{ let x = self.{first}.lock(); let y = self.{second}.lock(); }}")
+        };
+        let (up, down) = (
+            pair("a", "b") + &pair("b", "c"),
+            pair("b", "a") + &pair("c", "b") + &pair("c", more),
+        );
         let text = format!(
             "pub struct Store {{ a: Mutex<u8>, b: Mutex<u8>, c: Mutex<u8> }}
             impl Store {{ pub fn up(&self) {{ {up} }} pub fn down(&self) {{ {down} }} }}"
@@ -122,27 +152,46 @@ fn of_two_traits_with_one_method_the_imported_one_is_meant() {
         impl bindings::Host for Worker { async fn observe(&self) { bindings::flush().await } }
         impl Counted for Worker { fn observe(&self) {} }
         pub mod exit { use HERE; pub fn run(worker: &crate::Worker) { worker.observe(); } }";
-    check("unawaited-future", text, ["crate::Counted", "bindings::Host"]);
+    check(
+        "unawaited-future",
+        text,
+        ["crate::Counted", "bindings::Host"],
+    );
 }
 
 #[test]
 fn two_reads_of_a_lock_that_nobody_writes_are_no_warning() {
     let text = "pub struct Vault { key: Arc<RwLock<u8>> }
         impl Vault { pub fn show(&self) { let first = self.key.read(); let second = self.key.read(); } HERE }";
-    check("recursive-read", text, ["", "pub fn set(&self) { *self.key.write() = 1; }"]);
+    check(
+        "recursive-read",
+        text,
+        ["", "pub fn set(&self) { *self.key.write() = 1; }"],
+    );
 }
 
 #[test]
 fn a_guard_that_clippy_is_told_of_is_no_warning() {
     let text = "static TURN: Mutex<()> = Mutex::new(()); HERE pub async fn run() { let turn = TURN.lock(); db::fill().await; }";
-    check("guard-across-await", text, ["#[allow(clippy::await_holding_lock)]", "#[deny(clippy::await_holding_lock)]"]);
+    check(
+        "guard-across-await",
+        text,
+        [
+            "#[allow(clippy::await_holding_lock)]",
+            "#[deny(clippy::await_holding_lock)]",
+        ],
+    );
 }
 
 #[test]
 fn a_writer_counts_that_has_the_lock_under_another_name() {
     let text = "fn twice(lock: &RwLock<u8>) { let first = lock.read(); let second = lock.read(); }
         pub fn go() { let lock = Arc::new(RwLock::new(0)); let other = lock.clone(); HERE twice(&lock); }";
-    check("recursive-read", text, ["", "std::thread::spawn(move || { *other.write() = 1; });"]);
+    check(
+        "recursive-read",
+        text,
+        ["", "std::thread::spawn(move || { *other.write() = 1; });"],
+    );
 }
 
 #[test]
@@ -173,6 +222,20 @@ fn a_wrapper_that_does_more_than_acquire_is_followed() {
             pub fn lock_if(&self, is_wanted: bool) -> Option<MutexGuard<'_, T>> { if is_wanted { Some(self.0.lock()) } else { None } }
         }
         pub fn f(own: &Own<u8>) { HERE; }";
-    check("reentrant-lock", text, ["let log = LOG.lock(); own.lock()", "let log = LOG.lock(); own.logged()"]);
-    check("reentrant-lock", text, ["let g = own.lock(); own.lock_if(false)", "let g = own.lock(); own.slow()"]);
+    check(
+        "reentrant-lock",
+        text,
+        [
+            "let log = LOG.lock(); own.lock()",
+            "let log = LOG.lock(); own.logged()",
+        ],
+    );
+    check(
+        "reentrant-lock",
+        text,
+        [
+            "let g = own.lock(); own.lock_if(false)",
+            "let g = own.lock(); own.slow()",
+        ],
+    );
 }

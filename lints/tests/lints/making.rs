@@ -11,10 +11,21 @@ use std::thread::spawn;
 
 /// The levels of all findings that need a second party.
 fn levels(text: &str) -> Vec<Level> {
-    let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &format!("{HEAD}{text}")));
-    let report = run(&workspace, &LockGraph::build(&workspace), &Config::default());
+    let workspace = Workspace::analyse(Sources::of_text(
+        "example",
+        Edition::E2021,
+        &format!("{HEAD}{text}"),
+    ));
+    let report = run(
+        &workspace,
+        &LockGraph::build(&workspace),
+        &Config::default(),
+    );
     let ids = ["lock-order-inversion", "recursive-read"];
-    let found = report.findings.into_iter().filter(|finding| ids.contains(&finding.lint.id));
+    let found = report
+        .findings
+        .into_iter()
+        .filter(|finding| ids.contains(&finding.lint.id));
     found.map(|finding| finding.level).collect()
 }
 
@@ -55,9 +66,27 @@ fn chain(new: &str, methods: &str) -> String {
 #[test]
 fn a_constructor_has_its_object_to_itself_until_it_starts_a_thread() {
     assert_eq!(levels(&chain("headers.init();", "")), []);
-    assert_eq!(levels(&chain("pool::named(|at| format!(\"worker-{at}\")); headers.init();", "")), []);
-    assert_eq!(levels(&chain("spawn(move || worker.commit()); headers.init();", "")), [Level::Deny]);
-    assert_eq!(levels(&chain("headers.init();", "pub fn reset(&self) { self.headers.init(); }")), [Level::Deny]);
+    assert_eq!(
+        levels(&chain(
+            "pool::named(|at| format!(\"worker-{at}\")); headers.init();",
+            ""
+        )),
+        []
+    );
+    assert_eq!(
+        levels(&chain(
+            "spawn(move || worker.commit()); headers.init();",
+            ""
+        )),
+        [Level::Deny]
+    );
+    assert_eq!(
+        levels(&chain(
+            "headers.init();",
+            "pub fn reset(&self) { self.headers.init(); }"
+        )),
+        [Level::Deny]
+    );
 }
 
 #[test]
@@ -86,8 +115,14 @@ fn what_a_function_does_before_it_starts_a_thread_may_meet_it() {
             }}"
         ))
     };
-    assert_eq!(service("self.connect(); spawn(move || { self.connect(); self.show() });"), [Level::Warn]);
-    assert_eq!(service("let own = Arc::clone(&self); spawn(move || self.show()); own.connect();"), [Level::Deny]);
+    assert_eq!(
+        service("self.connect(); spawn(move || { self.connect(); self.show() });"),
+        [Level::Warn]
+    );
+    assert_eq!(
+        service("let own = Arc::clone(&self); spawn(move || self.show()); own.connect();"),
+        [Level::Deny]
+    );
 }
 
 #[test]

@@ -16,8 +16,16 @@ fn found(hands_on: &str) -> usize {
     );
     let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &text));
     assert_eq!(workspace.coverage().unparsed, []);
-    let findings = run(&workspace, &LockGraph::build(&workspace), &Config::default()).findings;
-    findings.iter().filter(|finding| finding.lint.id == "reentrant-lock").count()
+    let findings = run(
+        &workspace,
+        &LockGraph::build(&workspace),
+        &Config::default(),
+    )
+    .findings;
+    findings
+        .iter()
+        .filter(|finding| finding.lint.id == "reentrant-lock")
+        .count()
 }
 
 #[test]
@@ -28,5 +36,8 @@ fn a_callback_within_the_closure_runs_under_the_guard() {
 
 #[test]
 fn a_callback_after_the_closure_does_not() {
-    assert_eq!(found("self.with_all(|all| all.first().copied()).as_ref().map(f)"), 0);
+    assert_eq!(
+        found("self.with_all(|all| all.first().copied()).as_ref().map(f)"),
+        0
+    );
 }

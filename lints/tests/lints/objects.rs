@@ -6,13 +6,25 @@ use interlock_source::{Edition, Sources, Workspace};
 
 fn findings(text: &str) -> Vec<Finding> {
     let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, text));
-    run(&workspace, &LockGraph::build(&workspace), &Config::default()).findings
+    run(
+        &workspace,
+        &LockGraph::build(&workspace),
+        &Config::default(),
+    )
+    .findings
 }
 
 /// The lints that report something, with how sure they are.
 fn found(text: &str) -> Vec<(&'static str, bool)> {
     let findings = findings(text).into_iter();
-    findings.map(|finding| (finding.lint.id, matches!(finding.certainty, Certainty::Derived))).collect()
+    findings
+        .map(|finding| {
+            (
+                finding.lint.id,
+                matches!(finding.certainty, Certainty::Derived),
+            )
+        })
+        .collect()
 }
 
 const REENTRANT: &str = "reentrant-lock";
@@ -37,31 +49,47 @@ fn shop(clerk: &str, constructor: &str) -> String {
 
 #[test]
 fn a_clone_in_another_field_is_the_same_lock() {
-    assert_eq!(found(&shop("Clerk { shelf: stock.clone(), till }", "")), [(REENTRANT, true)]);
+    assert_eq!(
+        found(&shop("Clerk { shelf: stock.clone(), till }", "")),
+        [(REENTRANT, true)]
+    );
 }
 
 #[test]
 fn a_constructor_hands_its_parameters_on() {
-    let new = "fn new(shelf: Arc<Mutex<u8>>, till: Arc<Mutex<u8>>) -> Clerk { Clerk { shelf, till } }";
-    assert_eq!(found(&shop("Clerk::new(Arc::clone(&stock), till)", new)), [(REENTRANT, true)]);
+    let new =
+        "fn new(shelf: Arc<Mutex<u8>>, till: Arc<Mutex<u8>>) -> Clerk { Clerk { shelf, till } }";
+    assert_eq!(
+        found(&shop("Clerk::new(Arc::clone(&stock), till)", new)),
+        [(REENTRANT, true)]
+    );
     assert_eq!(found(&shop("Clerk::new(till.clone(), till)", new)), []);
 }
 
 #[test]
 fn a_lock_of_its_own_is_another_one() {
-    assert_eq!(found(&shop("Clerk { shelf: Arc::new(Mutex::new(2)), till }", "")), []);
+    assert_eq!(
+        found(&shop("Clerk { shelf: Arc::new(Mutex::new(2)), till }", "")),
+        []
+    );
 }
 
 #[test]
 fn a_type_that_is_also_made_otherwise_tells_nothing() {
     let other = "fn alone(t: Arc<Mutex<u8>>) -> Shop { Shop { stock: Arc::default(), clerk: Clerk { shelf: t.clone(), till: t } } }";
-    assert_eq!(found(&shop("Clerk { shelf: stock.clone(), till }", other)), []);
+    assert_eq!(
+        found(&shop("Clerk { shelf: stock.clone(), till }", other)),
+        []
+    );
 }
 
 #[test]
 fn a_field_that_is_assigned_later_tells_nothing() {
     let assigns = "fn move_to(&mut self, shelf: Arc<Mutex<u8>>) { self.shelf = shelf; }";
-    assert_eq!(found(&shop("Clerk { shelf: stock.clone(), till }", assigns)), []);
+    assert_eq!(
+        found(&shop("Clerk { shelf: stock.clone(), till }", assigns)),
+        []
+    );
 }
 
 /// A ship whose `me` is made by an expression, and which calls it under its lock.
@@ -106,7 +134,10 @@ fn a_guard_that_a_function_returns_leads_to_its_lock() {
     };
     let held = "let list = list(); let first = list.first.lock().unwrap();";
     assert!(found(&text(held)).contains(&(REENTRANT, true)));
-    assert_eq!(found(&text("let first = &*list().first.lock().unwrap().clone();")), []);
+    assert_eq!(
+        found(&text("let first = &*list().first.lock().unwrap().clone();")),
+        []
+    );
 }
 
 #[test]
@@ -145,7 +176,10 @@ fn a_field_that_has_been_replaced_leads_elsewhere() {
         ))
     };
     assert_eq!(log("self.current = Arc::default();"), []);
-    assert_eq!(log("std::mem::swap(&mut self.current, &mut self.spare);"), []);
+    assert_eq!(
+        log("std::mem::swap(&mut self.current, &mut self.spare);"),
+        []
+    );
     assert_eq!(log("self.spare = Arc::default();"), [(REENTRANT, true)]);
 }
 
@@ -189,10 +223,19 @@ fn a_back_reference_that_is_set_late_leads_back() {
             }}"
         )
     };
-    assert_eq!(found(&hub("hub.worker.hub.set(Arc::downgrade(&hub)).ok();", "")), [(REENTRANT, false)]);
+    assert_eq!(
+        found(&hub("hub.worker.hub.set(Arc::downgrade(&hub)).ok();", "")),
+        [(REENTRANT, false)]
+    );
     let setter = "fn belong(&self, hub: Weak<Hub>) { self.hub.set(hub).ok(); }";
-    assert_eq!(found(&hub("hub.worker.belong(Arc::downgrade(&hub));", setter)), [(REENTRANT, false)]);
-    assert_eq!(found(&hub("hub.worker.hub.set(Arc::downgrade(&other)).ok();", "")), []);
+    assert_eq!(
+        found(&hub("hub.worker.belong(Arc::downgrade(&hub));", setter)),
+        [(REENTRANT, false)]
+    );
+    assert_eq!(
+        found(&hub("hub.worker.hub.set(Arc::downgrade(&other)).ok();", "")),
+        []
+    );
 }
 
 /// Two locks out of a map by type, the second one under the first.

@@ -14,17 +14,39 @@ async fn tick() {}
 /// Findings of a lint in a text, as levels, with the last step of each.
 fn found(lint: &str, text: &str) -> Vec<(Level, String)> {
     let found = findings(lint, text).into_iter();
-    found.map(|found| (found.level, found.raised_by.map(|step| step.message).unwrap_or_default())).collect()
+    found
+        .map(|found| {
+            (
+                found.level,
+                found.raised_by.map(|step| step.message).unwrap_or_default(),
+            )
+        })
+        .collect()
 }
 
 fn findings(lint: &str, text: &str) -> Vec<Finding> {
-    let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &format!("{HEAD}{text}")));
-    let report = run(&workspace, &LockGraph::build(&workspace), &Config::default());
-    report.findings.into_iter().filter(|finding| finding.lint.id == lint).collect()
+    let workspace = Workspace::analyse(Sources::of_text(
+        "example",
+        Edition::E2021,
+        &format!("{HEAD}{text}"),
+    ));
+    let report = run(
+        &workspace,
+        &LockGraph::build(&workspace),
+        &Config::default(),
+    );
+    report
+        .findings
+        .into_iter()
+        .filter(|finding| finding.lint.id == lint)
+        .collect()
 }
 
 fn levels(lint: &str, text: &str) -> Vec<Level> {
-    found(lint, text).into_iter().map(|(level, _)| level).collect()
+    found(lint, text)
+        .into_iter()
+        .map(|(level, _)| level)
+        .collect()
 }
 
 /// A struct with a lock and methods.
@@ -43,11 +65,17 @@ fn a_guard_across_an_await_is_an_error_when_somebody_waits_for_it() {
     // A guard of std keeps the task on its thread: whether others wait on that one is not known.
     assert_eq!(level("Mutex<u8>", holds), [Level::Warn]);
     let sets = "fn w(&self) { *self.m.write().unwrap() = 1; }";
-    assert_eq!(level("RwLock<u8>", &format!("{reads} {sets}")), [Level::Warn]);
+    assert_eq!(
+        level("RwLock<u8>", &format!("{reads} {sets}")),
+        [Level::Warn]
+    );
     assert_eq!(level(map, &format!("{looks} {writes}")), [Level::Deny]);
 
     assert_eq!(level("RwLock<u8>", reads), []);
-    assert_eq!(level(map, &format!("{looks} fn r(&self) {{ self.m.get(&2); }}")), []);
+    assert_eq!(
+        level(map, &format!("{looks} fn r(&self) {{ self.m.get(&2); }}")),
+        []
+    );
     let tries = "async fn f(&self) { let g = self.m.try_lock().unwrap(); tick().await; }";
     assert_eq!(level("Mutex<u8>", tries), []);
 }
@@ -58,9 +86,18 @@ fn nobody_waits_for_what_an_exclusive_receiver_owns() {
     let holds = "async fn f(&mut self) { let g = self.m.lock().unwrap(); tick().await; }";
     let other = "fn w(&self) { *self.m.lock().unwrap() = 1; }";
     assert_eq!(level("Mutex<u8>", &format!("{holds} {other}")), []);
-    assert_eq!(level("Mutex<u8>", &holds.replace("&mut self", "self: Pin<&mut Self>")), []);
+    assert_eq!(
+        level(
+            "Mutex<u8>",
+            &holds.replace("&mut self", "self: Pin<&mut Self>")
+        ),
+        []
+    );
     // Others may have a clone of the `Arc`.
-    assert_eq!(level("Arc<Mutex<u8>>", &format!("{holds} {other}")).len(), 1);
+    assert_eq!(
+        level("Arc<Mutex<u8>>", &format!("{holds} {other}")).len(),
+        1
+    );
     // Both parties borrow the one object exclusively.
     let both = format!("{holds} {}", holds.replace("fn f", "fn g"));
     assert!(!level("Arc<Mutex<u8>>", &both).contains(&Level::Deny));
@@ -73,7 +110,10 @@ fn a_lock_that_is_handed_over_is_waited_for_by_whoever_gets_it() {
         "async fn f(&self) { let g = self.m.read().unwrap(); tick().await; } async fn w(&self) { set(&self.m); }",
     );
     let set = "fn set(m: &RwLock<u8>) { *m.write().unwrap() = 1; }";
-    assert_eq!(levels("guard-across-await", &format!("{text} {set}")), [Level::Warn]);
+    assert_eq!(
+        levels("guard-across-await", &format!("{text} {set}")),
+        [Level::Warn]
+    );
 }
 
 #[test]
@@ -101,7 +141,9 @@ fn a_writer_that_a_program_runs_is_named_before_one_that_nobody_calls() {
 fn branches_of_a_join_share_a_variable() {
     let holds = "async { let g = m.lock().unwrap(); tick().await; }";
     let level = |branch: &str| {
-        let text = format!("async fn main() {{ let m = Mutex::new(1); tokio::join!({holds}, {branch}); }}");
+        let text = format!(
+            "async fn main() {{ let m = Mutex::new(1); tokio::join!({holds}, {branch}); }}"
+        );
         levels("guard-across-await", &text)
     };
     assert_eq!(level("async { *m.lock().unwrap() = 2; }"), [Level::Deny]);
@@ -117,8 +159,16 @@ fn the_task_of_the_other_party_is_named() {
             let (a, b) = (m.read().unwrap(), m.read().unwrap());
         }";
     let found = found("recursive-read", text);
-    assert_eq!(found.iter().map(|(level, _)| *level).collect::<Vec<_>>(), [Level::Deny]);
-    assert!(found[0].1.starts_with("in the task or thread that `example::start` starts, `write`"), "{found:?}");
+    assert_eq!(
+        found.iter().map(|(level, _)| *level).collect::<Vec<_>>(),
+        [Level::Deny]
+    );
+    assert!(
+        found[0]
+            .1
+            .starts_with("in the task or thread that `example::start` starts, `write`"),
+        "{found:?}"
+    );
 }
 
 #[test]
@@ -131,23 +181,49 @@ fn a_phase_that_is_over_is_no_error() {
             async fn wait(&self) { WAIT }
             fn show(&self) -> usize { let a = self.rows.read().unwrap(); a.len() + self.rows.read().unwrap().len() }
         }";
-    let level =
-        |signal: &str, wait: &str| levels("recursive-read", &state.replace("SIGNAL", signal).replace("WAIT", wait));
-    assert_eq!(level("self.ready.notify_waiters();", "self.ready.notified().await;"), [Level::Warn]);
+    let level = |signal: &str, wait: &str| {
+        levels(
+            "recursive-read",
+            &state.replace("SIGNAL", signal).replace("WAIT", wait),
+        )
+    };
+    assert_eq!(
+        level(
+            "self.ready.notify_waiters();",
+            "self.ready.notified().await;"
+        ),
+        [Level::Warn]
+    );
     assert_eq!(level("", "self.ready.notified().await;"), [Level::Deny]);
     // Whoever only hands on awaits no signal.
-    assert_eq!(level("self.ready.notify_waiters();", "tick().await;"), [Level::Deny]);
+    assert_eq!(
+        level("self.ready.notify_waiters();", "tick().await;"),
+        [Level::Deny]
+    );
     // A queue is filled again and again.
-    assert_eq!(level("self.ready.notify_one();", "loop { self.ready.notified().await; }"), [Level::Deny]);
+    assert_eq!(
+        level(
+            "self.ready.notify_one();",
+            "loop { self.ready.notified().await; }"
+        ),
+        [Level::Deny]
+    );
 }
 
 #[test]
 fn conditions_can_be_switched_off() {
-    let text = with("RwLock<u8>", "async fn f(&self) { let g = self.m.read().unwrap(); tick().await; }");
-    let sources =
-        Sources::of_text("example", Edition::E2021, &format!("{HEAD}{text}")).ignoring(&[Condition::Opponents]);
+    let text = with(
+        "RwLock<u8>",
+        "async fn f(&self) { let g = self.m.read().unwrap(); tick().await; }",
+    );
+    let sources = Sources::of_text("example", Edition::E2021, &format!("{HEAD}{text}"))
+        .ignoring(&[Condition::Opponents]);
     let workspace = Workspace::analyse(sources);
-    let report = run(&workspace, &LockGraph::build(&workspace), &Config::default());
+    let report = run(
+        &workspace,
+        &LockGraph::build(&workspace),
+        &Config::default(),
+    );
     assert_eq!(report.findings.len(), 1);
 }
 
@@ -160,7 +236,10 @@ fn a_thread_that_the_holder_waits_for_hangs_with_it() {
         );
         levels("guard-across-await", &with("RwLock<u8>", &methods))
     };
-    assert_eq!(waits("tokio::task::spawn_blocking(move || self.count()).await"), [Level::Deny]);
+    assert_eq!(
+        waits("tokio::task::spawn_blocking(move || self.count()).await"),
+        [Level::Deny]
+    );
     assert_eq!(waits("tick().await"), [Level::Warn]);
 }
 
@@ -170,13 +249,22 @@ fn a_future_that_is_ready_at_once_parks_no_task() {
         let holds = "async fn f(&self) { let g = self.m.lock().unwrap(); self.n(1).await; }";
         levels(
             "guard-across-await",
-            &with("Mutex<u8>", &format!("{holds} async fn n(&self, n: u8) -> u8 {{ {other} }}")),
+            &with(
+                "Mutex<u8>",
+                &format!("{holds} async fn n(&self, n: u8) -> u8 {{ {other} }}"),
+            ),
         )
     };
     assert_eq!(level("n + 1"), []);
-    assert_eq!(level("tokio::task::yield_now().await; n + 1"), [Level::Warn]);
+    assert_eq!(
+        level("tokio::task::yield_now().await; n + 1"),
+        [Level::Warn]
+    );
     // It parks the thread.
-    assert_eq!(level("futures::executor::block_on(tokio::task::yield_now()); n + 1"), []);
+    assert_eq!(
+        level("futures::executor::block_on(tokio::task::yield_now()); n + 1"),
+        []
+    );
     let blocks = "futures::executor::block_on(async { tokio::task::yield_now().await }); n + 1";
     assert_eq!(level(blocks), [Level::Warn]);
 }
@@ -214,18 +302,30 @@ impl Any {
 struct Any { line: Box<dyn Line> }
 impl Any { fn set(&mut self) { self.line.lock().write().unwrap().0 = 1; self.line.show(); } }";
     for whole in [any, boxed] {
-        assert_eq!(level("Arc::new(RwLock::new(Rate(1)))", whole), [Level::Note], "{whole}");
+        assert_eq!(
+            level("Arc::new(RwLock::new(Rate(1)))", whole),
+            [Level::Note],
+            "{whole}"
+        );
         // Two ports may have one lock.
         assert_eq!(level("common.clone()", whole), [Level::Warn], "{whole}");
     }
     // Others may have the port while somebody borrows what points to it.
-    let shared = boxed.replace("Box<dyn Line>", "Arc<Mutex<Port>>").replace("self.line.", "self.line.lock().unwrap().");
-    assert_eq!(level("Arc::new(RwLock::new(Rate(1)))", &shared), [Level::Warn]);
+    let shared = boxed
+        .replace("Box<dyn Line>", "Arc<Mutex<Port>>")
+        .replace("self.line.", "self.line.lock().unwrap().");
+    assert_eq!(
+        level("Arc::new(RwLock::new(Rate(1)))", &shared),
+        [Level::Warn]
+    );
     // Somebody else has a clone of the lock.
     let given = format!(
         "{any} fn give(port: &mut Port) {{ let m = port.lock(); std::thread::spawn(move || m.write().unwrap().0 = 3); }}"
     );
-    assert_ne!(level("Arc::new(RwLock::new(Rate(1)))", &given), [Level::Note]);
+    assert_ne!(
+        level("Arc::new(RwLock::new(Rate(1)))", &given),
+        [Level::Note]
+    );
 }
 
 #[test]
@@ -237,6 +337,12 @@ fn whoever_waits_for_a_lock_behind_a_pointer_is_named() {
         found("guard-across-await", &with(field, &methods))
     };
     let waits = "waits meanwhile, and blocks the thread that the holder may need to go on";
-    assert_eq!(named("Arc<DashMap<u8, u8>>", "get(&1)", "insert(1, 2)"), [(Level::Deny, format!("`insert` {waits}"))]);
-    assert_eq!(named("Arc<RwLock<u8>>", "read()", "write()"), [(Level::Warn, format!("`write` {waits}"))]);
+    assert_eq!(
+        named("Arc<DashMap<u8, u8>>", "get(&1)", "insert(1, 2)"),
+        [(Level::Deny, format!("`insert` {waits}"))]
+    );
+    assert_eq!(
+        named("Arc<RwLock<u8>>", "read()", "write()"),
+        [(Level::Warn, format!("`write` {waits}"))]
+    );
 }

@@ -27,15 +27,31 @@ pub struct S { a: Spin<u32>, b: Spin<u32>, f: Fair<u32>, g: Fair<u32> }
 /// Checks which lints speak, and of which locks.
 #[track_caller]
 fn expect(code: &str, expected: &[(&str, &[&str])]) {
-    let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &format!("{SPIN}\n{code}\n")));
+    let workspace = Workspace::analyse(Sources::of_text(
+        "example",
+        Edition::E2021,
+        &format!("{SPIN}\n{code}\n"),
+    ));
     assert_eq!(workspace.coverage().unparsed, []);
-    let report = run(&workspace, &LockGraph::build(&workspace), &Config::default());
+    let report = run(
+        &workspace,
+        &LockGraph::build(&workspace),
+        &Config::default(),
+    );
     let found: Vec<(&str, Vec<&str>)> = report
         .findings
         .iter()
-        .map(|finding| (finding.lint.id, finding.locks.iter().map(String::as_str).collect()))
+        .map(|finding| {
+            (
+                finding.lint.id,
+                finding.locks.iter().map(String::as_str).collect(),
+            )
+        })
         .collect();
-    let expected: Vec<(&str, Vec<&str>)> = expected.iter().map(|(lint, locks)| (*lint, locks.to_vec())).collect();
+    let expected: Vec<(&str, Vec<&str>)> = expected
+        .iter()
+        .map(|(lint, locks)| (*lint, locks.to_vec()))
+        .collect();
     assert_eq!(found, expected);
 }
 
@@ -45,7 +61,13 @@ fn a_type_that_gives_guards_of_its_parameter_is_a_lock() {
     let ba = "pub fn ba(&self) { let b = self.b.lock_irq(); let a = self.a.lock_irq(); }";
     let ring: (&str, &[&str]) = ("lock-order-inversion", &["example::S::a", "example::S::b"]);
     expect(&format!("impl S {{ {ab} {ba} }}"), &[ring]);
-    expect(&format!("impl S {{ {ab} {} }}", ba.replace("a.lock_irq", "a.try_lock")), &[]);
+    expect(
+        &format!(
+            "impl S {{ {ab} {} }}",
+            ba.replace("a.lock_irq", "a.try_lock")
+        ),
+        &[],
+    );
 }
 
 #[test]
@@ -53,7 +75,10 @@ fn a_lock_around_a_lock_is_named_where_it_is_declared() {
     let fg = "pub fn fg(&self) { let f = self.f.write(); let g = self.g.write(); }";
     expect(&format!("impl S {{ {fg} }}"), &[]);
     let gf = "pub fn gf(&self) { let g = self.g.write(); let f = self.f.write(); }";
-    expect(&format!("impl S {{ {fg} {gf} }}"), &[("lock-order-inversion", &["example::S::f", "example::S::g"])]);
+    expect(
+        &format!("impl S {{ {fg} {gf} }}"),
+        &[("lock-order-inversion", &["example::S::f", "example::S::g"])],
+    );
 }
 
 #[test]
@@ -88,8 +113,15 @@ fn what_is_taken_out_of_guarded_data_is_not_the_guard() {
             }}"
         )
     };
-    let ring: (&str, &[&str]) = ("lock-order-inversion", &["example::Shop::desk", "example::Shop::till"]);
-    for takes in ["desk.next.take()", "desk.all[0].take()", "std::mem::take(&mut desk.all)"] {
+    let ring: (&str, &[&str]) = (
+        "lock-order-inversion",
+        &["example::Shop::desk", "example::Shop::till"],
+    );
+    for takes in [
+        "desk.next.take()",
+        "desk.all[0].take()",
+        "std::mem::take(&mut desk.all)",
+    ] {
         expect(&both(takes, "drop(desk)"), &[]);
         expect(&both(takes, "drop(job)"), &[ring]);
     }
@@ -104,12 +136,17 @@ fn a_method_that_tries_waits_for_nobody() {
         )
     };
     expect(&twice("write_try_lock"), &[]);
-    expect(&twice("write_lock"), &[("reentrant-lock", &["example::S::a"])]);
+    expect(
+        &twice("write_lock"),
+        &[("reentrant-lock", &["example::S::a"])],
+    );
 }
 
 #[test]
 fn a_read_that_takes_a_closure_is_not_the_locks_own() {
-    let twice = |argument: &str| format!("pub fn f(l: &RwLock<u8>) {{ let n = l.read({argument}); l.write(); }}");
+    let twice = |argument: &str| {
+        format!("pub fn f(l: &RwLock<u8>) {{ let n = l.read({argument}); l.write(); }}")
+    };
     expect(&twice("|n| *n"), &[]);
     expect(&twice(""), &[("reentrant-lock", &["example::f::l"])]);
 }

@@ -15,12 +15,21 @@ impl fmt::Debug for Shop { fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Res
 
 /// How many times a method that holds the till can wait for itself.
 fn found(shows: &str) -> usize {
-    let text =
-        format!("{SUPPORT}\nimpl Shop {{ pub fn f(self: &Arc<Self>) {{ let till = self.till.lock(); {shows} }} }}");
+    let text = format!(
+        "{SUPPORT}\nimpl Shop {{ pub fn f(self: &Arc<Self>) {{ let till = self.till.lock(); {shows} }} }}"
+    );
     let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &text));
     assert_eq!(workspace.coverage().unparsed, []);
-    let findings = run(&workspace, &LockGraph::build(&workspace), &Config::default()).findings;
-    findings.iter().filter(|finding| finding.lint.id == "reentrant-lock").count()
+    let findings = run(
+        &workspace,
+        &LockGraph::build(&workspace),
+        &Config::default(),
+    )
+    .findings;
+    findings
+        .iter()
+        .filter(|finding| finding.lint.id == "reentrant-lock")
+        .count()
 }
 
 #[test]

@@ -13,13 +13,29 @@ impl Store { async fn flush(&self) {} fn write(&self) -> std::io::Result<()> { O
 
 /// Level and end of the message of each dropped handle, where the lint may warn.
 fn dropped(text: &str) -> Vec<(Level, String)> {
-    let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &format!("{SUPPORT}{text}")));
+    let workspace = Workspace::analyse(Sources::of_text(
+        "example",
+        Edition::E2021,
+        &format!("{SUPPORT}{text}"),
+    ));
     let mut config = Config::default();
-    config.levels.insert("dropped-task-handle".to_owned(), Level::Warn);
+    config
+        .levels
+        .insert("dropped-task-handle".to_owned(), Level::Warn);
     let report = run(&workspace, &LockGraph::build(&workspace), &config);
-    let handles = report.findings.iter().filter(|finding| finding.lint.id == "dropped-task-handle");
-    let end = |message: &str| message.split_once("detached").map(|(_, end)| end.to_owned()).unwrap_or_default();
-    handles.map(|finding| (finding.level, end(&finding.message))).collect()
+    let handles = report
+        .findings
+        .iter()
+        .filter(|finding| finding.lint.id == "dropped-task-handle");
+    let end = |message: &str| {
+        message
+            .split_once("detached")
+            .map(|(_, end)| end.to_owned())
+            .unwrap_or_default()
+    };
+    handles
+        .map(|finding| (finding.level, end(&finding.message)))
+        .collect()
 }
 
 #[track_caller]
@@ -50,7 +66,13 @@ fn nobody_hears_of_the_panic_of_an_endless_task() {
     };
     is_worth_reading(&of_caller(".unwrap()"), PANIC);
     is_worth_reading(&of_self(".unwrap()"), PANIC);
-    is_worth_reading(&format!("{} fn main() {{ Arc::new(Store).start(); }}", of_self(".unwrap()")), PANIC);
+    is_worth_reading(
+        &format!(
+            "{} fn main() {{ Arc::new(Store).start(); }}",
+            of_self(".unwrap()")
+        ),
+        PANIC,
+    );
     is_a_note(&of_caller(""));
     is_a_note(&of_self(""));
 }
@@ -58,8 +80,12 @@ fn nobody_hears_of_the_panic_of_an_endless_task() {
 #[test]
 fn a_daemon_of_the_process_has_no_owner() {
     is_a_note("fn watch() { std::thread::spawn(|| loop { std::thread::park(); }); }");
-    is_a_note("static ALL: Store = Store; impl Store { fn all() { std::thread::spawn(|| loop { ALL.write(); }); } }");
-    is_a_note("fn main() { let store = Store; std::thread::spawn(move || loop { store.write(); }); }");
+    is_a_note(
+        "static ALL: Store = Store; impl Store { fn all() { std::thread::spawn(|| loop { ALL.write(); }); } }",
+    );
+    is_a_note(
+        "fn main() { let store = Store; std::thread::spawn(move || loop { store.write(); }); }",
+    );
 }
 
 #[test]
@@ -74,8 +100,11 @@ fn a_loop_with_an_exit_ends() {
         "'all: loop { loop { store.flush().await; break 'all; } }",
         "loop { store.flush().await; std::process::exit(1); }",
     ] {
-        let given = "store: Arc<Store>, mut inbox: mpsc::Receiver<u32>, mut stop: watch::Receiver<bool>";
-        is_a_note(&format!("fn start({given}) {{ tokio::spawn(async move {{ {exit} }}); }}"));
+        let given =
+            "store: Arc<Store>, mut inbox: mpsc::Receiver<u32>, mut stop: watch::Receiver<bool>";
+        is_a_note(&format!(
+            "fn start({given}) {{ tokio::spawn(async move {{ {exit} }}); }}"
+        ));
     }
 }
 
@@ -112,7 +141,10 @@ fn what_is_queued_for_a_file_is_lost_at_the_end_of_the_process() {
     let saves = "fn start(inbox: std::sync::mpsc::Receiver<String>) {
         std::thread::spawn(move || { while let Ok(text) = inbox.recv() { save(&text); } }); }
         fn save(text: &str) { let _ = std::fs::write(\"state\", text); }";
-    is_worth_reading(saves, ", and what it has not yet written is lost when the process ends");
+    is_worth_reading(
+        saves,
+        ", and what it has not yet written is lost when the process ends",
+    );
     is_a_note(&saves.replace("std::fs::write(\"state\", text)", "std::fs::read(text)"));
 }
 
@@ -131,10 +163,26 @@ fn a_type_that_keeps_the_handle_of_an_endless_task_ends_it() {
     };
     assert_eq!(dropped(&feeds("")), [(Level::Warn, String::new())]);
     let aborts = "for task in &self.tasks { task.abort(); }";
-    assert_eq!(dropped(&feeds(&format!("impl Feeds {{ fn reset(&mut self) {{ {aborts} }} }}"))).len(), 1);
-    assert_eq!(dropped(&feeds(&format!("impl Drop for Feeds {{ fn drop(&mut self) {{ {aborts} }} }}"))), []);
+    assert_eq!(
+        dropped(&feeds(&format!(
+            "impl Feeds {{ fn reset(&mut self) {{ {aborts} }} }}"
+        )))
+        .len(),
+        1
+    );
+    assert_eq!(
+        dropped(&feeds(&format!(
+            "impl Drop for Feeds {{ fn drop(&mut self) {{ {aborts} }} }}"
+        ))),
+        []
+    );
     let waits = "for task in self.tasks { task.await.unwrap(); }";
-    assert_eq!(dropped(&feeds(&format!("impl Feeds {{ async fn stop(self) {{ {waits} }} }}"))), []);
+    assert_eq!(
+        dropped(&feeds(&format!(
+            "impl Feeds {{ async fn stop(self) {{ {waits} }} }}"
+        ))),
+        []
+    );
 }
 
 #[test]
@@ -149,7 +197,10 @@ fn a_channel_that_its_reader_keeps_open_never_ends_it() {
             fn start(line: Line) {{ tokio::spawn(line.run()); }}"
         )
     };
-    is_worth_reading(&line("tx, rx", "drop(n);"), ", and it keeps the channel open that it reads until that is closed");
+    is_worth_reading(
+        &line("tx, rx", "drop(n);"),
+        ", and it keeps the channel open that it reads until that is closed",
+    );
     is_a_note(&line("tx: peer, rx", "drop(n);"));
     // Its owner sends what ends it.
     is_a_note(&line("tx, rx", "if n == 0 { return; }"));
@@ -160,7 +211,9 @@ fn a_channel_that_its_reader_keeps_open_never_ends_it() {
 fn an_endless_task_whose_owner_keeps_other_handles_is_forgotten() {
     let probes = |fields: &str| {
         let task = "tokio::spawn(async { loop { tick().await } });";
-        format!("struct D {{ {fields} }} impl D {{ fn start(&mut self) {{ {task} }} }} async fn tick() {{}}")
+        format!(
+            "struct D {{ {fields} }} impl D {{ fn start(&mut self) {{ {task} }} }} async fn tick() {{}}"
+        )
     };
     is_worth_reading(&probes("tasks: Vec<tokio::task::JoinHandle<()>>"), ENDLESS);
     is_a_note(&probes("tasks: Vec<u8>"));
@@ -169,7 +222,8 @@ fn an_endless_task_whose_owner_keeps_other_handles_is_forgotten() {
 #[test]
 fn a_command_ends_with_its_terminal() {
     let plays = |more: &str| {
-        let reads = "loop { if input.read(&mut buffer)? == 0 { break; } tx.send(buffer[0])?; } Ok(())";
+        let reads =
+            "loop { if input.read(&mut buffer)? == 0 { break; } tx.send(buffer[0])?; } Ok(())";
         format!(
             "struct Play;
             impl Play {{
@@ -182,7 +236,16 @@ fn a_command_ends_with_its_terminal() {
     };
     let command = plays("fn command() { Play.run(open(), tx()); } fn main() { command(); }");
     is_a_note(&command);
-    is_worth_reading(&command.replace("input.read(&mut buffer)?", "parse(&input)?"), ERROR);
-    is_worth_reading(&plays("pub fn command() { Play.run(open(), tx()); }"), ERROR);
-    is_worth_reading(&plays("fn main() { loop { Play.run(open(), tx()); } }"), ERROR);
+    is_worth_reading(
+        &command.replace("input.read(&mut buffer)?", "parse(&input)?"),
+        ERROR,
+    );
+    is_worth_reading(
+        &plays("pub fn command() { Play.run(open(), tx()); }"),
+        ERROR,
+    );
+    is_worth_reading(
+        &plays("fn main() { loop { Play.run(open(), tx()); } }"),
+        ERROR,
+    );
 }

@@ -23,13 +23,21 @@ fn lints_with(edition: Edition, body: &str, config: &Config) -> Vec<&'static str
     let workspace = Workspace::analyse(Sources::of_text("example", edition, &text));
     assert_eq!(workspace.coverage().unparsed, []);
     let report = run(&workspace, &LockGraph::build(&workspace), config);
-    report.findings.iter().map(|finding| finding.lint.id).collect()
+    report
+        .findings
+        .iter()
+        .map(|finding| finding.lint.id)
+        .collect()
 }
 
 #[track_caller]
 fn expect(body: &str, lints: &[&str]) {
     for edition in [Edition::E2021, Edition::E2024] {
-        assert_eq!(lints_with(edition, body, &Config::default()), lints, "{body}");
+        assert_eq!(
+            lints_with(edition, body, &Config::default()),
+            lints,
+            "{body}"
+        );
     }
 }
 
@@ -79,15 +87,23 @@ fn a_guard_that_is_needed_or_waits_for_nothing_is_silent() {
     ] {
         expect(body, &[]);
     }
-    let into_another = "if let Some(n) = self.a.lock().unwrap().pop() { other.a.lock().unwrap().push(n); }";
+    let into_another =
+        "if let Some(n) = self.a.lock().unwrap().pop() { other.a.lock().unwrap().push(n); }";
     expect(into_another, &["lock-order-inversion"]);
 }
 
 #[test]
 fn the_else_is_free_from_2024_on() {
-    let body = "if let Some(n) = self.a.lock().unwrap().first() { num(*n); } else { self.lock_b(); }";
-    assert_eq!(lints_with(Edition::E2021, body, &Config::default()), ["temporary-guard-extended"]);
-    assert_eq!(lints_with(Edition::E2024, body, &Config::default()), [""; 0]);
+    let body =
+        "if let Some(n) = self.a.lock().unwrap().first() { num(*n); } else { self.lock_b(); }";
+    assert_eq!(
+        lints_with(Edition::E2021, body, &Config::default()),
+        ["temporary-guard-extended"]
+    );
+    assert_eq!(
+        lints_with(Edition::E2024, body, &Config::default()),
+        [""; 0]
+    );
 }
 
 #[test]
@@ -97,8 +113,14 @@ fn a_stronger_lint_speaks_alone() {
             "reentrant-lock",
             "match self.a.lock().unwrap().pop() { _ => { self.lock_b(); self.a.lock().unwrap().clear(); } }",
         ),
-        ("recursive-read", "match *self.r.read().unwrap() { 0 => { self.lock_b(); self.count(); } _ => {} }"),
-        ("guard-across-await", "match self.a.lock().unwrap().pop() { _ => { self.lock_b(); tick().await; } }"),
+        (
+            "recursive-read",
+            "match *self.r.read().unwrap() { 0 => { self.lock_b(); self.count(); } _ => {} }",
+        ),
+        (
+            "guard-across-await",
+            "match self.a.lock().unwrap().pop() { _ => { self.lock_b(); tick().await; } }",
+        ),
         (
             "dashmap-guard-reentry",
             "match *self.map.get(&1).unwrap() { 0 => { self.lock_b(); self.map.clear(); } _ => {} }",
@@ -108,7 +130,11 @@ fn a_stronger_lint_speaks_alone() {
         expect(body, &[stronger]);
         let mut config = Config::default();
         config.levels.insert(stronger.to_owned(), Level::Allow);
-        assert_eq!(lints_with(Edition::E2021, body, &config), ["temporary-guard-extended"], "{body}");
+        assert_eq!(
+            lints_with(Edition::E2021, body, &config),
+            ["temporary-guard-extended"],
+            "{body}"
+        );
     }
     let ring = "{ let b = self.b.lock(); self.a.lock(); } match self.a.lock().unwrap().pop() { _ => self.lock_b() }";
     expect(ring, &["lock-order-inversion"]);

@@ -18,8 +18,14 @@ fn levels(lint: &str, name: &str, main: &str) -> Vec<Level> {
         std::fs::create_dir_all(path.parent().unwrap_or(Path::new(""))).unwrap();
         std::fs::write(path, text).unwrap();
     };
-    write("Cargo.toml", "[workspace]\nmembers = [\"app\", \"depot\"]\n");
-    write("depot/Cargo.toml", "[package]\nname = \"depot\"\nversion = \"0.1.0\"\nedition = \"2021\"\n");
+    write(
+        "Cargo.toml",
+        "[workspace]\nmembers = [\"app\", \"depot\"]\n",
+    );
+    write(
+        "depot/Cargo.toml",
+        "[package]\nname = \"depot\"\nversion = \"0.1.0\"\nedition = \"2021\"\n",
+    );
     let twice = "let first = self.n.lock().unwrap(); let second = self.n.lock().unwrap();";
     write(
         "depot/src/lib.rs",
@@ -34,20 +40,39 @@ fn levels(lint: &str, name: &str, main: &str) -> Vec<Level> {
             }}"
         ),
     );
-    write("app/Cargo.toml", "[package]\nname = \"app\"\n[dependencies]\ndepot = { path = \"../depot\" }\n");
+    write(
+        "app/Cargo.toml",
+        "[package]\nname = \"app\"\n[dependencies]\ndepot = { path = \"../depot\" }\n",
+    );
     write("app/src/main.rs", &format!("fn main() {{ {main} }}"));
-    let workspace = Workspace::load(&LoadOptions { dir: root.clone(), offline: true, ..LoadOptions::default() });
+    let workspace = Workspace::load(&LoadOptions {
+        dir: root.clone(),
+        offline: true,
+        ..LoadOptions::default()
+    });
     std::fs::remove_dir_all(&root).unwrap();
     let workspace = workspace.unwrap();
-    let report = run(&workspace, &LockGraph::build(&workspace), &Config::default());
-    report.findings.iter().filter(|found| found.lint.id == lint).map(|found| found.level).collect()
+    let report = run(
+        &workspace,
+        &LockGraph::build(&workspace),
+        &Config::default(),
+    );
+    report
+        .findings
+        .iter()
+        .filter(|found| found.lint.id == lint)
+        .map(|found| found.level)
+        .collect()
 }
 
 #[test]
 fn a_double_lock_that_nobody_runs_is_a_note() {
     assert_eq!(level("run", "depot::Shelf::new().count();"), [Level::Deny]);
     assert_eq!(level("not-run", "depot::Shelf::new();"), [Level::Note]);
-    assert_eq!(level("not-made", "let count = depot::Shelf::count;"), [Level::Note]);
+    assert_eq!(
+        level("not-made", "let count = depot::Shelf::count;"),
+        [Level::Note]
+    );
 }
 
 #[test]

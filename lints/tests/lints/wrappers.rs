@@ -37,10 +37,19 @@ fn expect(code: &str) {
     let text = format!("{LOCKS}\n{code}\n");
     let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &text));
     assert_eq!(workspace.coverage().unparsed, []);
-    let report = run(&workspace, &LockGraph::build(&workspace), &Config::default());
-    let found: Vec<(u32, &str)> =
-        report.findings.iter().map(|finding| (finding.primary.span.range.start.line, finding.lint.id)).collect();
-    let marks = (1..).zip(text.lines()).filter_map(|(line, text)| Some((line, text.split_once("// ")?.1)));
+    let report = run(
+        &workspace,
+        &LockGraph::build(&workspace),
+        &Config::default(),
+    );
+    let found: Vec<(u32, &str)> = report
+        .findings
+        .iter()
+        .map(|finding| (finding.primary.span.range.start.line, finding.lint.id))
+        .collect();
+    let marks = (1..)
+        .zip(text.lines())
+        .filter_map(|(line, text)| Some((line, text.split_once("// ")?.1)));
     assert_eq!(found, marks.collect::<Vec<_>>());
 }
 
@@ -57,13 +66,28 @@ fn a_finding_stands_where_the_wrapper_is_called() {
 #[test]
 fn other_methods_of_a_wrapper_reach_the_same_lock() {
     let code = |ends: &str| {
-        format!("pub struct S {{ a: Timed<u32> }} pub fn f(s: &S) {{ let a = s.a.lock(); {ends}; s.a.touch(); }}")
+        format!(
+            "pub struct S {{ a: Timed<u32> }} pub fn f(s: &S) {{ let a = s.a.lock(); {ends}; s.a.touch(); }}"
+        )
     };
     let n_findings = |code: &str| {
-        let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &format!("{LOCKS}{code}")));
-        run(&workspace, &LockGraph::build(&workspace), &Config::default()).findings.len()
+        let workspace = Workspace::analyse(Sources::of_text(
+            "example",
+            Edition::E2021,
+            &format!("{LOCKS}{code}"),
+        ));
+        run(
+            &workspace,
+            &LockGraph::build(&workspace),
+            &Config::default(),
+        )
+        .findings
+        .len()
     };
-    assert_eq!((n_findings(&code("drop(a)")), n_findings(&code(""))), (0, 1));
+    assert_eq!(
+        (n_findings(&code("drop(a)")), n_findings(&code(""))),
+        (0, 1)
+    );
 }
 
 #[test]

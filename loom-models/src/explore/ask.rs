@@ -16,14 +16,23 @@ impl<'a> Ask<'a> {
     /// The same question where it has only one answer.
     pub(crate) fn only_the_usual(self) -> Ask<'a> {
         let usual = self.usual();
-        let at = self.tasks.iter().position(|task| number(task.id()) == usual);
-        Ask { tasks: at.map_or(self.tasks, |at| &self.tasks[at..=at]), ..self }
+        let at = self
+            .tasks
+            .iter()
+            .position(|task| number(task.id()) == usual);
+        Ask {
+            tasks: at.map_or(self.tasks, |at| &self.tasks[at..=at]),
+            ..self
+        }
     }
 
     /// The task that ran last, if it can go on and does not yield.
     pub(crate) fn goes_on(&self) -> Option<u32> {
         let current = self.current.filter(|_| !self.yields)?;
-        self.tasks.iter().any(|task| task.id() == current && task.runnable()).then(|| number(current))
+        self.tasks
+            .iter()
+            .any(|task| task.id() == current && task.runnable())
+            .then(|| number(current))
     }
 
     /// Whether the task that ran last could go on, and offers its place. One that parks does both in shuttle's words, and
@@ -35,12 +44,18 @@ impl<'a> Ask<'a> {
 
     /// Tasks that can run.
     pub(crate) fn ready(&self) -> impl Iterator<Item = u32> {
-        self.tasks.iter().filter(|task| task.runnable()).map(|task| number(task.id()))
+        self.tasks
+            .iter()
+            .filter(|task| task.runnable())
+            .map(|task| number(task.id()))
     }
 
     /// Tasks that wait, and may wake without a reason, as `park` does.
     pub(crate) fn sleepers(&self) -> impl Iterator<Item = u32> {
-        self.tasks.iter().filter(|task| !task.runnable()).map(|task| number(task.id()))
+        self.tasks
+            .iter()
+            .filter(|task| !task.runnable())
+            .map(|task| number(task.id()))
     }
 
     /// Every task that may be picked.
@@ -52,9 +67,16 @@ impl<'a> Ask<'a> {
     /// else the first that is ready.
     pub(crate) fn usual(&self) -> u32 {
         let current = self.current.map(number);
-        let next = || self.ready().find(|task| self.gives_way() && Some(*task) > current);
+        let next = || {
+            self.ready()
+                .find(|task| self.gives_way() && Some(*task) > current)
+        };
         let other = || self.ready().find(|task| Some(*task) != current);
-        self.goes_on().or_else(next).or_else(other).or_else(|| self.ready().next()).unwrap_or(0)
+        self.goes_on()
+            .or_else(next)
+            .or_else(other)
+            .or_else(|| self.ready().next())
+            .unwrap_or(0)
     }
 
     /// What a pick costs: one preemption where someone else could have gone on, or where the pick wakes without a reason.
@@ -66,7 +88,10 @@ impl<'a> Ask<'a> {
     /// The task's own name for a reader.
     pub(crate) fn name(&self, task: u32) -> String {
         let found = self.tasks.iter().find(|known| number(known.id()) == task);
-        found.map_or_else(|| format!("task {task}"), |found| found.name().unwrap_or_else(|| format!("task {task}")))
+        found.map_or_else(
+            || format!("task {task}"),
+            |found| found.name().unwrap_or_else(|| format!("task {task}")),
+        )
     }
 }
 

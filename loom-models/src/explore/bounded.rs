@@ -53,7 +53,11 @@ pub(crate) enum Prefix {
 
 impl Split {
     /// A search that is not split.
-    pub(crate) const NONE: Split = Split { shard: Shard::WHOLE, prefix: Prefix::Points(0), prefixes_only: None };
+    pub(crate) const NONE: Split = Split {
+        shard: Shard::WHOLE,
+        prefix: Prefix::Points(0),
+        prefixes_only: None,
+    };
 }
 
 /// A point with more than one option.
@@ -120,7 +124,11 @@ impl Bounded {
 
     /// Whether there are as many prefixes as were asked for, or no longer ones.
     pub(crate) fn is_split_enough(&self) -> bool {
-        !self.has_left || self.split.prefixes_only.is_some_and(|enough| self.prefix >= enough)
+        !self.has_left
+            || self
+                .split
+                .prefixes_only
+                .is_some_and(|enough| self.prefix >= enough)
     }
 
     /// Whether the rest of this execution is another shard's, and shows nothing that this one needs. An execution without a
@@ -170,7 +178,11 @@ impl Bounded {
             let mut options = self.spare.pop().unwrap_or_default();
             options.clear();
             options.extend_from_slice(&self.options);
-            self.points.push(Point { options, is_choice, at: 0 });
+            self.points.push(Point {
+                options,
+                is_choice,
+                at: 0,
+            });
         }
         let point = &self.points[self.depth];
         self.depth += 1;
@@ -181,7 +193,9 @@ impl Bounded {
     fn list_options(&mut self, ask: &Ask<'_>, record: &Record) {
         record.turns.order(ask, &mut self.options);
         match self.bound {
-            Bound::Preemptions(bound) => self.keep_within_preemptions(ask, record.preemptions < bound),
+            Bound::Preemptions(bound) => {
+                self.keep_within_preemptions(ask, record.preemptions < bound)
+            }
             Bound::Delays(bound) => {
                 let n_left = bound.saturating_sub(record.delays.unwrap_or(0));
                 self.keep(n_left as usize + 1);
@@ -191,7 +205,11 @@ impl Bounded {
 
     /// Leaves what costs no preemption, or may cost one.
     fn keep_within_preemptions(&mut self, ask: &Ask<'_>, may_preempt: bool) {
-        let n_free = if ask.goes_on().is_some() { 1 } else { self.options.len() - ask.sleepers().count() };
+        let n_free = if ask.goes_on().is_some() {
+            1
+        } else {
+            self.options.len() - ask.sleepers().count()
+        };
         if !may_preempt {
             self.keep(n_free);
         }
@@ -211,7 +229,11 @@ impl Bounded {
     /// Leaves only those that were passed over as often as is allowed, if there are any.
     fn keep_the_overdue(&mut self) {
         let (passed_over, max) = (&self.passed_over, self.passed_over_max);
-        let is_overdue = |task: &u32| passed_over.get(*task as usize).is_some_and(|times| *times >= max);
+        let is_overdue = |task: &u32| {
+            passed_over
+                .get(*task as usize)
+                .is_some_and(|times| *times >= max)
+        };
         let n_overdue = self.options.iter().filter(|task| is_overdue(task)).count();
         if n_overdue > 0 && n_overdue < self.options.len() {
             self.options.retain(is_overdue);
@@ -228,7 +250,10 @@ impl Bounded {
         self.passed_over[picked as usize] = 0;
         if ask.gives_way() {
             let current = ask.current.map(super::ask::number);
-            for task in ask.ready().filter(|task| *task != picked && Some(*task) != current) {
+            for task in ask
+                .ready()
+                .filter(|task| *task != picked && Some(*task) != current)
+            {
                 self.passed_over[task as usize] += 1;
             }
         }
@@ -240,7 +265,11 @@ impl Policy for Bounded {
         if self.begun {
             let is_short = self.depth < self.points.len() && record.stop.is_none();
             if is_short {
-                let text = format!("an execution ended after {} points of {}", self.depth, self.points.len());
+                let text = format!(
+                    "an execution ended after {} points of {}",
+                    self.depth,
+                    self.points.len()
+                );
                 record.stop = Some(Stop::Diverged(text));
                 return None;
             }
@@ -249,13 +278,20 @@ impl Policy for Bounded {
             }
         }
         self.begun = true;
-        if self.split.prefixes_only.is_some_and(|enough| self.prefix >= enough) {
+        if self
+            .split
+            .prefixes_only
+            .is_some_and(|enough| self.prefix >= enough)
+        {
             return None;
         }
         self.is_foreign = self.split.prefixes_only.is_some() || !self.split.shard.has(self.prefix);
         self.depth = 0;
         self.passed_over.clear();
-        Some(Next { seed: 0, is_foreign: self.is_foreign })
+        Some(Next {
+            seed: 0,
+            is_foreign: self.is_foreign,
+        })
     }
 
     fn pick(&mut self, ask: &Ask<'_>, record: &mut Record) -> Option<u32> {

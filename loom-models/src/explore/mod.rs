@@ -55,7 +55,13 @@ pub(crate) fn run(plan: &Plan, body: &Body) -> Outcome {
     let started = Instant::now();
     let until = started + plan.budget;
     let record = shared(new_record(plan, until));
-    let mut run = Run { plan, body, until, record, outcome: Outcome::of(Verdict::NothingExplored) };
+    let mut run = Run {
+        plan,
+        body,
+        until,
+        record,
+        outcome: Outcome::of(Verdict::NothingExplored),
+    };
     let early = run.check_twice();
     match early {
         Err(cause) => run.outcome.verdict = Verdict::NotDeterministic { cause },
@@ -73,7 +79,11 @@ pub(crate) fn run(plan: &Plan, body: &Body) -> Outcome {
 }
 
 fn new_record(plan: &Plan, until: Instant) -> Record {
-    let allowance = Allowance { steps: plan.limits.steps, executions: plan.limits.executions, until };
+    let allowance = Allowance {
+        steps: plan.limits.steps,
+        executions: plan.limits.executions,
+        until,
+    };
     Record::new(allowance, matches!(plan.search, Search::Delays { .. }))
 }
 
@@ -98,11 +108,16 @@ impl Run<'_> {
         }
         self.outcome.notes.extend(quiet::note());
         let is_clean = self.outcome.failure.is_none() && record.stop.is_none();
-        self.outcome.verdict = if is_clean && !record.ever_chose { Verdict::NothingExplored } else { verdict };
+        self.outcome.verdict = if is_clean && !record.ever_chose {
+            Verdict::NothingExplored
+        } else {
+            verdict
+        };
         if matches!(self.outcome.verdict, Verdict::NothingExplored) {
-            self.outcome
-                .notes
-                .push("there was no step at which two tasks could go on, and nothing was chosen".to_owned());
+            self.outcome.notes.push(
+                "there was no step at which two tasks could go on, and nothing was chosen"
+                    .to_owned(),
+            );
         }
     }
 
@@ -113,7 +128,9 @@ impl Run<'_> {
         let (mut is_limited, mut is_all) = (false, false);
         for bound in (0..=last.number()).map(|number| last.of_same(number)) {
             let before = self.record.borrow().own;
-            let searched = self.split(bound, done).and_then(|split| self.bound(bound, split, done));
+            let searched = self
+                .split(bound, done)
+                .and_then(|split| self.bound(bound, split, done));
             let policy = match searched {
                 Ok(policy) => policy,
                 Err(verdict) => return verdict,
@@ -134,7 +151,10 @@ impl Run<'_> {
         match is_all {
             true if is_whole => Verdict::Complete,
             // No bound keeps anything out; something else does.
-            true => Verdict::CompleteUpTo { bound: last, passed_over: is_limited.then_some(limits.passed_over) },
+            true => Verdict::CompleteUpTo {
+                bound: last,
+                passed_over: is_limited.then_some(limits.passed_over),
+            },
             false => Verdict::CompleteUpTo {
                 bound: done.unwrap_or(last),
                 passed_over: is_limited.then_some(limits.passed_over),
@@ -143,7 +163,12 @@ impl Run<'_> {
     }
 
     /// One bound. Without a failure, and to its end, it has no verdict.
-    fn bound(&mut self, bound: Bound, split: Split, done: Option<Bound>) -> Result<Shared<Bounded>, Verdict> {
+    fn bound(
+        &mut self,
+        bound: Bound,
+        split: Split,
+        done: Option<Bound>,
+    ) -> Result<Shared<Bounded>, Verdict> {
         let Plan { limits, .. } = self.plan;
         let policy = shared(Bounded::new(bound, limits.passed_over, split));
         let scheduler = match bound {
@@ -165,15 +190,31 @@ impl Run<'_> {
             return Ok(Split::NONE);
         }
         if matches!(bound, Bound::Delays(_)) {
-            return Ok(Split { shard, prefix: Prefix::FirstDelay, prefixes_only: None });
+            return Ok(Split {
+                shard,
+                prefix: Prefix::FirstDelay,
+                prefixes_only: None,
+            });
         }
         let mut points = 1;
         loop {
             let prefix = Prefix::Points(points);
             let prefixes_only = Some(PREFIXES_PER_SHARD * u64::from(shard.count));
-            let policy = self.bound(bound, Split { shard, prefix, prefixes_only }, done)?;
+            let policy = self.bound(
+                bound,
+                Split {
+                    shard,
+                    prefix,
+                    prefixes_only,
+                },
+                done,
+            )?;
             if policy.borrow().is_split_enough() {
-                return Ok(Split { shard, prefix, prefixes_only: None });
+                return Ok(Split {
+                    shard,
+                    prefix,
+                    prefixes_only: None,
+                });
             }
             points *= 2;
         }
@@ -181,7 +222,12 @@ impl Run<'_> {
 
     /// Samples, then searches for as many executions again.
     fn portfolio(&mut self, schedules: u64) -> Verdict {
-        let Plan { name, limits, shard, .. } = self.plan;
+        let Plan {
+            name,
+            limits,
+            shard,
+            ..
+        } = self.plan;
         for unit in (0..schedules.div_ceil(UNIT)).filter(|unit| shard.has(*unit)) {
             let n = UNIT.min(schedules - unit * UNIT);
             let policy = shared(Sampled::new(unit, name, n));
@@ -200,7 +246,11 @@ impl Run<'_> {
         let verdict = self.bounds(Bound::Preemptions(u32::MAX));
         let mut record = self.record.borrow_mut();
         match verdict {
-            Verdict::CutOff { reason: Cut::Executions | Cut::Budget, .. } | Verdict::CompleteUpTo { .. } => {
+            Verdict::CutOff {
+                reason: Cut::Executions | Cut::Budget,
+                ..
+            }
+            | Verdict::CompleteUpTo { .. } => {
                 record.stop = None;
                 Verdict::Sampled { schedules: sampled }
             }
@@ -213,7 +263,9 @@ impl Run<'_> {
         let record = self.record.borrow();
         match record.stop.clone()? {
             Stop::Cut(reason) => Some(Verdict::CutOff { reason, done }),
-            Stop::Diverged(text) => Some(Verdict::NotDeterministic { cause: format!("{text}; {LIKELY_CAUSES}") }),
+            Stop::Diverged(text) => Some(Verdict::NotDeterministic {
+                cause: format!("{text}; {LIKELY_CAUSES}"),
+            }),
         }
     }
 
@@ -237,23 +289,32 @@ impl Run<'_> {
 
     /// Runs the failing execution again, for its steps.
     fn follow_the_failure(&mut self) {
-        let Some(failure) = &mut self.outcome.failure else { return };
-        let again = session::muted(|| replay(&failure.way, &failure.scheduler, self.plan, self.body));
+        let Some(failure) = &mut self.outcome.failure else {
+            return;
+        };
+        let again =
+            session::muted(|| replay(&failure.way, &failure.scheduler, self.plan, self.body));
         match (again.failure, again.other) {
             // The text may name tasks that only the recorder knows.
             (Some(again), None) => {
-                (failure.steps, failure.n_steps, failure.n_quiet) = (again.steps, again.n_steps, again.n_quiet);
+                (failure.steps, failure.n_steps, failure.n_quiet) =
+                    (again.steps, again.n_steps, again.n_quiet);
                 failure.classes = again.classes;
             }
             (_, why) => {
                 let why = why.unwrap_or_default();
-                self.outcome.notes.push(format!("the failing schedule was run again in the same process: {why}"));
+                self.outcome.notes.push(format!(
+                    "the failing schedule was run again in the same process: {why}"
+                ));
             }
         }
     }
 
     fn keep_early(&mut self, early: Option<Failure>) {
-        if self.outcome.failure.is_none() && early.is_some() && self.outcome.verdict.is_without_failure() {
+        if self.outcome.failure.is_none()
+            && early.is_some()
+            && self.outcome.verdict.is_without_failure()
+        {
             self.outcome.failure = early;
             self.outcome.verdict = Verdict::Failed;
         }
@@ -263,16 +324,27 @@ impl Run<'_> {
 /// Replays a way.
 pub(crate) fn replay(way: &str, scheduler: &str, plan: &Plan, body: &Body) -> Again {
     let Some(route) = Route::read(way) else {
-        return Again { failure: None, other: Some("the token's way cannot be read".to_owned()), cut: None };
+        return Again {
+            failure: None,
+            other: Some("the token's way cannot be read".to_owned()),
+            cut: None,
+        };
     };
     let record = shared(new_record(plan, Instant::now() + plan.budget));
     record.borrow_mut().switches = Some(Vec::new());
     recorder::start();
-    let failure = run_policy(&shared(Replay::new(route.clone())), &record, scheduler, &plan.limits, body);
+    let failure = run_policy(
+        &shared(Replay::new(route.clone())),
+        &record,
+        scheduler,
+        &plan.limits,
+        body,
+    );
     // Where nothing failed, nobody has taken what was recorded.
     drop(recorder::take());
     #[cfg(feature = "model-overlay")]
-    let failure = failure.map(|failure| watched(failure, &route, record.borrow().steps, plan, body));
+    let failure =
+        failure.map(|failure| watched(failure, &route, record.borrow().steps, plan, body));
     let record = record.borrow();
     let cut = match (&record.stop, &failure) {
         (Some(Stop::Cut(reason)), None) => Some(*reason),
@@ -281,16 +353,25 @@ pub(crate) fn replay(way: &str, scheduler: &str, plan: &Plan, body: &Body) -> Ag
     let other = match (&record.stop, &failure) {
         (Some(Stop::Diverged(text)), _) => Some(text.clone()),
         (Some(Stop::Cut(reason)), None) => Some(format!("cut off ({})", reason.word())),
-        (_, None) => {
-            Some(format!("the execution did not fail; it took {} choices of {}", record.way.picks.len(), route.n_picks))
-        }
+        (_, None) => Some(format!(
+            "the execution did not fail; it took {} choices of {}",
+            record.way.picks.len(),
+            route.n_picks
+        )),
         (_, Some(failure)) => {
             let same = |seen: Route| (seen.n_picks, seen.digest) == (route.n_picks, route.digest);
             let is_same = Route::read(&failure.way).is_some_and(same);
-            (!is_same).then(|| "the execution failed, and had other choices on its way than the token says".to_owned())
+            (!is_same).then(|| {
+                "the execution failed, and had other choices on its way than the token says"
+                    .to_owned()
+            })
         }
     };
-    Again { failure, other, cut }
+    Again {
+        failure,
+        other,
+        cut,
+    }
 }
 
 /// The same failure with the steps that the stacks tell, seen in the same execution once more: whether it fails is known,
@@ -302,7 +383,15 @@ fn watched(failure: Failure, route: &Route, n_steps: u32, plan: &Plan, body: &Bo
     }
     let record = shared(new_record(plan, Instant::now() + plan.budget));
     record.borrow_mut().switches = Some(Vec::new());
-    let again = || run_policy(&shared(Replay::new(route.clone())), &record, "replay", &plan.limits, body);
+    let again = || {
+        run_policy(
+            &shared(Replay::new(route.clone())),
+            &record,
+            "replay",
+            &plan.limits,
+            body,
+        )
+    };
     let failed = session::muted(again).is_some();
     watch::end(failure, failed)
 }
@@ -315,13 +404,18 @@ fn run_policy<P: Policy + 'static>(
     limits: &Limits,
     body: &Body,
 ) -> Option<Failure> {
-    let asking = Asking { policy: policy.clone(), record: record.clone() };
+    let asking = Asking {
+        policy: policy.clone(),
+        record: record.clone(),
+    };
     let runner = Runner::new(asking, config(limits));
     let body = Arc::clone(body);
     let (seen, scheduler) = (record.clone(), scheduler.to_owned());
     let describe = move |message| Some(failure(&seen, message, &scheduler));
     let again = describe.clone();
-    let (result, first) = session::listen(describe, || catch_unwind(AssertUnwindSafe(|| runner.run(move || body()))));
+    let (result, first) = session::listen(describe, || {
+        catch_unwind(AssertUnwindSafe(|| runner.run(move || body())))
+    });
     let Err(payload) = result else {
         if first.is_some() {
             session::take_back();
@@ -330,7 +424,9 @@ fn run_policy<P: Policy + 'static>(
     };
     // The first panic of the execution may have been caught, and the one that ended it another.
     let text = session::payload_text(&*payload);
-    first.filter(|first| first.message.starts_with(&text)).or_else(|| again(text))
+    first
+        .filter(|first| first.message.starts_with(&text))
+        .or_else(|| again(text))
 }
 
 /// What is known of the execution at hand, which has failed.
@@ -341,7 +437,9 @@ fn failure(record: &Shared<Record>, message: String, scheduler: &str) -> Failure
     let record = record.try_borrow();
     let record = record.as_deref().ok();
     let recorded = crate::table::recorded();
-    let table = recorded.or_else(|| Some(crate::table::of_switches(record?.switches.as_deref()?))).unwrap_or_default();
+    let table = recorded
+        .or_else(|| Some(crate::table::of_switches(record?.switches.as_deref()?)))
+        .unwrap_or_default();
     Failure {
         message,
         execution: record.map_or(0, |record| record.own + record.prefixes),

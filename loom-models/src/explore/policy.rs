@@ -57,7 +57,12 @@ impl<P: Policy> Scheduler for Asking<P> {
         Some(Schedule::new(0))
     }
 
-    fn next_task(&mut self, tasks: &[&Task], current: Option<TaskId>, yields: bool) -> Option<TaskId> {
+    fn next_task(
+        &mut self,
+        tasks: &[&Task],
+        current: Option<TaskId>,
+        yields: bool,
+    ) -> Option<TaskId> {
         let (mut policy, mut record) = (self.policy.borrow_mut(), self.record.borrow_mut());
         if !record.step() {
             return None;
@@ -76,15 +81,28 @@ impl<P: Policy> Scheduler for Asking<P> {
         }
         #[cfg(feature = "model-overlay")]
         let tasks = others.as_deref().unwrap_or(tasks);
-        let whole = Ask { tasks, current, yields };
-        let ask = if quiet::is_on() { whole.only_the_usual() } else { whole };
+        let whole = Ask {
+            tasks,
+            current,
+            yields,
+        };
+        let ask = if quiet::is_on() {
+            whole.only_the_usual()
+        } else {
+            whole
+        };
         let picked = policy.pick(&ask, &mut record)?;
         if record.stop.is_some() {
             return None;
         }
-        let Some(task) = tasks.iter().find(|task| super::ask::number(task.id()) == picked) else {
-            record.stop =
-                Some(Stop::Diverged(format!("task {picked} was to run at step {}, and cannot", record.steps)));
+        let Some(task) = tasks
+            .iter()
+            .find(|task| super::ask::number(task.id()) == picked)
+        else {
+            record.stop = Some(Stop::Diverged(format!(
+                "task {picked} was to run at step {}, and cannot",
+                record.steps
+            )));
             return None;
         };
         record.picked(&ask, picked);
@@ -111,7 +129,14 @@ impl<P: Policy> Scheduler for Asking<P> {
 /// scheduler knows who can ([`interlock_sync::model::TimeMode::WhenAlone`]).
 #[cfg(feature = "model-overlay")]
 fn without_the_clock<'a>(tasks: &[&'a Task]) -> Option<Vec<&'a Task>> {
-    let is_clock = |task: &&Task| task.name().is_some_and(|name| name == interlock_sync::model::CLOCK);
-    let others: Vec<&Task> = tasks.iter().filter(|task| !is_clock(task)).copied().collect();
+    let is_clock = |task: &&Task| {
+        task.name()
+            .is_some_and(|name| name == interlock_sync::model::CLOCK)
+    };
+    let others: Vec<&Task> = tasks
+        .iter()
+        .filter(|task| !is_clock(task))
+        .copied()
+        .collect();
     (others.len() < tasks.len() && others.iter().any(|task| task.runnable())).then_some(others)
 }

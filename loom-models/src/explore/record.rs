@@ -106,7 +106,11 @@ impl Record {
         if self.stop.is_some() {
             return false;
         }
-        *(if next.is_foreign { &mut self.prefixes } else { &mut self.own }) += 1;
+        *(if next.is_foreign {
+            &mut self.prefixes
+        } else {
+            &mut self.own
+        }) += 1;
         self.steps = 0;
         self.preemptions = 0;
         self.delays = self.delays.map(|_| 0);
@@ -152,7 +156,10 @@ impl Record {
             self.way.push(ask.all(), picked, ask.usual());
         }
         if let Some(switches) = &mut self.switches {
-            switches.push(Switch { task: ask.name(picked), preempts: cost > 0 });
+            switches.push(Switch {
+                task: ask.name(picked),
+                preempts: cost > 0,
+            });
         }
     }
 

@@ -17,7 +17,12 @@ pub(crate) struct Replay {
 
 impl Replay {
     pub(crate) fn new(route: Route) -> Replay {
-        Replay { route, n_picks: 0, at_unusual: 0, begun: false }
+        Replay {
+            route,
+            n_picks: 0,
+            at_unusual: 0,
+            begun: false,
+        }
     }
 
     /// The pick at this place, if it is not the usual one. After the route's end, where a failure unwinds, all are usual.
@@ -32,11 +37,18 @@ impl Replay {
 impl Policy for Replay {
     fn next_execution(&mut self, _: &mut Record) -> Option<Next> {
         let is_first = !std::mem::replace(&mut self.begun, true);
-        is_first.then_some(Next { seed: self.route.seed, is_foreign: false })
+        is_first.then_some(Next {
+            seed: self.route.seed,
+            is_foreign: false,
+        })
     }
 
     fn pick(&mut self, ask: &Ask<'_>, _: &mut Record) -> Option<u32> {
-        let picked = if ask.tasks.len() > 1 { self.unusual() } else { None };
+        let picked = if ask.tasks.len() > 1 {
+            self.unusual()
+        } else {
+            None
+        };
         self.n_picks += usize::from(ask.tasks.len() > 1);
         Some(picked.unwrap_or_else(|| ask.usual()))
     }

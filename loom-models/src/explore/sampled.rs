@@ -25,8 +25,14 @@ pub(crate) enum Sampler {
 }
 
 /// The samplers, in the order of their turns.
-const TURNS: [Sampler; 6] =
-    [Sampler::Random, Sampler::Pct(1), Sampler::Pct(2), Sampler::Pct(3), Sampler::Pct(4), Sampler::Urw];
+const TURNS: [Sampler; 6] = [
+    Sampler::Random,
+    Sampler::Pct(1),
+    Sampler::Pct(2),
+    Sampler::Pct(3),
+    Sampler::Pct(4),
+    Sampler::Urw,
+];
 
 impl Sampler {
     /// Whose turn a unit is.
@@ -66,16 +72,29 @@ impl Sampled {
     /// A unit whose seed comes from the model's name and the unit's number.
     pub(crate) fn new(unit: u64, name: &str, schedules: u64) -> Sampled {
         let sampler = Sampler::of_unit(unit);
-        let of_name = name.bytes().fold(0, |seed, byte| draw(seed, u64::from(byte)));
+        let of_name = name
+            .bytes()
+            .fold(0, |seed, byte| draw(seed, u64::from(byte)));
         let seed = draw(of_name, unit);
-        Sampled { sampler, inner: sampler.scheduler(seed, schedules), seed, begun: 0, chose: false }
+        Sampled {
+            sampler,
+            inner: sampler.scheduler(seed, schedules),
+            seed,
+            begun: 0,
+            chose: false,
+        }
     }
 
     /// Asks shuttle's scheduler. One that gives up by a panic (PCT does where a model has no concurrency) ends the unit
     /// and says nothing about the model.
-    fn ask_inner<T>(&mut self, ask: impl FnOnce(&mut Box<dyn Scheduler>) -> Option<T>) -> Option<T> {
+    fn ask_inner<T>(
+        &mut self,
+        ask: impl FnOnce(&mut Box<dyn Scheduler>) -> Option<T>,
+    ) -> Option<T> {
         let inner = &mut self.inner;
-        session::unheard(|| catch_unwind(AssertUnwindSafe(|| ask(inner)))).ok().flatten()
+        session::unheard(|| catch_unwind(AssertUnwindSafe(|| ask(inner))))
+            .ok()
+            .flatten()
     }
 }
 
@@ -87,12 +106,16 @@ impl Policy for Sampled {
         }
         self.ask_inner(|inner| inner.new_execution())?;
         self.begun += 1;
-        Some(Next { seed: draw(self.seed, self.begun), is_foreign: false })
+        Some(Next {
+            seed: draw(self.seed, self.begun),
+            is_foreign: false,
+        })
     }
 
     fn pick(&mut self, ask: &Ask<'_>, _: &mut Record) -> Option<u32> {
         self.chose |= ask.tasks.len() > 1;
-        self.ask_inner(|inner| inner.next_task(ask.tasks, ask.current, ask.yields)).map(number)
+        self.ask_inner(|inner| inner.next_task(ask.tasks, ask.current, ask.yields))
+            .map(number)
     }
 
     fn choose(&mut self, n: u32, record: &mut Record) -> u32 {

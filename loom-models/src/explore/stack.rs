@@ -28,7 +28,9 @@ pub(crate) struct Call {
 impl Call {
     /// Its place.
     pub(crate) fn place(&self) -> Option<(String, u32)> {
-        self.frames.last().map(|frame| (frame.file.clone(), frame.line))
+        self.frames
+            .last()
+            .map(|frame| (frame.file.clone(), frame.line))
     }
 
     /// Whether this only tells less of where the task stands: a future that is pending has left the stack.
@@ -41,20 +43,43 @@ impl Call {
 pub(crate) fn caller() -> Option<Call> {
     let stack = Backtrace::new();
     // The innermost is first, and what was inlined stands before that which it is in.
-    let symbols: Vec<&BacktraceSymbol> = stack.frames().iter().flat_map(|frame| frame.symbols()).collect();
+    let symbols: Vec<&BacktraceSymbol> = stack
+        .frames()
+        .iter()
+        .flat_map(|frame| frame.symbols())
+        .collect();
     let innermost = symbols.iter().position(|symbol| frame(symbol).is_some())?;
-    let is_library = |symbol: &&&BacktraceSymbol| symbol.filename().is_some_and(|file| !file.starts_with("/rustc"));
+    let is_library = |symbol: &&&BacktraceSymbol| {
+        symbol
+            .filename()
+            .is_some_and(|file| !file.starts_with("/rustc"))
+    };
     let called = symbols[..innermost].iter().rev().find(is_library);
     let operation = called.map(|symbol| operation(symbol)).unwrap_or_default();
-    let frames = symbols[innermost..].iter().rev().filter_map(|symbol| frame(symbol)).collect();
+    let frames = symbols[innermost..]
+        .iter()
+        .rev()
+        .filter_map(|symbol| frame(symbol))
+        .collect();
     Some(Call { frames, operation })
 }
 
 /// What a function of a library is called; one without a name of its own, as the body of an async function that was
 /// inlined, by its file.
 fn operation(symbol: &BacktraceSymbol) -> String {
-    let name = symbol.name().map(|name| short(&name.to_string())).filter(|name| !name.is_empty());
-    let file = || Some(symbol.filename()?.file_stem()?.to_string_lossy().into_owned());
+    let name = symbol
+        .name()
+        .map(|name| short(&name.to_string()))
+        .filter(|name| !name.is_empty());
+    let file = || {
+        Some(
+            symbol
+                .filename()?
+                .file_stem()?
+                .to_string_lossy()
+                .into_owned(),
+        )
+    };
     name.or_else(file).unwrap_or_default()
 }
 
@@ -65,16 +90,27 @@ fn frame(symbol: &BacktraceSymbol) -> Option<Frame> {
     if path.starts_with(env!("CARGO_MANIFEST_DIR")) {
         return None;
     }
-    let file = sources().iter().find_map(|source| path.strip_prefix(source).ok())?;
-    let function = symbol.name().map(|name| short(&name.to_string())).unwrap_or_default();
-    Some(Frame { function, file: file.display().to_string(), line })
+    let file = sources()
+        .iter()
+        .find_map(|source| path.strip_prefix(source).ok())?;
+    let function = symbol
+        .name()
+        .map(|name| short(&name.to_string()))
+        .unwrap_or_default();
+    Some(Frame {
+        function,
+        file: file.display().to_string(),
+        line,
+    })
 }
 
 fn sources() -> &'static [PathBuf] {
     static LIST: OnceLock<Vec<PathBuf>> = OnceLock::new();
     LIST.get_or_init(|| {
         let list = std::env::var_os(SOURCES).unwrap_or_default();
-        std::env::split_paths(&list).filter(|path| path.is_absolute() && path != Path::new("/")).collect()
+        std::env::split_paths(&list)
+            .filter(|path| path.is_absolute() && path != Path::new("/"))
+            .collect()
     })
 }
 
@@ -100,9 +136,14 @@ fn short(name: &str) -> String {
         }
         rest = &rest[char.len_utf8()..];
     }
-    let is_hash =
-        |part: &str| part.len() == 17 && part.starts_with('h') && part[1..].bytes().all(|b| b.is_ascii_hexdigit());
-    let parts = plain.split("::").filter(|part| !part.is_empty() && !part.starts_with('{') && !is_hash(part));
+    let is_hash = |part: &str| {
+        part.len() == 17
+            && part.starts_with('h')
+            && part[1..].bytes().all(|b| b.is_ascii_hexdigit())
+    };
+    let parts = plain
+        .split("::")
+        .filter(|part| !part.is_empty() && !part.starts_with('{') && !is_hash(part));
     let parts: Vec<&str> = parts.collect();
     parts[parts.len().saturating_sub(2)..].join("::")
 }
@@ -114,9 +155,18 @@ mod tests {
     #[test]
     fn a_name_is_type_and_function() {
         for (name, expected) in [
-            ("shuttle_std::sync::mutex::Mutex<T>::lock::h0123456789abcdef", "Mutex::lock"),
-            ("<a::notify::Notified as core::future::future::Future>::poll", "Notified::poll"),
-            ("<a::Lock<T,U> as b::Raw<V>>::lock::{{closure}}::h0123456789abcdef", "Lock::lock"),
+            (
+                "shuttle_std::sync::mutex::Mutex<T>::lock::h0123456789abcdef",
+                "Mutex::lock",
+            ),
+            (
+                "<a::notify::Notified as core::future::future::Future>::poll",
+                "Notified::poll",
+            ),
+            (
+                "<a::Lock<T,U> as b::Raw<V>>::lock::{{closure}}::h0123456789abcdef",
+                "Lock::lock",
+            ),
             ("a::b::work::{{closure}}", "b::work"),
             ("main", "main"),
         ] {
@@ -126,9 +176,15 @@ mod tests {
 
     #[test]
     fn a_pending_future_is_not_forgotten() {
-        let frame = |line| Frame { function: "f".to_owned(), file: "a.rs".to_owned(), line };
-        let call =
-            |lines: &[u32]| Call { frames: lines.iter().map(|line| frame(*line)).collect(), operation: String::new() };
+        let frame = |line| Frame {
+            function: "f".to_owned(),
+            file: "a.rs".to_owned(),
+            line,
+        };
+        let call = |lines: &[u32]| Call {
+            frames: lines.iter().map(|line| frame(*line)).collect(),
+            operation: String::new(),
+        };
         assert!(call(&[1]).is_outer_part_of(&call(&[1, 2])));
         assert!(!call(&[1, 2]).is_outer_part_of(&call(&[1, 2])));
         assert!(!call(&[3]).is_outer_part_of(&call(&[1, 2])));

@@ -35,7 +35,10 @@ pub(crate) struct Told {
 pub(crate) fn read(path: &Path) -> std::io::Result<Told> {
     let value: Value = serde_json::from_slice(&std::fs::read(path)?)?;
     if value["version"] != 0 {
-        return Err(Error::new(ErrorKind::InvalidData, "an unknown version of annotated schedules"));
+        return Err(Error::new(
+            ErrorKind::InvalidData,
+            "an unknown version of annotated schedules",
+        ));
     }
     Ok(told(&value))
 }
@@ -52,7 +55,9 @@ fn told(value: &Value) -> Told {
             whose = index(&event[0]);
         }
         let task = index(&event[0]).filter(|task| whose == Some(*task));
-        if let (Some(stretch), Some(task), Some(event)) = (told.stretches.last_mut(), task, known(&event[2])) {
+        if let (Some(stretch), Some(task), Some(event)) =
+            (told.stretches.last_mut(), task, known(&event[2]))
+        {
             stretch.push((task, event));
         }
         if event[2] == "Tick" {
@@ -107,7 +112,10 @@ mod tests {
         let told = told(&value);
         assert_eq!(
             told.stretches,
-            [vec![(0, Event::Takes(3)), (0, Event::Frees(3))], vec![(1, Event::Tries(3, false)), (1, Event::Ends)]]
+            [
+                vec![(0, Event::Takes(3)), (0, Event::Frees(3))],
+                vec![(1, Event::Tries(3, false)), (1, Event::Ends)]
+            ]
         );
     }
 }

@@ -26,7 +26,9 @@ impl Turns {
 
     /// Orders tasks: who has had no turn for longest is first.
     pub(crate) fn sort(&self, tasks: &mut [u32]) {
-        tasks.sort_unstable_by_key(|task| (self.last.get(*task as usize).copied().unwrap_or(0), *task));
+        tasks.sort_unstable_by_key(|task| {
+            (self.last.get(*task as usize).copied().unwrap_or(0), *task)
+        });
     }
 
     /// Puts into `order` who may be picked, in the order of their turns: taking the i-th instead of the first costs i

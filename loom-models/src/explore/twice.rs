@@ -16,8 +16,15 @@ const RARELY: usize = 16;
 /// A question and its answer, to be compared when the schedule is run again.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Asked {
-    Task { tasks: Vec<u32>, names: Vec<String>, picked: u32 },
-    Choice { n: u32, chosen: u32 },
+    Task {
+        tasks: Vec<u32>,
+        names: Vec<String>,
+        picked: u32,
+    },
+    Choice {
+        n: u32,
+        chosen: u32,
+    },
 }
 
 impl Asked {
@@ -44,7 +51,14 @@ pub(crate) struct Twice {
 
 impl Twice {
     pub(crate) fn new(schedules: u64, bound: Bound) -> Twice {
-        Twice { schedules, bound, begun: 0, asked: Vec::new(), at: 0, n_random: 0 }
+        Twice {
+            schedules,
+            bound,
+            begun: 0,
+            asked: Vec::new(),
+            at: 0,
+            n_random: 0,
+        }
     }
 
     fn is_second(&self) -> bool {
@@ -64,7 +78,11 @@ impl Twice {
             return before;
         }
         let before = before.map_or_else(|| "it ended".to_owned(), |asked| asked.text());
-        let text = format!("one schedule run twice: at question {} first {before}, then {}", self.at, now.text());
+        let text = format!(
+            "one schedule run twice: at question {} first {before}, then {}",
+            self.at,
+            now.text()
+        );
         record.stop = Some(Stop::Diverged(text));
         None
     }
@@ -88,7 +106,11 @@ impl Twice {
             Some(_) => ask.ready().collect(),
             None => {
                 let others: Vec<u32> = ask.ready().filter(|task| Some(*task) != current).collect();
-                if others.is_empty() { ask.ready().collect() } else { others }
+                if others.is_empty() {
+                    ask.ready().collect()
+                } else {
+                    others
+                }
             }
         }
     }
@@ -104,7 +126,11 @@ impl Policy for Twice {
     fn next_execution(&mut self, record: &mut Record) -> Option<Next> {
         let is_short = self.begun > 0 && self.is_second() && self.at < self.asked.len();
         if is_short {
-            let text = format!("one schedule run twice: first {} questions, then {}", self.asked.len(), self.at);
+            let text = format!(
+                "one schedule run twice: first {} questions, then {}",
+                self.asked.len(),
+                self.at
+            );
             record.stop = Some(Stop::Diverged(text));
             return None;
         }
@@ -117,14 +143,21 @@ impl Policy for Twice {
             self.asked.clear();
             self.n_random = 0;
         }
-        Some(Next { seed: draw(0, self.begun.div_ceil(2)), is_foreign: false })
+        Some(Next {
+            seed: draw(0, self.begun.div_ceil(2)),
+            is_foreign: false,
+        })
     }
 
     fn pick(&mut self, ask: &Ask<'_>, record: &mut Record) -> Option<u32> {
         let tasks: Vec<u32> = ask.all().collect();
         let names = tasks.iter().map(|task| ask.name(*task)).collect();
         if self.is_second() {
-            let now = Asked::Task { tasks, names, picked: 0 };
+            let now = Asked::Task {
+                tasks,
+                names,
+                picked: 0,
+            };
             return match self.answer(&now, record)? {
                 Asked::Task { picked, .. } => Some(picked),
                 Asked::Choice { .. } => None,
@@ -132,7 +165,11 @@ impl Policy for Twice {
         }
         let among = self.among(ask, record);
         let picked = among[self.random(among.len())];
-        self.asked.push(Asked::Task { tasks, names, picked });
+        self.asked.push(Asked::Task {
+            tasks,
+            names,
+            picked,
+        });
         Some(picked)
     }
 

@@ -45,7 +45,12 @@ pub(crate) fn start(n_steps: u32) -> bool {
     }
     annotations::start_annotations();
     let from = n_steps.saturating_sub(WATCHED_STEPS) as usize;
-    WATCH.set(Some(Watch { from, stood: Vec::new(), stretches: Vec::new(), names: BTreeMap::new() }));
+    WATCH.set(Some(Watch {
+        from,
+        stood: Vec::new(),
+        stretches: Vec::new(),
+        names: BTreeMap::new(),
+    }));
     true
 }
 
@@ -62,7 +67,9 @@ pub(crate) fn switches(current: Option<TaskId>) {
 pub(crate) fn fails() {
     // A panic within this module finds it borrowed.
     let _ = WATCH.try_with(|watch| {
-        let Ok(mut watch) = watch.try_borrow_mut() else { return };
+        let Ok(mut watch) = watch.try_borrow_mut() else {
+            return;
+        };
         let Some(watch) = watch.as_mut() else { return };
         if let Some(last) = watch.stretches.last() {
             watch.stands(last.task);
@@ -81,7 +88,9 @@ impl Watch {
             return;
         }
         let Some(call) = caller() else { return };
-        let tells_less = self.stood[at].as_ref().is_some_and(|before| call.is_outer_part_of(before));
+        let tells_less = self.stood[at]
+            .as_ref()
+            .is_some_and(|before| call.is_outer_part_of(before));
         if !tells_less {
             self.stood[at] = Some(call);
         }
@@ -93,9 +102,14 @@ pub(crate) fn goes_on(task: TaskId, tasks: &[&Task]) {
     WATCH.with_borrow_mut(|watch| {
         let Some(watch) = watch else { return };
         annotations::record_schedule(task, tasks);
-        let name = tasks.iter().find(|known| known.id() == task).and_then(|known| known.name());
+        let name = tasks
+            .iter()
+            .find(|known| known.id() == task)
+            .and_then(|known| known.name());
         let task = number(task);
-        watch.names.extend(name.filter(|_| task > 0).map(|name| (task, name)));
+        watch
+            .names
+            .extend(name.filter(|_| task > 0).map(|name| (task, name)));
         let call = watch.stood.get(task as usize).cloned().flatten();
         watch.stretches.push(Stretch { task, call });
     });
@@ -104,17 +118,26 @@ pub(crate) fn goes_on(task: TaskId, tasks: &[&Task]) {
 /// Gives a failure the steps that were seen, where the execution has failed again. Code under the checker knows no
 /// recorder; what this has told is of the clock.
 pub(crate) fn end(mut failure: Failure, has_failed: bool) -> Failure {
-    let Some(watch) = WATCH.take() else { return failure };
+    let Some(watch) = WATCH.take() else {
+        return failure;
+    };
     annotations::stop_annotations();
     let path = PathBuf::from(std::env::var_os(TOLD).unwrap_or_default());
     let told = told::read(&path);
     let _ = std::fs::remove_file(path);
     // Without it the table would be of half of what happened: that of who ran is whole.
     let Ok(told) = told else { return failure };
-    let seen: Vec<Step> = steps(&watch.stretches, &watch.stood, &watch.names, &told, &failure.message);
+    let seen: Vec<Step> = steps(
+        &watch.stretches,
+        &watch.stood,
+        &watch.names,
+        &told,
+        &failure.message,
+    );
     if has_failed && !seen.is_empty() {
         let table = Table::of_seen(seen);
-        (failure.steps, failure.n_steps, failure.n_quiet) = (table.steps, table.n_steps, table.n_quiet);
+        (failure.steps, failure.n_steps, failure.n_quiet) =
+            (table.steps, table.n_steps, table.n_quiet);
     }
     failure
 }

@@ -77,7 +77,12 @@ impl Route {
             unusual.push((at, pick));
             at += 1;
         }
-        (at <= n_picks).then_some(Route { seed, n_picks, digest, unusual })
+        (at <= n_picks).then_some(Route {
+            seed,
+            n_picks,
+            digest,
+            unusual,
+        })
     }
 }
 
@@ -108,9 +113,15 @@ mod tests {
             way.push([0, 1, 2, 3].into_iter(), picked, usual);
         }
         let text = way.text();
-        assert_eq!(text.split('.').skip(3).collect::<Vec<_>>(), ["1", "2", "2", "0"]);
+        assert_eq!(
+            text.split('.').skip(3).collect::<Vec<_>>(),
+            ["1", "2", "2", "0"]
+        );
         let route = Route::read(&text).expect("it was written so");
-        assert_eq!((route.seed, route.n_picks, route.digest), (0xabc, 6, way.digest));
+        assert_eq!(
+            (route.seed, route.n_picks, route.digest),
+            (0xabc, 6, way.digest)
+        );
         assert_eq!(route.unusual, [(1, 2), (4, 0)]);
     }
 

@@ -35,15 +35,21 @@ impl PeerNetwork for Other {
     fn try_send(&self, _to: ServerId, frame: PeerFrame) -> bool {
         match frame {
             PeerFrame::Proposal { data, .. } => {
-                let entry: MetaEntry = decode("meta entry", &data).expect("what is proposed can be decoded");
+                let entry: MetaEntry =
+                    decode("meta entry", &data).expect("what is proposed can be decoded");
                 let MetaChange::RemoveConsumer(identity) = entry.change else {
                     panic!("only removals are proposed here")
                 };
                 self.proposed.send(identity).is_ok()
             }
             PeerFrame::Raft { group, message } => {
-                self.told.lock().expect("nobody panics in it").push(message.get_msg_type());
-                if let (Some(reply), Some(engine)) = (reply(&message), self.engine.get().and_then(Weak::upgrade)) {
+                self.told
+                    .lock()
+                    .expect("nobody panics in it")
+                    .push(message.get_msg_type());
+                if let (Some(reply), Some(engine)) =
+                    (reply(&message), self.engine.get().and_then(Weak::upgrade))
+                {
                     engine.step(&group, reply);
                 }
                 true
@@ -63,7 +69,10 @@ fn reply(message: &Message) -> Option<Message> {
         MessageType::MsgTimeoutNow => MessageType::MsgHeartbeat,
         _ => return None,
     };
-    let mut reply = from_other(kind, message.term + u64::from(kind == MessageType::MsgHeartbeat));
+    let mut reply = from_other(
+        kind,
+        message.term + u64::from(kind == MessageType::MsgHeartbeat),
+    );
     if kind == MessageType::MsgAppendResponse {
         reply.index = message.index + message.entries.len() as u64;
     }
@@ -80,7 +89,10 @@ pub(crate) struct Bare {
 
 /// Nothing happens by time's passing but what a model is about.
 fn timing() -> Timing {
-    Timing { tick: Duration::from_secs(1 << 20), ..Timing::default() }
+    Timing {
+        tick: Duration::from_secs(1 << 20),
+        ..Timing::default()
+    }
 }
 
 impl Bare {
@@ -91,28 +103,55 @@ impl Bare {
     /// The same on a server that is told otherwise.
     pub(crate) fn adjusted(adjust: impl FnOnce(&mut Settings)) -> Self {
         let disk = SimulatedDisk::default();
-        let mut settings = Settings { timing: timing(), ..Settings::new(ME, vec![ME, OTHER], PathBuf::from("/s1")) };
+        let mut settings = Settings {
+            timing: timing(),
+            ..Settings::new(ME, vec![ME, OTHER], PathBuf::from("/s1"))
+        };
         adjust(&mut settings);
         let (sender, proposed) = mpsc::unbounded_channel();
-        let other = Arc::new(Other { engine: OnceLock::new(), proposed: sender, told: Mutex::default() });
-        let context = Context::without_server(settings, Disk::in_place(Arc::new(disk.clone())), other.clone());
+        let other = Arc::new(Other {
+            engine: OnceLock::new(),
+            proposed: sender,
+            told: Mutex::default(),
+        });
+        let context = Context::without_server(
+            settings,
+            Disk::in_place(Arc::new(disk.clone())),
+            other.clone(),
+        );
         let engine = Engine::bare(context);
-        other.engine.set(Arc::downgrade(&engine)).expect("it is the first");
-        Self { engine, disk, proposed, other }
+        other
+            .engine
+            .set(Arc::downgrade(&engine))
+            .expect("it is the first");
+        Self {
+            engine,
+            disk,
+            proposed,
+            other,
+        }
     }
 
     /// Whether the other server was told this by a raft group.
     pub(crate) fn was_told(&self, kind: MessageType) -> bool {
-        self.other.told.lock().expect("nobody panics in it").contains(&kind)
+        self.other
+            .told
+            .lock()
+            .expect("nobody panics in it")
+            .contains(&kind)
     }
 
     /// Places the stream on both servers, and has this one lead it.
     pub(crate) async fn lead_stream(&self) -> Arc<Stream> {
-        self.engine.decide(MetaChange::AssignStream(stream(group("t", &[ME, OTHER])))).await;
+        self.engine
+            .decide(MetaChange::AssignStream(stream(group("t", &[ME, OTHER]))))
+            .await;
         let stream = self.engine.stream("T").expect("it runs");
         let node = stream.member().node().expect("it has a group");
         node.campaign().await.expect("it is not closed");
-        while stream.member().leadership().is_none() || node.status().applied < node.status().last_index {
+        while stream.member().leadership().is_none()
+            || node.status().applied < node.status().last_index
+        {
             sleep(Duration::from_millis(1)).await;
         }
         stream
@@ -120,7 +159,11 @@ impl Bare {
 
     /// Has a message published.
     pub(crate) async fn publish(&self) -> Response {
-        let message = Publish { subject: "T.a".into(), payload: b"one".as_slice().into(), ..Publish::default() };
+        let message = Publish {
+            subject: "T.a".into(),
+            payload: b"one".as_slice().into(),
+            ..Publish::default()
+        };
         self.engine.handle(Request::Publish(message)).await
     }
 
@@ -132,11 +175,24 @@ impl Bare {
             ..GroupOptions::new(name, ME, vec![ME, OTHER], PathBuf::from("/s1/meta"))
         };
         let context: Arc<Context> = self.engine.context().clone();
-        let (network, reactions): (Arc<dyn Network>, Arc<dyn Reactions>) = (context.clone(), context.clone());
-        let started = Node::start(options, NodeContext { disk: context.disk.clone(), network, reactions }).await;
+        let (network, reactions): (Arc<dyn Network>, Arc<dyn Reactions>) =
+            (context.clone(), context.clone());
+        let started = Node::start(
+            options,
+            NodeContext {
+                disk: context.disk.clone(),
+                network,
+                reactions,
+            },
+        )
+        .await;
         let (node, queue) = started.expect("the disk is well");
         node.step(from_other(MessageType::MsgHeartbeat, 1));
-        let known = node.watch().wait_for(|status| status.leader == Some(OTHER)).await.is_ok();
+        let known = node
+            .watch()
+            .wait_for(|status| status.leader == Some(OTHER))
+            .await
+            .is_ok();
         assert!(known, "it is not closed");
         // Nobody monitors the meta layer: the model decides.
         drop(queue);
@@ -166,15 +222,42 @@ pub(crate) fn group(name: &str, peers: &[ServerId]) -> RaftGroup {
 }
 
 pub(crate) fn stream(group: RaftGroup) -> StreamAssignment {
-    let config = StreamConfig { name: "T".to_owned(), subjects: vec!["T.>".to_owned()], ..StreamConfig::default() };
-    StreamAssignment { config, created_ns: 1, group, asker: Asker::default(), revision: 0 }
+    let config = StreamConfig {
+        name: "T".to_owned(),
+        subjects: vec!["T.>".to_owned()],
+        ..StreamConfig::default()
+    };
+    StreamAssignment {
+        config,
+        created_ns: 1,
+        group,
+        asker: Asker::default(),
+        revision: 0,
+    }
 }
 
-pub(crate) fn consumer(config: ConsumerConfig, created_ns: u64, group: RaftGroup) -> ConsumerAssignment {
-    let config = ConsumerConfig { name: "C".to_owned(), ..config };
-    ConsumerAssignment { stream: "T".to_owned(), config, created_ns, group, asker: Asker::default(), revision: 0 }
+pub(crate) fn consumer(
+    config: ConsumerConfig,
+    created_ns: u64,
+    group: RaftGroup,
+) -> ConsumerAssignment {
+    let config = ConsumerConfig {
+        name: "C".to_owned(),
+        ..config
+    };
+    ConsumerAssignment {
+        stream: "T".to_owned(),
+        config,
+        created_ns,
+        group,
+        asker: Asker::default(),
+        revision: 0,
+    }
 }
 
 pub(crate) fn key() -> ConsumerKey {
-    ConsumerKey { stream: "T".to_owned(), name: "C".to_owned() }
+    ConsumerKey {
+        stream: "T".to_owned(),
+        name: "C".to_owned(),
+    }
 }

@@ -28,7 +28,11 @@ pub(crate) fn one_sweep() {
         });
         monitor.scan(later).await;
         frames.await.expect("it does not panic");
-        assert_eq!(table.last_seen(&heard), Some(later), "heard of, and not watched");
+        assert_eq!(
+            table.last_seen(&heard),
+            Some(later),
+            "heard of, and not watched"
+        );
         assert!(table.last_seen(&silent).is_none(), "silent, and watched on");
         drop(queue);
     });

@@ -9,7 +9,9 @@ use interlock_sync::model::{block_on, name_task};
 use interlock_sync::task::{JoinHandle, spawn};
 
 pub(crate) fn put_back(bug: &str) {
-    mutation::set(Some(bug.parse().expect("the bug is in the engine's catalogue")));
+    mutation::set(Some(
+        bug.parse().expect("the bug is in the engine's catalogue"),
+    ));
 }
 
 /// What the monitors of one slot have done. Not a part of the model: looking at it is no step.
@@ -49,9 +51,20 @@ async fn end(slot: &Slot, monitors: Vec<JoinHandle<()>>, seen: &Seen) {
     for monitor in monitors {
         monitor.await.expect("a monitor does not panic");
     }
-    assert!(!seen.was_turned_away.load(Ordering::SeqCst), "a successor was turned away: unmonitored");
-    assert_eq!(seen.n_entered.load(Ordering::SeqCst), n_monitors, "a monitor never ran: unmonitored");
-    assert_eq!((slot.status().count, slot.status().running), (0, false), "somebody is counted who is gone");
+    assert!(
+        !seen.was_turned_away.load(Ordering::SeqCst),
+        "a successor was turned away: unmonitored"
+    );
+    assert_eq!(
+        seen.n_entered.load(Ordering::SeqCst),
+        n_monitors,
+        "a monitor never ran: unmonitored"
+    );
+    assert_eq!(
+        (slot.status().count, slot.status().running),
+        (0, false),
+        "somebody is counted who is gone"
+    );
 }
 
 pub(crate) fn one_remap() {
@@ -86,7 +99,11 @@ pub(crate) fn start_races_stop() {
             let slot = slot.clone();
             async move {
                 name_task("stopper");
-                assert_eq!(slot.stop_and_look().await, 0, "who stops finds somebody registered");
+                assert_eq!(
+                    slot.stop_and_look().await,
+                    0,
+                    "who stops finds somebody registered"
+                );
             }
         });
         let presence = slot.register().await;
@@ -112,12 +129,18 @@ pub(crate) fn start_races_close() {
         });
         slot.close();
         starter.await.expect("a monitor does not panic");
-        assert!(slot.is_closed() && slot.status().count == 0, "a closed entity has a monitor");
+        assert!(
+            slot.is_closed() && slot.status().count == 0,
+            "a closed entity has a monitor"
+        );
     });
 }
 
 /// A remap gives the entity a new monitor as a deletion closes it, and stops whoever drives it.
-#[allow(clippy::async_yields_async, reason = "the remap ends, and the monitor that it has started goes on")]
+#[allow(
+    clippy::async_yields_async,
+    reason = "the remap ends, and the monitor that it has started goes on"
+)]
 pub(crate) fn deletion_meets_remap() {
     block_on(async {
         let (slot, seen) = (Slot::default(), Arc::<Seen>::default());
@@ -135,7 +158,13 @@ pub(crate) fn deletion_meets_remap() {
         for monitor in [first, second] {
             monitor.await.expect("a monitor does not panic");
         }
-        assert!(!seen.was_turned_away.load(Ordering::SeqCst), "a successor was turned away: unmonitored");
-        assert!(slot.is_closed() && slot.status().count == 0, "a deleted entity has a monitor");
+        assert!(
+            !seen.was_turned_away.load(Ordering::SeqCst),
+            "a successor was turned away: unmonitored"
+        );
+        assert!(
+            slot.is_closed() && slot.status().count == 0,
+            "a deleted entity has a monitor"
+        );
     });
 }

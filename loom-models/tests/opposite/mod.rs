@@ -24,8 +24,17 @@ fn body() {
 
 /// A line as a person reads it, without the numbers of lines.
 fn line(step: &Step) -> String {
-    let held = step.holders.iter().map(|holder| format!(", held by {}, {}", holder.task, holder.operation));
-    format!("{} {} {}{}", step.task, step.what, step.object, held.collect::<String>())
+    let held = step
+        .holders
+        .iter()
+        .map(|holder| format!(", held by {}, {}", holder.task, holder.operation));
+    format!(
+        "{} {} {}{}",
+        step.task,
+        step.what,
+        step.object,
+        held.collect::<String>()
+    )
 }
 
 /// Finds the deadlock with one preemption, and checks its table.
@@ -37,11 +46,41 @@ pub(crate) fn check(search: Search) {
     assert_eq!(failure.preemptions, Some(1));
     assert_eq!(outcome.notes, Vec::<String>::new());
     let lines: Vec<String> = failure.steps.iter().map(line).collect();
-    let of = |task: &str| lines.iter().filter(|line| line.starts_with(task)).map(String::as_str).collect::<Vec<_>>();
+    let of = |task: &str| {
+        lines
+            .iter()
+            .filter(|line| line.starts_with(task))
+            .map(String::as_str)
+            .collect::<Vec<_>>()
+    };
     let main = of("main");
-    assert_eq!(main[..2], ["main takes lock Mutex 1", "main STUCK lock Mutex 2, held by other, lock"], "{lines:?}");
-    assert_eq!(of("other"), ["other takes lock Mutex 2", "other STUCK lock Mutex 1, held by main, lock"], "{lines:?}");
+    assert_eq!(
+        main[..2],
+        [
+            "main takes lock Mutex 1",
+            "main STUCK lock Mutex 2, held by other, lock"
+        ],
+        "{lines:?}"
+    );
+    assert_eq!(
+        of("other"),
+        [
+            "other takes lock Mutex 2",
+            "other STUCK lock Mutex 1, held by main, lock"
+        ],
+        "{lines:?}"
+    );
     let step = &failure.steps[0];
-    assert!(step.place.as_ref().is_some_and(|(file, _)| file.ends_with("tests/opposite/mod.rs")), "{step:?}");
-    assert!(step.made.as_ref().is_some_and(|(file, _)| file.ends_with("tests/opposite/mod.rs")), "{step:?}");
+    assert!(
+        step.place
+            .as_ref()
+            .is_some_and(|(file, _)| file.ends_with("tests/opposite/mod.rs")),
+        "{step:?}"
+    );
+    assert!(
+        step.made
+            .as_ref()
+            .is_some_and(|(file, _)| file.ends_with("tests/opposite/mod.rs")),
+        "{step:?}"
+    );
 }

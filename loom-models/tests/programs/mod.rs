@@ -20,7 +20,10 @@ pub(crate) type Program = Vec<Vec<Op>>;
 
 /// A task for each length, of plain steps.
 pub(crate) fn steps(lengths: &[usize]) -> Program {
-    lengths.iter().map(|length| vec![Op::Step; *length]).collect()
+    lengths
+        .iter()
+        .map(|length| vec![Op::Step; *length])
+        .collect()
 }
 
 fn run(program: &Program) {
@@ -49,14 +52,26 @@ pub(crate) fn searched(program: &Program, bound: Bound, shard: Shard) -> Outcome
 }
 
 /// The same of any body.
-pub(crate) fn searched_of(body: impl Fn() + Send + Sync + 'static, bound: Bound, shard: Shard) -> Outcome {
+pub(crate) fn searched_of(
+    body: impl Fn() + Send + Sync + 'static,
+    bound: Bound,
+    shard: Shard,
+) -> Outcome {
     // A yield that is met more often than this takes programs longer than these.
-    let limits = Limits { checked_twice: 2, passed_over: 1_000, ..Limits::DEFAULT };
+    let limits = Limits {
+        checked_twice: 2,
+        passed_over: 1_000,
+        ..Limits::DEFAULT
+    };
     let search = match bound {
         Bound::Preemptions(preemptions) => Search::Bounded { preemptions },
         Bound::Delays(delays) => Search::Delays { delays },
     };
-    let plan = Plan { limits, shard, ..Plan::new("program", search) };
+    let plan = Plan {
+        limits,
+        shard,
+        ..Plan::new("program", search)
+    };
     plan.run(body)
 }
 
@@ -104,7 +119,11 @@ impl Machine {
             values *= *n as u64;
             op += 1;
         }
-        at[task] = if op < self.tasks[task].len() { At::Before(op) } else { At::Ended };
+        at[task] = if op < self.tasks[task].len() {
+            At::Before(op)
+        } else {
+            At::Ended
+        };
         values
     }
 
@@ -128,7 +147,9 @@ impl Machine {
 
     /// Schedules from here on, with `used` preemptions so far.
     fn count_preempted(&self, at: &[At], current: usize, used: u32) -> u64 {
-        let runnable: Vec<usize> = (0..at.len()).filter(|task| self.can_run(at, *task)).collect();
+        let runnable: Vec<usize> = (0..at.len())
+            .filter(|task| self.can_run(at, *task))
+            .collect();
         if runnable.is_empty() {
             return 1;
         }
@@ -137,12 +158,15 @@ impl Machine {
         let mut sum = 0;
         for task in runnable.iter().copied() {
             let is_other = task != current;
-            if (!is_other && yields && runnable.len() > 1) || (goes_on && is_other && used == self.bound.number()) {
+            if (!is_other && yields && runnable.len() > 1)
+                || (goes_on && is_other && used == self.bound.number())
+            {
                 continue;
             }
             let mut next = at.to_vec();
             let values = self.step(&mut next, task);
-            sum += values * self.count_preempted(&next, task, used + u32::from(goes_on && is_other));
+            sum +=
+                values * self.count_preempted(&next, task, used + u32::from(goes_on && is_other));
         }
         sum
     }
@@ -150,7 +174,11 @@ impl Machine {
     /// Schedules from here on with so many delays left. The tasks stand in a queue: the first that can run does, and goes on
     /// as long as it can and does not yield; each delay sends the one whose turn it is to the end.
     fn count_delayed(&self, at: &[At], queue: &[usize], current: usize, left: u32) -> u64 {
-        let mut waiting: Vec<usize> = queue.iter().copied().filter(|task| self.can_run(at, *task)).collect();
+        let mut waiting: Vec<usize> = queue
+            .iter()
+            .copied()
+            .filter(|task| self.can_run(at, *task))
+            .collect();
         if waiting.is_empty() {
             return 1;
         }
@@ -175,9 +203,17 @@ impl Machine {
 /// The schedules of a program within a bound.
 pub(crate) fn counted(program: &Program, bound: Bound) -> u64 {
     let others = 1..=program.len();
-    let main = others.clone().map(Do::Spawn).chain(others.map(Do::Join)).chain([Do::Exit]);
+    let main = others
+        .clone()
+        .map(Do::Spawn)
+        .chain(others.map(Do::Join))
+        .chain([Do::Exit]);
     let mut tasks: Vec<Vec<Do>> = vec![main.collect()];
-    tasks.extend(program.iter().map(|ops| ops.iter().copied().map(Do::Own).collect::<Vec<_>>()));
+    tasks.extend(
+        program
+            .iter()
+            .map(|ops| ops.iter().copied().map(Do::Own).collect::<Vec<_>>()),
+    );
     let mut at = vec![At::NotSpawned; tasks.len()];
     at[0] = At::NotBegun;
     let queue: Vec<usize> = (0..at.len()).collect();
@@ -192,7 +228,9 @@ pub(crate) fn counted(program: &Program, bound: Bound) -> u64 {
 pub(crate) fn drawn(seed: u64) -> Program {
     let mut state = seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1;
     let mut below = |n: u64| {
-        state = state.wrapping_mul(0x5851_f42d_4c95_7f2d).wrapping_add(0x1405_7b7e_f767_814f);
+        state = state
+            .wrapping_mul(0x5851_f42d_4c95_7f2d)
+            .wrapping_add(0x1405_7b7e_f767_814f);
         (state >> 33) % n
     };
     let n_tasks = 2 + below(2);
@@ -201,5 +239,7 @@ pub(crate) fn drawn(seed: u64) -> Program {
         4 => Op::Yield,
         _ => Op::Choose(2),
     };
-    (0..n_tasks).map(|_| (0..below(4)).map(|_| op(below(6))).collect()).collect()
+    (0..n_tasks)
+        .map(|_| (0..below(4)).map(|_| op(below(6))).collect())
+        .collect()
 }

@@ -43,22 +43,45 @@ impl OverlayLibrary {
     }
 
     /// The manifest of the overlay's workspace: our members and its own, what our packages inherit, and patches.
-    pub(super) fn workspace(&self, members: &[String], patches: Table) -> Result<String, OverlayError> {
-        let ours: Table = self.manifest.parse().map_err(|error| unreadable("Cargo.toml", &error))?;
-        let mut workspace = ours.get("workspace").and_then(Value::as_table).cloned().unwrap_or_default();
+    pub(super) fn workspace(
+        &self,
+        members: &[String],
+        patches: Table,
+    ) -> Result<String, OverlayError> {
+        let ours: Table = self
+            .manifest
+            .parse()
+            .map_err(|error| unreadable("Cargo.toml", &error))?;
+        let mut workspace = ours
+            .get("workspace")
+            .and_then(Value::as_table)
+            .cloned()
+            .unwrap_or_default();
         let own = MEMBERS.iter().map(|member| format!("{FOLDER}/{member}"));
-        workspace.insert("members".to_owned(), Value::from(own.chain(members.iter().cloned()).collect::<Vec<_>>()));
+        workspace.insert(
+            "members".to_owned(),
+            Value::from(own.chain(members.iter().cloned()).collect::<Vec<_>>()),
+        );
         workspace.remove("default-members");
         workspace.remove("exclude");
-        if let Some(dependencies) = workspace.get_mut("dependencies").and_then(Value::as_table_mut) {
+        if let Some(dependencies) = workspace
+            .get_mut("dependencies")
+            .and_then(Value::as_table_mut)
+        {
             for (_, dependency) in dependencies.iter_mut() {
-                let path = dependency.get("path").and_then(Value::as_str).map(|path| format!("{FOLDER}/{path}"));
+                let path = dependency
+                    .get("path")
+                    .and_then(Value::as_str)
+                    .map(|path| format!("{FOLDER}/{path}"));
                 if let (Some(path), Some(dependency)) = (path, dependency.as_table_mut()) {
                     dependency.insert("path".to_owned(), path.into());
                 }
             }
         }
-        let parts = [("workspace".to_owned(), Value::Table(workspace)), ("patch".to_owned(), Value::Table(patches))];
+        let parts = [
+            ("workspace".to_owned(), Value::Table(workspace)),
+            ("patch".to_owned(), Value::Table(patches)),
+        ];
         Ok(Table::from_iter(parts).to_string())
     }
 }

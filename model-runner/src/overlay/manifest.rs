@@ -24,20 +24,32 @@ pub(super) struct Overlaid<'a> {
 
 impl Overlaid<'_> {
     /// The manifest of a package. What it does not keep is told by notes.
-    pub(super) fn manifest(&self, package: &Package, is_asked: bool, notes: &mut Vec<String>) -> String {
+    pub(super) fn manifest(
+        &self,
+        package: &Package,
+        is_asked: bool,
+        notes: &mut Vec<String>,
+    ) -> String {
         let mut manifest = Table::new();
         manifest.insert("package".to_owned(), Value::Table(head(package)));
         if let Some(library) = package.targets.iter().find(|target| is_library(target)) {
             manifest.insert("lib".to_owned(), Value::Table(target(library)));
         }
         if is_asked {
-            let own = package.targets.iter().filter(|target| target.is_test()).map(|test| {
-                let mut table = target(test);
-                if !test.required_features.is_empty() {
-                    table.insert("required-features".to_owned(), Value::from(test.required_features.clone()));
-                }
-                table
-            });
+            let own = package
+                .targets
+                .iter()
+                .filter(|target| target.is_test())
+                .map(|test| {
+                    let mut table = target(test);
+                    if !test.required_features.is_empty() {
+                        table.insert(
+                            "required-features".to_owned(),
+                            Value::from(test.required_features.clone()),
+                        );
+                    }
+                    table
+                });
             let more = self.tests.iter().map(|path| extra_test(path));
             let tests: Vec<Value> = own.chain(more).map(Value::Table).collect();
             manifest.insert("test".to_owned(), Value::Array(tests));
@@ -47,7 +59,13 @@ impl Overlaid<'_> {
         manifest.to_string()
     }
 
-    fn add_dependencies(&self, manifest: &mut Table, package: &Package, is_asked: bool, notes: &mut Vec<String>) {
+    fn add_dependencies(
+        &self,
+        manifest: &mut Table,
+        package: &Package,
+        is_asked: bool,
+        notes: &mut Vec<String>,
+    ) {
         for dependency in &package.dependencies {
             let section = match dependency.kind {
                 DependencyKind::Development if !is_asked => continue,
@@ -59,24 +77,45 @@ impl Overlaid<'_> {
                 None => &mut *manifest,
                 Some(platform) => table(table(manifest, "target"), &platform.to_string()),
             };
-            let key = dependency.rename.clone().unwrap_or_else(|| dependency.name.clone());
+            let key = dependency
+                .rename
+                .clone()
+                .unwrap_or_else(|| dependency.name.clone());
             let said = self.dependency(dependency, package, notes);
             table(place, section).insert(key, Value::Table(said));
         }
         if self.with_std {
-            let said = [("package", STD.to_owned()), ("path", format!("../../{SHIMS}/std"))];
-            let said = said.into_iter().map(|(key, value)| (key.to_owned(), Value::from(value))).collect();
+            let said = [
+                ("package", STD.to_owned()),
+                ("path", format!("../../{SHIMS}/std")),
+            ];
+            let said = said
+                .into_iter()
+                .map(|(key, value)| (key.to_owned(), Value::from(value)))
+                .collect();
             table(manifest, "dependencies").insert("std".to_owned(), Value::Table(said));
         }
     }
 
-    fn dependency(&self, dependency: &Dependency, package: &Package, notes: &mut Vec<String>) -> Table {
+    fn dependency(
+        &self,
+        dependency: &Dependency,
+        package: &Package,
+        notes: &mut Vec<String>,
+    ) -> Table {
         // A build script is run while the crate is built, and not under the checker.
-        let swapped = if dependency.kind == DependencyKind::Build { None } else { swap::stand_in(dependency) };
+        let swapped = if dependency.kind == DependencyKind::Build {
+            None
+        } else {
+            swap::stand_in(dependency)
+        };
         let mut said = match swapped {
             Some((said, unknown)) => {
                 let unknown = unknown.iter().map(|feature| {
-                    format!("{}: {} under the checker has no feature `{feature}`", package.name, dependency.name)
+                    format!(
+                        "{}: {} under the checker has no feature `{feature}`",
+                        package.name, dependency.name
+                    )
                 });
                 notes.extend(unknown);
                 said
@@ -103,7 +142,11 @@ impl Overlaid<'_> {
             let path = folder.map_or_else(|| path.to_string(), |folder| format!("../{folder}"));
             said.insert("path".to_owned(), path.into());
         } else {
-            let source = dependency.source.as_ref().map(|source| source.repr.clone()).unwrap_or_default();
+            let source = dependency
+                .source
+                .as_ref()
+                .map(|source| source.repr.clone())
+                .unwrap_or_default();
             said.extend(from_git(&source));
             if !said.contains_key("git") {
                 said.insert("version".to_owned(), dependency.req.to_string().into());
@@ -113,7 +156,10 @@ impl Overlaid<'_> {
             }
         }
         if !dependency.features.is_empty() {
-            said.insert("features".to_owned(), Value::from(dependency.features.clone()));
+            said.insert(
+                "features".to_owned(),
+                Value::from(dependency.features.clone()),
+            );
         }
         said
     }
@@ -122,7 +168,9 @@ impl Overlaid<'_> {
 /// What is said of a git source `git+URL?branch=NAME`.
 fn from_git(source: &str) -> Table {
     let mut said = Table::new();
-    let Some(source) = source.strip_prefix("git+") else { return said };
+    let Some(source) = source.strip_prefix("git+") else {
+        return said;
+    };
     let source = source.split_once('#').map_or(source, |(source, _)| source);
     let (url, query) = source.split_once('?').unwrap_or((source, ""));
     said.insert("git".to_owned(), url.into());
@@ -144,8 +192,14 @@ fn head(package: &Package) -> Table {
     if let Some(links) = &package.links {
         head.insert("links".to_owned(), links.as_str().into());
     }
-    let script = package.targets.iter().find(|target| target.is_custom_build());
-    head.insert("build".to_owned(), script.map_or(false.into(), |script| script.src_path.as_str().into()));
+    let script = package
+        .targets
+        .iter()
+        .find(|target| target.is_custom_build());
+    head.insert(
+        "build".to_owned(),
+        script.map_or(false.into(), |script| script.src_path.as_str().into()),
+    );
     head
 }
 
@@ -154,7 +208,11 @@ pub(super) fn is_library(target: &Target) -> bool {
     let is_one = |kind: &TargetKind| {
         matches!(
             kind,
-            TargetKind::Lib | TargetKind::RLib | TargetKind::CDyLib | TargetKind::DyLib | TargetKind::StaticLib
+            TargetKind::Lib
+                | TargetKind::RLib
+                | TargetKind::CDyLib
+                | TargetKind::DyLib
+                | TargetKind::StaticLib
         )
     };
     target.kind.iter().any(is_one)
@@ -174,30 +232,52 @@ fn target(target: &Target) -> Table {
 
 /// What a test file is called as a target.
 pub(super) fn test_name(path: &Path) -> String {
-    path.file_stem().unwrap_or_default().to_string_lossy().replace('.', "_")
+    path.file_stem()
+        .unwrap_or_default()
+        .to_string_lossy()
+        .replace('.', "_")
 }
 
 fn extra_test(path: &Path) -> Table {
     let name = test_name(path);
     let path = path.display().to_string();
-    Table::from_iter([("name".to_owned(), Value::from(name)), ("path".to_owned(), Value::from(path))])
+    Table::from_iter([
+        ("name".to_owned(), Value::from(name)),
+        ("path".to_owned(), Value::from(path)),
+    ])
 }
 
 /// The features, without those of a stand-in that it does not have.
 fn features(package: &Package) -> Table {
     let is_kept = |value: &&String| {
-        let Some((name, feature)) = value.split_once('/') else { return true };
+        let Some((name, feature)) = value.split_once('/') else {
+            return true;
+        };
         let name = name.trim_end_matches('?');
-        let named = |dependency: &&Dependency| *dependency.rename.as_ref().unwrap_or(&dependency.name) == name;
-        package.dependencies.iter().find(named).is_none_or(|dependency| swap::has_feature(dependency, feature))
+        let named = |dependency: &&Dependency| {
+            *dependency.rename.as_ref().unwrap_or(&dependency.name) == name
+        };
+        package
+            .dependencies
+            .iter()
+            .find(named)
+            .is_none_or(|dependency| swap::has_feature(dependency, feature))
     };
-    let of = |values: &Vec<String>| Value::from(values.iter().filter(is_kept).cloned().collect::<Vec<_>>());
-    package.features.iter().map(|(name, values)| (name.clone(), of(values))).collect()
+    let of = |values: &Vec<String>| {
+        Value::from(values.iter().filter(is_kept).cloned().collect::<Vec<_>>())
+    };
+    package
+        .features
+        .iter()
+        .map(|(name, values)| (name.clone(), of(values)))
+        .collect()
 }
 
 /// The table of a key, which is made where it is missing.
 fn table<'a>(parent: &'a mut Table, key: &str) -> &'a mut Table {
-    let value = parent.entry(key.to_owned()).or_insert_with(|| Value::Table(Table::new()));
+    let value = parent
+        .entry(key.to_owned())
+        .or_insert_with(|| Value::Table(Table::new()));
     if !value.is_table() {
         *value = Value::Table(Table::new());
     }

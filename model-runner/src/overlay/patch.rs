@@ -15,15 +15,25 @@ pub(super) fn patches(
 ) -> Table {
     let manifest = std::fs::read_to_string(workspace.join("Cargo.toml")).unwrap_or_default();
     let manifest: Table = manifest.parse().unwrap_or_default();
-    let mut patches = manifest.get("patch").and_then(Value::as_table).cloned().unwrap_or_default();
+    let mut patches = manifest
+        .get("patch")
+        .and_then(Value::as_table)
+        .cloned()
+        .unwrap_or_default();
     for (_, source) in patches.iter_mut() {
         for (_, patch) in source.as_table_mut().into_iter().flat_map(Table::iter_mut) {
-            if let Some(path) = patch.get("path").and_then(Value::as_str).map(|path| workspace.join(path)) {
+            if let Some(path) = patch
+                .get("path")
+                .and_then(Value::as_str)
+                .map(|path| workspace.join(path))
+            {
                 move_to(patch, &path, folders);
             }
         }
     }
-    let registry = patches.entry("crates-io".to_owned()).or_insert_with(|| Value::Table(Table::new()));
+    let registry = patches
+        .entry("crates-io".to_owned())
+        .or_insert_with(|| Value::Table(Table::new()));
     if let Some(registry) = registry.as_table_mut() {
         registry.extend(overlaid.iter().map(|(folder, name)| own(folder, name)));
     }
@@ -32,9 +42,18 @@ pub(super) fn patches(
 
 /// The patch of a package of the registry: under any key that no other has.
 fn own(folder: &str, name: &str) -> (String, Value) {
-    let said = [("package", name.to_owned()), ("path", format!("crates/{folder}"))];
-    let said = said.into_iter().map(|(key, value)| (key.to_owned(), Value::from(value))).collect();
-    (folder.replace(|char: char| !char.is_ascii_alphanumeric(), "-"), Value::Table(said))
+    let said = [
+        ("package", name.to_owned()),
+        ("path", format!("crates/{folder}")),
+    ];
+    let said = said
+        .into_iter()
+        .map(|(key, value)| (key.to_owned(), Value::from(value)))
+        .collect();
+    (
+        folder.replace(|char: char| !char.is_ascii_alphanumeric(), "-"),
+        Value::Table(said),
+    )
 }
 
 /// Gives a patch the folder where its package is: the overlaid one, if there is one.
@@ -55,7 +74,10 @@ mod tests {
     fn a_patch_by_path_is_seen_from_the_overlay() {
         let folders = BTreeMap::from([(PathBuf::from("/nowhere/own"), "own-1.0.0".to_owned())]);
         let moved = |path: &str| {
-            let mut patch = Value::Table(Table::from_iter([("path".to_owned(), Value::from("seen from the user"))]));
+            let mut patch = Value::Table(Table::from_iter([(
+                "path".to_owned(),
+                Value::from("seen from the user"),
+            )]));
             move_to(&mut patch, Path::new(path), &folders);
             patch["path"].as_str().unwrap_or_default().to_owned()
         };
@@ -67,6 +89,9 @@ mod tests {
     fn a_workspace_without_patches_has_those_of_the_overlay() {
         let overlaid = BTreeMap::from([("parking-2.2.1".to_owned(), "parking".to_owned())]);
         let patches = patches(Path::new("/nowhere"), &BTreeMap::new(), &overlaid);
-        assert_eq!(patches["crates-io"]["parking-2-2-1"]["path"].as_str(), Some("crates/parking-2.2.1"));
+        assert_eq!(
+            patches["crates-io"]["parking-2-2-1"]["path"].as_str(),
+            Some("crates/parking-2.2.1")
+        );
     }
 }

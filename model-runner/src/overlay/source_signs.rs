@@ -6,7 +6,10 @@ use std::path::{Path, PathBuf};
 /// Words for accesses that are no steps.
 const NO_STEPS: [(&str, &str); 6] = [
     ("core::sync::atomic", "atomics of `core` are no steps"),
-    ("core::hint::spin_loop", "spinning by `core` does not give way"),
+    (
+        "core::hint::spin_loop",
+        "spinning by `core` does not give way",
+    ),
     ("strong_count(", "the count of an `Arc` is no step"),
     ("Arc::try_unwrap(", "the count of an `Arc` is no step"),
     ("Arc::into_inner(", "the count of an `Arc` is no step"),
@@ -16,19 +19,36 @@ const NO_STEPS: [(&str, &str); 6] = [
 /// The Rust files of a folder and those below it; of a file, itself.
 pub(super) fn rust_files(path: &Path) -> Vec<PathBuf> {
     if !path.is_dir() {
-        return path.is_file().then(|| path.to_owned()).into_iter().collect();
+        return path
+            .is_file()
+            .then(|| path.to_owned())
+            .into_iter()
+            .collect();
     }
-    let Ok(entries) = std::fs::read_dir(path) else { return Vec::new() };
+    let Ok(entries) = std::fs::read_dir(path) else {
+        return Vec::new();
+    };
     let mut paths: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).collect();
     paths.sort();
-    let is_rust = |path: &PathBuf| path.is_dir() || path.extension().is_some_and(|extension| extension == "rs");
-    paths.iter().filter(|path| is_rust(path)).flat_map(|path| rust_files(path)).collect()
+    let is_rust = |path: &PathBuf| {
+        path.is_dir() || path.extension().is_some_and(|extension| extension == "rs")
+    };
+    paths
+        .iter()
+        .filter(|path| is_rust(path))
+        .flat_map(|path| rust_files(path))
+        .collect()
 }
 
 /// One note for each kind of sign in a file, with the line of the first.
 pub(super) fn notes(file: &Path, name: &str) -> Vec<String> {
     let text = std::fs::read_to_string(file).unwrap_or_default();
-    let numbered = || text.lines().map(str::trim).zip(1..).filter(|(line, _)| !line.starts_with("//"));
+    let numbered = || {
+        text.lines()
+            .map(str::trim)
+            .zip(1..)
+            .filter(|(line, _)| !line.starts_with("//"))
+    };
     let mut notes = Vec::new();
     let mut before = "";
     let mut first_static = None;
@@ -42,7 +62,9 @@ pub(super) fn notes(file: &Path, name: &str) -> Vec<String> {
     notes.extend(first_static.map(|line| format!("{name}:{line}: {outlives}")));
     for (word, says) in NO_STEPS {
         let found = numbered().find(|(line, _)| line.contains(word));
-        if let Some((_, line)) = found.filter(|_| !notes.iter().any(|note: &String| note.ends_with(says))) {
+        if let Some((_, line)) =
+            found.filter(|_| !notes.iter().any(|note: &String| note.ends_with(says)))
+        {
             notes.push(format!("{name}:{line}: {says}"));
         }
     }
@@ -51,8 +73,12 @@ pub(super) fn notes(file: &Path, name: &str) -> Vec<String> {
 
 /// Whether a line declares a `static` that may change: its type is more than numbers and text.
 fn is_static(line: &str) -> bool {
-    let line = line.strip_prefix("pub").map_or(line, |rest| rest.trim_start_matches(|char| char != ' ').trim_start());
-    let Some(declared) = line.strip_prefix("static ") else { return false };
+    let line = line.strip_prefix("pub").map_or(line, |rest| {
+        rest.trim_start_matches(|char| char != ' ').trim_start()
+    });
+    let Some(declared) = line.strip_prefix("static ") else {
+        return false;
+    };
     let kind = declared.split_once(':').map_or(declared, |(_, kind)| kind);
     let kind = kind.split('=').next().unwrap_or(kind);
     declared.starts_with("mut ") || kind.chars().any(char::is_uppercase)
@@ -64,12 +90,18 @@ mod tests {
 
     #[test]
     fn a_static_that_may_change_is_seen() {
-        for line in
-            ["static A: Mutex<u32> = Mutex::new(0);", "pub(crate) static B: OnceLock<u8> =", "static mut C: u32 = 0;"]
-        {
+        for line in [
+            "static A: Mutex<u32> = Mutex::new(0);",
+            "pub(crate) static B: OnceLock<u8> =",
+            "static mut C: u32 = 0;",
+        ] {
             assert!(is_static(line), "{line}");
         }
-        for line in ["static A: &str = \"A\";", "static TABLE: [u8; 2] = [1, 2];", "fn f(x: &'static Mutex<u8>) {}"] {
+        for line in [
+            "static A: &str = \"A\";",
+            "static TABLE: [u8; 2] = [1, 2];",
+            "fn f(x: &'static Mutex<u8>) {}",
+        ] {
             assert!(!is_static(line), "{line}");
         }
     }

@@ -70,7 +70,9 @@ const SWAPS: [Swap; 6] = [
         majors: &[(0, 7)],
         package: "shuttle-tokio-util",
         from: From::Registry("0.7"),
-        features: &["codec", "compat", "full", "io", "io-util", "net", "rt", "time"],
+        features: &[
+            "codec", "compat", "full", "io", "io-util", "net", "rt", "time",
+        ],
     },
     Swap {
         name: "parking_lot",
@@ -84,14 +86,30 @@ const SWAPS: [Swap; 6] = [
         majors: &[(6, 0), (5, 0), (4, 0)],
         package: "shuttle-dashmap",
         from: From::Registry("6"),
-        features: &["arbitrary", "inline", "raw-api", "rayon", "serde", "typesize"],
+        features: &[
+            "arbitrary",
+            "inline",
+            "raw-api",
+            "rayon",
+            "serde",
+            "typesize",
+        ],
     },
     Swap {
         name: "rand",
         majors: &[(0, 8)],
         package: "shuttle-rand",
         from: From::Registry("0.8"),
-        features: &["alloc", "getrandom", "log", "min_const_gen", "serde1", "small_rng", "std", "std_rng"],
+        features: &[
+            "alloc",
+            "getrandom",
+            "log",
+            "min_const_gen",
+            "serde1",
+            "small_rng",
+            "std",
+            "std_rng",
+        ],
     },
 ];
 
@@ -106,7 +124,9 @@ pub(super) fn is_swapped(dependency: &Dependency) -> bool {
 }
 
 fn of(dependency: &Dependency) -> Option<&'static Swap> {
-    let swap = SWAPS.iter().find(|swap| swap.name == dependency.name && dependency.path.is_none())?;
+    let swap = SWAPS
+        .iter()
+        .find(|swap| swap.name == dependency.name && dependency.path.is_none())?;
     let asked = dependency.req.comparators.first()?;
     let is_known = |(major, minor): &(u64, u64)| {
         asked.major == *major && (*major > 0 || asked.minor.is_none_or(|asked| asked == *minor))
@@ -117,8 +137,11 @@ fn of(dependency: &Dependency) -> Option<&'static Swap> {
 /// What a manifest says of the dependency that stands in for this one, and the features that it does not have.
 pub(super) fn stand_in(dependency: &Dependency) -> Option<(Table, Vec<String>)> {
     let swap = of(dependency)?;
-    let (known, unknown): (Vec<String>, Vec<String>) =
-        dependency.features.iter().cloned().partition(|feature| swap.features.contains(&feature.as_str()));
+    let (known, unknown): (Vec<String>, Vec<String>) = dependency
+        .features
+        .iter()
+        .cloned()
+        .partition(|feature| swap.features.contains(&feature.as_str()));
     let mut table = Table::from_iter([("package".to_owned(), Value::from(swap.package))]);
     let mut features = known;
     match swap.from {

@@ -11,9 +11,18 @@ use super::symbol::{push_digests, push_symbols};
 use crate::coverage_text::counted;
 use crate::markdown_text::code;
 
-pub(crate) fn push_claim(text: &mut String, links: &Links, position: usize, result: &ClaimResult, command: &str) {
+pub(crate) fn push_claim(
+    text: &mut String,
+    links: &Links,
+    position: usize,
+    result: &ClaimResult,
+    command: &str,
+) {
     let claim = &result.claim;
-    text.push_str(&format!("\n## Claim {position}: {}\n\n", flat(&claim.title)));
+    text.push_str(&format!(
+        "\n## Claim {position}: {}\n\n",
+        flat(&claim.title)
+    ));
     text.push_str(&format!("**{}**{}\n\n", result.verdict, because(result)));
     text.push_str(&format!("- id: {}\n", code(&claim.id)));
     text.push_str(&format!("- origin: {}\n", stated(claim.origin.as_deref())));
@@ -38,14 +47,28 @@ pub(crate) fn because(result: &ClaimResult) -> String {
         Verdict::Verified => format!(": {}{}", verified(result), on_assumptions(result)),
         Verdict::Refuted => format!(": {}", refuted(&result.checks)),
         Verdict::Inconclusive(why) | Verdict::NotRun(why) => format!(": {}", flat(why)),
-        Verdict::Stale => ": a function that the recorded verdict rests on has changed since".to_owned(),
+        Verdict::Stale => {
+            ": a function that the recorded verdict rests on has changed since".to_owned()
+        }
     }
 }
 
 fn verified(result: &ClaimResult) -> String {
-    let n_sites = result.checks.iter().map(|check| check.outcome.sites.len()).sum();
-    let checks = format!("{} pass at {}", counted(result.checks.len(), "check"), counted(n_sites, "site"));
-    let checks = if result.checks.len() == 1 { checks.replacen("pass", "passes", 1) } else { checks };
+    let n_sites = result
+        .checks
+        .iter()
+        .map(|check| check.outcome.sites.len())
+        .sum();
+    let checks = format!(
+        "{} pass at {}",
+        counted(result.checks.len(), "check"),
+        counted(n_sites, "site")
+    );
+    let checks = if result.checks.len() == 1 {
+        checks.replacen("pass", "passes", 1)
+    } else {
+        checks
+    };
     match result.controls.len() {
         0 => checks,
         1 => format!("{checks}, and the control was noticed"),
@@ -54,14 +77,20 @@ fn verified(result: &ClaimResult) -> String {
 }
 
 fn refuted(checks: &[CheckResult]) -> String {
-    let failed = (1..).zip(checks).filter(|(_, check)| check.outcome.status == Status::Fail);
-    let said: Vec<String> = failed.map(|(position, check)| failure(position, check)).collect();
+    let failed = (1..)
+        .zip(checks)
+        .filter(|(_, check)| check.outcome.status == Status::Fail);
+    let said: Vec<String> = failed
+        .map(|(position, check)| failure(position, check))
+        .collect();
     said.join("; ")
 }
 
 fn failure(position: usize, check: &CheckResult) -> String {
     let first = check.outcome.evidence.first();
-    let message = first.map_or(String::new(), |evidence| format!(": {}", flat(&evidence.message)));
+    let message = first.map_or(String::new(), |evidence| {
+        format!(": {}", flat(&evidence.message))
+    });
     format!("check {position} fails{message}")
 }
 
@@ -71,9 +100,14 @@ fn stated(field: Option<&str>) -> String {
 
 fn method(result: &ClaimResult) -> String {
     let kinds = result.claim.checks.iter().map(|check| &check.kind);
-    let (unsupported, run): (Vec<_>, Vec<_>) = kinds.partition(|kind| matches!(kind, CheckKind::Unsupported(_)));
+    let (unsupported, run): (Vec<_>, Vec<_>) =
+        kinds.partition(|kind| matches!(kind, CheckKind::Unsupported(_)));
     let controls = counted(result.claim.controls.len(), "control");
-    let parts = [words("static analysis by ", &run), words("not supported: ", &unsupported), Some(controls)];
+    let parts = [
+        words("static analysis by ", &run),
+        words("not supported: ", &unsupported),
+        Some(controls),
+    ];
     parts.into_iter().flatten().collect::<Vec<_>>().join("; ")
 }
 
@@ -96,8 +130,14 @@ fn each_once(items: impl Iterator<Item = String>) -> Vec<String> {
 fn push_issue(text: &mut String, result: &ClaimResult) {
     let claim = &result.claim;
     text.push_str("\n### Original issue\n\n");
-    text.push_str(&format!("**Symptom**: {}\n\n", stated(claim.symptom.as_deref())));
-    text.push_str(&format!("**Root cause**: {}\n", stated(claim.root_cause.as_deref())));
+    text.push_str(&format!(
+        "**Symptom**: {}\n\n",
+        stated(claim.symptom.as_deref())
+    ));
+    text.push_str(&format!(
+        "**Root cause**: {}\n",
+        stated(claim.root_cause.as_deref())
+    ));
     if let Some(notes) = &claim.notes {
         text.push_str(&format!("\n**Notes**: {}\n", flat(notes)));
     }
@@ -105,14 +145,29 @@ fn push_issue(text: &mut String, result: &ClaimResult) {
 
 fn push_check(text: &mut String, links: &Links, position: usize, result: &CheckResult) {
     let (check, outcome) = (&result.check, &result.outcome);
-    text.push_str(&format!("\n#### Check {position}: {}\n\n", outcome.status.word()));
-    let (statement, kind, line) = (flat(&check.kind.to_string()), code(check.kind.word()), check.line);
-    text.push_str(&format!("{statement} ({kind}, line {line} of the manifest)\n"));
+    text.push_str(&format!(
+        "\n#### Check {position}: {}\n\n",
+        outcome.status.word()
+    ));
+    let (statement, kind, line) = (
+        flat(&check.kind.to_string()),
+        code(check.kind.word()),
+        check.line,
+    );
+    text.push_str(&format!(
+        "{statement} ({kind}, line {line} of the manifest)\n"
+    ));
     if let Some(why) = outcome.status.reason() {
         text.push_str(&format!("\nReason: {}\n", flat(why)));
     }
     push_sites(text, links, &outcome.sites);
-    push_evidence(text, links, evidence_label(&outcome.status), &outcome.evidence, N_LISTED_MAX);
+    push_evidence(
+        text,
+        links,
+        evidence_label(&outcome.status),
+        &outcome.evidence,
+        N_LISTED_MAX,
+    );
 }
 
 fn evidence_label(status: &Status) -> &'static str {
@@ -129,10 +184,19 @@ fn push_status(text: &mut String, result: &ClaimResult, command: &str) {
     text.push_str(&format!("- assumptions: {}\n", assumptions(result)));
     for assume in &result.assumed {
         let (about, reason) = (code(&assume.about.to_string()), flat(&assume.reason));
-        text.push_str(&format!("- vouched for on line {}: {about}: {reason}\n", assume.line));
+        text.push_str(&format!(
+            "- vouched for on line {}: {about}: {reason}\n",
+            assume.line
+        ));
     }
-    result.unread.iter().for_each(|unread| text.push_str(&format!("- not read: {}\n", flat(unread))));
-    result.remarks.iter().for_each(|remark| text.push_str(&format!("- remark: {}\n", flat(remark))));
+    result
+        .unread
+        .iter()
+        .for_each(|unread| text.push_str(&format!("- not read: {}\n", flat(unread))));
+    result
+        .remarks
+        .iter()
+        .for_each(|remark| text.push_str(&format!("- remark: {}\n", flat(remark))));
     text.push_str(&format!("- re-check: {}\n", code(command)));
 }
 
@@ -146,13 +210,20 @@ pub(crate) fn on_assumptions(result: &ClaimResult) -> String {
 
 fn confidence(result: &ClaimResult) -> String {
     match result.confidence {
-        Some(confidence) => format!("{confidence} ({}){}", result.grounds.names().join(", "), on_assumptions(result)),
+        Some(confidence) => format!(
+            "{confidence} ({}){}",
+            result.grounds.names().join(", "),
+            on_assumptions(result)
+        ),
         None => "none, only a VERIFIED has one".to_owned(),
     }
 }
 
 fn assumptions(result: &ClaimResult) -> String {
-    let evidence = result.checks.iter().flat_map(|check| &check.outcome.evidence);
+    let evidence = result
+        .checks
+        .iter()
+        .flat_map(|check| &check.outcome.evidence);
     let mut assumed = each_once(evidence.filter_map(assumption).map(flat));
     assumed.push("no blind spot listed below hides a case".to_owned());
     assumed.join("; ")

@@ -1,7 +1,8 @@
 //! Controls: what was edited, which failure was expected, which was observed.
 
 use interlock_claims::{
-    AppliedEdit, Change, CheckKind, ClaimResult, Control, ControlEdit, ControlResult, ControlVerdict,
+    AppliedEdit, Change, CheckKind, ClaimResult, Control, ControlEdit, ControlResult,
+    ControlVerdict,
 };
 
 use super::evidence::push_evidence;
@@ -23,7 +24,9 @@ pub(crate) fn push_controls(text: &mut String, links: &Links, result: &ClaimResu
 }
 
 fn why_none(result: &ClaimResult) -> &'static str {
-    let any = |is_such: fn(&CheckKind) -> bool| result.checks.iter().any(|check| is_such(&check.check.kind));
+    let any = |is_such: fn(&CheckKind) -> bool| {
+        result.checks.iter().any(|check| is_such(&check.check.kind))
+    };
     if any(CheckKind::proves_absence) {
         "Nothing shows that the checks would notice if the bug came back."
     } else if any(|kind| matches!(kind, CheckKind::CallPresent { .. })) {
@@ -33,8 +36,18 @@ fn why_none(result: &ClaimResult) -> &'static str {
     }
 }
 
-fn push_control(text: &mut String, links: &Links, idx: usize, result: &ControlResult, wanted: Option<&Control>) {
-    text.push_str(&format!("\n#### Control {}: {}\n\n", idx + 1, outcome(&result.verdict)));
+fn push_control(
+    text: &mut String,
+    links: &Links,
+    idx: usize,
+    result: &ControlResult,
+    wanted: Option<&Control>,
+) {
+    text.push_str(&format!(
+        "\n#### Control {}: {}\n\n",
+        idx + 1,
+        outcome(&result.verdict)
+    ));
     if let Some(title) = &result.title {
         text.push_str(&format!("{}\n\n", flat(title)));
     }
@@ -53,7 +66,13 @@ fn push_failures(text: &mut String, result: &ControlResult) {
     if !result.evidence.is_empty() {
         text.push_str("\nThe lines of what was observed are those of the edited source.\n");
     }
-    push_evidence(text, &Links::none(), "Observed failure", &result.evidence, N_FAILURES_MAX);
+    push_evidence(
+        text,
+        &Links::none(),
+        "Observed failure",
+        &result.evidence,
+        N_FAILURES_MAX,
+    );
 }
 
 fn outcome(verdict: &ControlVerdict) -> &'static str {
@@ -76,7 +95,9 @@ fn observed(result: &ControlResult) -> String {
     match &result.verdict {
         ControlVerdict::MadeFail => failing(&result.failed_checks),
         ControlVerdict::DidNotFail(why) => flat(why),
-        ControlVerdict::CouldNotApply(why) => format!("nothing: the edit could not be made: {}", flat(why)),
+        ControlVerdict::CouldNotApply(why) => {
+            format!("nothing: the edit could not be made: {}", flat(why))
+        }
         ControlVerdict::NotRun(why) => format!("nothing: the control was not run: {}", flat(why)),
     }
 }
@@ -95,14 +116,20 @@ fn push_applied(text: &mut String, links: &Links, edit: &AppliedEdit) {
     text.push_str(&format!("Edited in memory: {n_places} of {place}\n\n"));
     let removed = edit.before.text.lines().map(|line| format!("-{line}\n"));
     let added = edit.after.text.lines().map(|line| format!("+{line}\n"));
-    let body = format!("@@ line {} @@\n{}", edit.before.first_line, removed.chain(added).collect::<String>());
+    let body = format!(
+        "@@ line {} @@\n{}",
+        edit.before.first_line,
+        removed.chain(added).collect::<String>()
+    );
     text.push_str(&format!("{}\n", fenced("diff", &body)));
 }
 
 /// The edit as the manifest asks for it: there is no other where it was not made.
 fn push_wanted(text: &mut String, edit: &ControlEdit) {
     let (n_places, symbol) = (counted(edit.matches, "place"), code(&edit.symbol));
-    let at = |preposition: &str, pattern: &str| format!("{preposition}\n\n{}\nput", fenced("rust", pattern));
+    let at = |preposition: &str, pattern: &str| {
+        format!("{preposition}\n\n{}\nput", fenced("rust", pattern))
+    };
     let (where_to, new) = match &edit.change {
         Change::Replace { pattern, with } => (at("in the place of", pattern), with),
         Change::InsertBefore { pattern, with } => (at("before", pattern), with),
@@ -110,5 +137,8 @@ fn push_wanted(text: &mut String, edit: &ControlEdit) {
         Change::InsertAtStart(with) => ("put first in the body".to_owned(), with),
         Change::InsertAtEnd(with) => ("put last in the body".to_owned(), with),
     };
-    text.push_str(&format!("Not made, in {n_places} of {symbol}: {where_to}\n\n{}\n", fenced("rust", new)));
+    text.push_str(&format!(
+        "Not made, in {n_places} of {symbol}: {where_to}\n\n{}\n",
+        fenced("rust", new)
+    ));
 }

@@ -19,16 +19,24 @@ or a control went unnoticed, did not apply or was not run |
 
 pub(crate) fn push_methodology(text: &mut String, audit: &Audit) {
     text.push_str("\n## Verification methodology\n\n");
-    text.push_str("1. **Reading**: the source is parsed and its types, guards and calls are resolved. ");
+    text.push_str(
+        "1. **Reading**: the source is parsed and its types, guards and calls are resolved. ",
+    );
     text.push_str("The target is neither built nor run, and nothing in it is written.\n");
     text.push_str("2. **Checks**: each one looks at every site within its scope and lists what it looked at. ");
     text.push_str(
         "A check that could not have failed does not pass, nor one that meets code which it cannot follow.\n",
     );
-    text.push_str(&format!("3. **Controls**: {}\n", controls(audit.control_mode)));
+    text.push_str(&format!(
+        "3. **Controls**: {}\n",
+        controls(audit.control_mode)
+    ));
     text.push_str("4. **Verdicts**: computed; the first row that applies decides.\n");
     text.push_str("5. **Confidence**: computed for a VERIFIED: ");
-    text.push_str(&format!("{}. Comments and names are never evidence.\n\n", Confidence::RULE));
+    text.push_str(&format!(
+        "{}. Comments and names are never evidence.\n\n",
+        Confidence::RULE
+    ));
     text.push_str(VERDICT_RULES);
 }
 
@@ -49,7 +57,9 @@ pub(crate) fn push_not_analysed(text: &mut String, audit: &Audit) {
         text.push_str("\nBlind spots:\n\n");
         push_list(text, audit.blind_spots.iter());
     }
-    text.push_str("\nA REFUTED can be a false alarm where no execution takes the path that its steps show. ");
+    text.push_str(
+        "\nA REFUTED can be a false alarm where no execution takes the path that its steps show. ",
+    );
     text.push_str("A VERIFIED can miss a fault that lies in a blind spot. ");
     text.push_str("Neither says anything beyond the statements of its checks: a claim's title is its author's.\n");
 }
@@ -61,10 +71,15 @@ fn push_list<'a>(text: &mut String, lines: impl Iterator<Item = &'a String>) {
 }
 
 pub(crate) fn push_reproduction(text: &mut String, audit: &Audit, provenance: Provenance<'_>) {
-    let commit = provenance.commit.map_or(String::new(), |commit| format!(" at commit {}", code(commit)));
+    let commit = provenance.commit.map_or(String::new(), |commit| {
+        format!(" at commit {}", code(commit))
+    });
     let (manifest, digest) = (code(&audit.manifest_file), code(&audit.config_digest));
     text.push_str("\n## How to reproduce\n\nWith cargo-interlock ");
-    text.push_str(&format!("{}, the target{commit} and {manifest} (SHA-256 {digest}):\n\n", audit.tool_version));
+    text.push_str(&format!(
+        "{}, the target{commit} and {manifest} (SHA-256 {digest}):\n\n",
+        audit.tool_version
+    ));
     text.push_str(&fenced("sh", provenance.command));
     text.push_str("\nThe same input gives the same bytes, but for the date.\n");
 }

@@ -8,7 +8,13 @@ use crate::markdown_text::code;
 use crate::visible::visible_line;
 
 /// Characters of a file's name that would end a link, or change what it names.
-const NOT_IN_LINKS: &AsciiSet = &CONTROLS.add(b'%').add(b'#').add(b'?').add(b'|').add(b'`').add(b'\\');
+const NOT_IN_LINKS: &AsciiSet = &CONTROLS
+    .add(b'%')
+    .add(b'#')
+    .add(b'?')
+    .add(b'|')
+    .add(b'`')
+    .add(b'\\');
 
 /// How places are linked.
 pub(crate) struct Links {
@@ -21,7 +27,9 @@ impl Links {
     pub(crate) fn of(target: &Target, source_base: Option<&str>) -> Links {
         let base = source_base.map_or_else(|| named_base(target), str::to_owned);
         let is_open = base.is_empty() || base.ends_with('/');
-        Links { base: Some(if is_open { base } else { base + "/" }) }
+        Links {
+            base: Some(if is_open { base } else { base + "/" }),
+        }
     }
 
     /// No links: the lines of an edited source are not those of the tree.
@@ -31,7 +39,11 @@ impl Links {
 
     /// The symbol, as a link to its lines where there is one, then the lines.
     pub(crate) fn place(&self, place: &Place) -> String {
-        let name = code(if place.item.is_empty() { &place.file } else { &place.item });
+        let name = code(if place.item.is_empty() {
+            &place.file
+        } else {
+            &place.item
+        });
         let lines = lines(place.range);
         match &self.base {
             Some(base) => format!("[{name}]({}), {lines}", address(base, place)),
@@ -42,10 +54,22 @@ impl Links {
 
 fn address(base: &str, place: &Place) -> String {
     let (first, last) = first_and_last(place.range);
-    let lines = if first == last { format!("#L{first}") } else { format!("#L{first}-L{last}") };
-    let address = format!("{}{}{lines}", visible_line(base), utf8_percent_encode(&place.file, NOT_IN_LINKS));
+    let lines = if first == last {
+        format!("#L{first}")
+    } else {
+        format!("#L{first}-L{last}")
+    };
+    let address = format!(
+        "{}{}{lines}",
+        visible_line(base),
+        utf8_percent_encode(&place.file, NOT_IN_LINKS)
+    );
     let is_plain = !address.contains([' ', '(', ')', '<', '>']);
-    if is_plain { address } else { format!("<{}>", address.replace('<', "%3C").replace('>', "%3E")) }
+    if is_plain {
+        address
+    } else {
+        format!("<{}>", address.replace('<', "%3C").replace('>', "%3E"))
+    }
 }
 
 fn named_base(target: &Target) -> String {
@@ -53,7 +77,10 @@ fn named_base(target: &Target) -> String {
         TargetSource::Path(path) => path.clone(),
         TargetSource::Commit { repository, commit } => {
             let page = repository.trim_end_matches('/');
-            format!("{}/blob/{commit}", page.strip_suffix(".git").unwrap_or(page))
+            format!(
+                "{}/blob/{commit}",
+                page.strip_suffix(".git").unwrap_or(page)
+            )
         }
     }
 }
@@ -69,7 +96,11 @@ fn lines(range: TextRange) -> String {
 /// The end of a range is exclusive: one that ends before a line's first character does not touch it.
 fn first_and_last(range: TextRange) -> (u32, u32) {
     let first = range.start.line;
-    let last = if range.end.column > 1 { range.end.line } else { range.end.line.saturating_sub(1) };
+    let last = if range.end.column > 1 {
+        range.end.line
+    } else {
+        range.end.line.saturating_sub(1)
+    };
     (first, last.max(first))
 }
 
@@ -79,11 +110,19 @@ mod tests {
     use crate::sample::range;
 
     fn target(source: TargetSource) -> Target {
-        Target { source, features: Vec::new() }
+        Target {
+            source,
+            features: Vec::new(),
+        }
     }
 
     fn place(file: &str) -> Place {
-        Place { file: file.to_owned(), range: range(3, 1, 6, 1), item: "a::f".to_owned(), line_text: String::new() }
+        Place {
+            file: file.to_owned(),
+            range: range(3, 1, 6, 1),
+            item: "a::f".to_owned(),
+            line_text: String::new(),
+        }
     }
 
     #[test]
@@ -98,7 +137,10 @@ mod tests {
         let (repository, commit) = ("https://example.org/o/r.git".to_owned(), "abc".to_owned());
         let target = target(TargetSource::Commit { repository, commit });
         let link = Links::of(&target, None).place(&place("src/a.rs"));
-        assert_eq!(link, "[`a::f`](https://example.org/o/r/blob/abc/src/a.rs#L3-L5), lines 3-5");
+        assert_eq!(
+            link,
+            "[`a::f`](https://example.org/o/r/blob/abc/src/a.rs#L3-L5), lines 3-5"
+        );
     }
 
     #[test]

@@ -29,35 +29,57 @@ pub(crate) fn push_symbols(text: &mut String, links: &Links, result: &ClaimResul
         }
     }
     if result.symbols.len() > N_LISTED_MAX {
-        text.push_str(&format!("\nAnd {} more, not shown.\n", result.symbols.len() - N_LISTED_MAX));
+        text.push_str(&format!(
+            "\nAnd {} more, not shown.\n",
+            result.symbols.len() - N_LISTED_MAX
+        ));
     }
 }
 
 fn push_symbol(text: &mut String, links: &Links, record: &SymbolRecord) {
-    let (place, file, digest) = (links.place(&record.place), code(&record.place.file), code(&record.digest));
+    let (place, file, digest) = (
+        links.place(&record.place),
+        code(&record.place.file),
+        code(&record.digest),
+    );
     text.push_str(&format!("\n{place} of {file}, SHA-256 {digest}\n"));
 }
 
 /// Where the checks looked, and what they found there.
 fn looked_at(result: &ClaimResult) -> Vec<&Place> {
     let outcomes = || result.checks.iter().map(|check| &check.outcome);
-    let sites = outcomes().flat_map(|outcome| &outcome.sites).map(|site| &site.place);
+    let sites = outcomes()
+        .flat_map(|outcome| &outcome.sites)
+        .map(|site| &site.place);
     let evidence = outcomes().flat_map(|outcome| &outcome.evidence);
-    let argued = evidence.flat_map(|one| one.steps.iter().map(|step| &step.place).chain([&one.primary]));
+    let argued = evidence.flat_map(|one| {
+        one.steps
+            .iter()
+            .map(|step| &step.place)
+            .chain([&one.primary])
+    });
     sites.chain(argued).collect()
 }
 
 fn push_excerpt(text: &mut String, record: &SymbolRecord, looked_at: &[&Place]) {
-    let numbered: Vec<(u32, &str)> = (record.excerpt.first_line..).zip(record.excerpt.text.lines()).collect();
+    let numbered: Vec<(u32, &str)> = (record.excerpt.first_line..)
+        .zip(record.excerpt.text.lines())
+        .collect();
     let shown = shown_lines(&numbered, &lines_of(record, looked_at));
     text.push_str(&format!("\n{}", listing(&shown, 0)));
     if shown.len() < numbered.len() {
-        text.push_str(&format!("\nShown: {} of {}.\n", shown.len(), counted(numbered.len(), "line")));
+        text.push_str(&format!(
+            "\nShown: {} of {}.\n",
+            shown.len(),
+            counted(numbered.len(), "line")
+        ));
     }
 }
 
 fn lines_of(record: &SymbolRecord, looked_at: &[&Place]) -> BTreeSet<u32> {
-    let in_file = looked_at.iter().filter(|place| place.file == record.place.file);
+    let in_file = looked_at
+        .iter()
+        .filter(|place| place.file == record.place.file);
     in_file.map(|place| place.range.start.line).collect()
 }
 
@@ -66,10 +88,24 @@ fn shown_lines<'a>(numbered: &[(u32, &'a str)], sites: &BTreeSet<u32>) -> Vec<(u
     if numbered.len() <= N_LINES_MAX {
         return numbered.to_vec();
     }
-    let is_near = |line: u32| sites.iter().any(|site| site.abs_diff(line) <= N_LINES_AROUND);
+    let is_near = |line: u32| {
+        sites
+            .iter()
+            .any(|site| site.abs_diff(line) <= N_LINES_AROUND)
+    };
     let near = numbered.iter().skip(1).filter(|(line, _)| is_near(*line));
-    let shown: Vec<_> = numbered.iter().take(1).chain(near).take(N_LINES_MAX).copied().collect();
-    if shown.len() > 1 { shown } else { numbered[..N_LINES_MAX].to_vec() }
+    let shown: Vec<_> = numbered
+        .iter()
+        .take(1)
+        .chain(near)
+        .take(N_LINES_MAX)
+        .copied()
+        .collect();
+    if shown.len() > 1 {
+        shown
+    } else {
+        numbered[..N_LINES_MAX].to_vec()
+    }
 }
 
 /// The digests of everything that a verdict rests on.
@@ -78,7 +114,9 @@ pub(crate) fn push_digests(text: &mut String, digests: &[SymbolDigest]) {
         return;
     }
     let functions = counted(digests.len(), "function");
-    text.push_str(&format!("\n**Rests on** {functions}; SHA-256 of the tokens, without layout and comments:\n\n"));
+    text.push_str(&format!(
+        "\n**Rests on** {functions}; SHA-256 of the tokens, without layout and comments:\n\n"
+    ));
     for SymbolDigest { path, digest } in digests.iter().take(N_LISTED_MAX) {
         text.push_str(&format!("- {}: {}\n", code(path), code(digest)));
     }
@@ -93,7 +131,10 @@ mod tests {
     fn check(n_lines: u32, sites: &[u32], expected: &[u32]) {
         let numbered: Vec<(u32, &str)> = (1..=n_lines).map(|line| (line, "x")).collect();
         let shown = shown_lines(&numbered, &sites.iter().copied().collect());
-        assert_eq!(shown.iter().map(|(line, _)| *line).collect::<Vec<_>>(), expected);
+        assert_eq!(
+            shown.iter().map(|(line, _)| *line).collect::<Vec<_>>(),
+            expected
+        );
     }
 
     #[test]

@@ -36,7 +36,9 @@ fn handle(expr: &Expr, task: TextRange) -> Option<Handle> {
     if !expr.range.contains(task) {
         return None;
     }
-    let found = blocks(expr).into_iter().find_map(|block| in_block(block, task));
+    let found = blocks(expr)
+        .into_iter()
+        .find_map(|block| in_block(block, task));
     let found = found.or_else(|| parts(expr).into_iter().find_map(|part| handle(part, task)))?;
     Some(match (&expr.kind, found) {
         (_, Handle::Ended(at)) => Handle::Ended(at),
@@ -44,8 +46,15 @@ fn handle(expr: &Expr, task: TextRange) -> Option<Handle> {
         (ExprKind::Call { callee, .. }, _) if is_scope(callee) => Handle::Ended(expr.range.end),
         (ExprKind::Async { .. }, _) => Handle::Lost,
         (ExprKind::Await(of), Handle::Value) if !is_bounded(of) => Handle::Ended(expr.range.end),
-        (ExprKind::MethodCall { method, .. }, Handle::Value) if method == "join" => Handle::Ended(expr.range.end),
-        (ExprKind::MethodCall { receiver, method, .. }, Handle::Value) => match name_of(receiver) {
+        (ExprKind::MethodCall { method, .. }, Handle::Value) if method == "join" => {
+            Handle::Ended(expr.range.end)
+        }
+        (
+            ExprKind::MethodCall {
+                receiver, method, ..
+            },
+            Handle::Value,
+        ) => match name_of(receiver) {
             Some(set) if method.starts_with("spawn") => Handle::Set(set),
             Some(list) if KEEPS.contains(&method.as_str()) => Handle::Variable(list),
             _ => Handle::Value,
@@ -56,11 +65,18 @@ fn handle(expr: &Expr, task: TextRange) -> Option<Handle> {
 
 /// What the statements of a block do with the handle of a task in one of them.
 fn in_block(block: &Block, task: TextRange) -> Option<Handle> {
-    let at = block.stmts.iter().position(|stmt| stmt.range.contains(task));
-    let Some(at) = at else { return handle(block.tail.as_deref()?, task) };
+    let at = block
+        .stmts
+        .iter()
+        .position(|stmt| stmt.range.contains(task));
+    let Some(at) = at else {
+        return handle(block.tail.as_deref()?, task);
+    };
     let (found, is_own) = match &block.stmts[at].kind {
         StmtKind::Let(binding) => match (handle(binding.init.as_ref()?, task)?, &binding.pat) {
-            (Handle::Value | Handle::Set(_), Pat::Bind { name, .. }) => (Handle::Variable(*name), true),
+            (Handle::Value | Handle::Set(_), Pat::Bind { name, .. }) => {
+                (Handle::Variable(*name), true)
+            }
             (Handle::Value | Handle::Set(_), _) => (Handle::Lost, true),
             (found, _) => (found, false),
         },
@@ -69,10 +85,12 @@ fn in_block(block: &Block, task: TextRange) -> Option<Handle> {
             found => (found, false),
         },
     };
-    let rest = block.stmts[at + 1..].iter().filter_map(|stmt| match &stmt.kind {
-        StmtKind::Let(binding) => binding.init.as_ref(),
-        StmtKind::Expr(expr) => Some(expr),
-    });
+    let rest = block.stmts[at + 1..]
+        .iter()
+        .filter_map(|stmt| match &stmt.kind {
+            StmtKind::Let(binding) => binding.init.as_ref(),
+            StmtKind::Expr(expr) => Some(expr),
+        });
     let mut rest = rest.chain(block.tail.as_deref());
     let waits = match &found {
         Handle::Variable(name) => rest.find(|expr| waits_for(expr, *name)),
@@ -92,13 +110,22 @@ fn in_block(block: &Block, task: TextRange) -> Option<Handle> {
 fn waits_for(expr: &Expr, name: Name) -> bool {
     match &expr.kind {
         ExprKind::Await(of) => names(of, name) && !is_bounded(of),
-        ExprKind::MethodCall { receiver, method, args, .. } if method == "join" && args.is_empty() => {
-            names(receiver, name) && !is_bounded(receiver)
+        ExprKind::MethodCall {
+            receiver,
+            method,
+            args,
+            ..
+        } if method == "join" && args.is_empty() => names(receiver, name) && !is_bounded(receiver),
+        ExprKind::For {
+            iter: head, body, ..
         }
-        ExprKind::For { iter: head, body, .. } | ExprKind::While { cond: head, body, .. } => {
-            names(head, name) && (waits(head) || in_body(body).into_iter().any(waits))
-        }
-        ExprKind::If { cond: head, .. } | ExprKind::Match { scrutinee: head, .. } => waits_for(head, name),
+        | ExprKind::While {
+            cond: head, body, ..
+        } => names(head, name) && (waits(head) || in_body(body).into_iter().any(waits)),
+        ExprKind::If { cond: head, .. }
+        | ExprKind::Match {
+            scrutinee: head, ..
+        } => waits_for(head, name),
         ExprKind::Binary { left, .. } => waits_for(left, name),
         ExprKind::Macro(call) => match &call.args {
             MacroArgs::Exprs(exprs) if call.path.last().is_some_and(|last| last == "join") => {
@@ -116,8 +143,13 @@ fn waits_for(expr: &Expr, name: Name) -> bool {
 fn waits_for_all(expr: &Expr, set: Name) -> bool {
     match &expr.kind {
         ExprKind::While { cond, .. } => takes_next(cond, set),
-        ExprKind::MethodCall { receiver, method, .. } if method == "join_all" => name_of(receiver) == Some(set),
-        ExprKind::Closure(_) | ExprKind::Async { .. } | ExprKind::Loop { .. } | ExprKind::If { .. } => false,
+        ExprKind::MethodCall {
+            receiver, method, ..
+        } if method == "join_all" => name_of(receiver) == Some(set),
+        ExprKind::Closure(_)
+        | ExprKind::Async { .. }
+        | ExprKind::Loop { .. }
+        | ExprKind::If { .. } => false,
         _ => parts(expr).into_iter().any(|part| waits_for_all(part, set)),
     }
 }
@@ -125,7 +157,9 @@ fn waits_for_all(expr: &Expr, set: Name) -> bool {
 /// Whether an expression waits for the next task of a set to end.
 fn takes_next(expr: &Expr, set: Name) -> bool {
     let is_it = match &expr.kind {
-        ExprKind::MethodCall { receiver, method, .. } => method == "join_next" && name_of(receiver) == Some(set),
+        ExprKind::MethodCall {
+            receiver, method, ..
+        } => method == "join_next" && name_of(receiver) == Some(set),
         _ => false,
     };
     is_it || parts(expr).into_iter().any(|part| takes_next(part, set))
@@ -145,15 +179,20 @@ fn waits(expr: &Expr) -> bool {
 fn is_bounded(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::Call { callee, .. } => match &callee.kind {
-            ExprKind::Path(path) => {
-                path.segments.last().is_some_and(|last| last.name.contains("timeout") || last.name.contains("select"))
-            }
+            ExprKind::Path(path) => path
+                .segments
+                .last()
+                .is_some_and(|last| last.name.contains("timeout") || last.name.contains("select")),
             _ => false,
         },
         // One of several handles.
-        ExprKind::MethodCall { receiver, method, .. } => {
-            matches!(method.as_str(), "pop" | "remove" | "swap_remove" | "next" | "join_next")
-                || method.contains("timeout")
+        ExprKind::MethodCall {
+            receiver, method, ..
+        } => {
+            matches!(
+                method.as_str(),
+                "pop" | "remove" | "swap_remove" | "next" | "join_next"
+            ) || method.contains("timeout")
                 || is_bounded(receiver)
         }
         _ => false,

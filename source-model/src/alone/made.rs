@@ -35,19 +35,42 @@ impl Workspace {
         let def = self.function_of(body)?;
         let is_self = name == "self" && def.self_param.is_some();
         let is_param = |pat: &Pat| matches!(pat, Pat::Bind { name: own, .. } if *own == name);
-        let given = def.params.iter().find(|param| is_param(&param.pat)).map(|param| &param.ty);
+        let given = def
+            .params
+            .iter()
+            .find(|param| is_param(&param.pat))
+            .map(|param| &param.ty);
         if is_self || given.is_some() {
             let is_reference = match given {
                 Some(TypeRef::Ref(to)) => !self.threads.declared().leads_on(to),
                 Some(_) => false,
-                None => !self.owns(body, 0) || self.threads.declared().exclusive_receiver(body.function).is_some(),
+                None => {
+                    !self.owns(body, 0)
+                        || self
+                            .threads
+                            .declared()
+                            .exclusive_receiver(body.function)
+                            .is_some()
+                }
             };
-            return Some(Uses::of(&facts, &code, name, code.range.start, is_reference));
+            return Some(Uses::of(
+                &facts,
+                &code,
+                name,
+                code.range.start,
+                is_reference,
+            ));
         }
         self.local_uses(&facts, &code, name, depth)
     }
 
-    fn local_uses(&self, facts: &OfFunction<'_>, code: &Expr, name: Name, depth: u32) -> Option<Uses> {
+    fn local_uses(
+        &self,
+        facts: &OfFunction<'_>,
+        code: &Expr,
+        name: Name,
+        depth: u32,
+    ) -> Option<Uses> {
         let mut made = Vec::new();
         declarations(code, name, &mut made);
         // Those that only name the object anew are uses of it.
@@ -62,15 +85,28 @@ impl Workspace {
         match &expr.kind {
             ExprKind::Struct { .. } => true,
             ExprKind::Await(of) | ExprKind::Try(of) => self.is_new(facts, code, of, depth),
-            ExprKind::MethodCall { receiver, method, call_range, .. } => {
-                if matches!(method.as_str(), "unwrap" | "expect" | "unwrap_or_default" | "context") {
+            ExprKind::MethodCall {
+                receiver,
+                method,
+                call_range,
+                ..
+            } => {
+                if matches!(
+                    method.as_str(),
+                    "unwrap" | "expect" | "unwrap_or_default" | "context"
+                ) {
                     return self.is_new(facts, code, receiver, depth);
                 }
-                facts.targets(*call_range).is_some_and(|target| self.gives_new(target, depth))
+                facts
+                    .targets(*call_range)
+                    .is_some_and(|target| self.gives_new(target, depth))
             }
             ExprKind::Call { callee, args } => {
                 let name = path_of(callee).unwrap_or_default();
-                let wraps = matches!(name.as_str(), "Arc::new" | "Rc::new" | "Box::new" | "Some" | "Ok");
+                let wraps = matches!(
+                    name.as_str(),
+                    "Arc::new" | "Rc::new" | "Box::new" | "Some" | "Ok"
+                );
                 if let ([arg], true) = (args.as_slice(), wraps) {
                     return self.is_new(facts, code, arg, depth);
                 }
@@ -89,8 +125,13 @@ impl Workspace {
 
     /// Whether a function yields an object of its own each time.
     fn gives_new(&self, function: BodyId, depth: u32) -> bool {
-        let id = BodyId { part: 0, ..function };
-        let Some(def) = self.function_of(id) else { return false };
+        let id = BodyId {
+            part: 0,
+            ..function
+        };
+        let Some(def) = self.function_of(id) else {
+            return false;
+        };
         let declared = self.threads.declared();
         let is_generic = |name: Name| def.generics.params.iter().any(|param| param.name == name);
         let mut ty = &def.ret;
@@ -101,24 +142,48 @@ impl Workspace {
         {
             ty = first;
         }
-        let TypeRef::Path(path) = ty else { return false };
-        if path.segments.last().is_none_or(|last| is_generic(last.name)) {
+        let TypeRef::Path(path) = ty else {
+            return false;
+        };
+        if path
+            .segments
+            .last()
+            .is_none_or(|last| is_generic(last.name))
+        {
             return false;
         }
         if !declared.leads_on(ty) {
             return true;
         }
-        let Some(code) = self.code_of(id).filter(|_| depth < MAX_DEPTH).map(|body| body.code) else { return false };
-        let ExprKind::Block { block, .. } = &code.kind else { return false };
+        let Some(code) = self
+            .code_of(id)
+            .filter(|_| depth < MAX_DEPTH)
+            .map(|body| body.code)
+        else {
+            return false;
+        };
+        let ExprKind::Block { block, .. } = &code.kind else {
+            return false;
+        };
         let facts = OfFunction::of(self, id);
-        block.tail.as_deref().is_some_and(|tail| self.is_new(&facts, &code, tail, depth + 1))
+        block
+            .tail
+            .as_deref()
+            .is_some_and(|tail| self.is_new(&facts, &code, tail, depth + 1))
     }
 }
 
 impl<'a> OfFunction<'a> {
     fn of(workspace: &'a Workspace, body: BodyId) -> OfFunction<'a> {
-        let start = workspace.starts.get(&body.function).copied().unwrap_or_default();
-        let bodies = workspace.bodies[start..].iter().take_while(|other| other.id.function == body.function).collect();
+        let start = workspace
+            .starts
+            .get(&body.function)
+            .copied()
+            .unwrap_or_default();
+        let bodies = workspace.bodies[start..]
+            .iter()
+            .take_while(|other| other.id.function == body.function)
+            .collect();
         OfFunction { workspace, bodies }
     }
 
@@ -126,23 +191,33 @@ impl<'a> OfFunction<'a> {
     fn at(&self, range: TextRange) -> impl Iterator<Item = &'a PointKind> {
         let range = range.plain();
         let points = self.bodies.iter().flat_map(|body| &body.points);
-        points.filter(move |point| point.span.range == range).map(|point| &point.kind)
+        points
+            .filter(move |point| point.span.range == range)
+            .map(|point| &point.kind)
     }
 
     /// The function of the workspace that is called at a place.
     fn targets(&self, range: TextRange) -> Option<BodyId> {
         self.at(range).find_map(|kind| match kind {
-            PointKind::Call(call) if call.dispatch == Dispatch::Direct => call.targets.first().copied(),
+            PointKind::Call(call) if call.dispatch == Dispatch::Direct => {
+                call.targets.first().copied()
+            }
             _ => None,
         })
     }
 
     fn is_over(&self, target: BodyId, is_awaited: bool) -> bool {
-        is_awaited || self.workspace.body(BodyId { part: 0, ..target }).kind != BodyKind::AsyncFunction
+        is_awaited
+            || self.workspace.body(BodyId { part: 0, ..target }).kind != BodyKind::AsyncFunction
     }
 
     fn text(&self, range: TextRange) -> &'a str {
-        let Some(span) = self.bodies.first().map(|body| Span { range: range.plain(), ..body.span }) else { return "" };
+        let Some(span) = self.bodies.first().map(|body| Span {
+            range: range.plain(),
+            ..body.span
+        }) else {
+            return "";
+        };
         let text = self.workspace.file(span.file).text();
         &text[byte_range(text, span.range)]
     }
@@ -151,7 +226,9 @@ impl<'a> OfFunction<'a> {
 impl Facts for OfFunction<'_> {
     fn borrows(&self, call: TextRange, is_awaited: bool) -> bool {
         let declared = self.workspace.threads.declared();
-        let lends = |function| declared.lends_receiver(function) || declared.exclusive_receiver(function).is_some();
+        let lends = |function| {
+            declared.lends_receiver(function) || declared.exclusive_receiver(function).is_some()
+        };
         let mut kinds = self.at(call).peekable();
         kinds.peek().is_some()
             && kinds.all(|kind| match kind {
@@ -160,9 +237,10 @@ impl Facts for OfFunction<'_> {
                         && !call.name.starts_with("into")
                         && !call.name.starts_with("boxed")
                 }
-                PointKind::Call(call) => {
-                    call.targets.iter().all(|target| lends(target.function) && self.is_over(*target, is_awaited))
-                }
+                PointKind::Call(call) => call
+                    .targets
+                    .iter()
+                    .all(|target| lends(target.function) && self.is_over(*target, is_awaited)),
                 PointKind::Spawn(_) => false,
                 _ => true,
             })
@@ -170,14 +248,20 @@ impl Facts for OfFunction<'_> {
 
     fn runs(&self, call: TextRange, is_awaited: bool) -> bool {
         self.at(call).all(|kind| match kind {
-            PointKind::Call(call) => call.targets.iter().all(|target| self.is_over(*target, is_awaited)),
+            PointKind::Call(call) => call
+                .targets
+                .iter()
+                .all(|target| self.is_over(*target, is_awaited)),
             PointKind::Spawn(_) | PointKind::FutureDropped { .. } => false,
             _ => true,
         })
     }
 
     fn is_task(&self, code: TextRange) -> bool {
-        let body = self.bodies.iter().find(|body| body.id.part != 0 && body.span.range == code);
+        let body = self
+            .bodies
+            .iter()
+            .find(|body| body.id.part != 0 && body.span.range == code);
         let points = self.bodies.iter().flat_map(|body| &body.points);
         body.is_some_and(|task| {
             points
@@ -195,7 +279,10 @@ impl Facts for OfFunction<'_> {
 /// Functions of libraries that make something new.
 fn is_constructor(name: &str) -> bool {
     let (_, last) = name.rsplit_once("::").unwrap_or(("", name));
-    matches!(last, "new" | "const_new" | "default" | "from" | "with_capacity") || last.starts_with(char::is_uppercase)
+    matches!(
+        last,
+        "new" | "const_new" | "default" | "from" | "with_capacity"
+    ) || last.starts_with(char::is_uppercase)
 }
 
 /// What variables of a name are declared as; a declaration without a value, or by a pattern, counts as unknown.
@@ -207,7 +294,9 @@ fn declarations<'a>(expr: &'a Expr, name: Name, found: &mut Vec<&'a Expr>) {
             found.extend(&binding.init);
         }
     }
-    parts(expr).into_iter().for_each(|part| declarations(part, name, found));
+    parts(expr)
+        .into_iter()
+        .for_each(|part| declarations(part, name, found));
 }
 
 /// `Arc::clone(&it)`, `it.clone()`.
@@ -215,9 +304,12 @@ fn is_clone_of(init: &Expr, name: Name) -> bool {
     match &init.kind {
         ExprKind::Path(path) => path.segments.len() == 1 && path.segments[0].name == name,
         ExprKind::Ref(base) => is_clone_of(base, name),
-        ExprKind::MethodCall { receiver, method, .. } => method == "clone" && is_clone_of(receiver, name),
+        ExprKind::MethodCall {
+            receiver, method, ..
+        } => method == "clone" && is_clone_of(receiver, name),
         ExprKind::Call { callee, args } => {
-            let is_clone = path_of(callee).is_some_and(|name| matches!(name.as_str(), "Arc::clone" | "Rc::clone"));
+            let is_clone = path_of(callee)
+                .is_some_and(|name| matches!(name.as_str(), "Arc::clone" | "Rc::clone"));
             is_clone && args.iter().all(|arg| is_clone_of(arg, name))
         }
         _ => false,

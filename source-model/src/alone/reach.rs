@@ -15,12 +15,19 @@ impl Workspace {
             return false;
         }
         if index == 0 && declared.has_receiver(body.function) {
-            return declared.owns_receiver(body.function) || declared.exclusive_receiver(body.function).is_some();
+            return declared.owns_receiver(body.function)
+                || declared.exclusive_receiver(body.function).is_some();
         }
         let def = self.function_of(body);
         let Some(def) = def else { return false };
-        let Some(ty @ TypeRef::Path(path)) = param_type(&def, index) else { return false };
-        let is_generic = def.generics.params.iter().any(|param| path.segments.iter().any(|one| one.name == param.name));
+        let Some(ty @ TypeRef::Path(path)) = param_type(&def, index) else {
+            return false;
+        };
+        let is_generic = def
+            .generics
+            .params
+            .iter()
+            .any(|param| path.segments.iter().any(|one| one.name == param.name));
         !is_generic && !declared.leads_on(ty)
     }
 
@@ -47,11 +54,19 @@ impl Workspace {
     fn is_exported(&self, id: BodyId) -> bool {
         let body = self.body(id);
         let root = body.item.split("::").next().unwrap_or_default();
-        let is_library = self.sources.crates.iter().any(|one| one.name == *root && one.kind.is_library());
+        let is_library = self
+            .sources
+            .crates
+            .iter()
+            .any(|one| one.name == *root && one.kind.is_library());
         if !is_library || !self.is_public(body.span) {
             return false;
         }
-        let owner = body.item.rsplit("::").nth(1).filter(|owner| owner.starts_with(char::is_uppercase));
+        let owner = body
+            .item
+            .rsplit("::")
+            .nth(1)
+            .filter(|owner| owner.starts_with(char::is_uppercase));
         owner.is_none_or(|owner| !is_private(self.file(body.span.file).text(), owner))
     }
 
@@ -60,15 +75,17 @@ impl Workspace {
         let text = self.file(item.file).text();
         let text = &text[byte_range(text, item.range)];
         let mut depth = 0_i32;
-        let mut words = code_tokens(text).map(|token| &text[token.bytes()]).filter(|word| {
-            let is_attribute = depth > 0 || matches!(*word, "#" | "[");
-            match *word {
-                "[" => depth += 1,
-                "]" => depth -= 1,
-                _ => {}
-            }
-            !is_attribute
-        });
+        let mut words = code_tokens(text)
+            .map(|token| &text[token.bytes()])
+            .filter(|word| {
+                let is_attribute = depth > 0 || matches!(*word, "#" | "[");
+                match *word {
+                    "[" => depth += 1,
+                    "]" => depth -= 1,
+                    _ => {}
+                }
+                !is_attribute
+            });
         words.next() == Some("pub") && words.next() != Some("(")
     }
 
@@ -84,13 +101,20 @@ impl Workspace {
             })
         };
         let text = self.file(body.span.file).text();
-        let mut mentions = text.match_indices(name).map(|(at, _)| (&text[..at], &text[at + name.len()..]));
+        let mut mentions = text
+            .match_indices(name)
+            .map(|(at, _)| (&text[..at], &text[at + name.len()..]));
         let is_value = |(before, after): (&str, &str)| {
             before.ends_with("::")
-                && !after.starts_with(|c: char| c == '(' || c == ':' || c == '_' || c.is_alphanumeric())
+                && !after
+                    .starts_with(|c: char| c == '(' || c == ':' || c == '_' || c.is_alphanumeric())
         };
         mentions.any(is_value)
-            || self.bodies.iter().filter(|other| other.span.file == body.span.file && !other.is_test).any(is_open)
+            || self
+                .bodies
+                .iter()
+                .filter(|other| other.span.file == body.span.file && !other.is_test)
+                .any(is_open)
     }
 }
 
@@ -102,10 +126,14 @@ fn param_type(def: &FnDef, index: u32) -> Option<&TypeRef> {
 /// Whether a file declares a type that no other crate can name.
 fn is_private(text: &str, name: &str) -> bool {
     let declares = |word: &str| {
-        text.match_indices(&format!("{word} {name}")).find_map(|(at, found)| {
-            let goes_on = text[at + found.len()..].starts_with(|c: char| c == '_' || c.is_alphanumeric());
-            (!goes_on).then(|| text[..at].trim_end())
-        })
+        text.match_indices(&format!("{word} {name}"))
+            .find_map(|(at, found)| {
+                let goes_on =
+                    text[at + found.len()..].starts_with(|c: char| c == '_' || c.is_alphanumeric());
+                (!goes_on).then(|| text[..at].trim_end())
+            })
     };
-    declares("struct").or_else(|| declares("enum")).is_some_and(|before| !before.ends_with("pub"))
+    declares("struct")
+        .or_else(|| declares("enum"))
+        .is_some_and(|before| !before.ends_with("pub"))
 }

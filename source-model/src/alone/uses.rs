@@ -119,10 +119,26 @@ struct Walk<'a> {
 
 impl Uses {
     /// Where others can have what a variable stands for, in the code of the body that declares it.
-    pub(super) fn of(facts: &dyn Facts, code: &Expr, name: Name, declared: LineCol, is_reference: bool) -> Uses {
-        let found = Uses { declared, ..Uses::default() };
+    pub(super) fn of(
+        facts: &dyn Facts,
+        code: &Expr,
+        name: Name,
+        declared: LineCol,
+        is_reference: bool,
+    ) -> Uses {
+        let found = Uses {
+            declared,
+            ..Uses::default()
+        };
         let names = std::iter::once(name).collect();
-        let mut walk = Walk { facts, code, names, is_reference, loops: Vec::new(), found };
+        let mut walk = Walk {
+            facts,
+            code,
+            names,
+            is_reference,
+            loops: Vec::new(),
+            found,
+        };
         walk.visit(code, false);
         walk.found
     }
@@ -130,14 +146,18 @@ impl Uses {
     /// Whether nobody else has the object while the code at a place runs.
     pub(crate) fn is_alone(&self, at: TextRange) -> bool {
         let at = at.start;
-        let mut tasks = self.shared.iter().filter(|one| one.task.is_some_and(|code| code.start <= at && at < code.end));
+        let mut tasks = self.shared.iter().filter(|one| {
+            one.task
+                .is_some_and(|code| code.start <= at && at < code.end)
+        });
         let own = tasks.next();
         if tasks.next().is_some() {
             return false;
         }
         let (from, to) = own.map_or((at, Some(at)), |task| (task.from, task.to));
         let meets = |other: &Stretch| {
-            let overlaps = to.is_none_or(|to| other.from <= to) && other.to.is_none_or(|end| from <= end);
+            let overlaps =
+                to.is_none_or(|to| other.from <= to) && other.to.is_none_or(|end| from <= end);
             overlaps || self.meets_again(&other.loops, other.to, at)
         };
         let is_own = |other: &Stretch| own.is_some_and(|own| std::ptr::eq(own, other));
@@ -149,8 +169,12 @@ impl Uses {
                 !is_within && (is_meanwhile || self.meets_again(&own.loops, own.to, *mention))
             })
         };
-        !self.shared.iter().any(|other| !is_own(other) && meets(other))
-            && !own.is_some_and(|own| self.meets_again(&own.loops, own.to, at) || uses_meanwhile(own))
+        !self
+            .shared
+            .iter()
+            .any(|other| !is_own(other) && meets(other))
+            && !own
+                .is_some_and(|own| self.meets_again(&own.loops, own.to, at) || uses_meanwhile(own))
     }
 
     /// Whether what others do in a loop goes on when the same loop comes to a place on its next turn, with the same object.
@@ -181,21 +205,37 @@ impl Walk<'_> {
         match (self.hold(expr), &expr.kind) {
             (Some(Hold::Part), ExprKind::Field { .. }) => return self.mention(expr.range),
             (Some(hold), ExprKind::Path(_) | ExprKind::Ref(_)) => {
-                return if hold == Hold::Part { self.mention(expr.range) } else { self.share(expr.range, None) };
+                return if hold == Hold::Part {
+                    self.mention(expr.range)
+                } else {
+                    self.share(expr.range, None)
+                };
             }
             (Some(Hold::Shared | Hold::Moved), _) => return self.share(expr.range, None),
             _ => {}
         }
         match &expr.kind {
-            ExprKind::MethodCall { receiver, method, call_range, args, .. } => {
+            ExprKind::MethodCall {
+                receiver,
+                method,
+                call_range,
+                args,
+                ..
+            } => {
                 match self.hold(receiver) {
                     Some(Hold::Part) => self.mention(receiver.range),
                     Some(Hold::Shared) => self.share(receiver.range, None),
-                    Some(_) if self.facts.borrows(*call_range, is_awaited) => self.mention(receiver.range),
+                    Some(_) if self.facts.borrows(*call_range, is_awaited) => {
+                        self.mention(receiver.range)
+                    }
                     Some(_) => self.share(receiver.range, None),
                     None => self.visit(receiver, is_awaited),
                 }
-                let given = if is_parallel(receiver) { Given::Kept } else { Given::to(method, false) };
+                let given = if is_parallel(receiver) {
+                    Given::Kept
+                } else {
+                    Given::to(method, false)
+                };
                 args.iter().for_each(|arg| self.argument(arg, given));
             }
             ExprKind::Call { callee, args } => {
@@ -203,7 +243,11 @@ impl Walk<'_> {
                 let lends = self.facts.runs(expr.range, is_awaited);
                 for arg in args {
                     let is_lent = matches!(self.hold(arg), Some(Hold::Borrowed | Hold::Part));
-                    if is_lent && !lends { self.share(arg.range, None) } else { self.argument(arg, given) }
+                    if is_lent && !lends {
+                        self.share(arg.range, None)
+                    } else {
+                        self.argument(arg, given)
+                    }
                 }
             }
             ExprKind::Await(inner) => match &inner.kind {
@@ -223,9 +267,16 @@ impl Walk<'_> {
                 bind(pat, &mut self.names);
                 self.mention(from.range);
             }
-            ExprKind::Binary { .. } | ExprKind::Deref(_) | ExprKind::Index { .. } | ExprKind::Unary { .. } => {
+            ExprKind::Binary { .. }
+            | ExprKind::Deref(_)
+            | ExprKind::Index { .. }
+            | ExprKind::Unary { .. } => {
                 for part in parts(expr) {
-                    if self.hold(part).is_some() { self.mention(part.range) } else { self.visit(part, false) }
+                    if self.hold(part).is_some() {
+                        self.mention(part.range)
+                    } else {
+                        self.visit(part, false)
+                    }
                 }
             }
             ExprKind::While { .. } | ExprKind::For { .. } | ExprKind::Loop { .. } => {
@@ -253,7 +304,9 @@ impl Walk<'_> {
                             _ => {}
                         }
                         binding.otherwise.iter().for_each(|block| {
-                            crate::walk::in_block(block).into_iter().for_each(|part| self.visit(part, false));
+                            crate::walk::in_block(block)
+                                .into_iter()
+                                .for_each(|part| self.visit(part, false));
                         });
                     }
                     StmtKind::Expr(expr) => self.visit(expr, false),
@@ -264,17 +317,33 @@ impl Walk<'_> {
         }
         let own = blocks(expr);
         if own.is_empty() {
-            return parts(expr).into_iter().for_each(|part| self.visit(part, false));
+            return parts(expr)
+                .into_iter()
+                .for_each(|part| self.visit(part, false));
         }
         // The head of an `if` or a loop, then its blocks.
         for part in heads(expr) {
-            if self.hold(part).is_some() { self.mention(part.range) } else { self.visit(part, false) }
+            if self.hold(part).is_some() {
+                self.mention(part.range)
+            } else {
+                self.visit(part, false)
+            }
         }
         for block in own {
-            let block = Expr { range: block.range, kind: ExprKind::Block { label: None, block: block.clone() } };
+            let block = Expr {
+                range: block.range,
+                kind: ExprKind::Block {
+                    label: None,
+                    block: block.clone(),
+                },
+            };
             self.within(&block);
         }
-        if let ExprKind::If { otherwise: Some(otherwise), .. } = &expr.kind {
+        if let ExprKind::If {
+            otherwise: Some(otherwise),
+            ..
+        } = &expr.kind
+        {
             self.visit(otherwise, false);
         }
     }
@@ -298,17 +367,28 @@ impl Walk<'_> {
         }
         if self.facts.is_task(arg.range.plain()) {
             let (from, to) = (arg.range.start, end_of_task(self.code, arg.range));
-            self.found.shared.push(Stretch { from, to, task: Some(arg.range), loops: self.loops.clone() });
+            self.found.shared.push(Stretch {
+                from,
+                to,
+                task: Some(arg.range),
+                loops: self.loops.clone(),
+            });
         } else if given == Given::Kept {
             return self.share(arg.range, None);
         }
         let n_loops = self.loops.len();
-        self.loops.extend((given == Given::Repeated).then_some(arg.range));
+        self.loops
+            .extend((given == Given::Repeated).then_some(arg.range));
         match (code, &arg.kind) {
             (Some(code), _) => self.visit(code, false),
             (None, ExprKind::Async { block, .. }) => {
-                let block =
-                    Expr { range: block.range, kind: ExprKind::Block { label: None, block: (**block).clone() } };
+                let block = Expr {
+                    range: block.range,
+                    kind: ExprKind::Block {
+                        label: None,
+                        block: (**block).clone(),
+                    },
+                };
                 self.within(&block);
             }
             _ => {}
@@ -330,18 +410,36 @@ impl Walk<'_> {
                     self.share(range, Some(range.end));
                 }
                 branches.iter().for_each(|branch| {
-                    branch.future.iter().for_each(|future| self.visit(future, true));
-                    branch.cond.iter().chain([&branch.body]).for_each(|part| self.visit(part, false));
+                    branch
+                        .future
+                        .iter()
+                        .for_each(|future| self.visit(future, true));
+                    branch
+                        .cond
+                        .iter()
+                        .chain([&branch.body])
+                        .for_each(|part| self.visit(part, false));
                 });
             }
-            MacroArgs::Exprs(exprs) if name != "vec" => exprs.iter().for_each(|expr| self.argument(expr, Given::Kept)),
+            MacroArgs::Exprs(exprs) if name != "vec" => exprs
+                .iter()
+                .for_each(|expr| self.argument(expr, Given::Kept)),
             MacroArgs::Block(block) => {
-                let block = Expr { range: block.range, kind: ExprKind::Block { label: None, block: block.clone() } };
+                let block = Expr {
+                    range: block.range,
+                    kind: ExprKind::Block {
+                        label: None,
+                        block: block.clone(),
+                    },
+                };
                 self.within(&block);
             }
             MacroArgs::Unread if self.facts.mentions(range, &self.names) => self.share(range, None),
             MacroArgs::Unread => {}
-            _ => self.within(&Expr { range, kind: ExprKind::Macro(call.clone()) }),
+            _ => self.within(&Expr {
+                range,
+                kind: ExprKind::Macro(call.clone()),
+            }),
         }
     }
 
@@ -350,20 +448,39 @@ impl Walk<'_> {
     }
 
     fn share(&mut self, range: TextRange, to: Option<LineCol>) {
-        self.found.shared.push(Stretch { from: range.start, to, task: None, loops: self.loops.clone() });
+        self.found.shared.push(Stretch {
+            from: range.start,
+            to,
+            task: None,
+            loops: self.loops.clone(),
+        });
     }
 
     /// How an expression has the object, if it does.
     fn hold(&self, expr: &Expr) -> Option<Hold> {
         match &expr.kind {
             ExprKind::Path(path) => {
-                let [only] = path.segments.as_slice() else { return None };
-                let hold = if self.is_reference { Hold::Borrowed } else { Hold::Moved };
+                let [only] = path.segments.as_slice() else {
+                    return None;
+                };
+                let hold = if self.is_reference {
+                    Hold::Borrowed
+                } else {
+                    Hold::Moved
+                };
                 self.names.contains(&only.name).then_some(hold)
             }
-            ExprKind::Ref(base) => self.hold(base).map(|hold| if hold == Hold::Moved { Hold::Borrowed } else { hold }),
+            ExprKind::Ref(base) => self.hold(base).map(|hold| {
+                if hold == Hold::Moved {
+                    Hold::Borrowed
+                } else {
+                    hold
+                }
+            }),
             ExprKind::Field { base, .. } => self.hold(base).map(|_| Hold::Part),
-            ExprKind::MethodCall { receiver, method, .. } if method == "clone" => match self.hold(receiver)? {
+            ExprKind::MethodCall {
+                receiver, method, ..
+            } if method == "clone" => match self.hold(receiver)? {
                 Hold::Part => None,
                 _ => (!self.is_reference).then_some(Hold::Shared),
             },
@@ -372,7 +489,11 @@ impl Walk<'_> {
                 let name = path_of(callee)?;
                 match self.hold(arg)? {
                     Hold::Part => None,
-                    _ if matches!(name.as_str(), "Arc::clone" | "Rc::clone" | "Arc::downgrade" | "Rc::downgrade") => {
+                    _ if matches!(
+                        name.as_str(),
+                        "Arc::clone" | "Rc::clone" | "Arc::downgrade" | "Rc::downgrade"
+                    ) =>
+                    {
                         Some(Hold::Shared)
                     }
                     hold => WRAPPERS.contains(&name.as_str()).then_some(hold),
@@ -384,8 +505,13 @@ impl Walk<'_> {
 
     fn is_mentioned(&self, expr: &Expr) -> bool {
         let is_it = match &expr.kind {
-            ExprKind::Path(path) => path.segments.len() == 1 && self.names.contains(&path.segments[0].name),
-            ExprKind::Macro(MacroCall { args: MacroArgs::Unread, .. }) => self.facts.mentions(expr.range, &self.names),
+            ExprKind::Path(path) => {
+                path.segments.len() == 1 && self.names.contains(&path.segments[0].name)
+            }
+            ExprKind::Macro(MacroCall {
+                args: MacroArgs::Unread,
+                ..
+            }) => self.facts.mentions(expr.range, &self.names),
             _ => false,
         };
         is_it || parts(expr).into_iter().any(|part| self.is_mentioned(part))
@@ -395,7 +521,9 @@ impl Walk<'_> {
 /// The expressions before the blocks of an `if` or a loop.
 fn heads(expr: &Expr) -> Vec<&Expr> {
     match &expr.kind {
-        ExprKind::If { cond: head, .. } | ExprKind::While { cond: head, .. } | ExprKind::For { iter: head, .. } => {
+        ExprKind::If { cond: head, .. }
+        | ExprKind::While { cond: head, .. }
+        | ExprKind::For { iter: head, .. } => {
             vec![head]
         }
         _ => Vec::new(),
@@ -404,14 +532,24 @@ fn heads(expr: &Expr) -> Vec<&Expr> {
 
 /// The last two names of a path that is called.
 pub(super) fn path_of(callee: &Expr) -> Option<String> {
-    let ExprKind::Path(path) = &callee.kind else { return None };
-    let names: Vec<&str> = path.segments.iter().map(|segment| segment.name.as_str()).collect();
+    let ExprKind::Path(path) = &callee.kind else {
+        return None;
+    };
+    let names: Vec<&str> = path
+        .segments
+        .iter()
+        .map(|segment| segment.name.as_str())
+        .collect();
     Some(names[names.len().saturating_sub(2)..].join("::"))
 }
 
 fn last_of(callee: &Expr) -> &'static str {
     match &callee.kind {
-        ExprKind::Path(path) => path.segments.last().map(|last| last.name.as_str()).unwrap_or_default(),
+        ExprKind::Path(path) => path
+            .segments
+            .last()
+            .map(|last| last.name.as_str())
+            .unwrap_or_default(),
         _ => "",
     }
 }
@@ -419,7 +557,9 @@ fn last_of(callee: &Expr) -> &'static str {
 /// Whether what a method is called on runs closures on several threads.
 fn is_parallel(receiver: &Expr) -> bool {
     match &receiver.kind {
-        ExprKind::MethodCall { receiver, method, .. } => {
+        ExprKind::MethodCall {
+            receiver, method, ..
+        } => {
             method.starts_with("par_")
                 || method == "into_par_iter"
                 || method.contains("buffer")

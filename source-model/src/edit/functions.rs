@@ -21,30 +21,55 @@ impl Workspace {
     ///
     /// # Errors
     /// When a pattern is not found, or the result does not parse.
-    pub fn edit_text(&self, function: &Function, text: &str, edit: &Edit) -> Result<(String, usize), EditError> {
+    pub fn edit_text(
+        &self,
+        function: &Function,
+        text: &str,
+        edit: &Edit,
+    ) -> Result<(String, usize), EditError> {
         let items = in_pool(|| parse_file(text)).items;
-        let Some((range, ItemKind::Fn(def))) = items.first().map(|item| (item.range, &item.kind)) else {
+        let Some((range, ItemKind::Fn(def))) = items.first().map(|item| (item.range, &item.kind))
+        else {
             return self.edit_in_macro(function, text, edit);
         };
-        apply(text, range, def.body.as_ref().map(|body| body.range), edit).map_err(|error| match error {
-            EditError::DoesNotParse { line, message } => {
-                EditError::DoesNotParse { line: line + function.span.range.start.line as usize - 1, message }
+        apply(text, range, def.body.as_ref().map(|body| body.range), edit).map_err(|error| {
+            match error {
+                EditError::DoesNotParse { line, message } => EditError::DoesNotParse {
+                    line: line + function.span.range.start.line as usize - 1,
+                    message,
+                },
+                other => other,
             }
-            other => other,
         })
     }
 
     /// A function in the definition of a macro is Rust only with its file around it.
-    fn edit_in_macro(&self, function: &Function, text: &str, edit: &Edit) -> Result<(String, usize), EditError> {
+    fn edit_in_macro(
+        &self,
+        function: &Function,
+        text: &str,
+        edit: &Edit,
+    ) -> Result<(String, usize), EditError> {
         let file = self.file(function.span.file);
         let bytes = file.bytes(function.span.range);
         let (before, after) = (&file.text()[..bytes.start], &file.text()[bytes.end..]);
         let whole = format!("{before}{text}{after}");
         let end = crate::tokens::place_of(&whole, bytes.start + text.len());
         let to_end = |range| crate::span::TextRange { end, ..range };
-        let (edited, n_matches) = apply(&whole, to_end(function.span.range), function.body_range.map(to_end), edit)?;
-        let own = edited.strip_prefix(before).and_then(|rest| rest.strip_suffix(after));
-        Ok((own.ok_or_else(|| EditError::FunctionLost(function.path.to_string()))?.to_owned(), n_matches))
+        let (edited, n_matches) = apply(
+            &whole,
+            to_end(function.span.range),
+            function.body_range.map(to_end),
+            edit,
+        )?;
+        let own = edited
+            .strip_prefix(before)
+            .and_then(|rest| rest.strip_suffix(after));
+        Ok((
+            own.ok_or_else(|| EditError::FunctionLost(function.path.to_string()))?
+                .to_owned(),
+            n_matches,
+        ))
     }
 
     /// The workspace with other texts for some spans, in memory. `None` if two of them overlap.
@@ -52,11 +77,17 @@ impl Workspace {
     pub fn with_texts(&self, texts: &BTreeMap<Span, String>) -> Option<Workspace> {
         let mut by_file: BTreeMap<FileId, Vec<(std::ops::Range<usize>, String)>> = BTreeMap::new();
         for (span, text) in texts {
-            by_file.entry(span.file).or_default().push((self.file(span.file).bytes(span.range), text.clone()));
+            by_file
+                .entry(span.file)
+                .or_default()
+                .push((self.file(span.file).bytes(span.range), text.clone()));
         }
         let mut sources = self.sources.clone();
         for (file, splices) in by_file {
-            if splices.windows(2).any(|pair| pair[0].0.end > pair[1].0.start) {
+            if splices
+                .windows(2)
+                .any(|pair| pair[0].0.end > pair[1].0.start)
+            {
                 return None;
             }
             sources = sources.with_text(file, spliced(self.file(file).text(), splices));

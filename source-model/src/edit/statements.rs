@@ -1,6 +1,9 @@
 //! Where the statements of a file are, at every depth.
 
-use crate::ir::{Arm, Block, Expr, ExprKind, Item, ItemKind, LetStmt, MacroArgs, MacroCall, SelectBranch, StmtKind};
+use crate::ir::{
+    Arm, Block, Expr, ExprKind, Item, ItemKind, LetStmt, MacroArgs, MacroCall, SelectBranch,
+    StmtKind,
+};
 use crate::span::TextRange;
 use crate::walk::operands;
 
@@ -14,11 +17,20 @@ pub(super) fn all(items: &[Item]) -> Vec<TextRange> {
 fn of_items(items: &[Item], ranges: &mut Vec<TextRange>) {
     for item in items {
         match &item.kind {
-            ItemKind::Module { items: Some(items), .. } | ItemKind::BlockScope { items, .. } => of_items(items, ranges),
+            ItemKind::Module {
+                items: Some(items), ..
+            }
+            | ItemKind::BlockScope { items, .. } => of_items(items, ranges),
             ItemKind::Trait(def) => of_items(&def.items, ranges),
             ItemKind::Impl(def) => of_items(&def.items, ranges),
-            ItemKind::Fn(def) => def.body.iter().for_each(|body| of_block(&body.decode(), ranges)),
-            ItemKind::Static(def) => def.init.iter().for_each(|init| of_expr(&init.decode(), ranges)),
+            ItemKind::Fn(def) => def
+                .body
+                .iter()
+                .for_each(|body| of_block(&body.decode(), ranges)),
+            ItemKind::Static(def) => def
+                .init
+                .iter()
+                .for_each(|init| of_expr(&init.decode(), ranges)),
             _ => {}
         }
     }
@@ -29,7 +41,9 @@ fn of_block(block: &Block, ranges: &mut Vec<TextRange>) {
         ranges.push(stmt.range);
         match &stmt.kind {
             StmtKind::Let(binding) => {
-                let LetStmt { init, otherwise, .. } = &**binding;
+                let LetStmt {
+                    init, otherwise, ..
+                } = &**binding;
                 init.iter().for_each(|init| of_expr(init, ranges));
                 otherwise.iter().for_each(|block| of_block(block, ranges));
             }
@@ -44,7 +58,11 @@ fn of_block(block: &Block, ranges: &mut Vec<TextRange>) {
 
 fn of_expr(expr: &Expr, ranges: &mut Vec<TextRange>) {
     match &expr.kind {
-        ExprKind::If { cond, then, otherwise } => {
+        ExprKind::If {
+            cond,
+            then,
+            otherwise,
+        } => {
             of_expr(cond, ranges);
             of_block(then, ranges);
             otherwise.iter().for_each(|branch| of_expr(branch, ranges));
@@ -53,15 +71,24 @@ fn of_expr(expr: &Expr, ranges: &mut Vec<TextRange>) {
             of_expr(scrutinee, ranges);
             arms.iter().for_each(|arm| of_arm(arm, ranges));
         }
-        ExprKind::While { cond: head, body, .. } | ExprKind::For { iter: head, body, .. } => {
+        ExprKind::While {
+            cond: head, body, ..
+        }
+        | ExprKind::For {
+            iter: head, body, ..
+        } => {
             of_expr(head, ranges);
             of_block(body, ranges);
         }
-        ExprKind::Loop { body: block, .. } | ExprKind::Block { block, .. } => of_block(block, ranges),
+        ExprKind::Loop { body: block, .. } | ExprKind::Block { block, .. } => {
+            of_block(block, ranges)
+        }
         ExprKind::Async { block, .. } => of_block(block, ranges),
         ExprKind::Closure(def) => of_expr(&def.body, ranges),
         ExprKind::Macro(call) => of_macro(call, ranges),
-        other => operands(other).into_iter().for_each(|part| of_expr(part, ranges)),
+        other => operands(other)
+            .into_iter()
+            .for_each(|part| of_expr(part, ranges)),
     }
 }
 
@@ -84,6 +111,10 @@ fn of_macro(call: &MacroCall, ranges: &mut Vec<TextRange>) {
 }
 
 fn of_branch(branch: &SelectBranch, ranges: &mut Vec<TextRange>) {
-    let parts = branch.future.iter().chain(&branch.cond).chain([&branch.body]);
+    let parts = branch
+        .future
+        .iter()
+        .chain(&branch.cond)
+        .chain([&branch.body]);
     parts.for_each(|part| of_expr(part, ranges));
 }

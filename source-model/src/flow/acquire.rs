@@ -22,36 +22,68 @@ impl Builder<'_> {
     ) -> Value {
         let data = self.index.fn_data(site.function);
         let acquisition = self.acquisition(site, model, values, &ty);
-        let lock = site.self_ty.as_ref().or(values.first().map(|first| &first.ty));
-        self.note_traced(|call| call.acquires = lock.map(|lock| (acquisition.clone(), lock.peeled().clone())));
+        let lock = site
+            .self_ty
+            .as_ref()
+            .or(values.first().map(|first| &first.ty));
+        self.note_traced(|call| {
+            call.acquires = lock.map(|lock| (acquisition.clone(), lock.peeled().clone()))
+        });
         let is_future = self.index.is_future(&ty);
-        let output = if is_future { self.index.awaited(&ty) } else { ty.clone() };
+        let output = if is_future {
+            self.index.awaited(&ty)
+        } else {
+            ty.clone()
+        };
         // A wrapper that panics where it would have to wait gives a guard or nothing at all.
         let is_sure = model.wraps.is_some() && !self.is_result(&output);
         let fallible = (model.is_try && !is_sure) || self.is_optional(&output);
         self.tally.n_calls_resolved += 1;
-        values.iter().skip(usize::from(site.receiver.is_some())).for_each(|value| self.consume(value));
+        values
+            .iter()
+            .skip(usize::from(site.receiver.is_some()))
+            .for_each(|value| self.consume(value));
         if is_future {
-            let pending = Some(Box::new(Pending::Acquire { acquisition, fallible }));
+            let pending = Some(Box::new(Pending::Acquire {
+                acquisition,
+                fallible,
+            }));
             let owner = (!site.awaiting).then(|| {
                 let slot = self.new_temporary();
                 let span = self.span(site.range);
-                let token = self.new_token(Token::Future { callee: data.path.clone(), made: span });
+                let token = self.new_token(Token::Future {
+                    callee: data.path.clone(),
+                    made: span,
+                });
                 self.op(Op::Make { token, slot });
                 slot
             });
-            return Value { pending, owner, ..Value::of(ty).at(place) };
+            return Value {
+                pending,
+                owner,
+                ..Value::of(ty).at(place)
+            };
         }
         self.extend_to = site.extend_to;
         let owner = self.owns(&output).then(|| self.new_temporary());
         self.extend_to = None;
-        let closures: Vec<Runnable> = values.iter().filter_map(|value| self.runnable(value)).collect();
+        let closures: Vec<Runnable> = values
+            .iter()
+            .filter_map(|value| self.runnable(value))
+            .collect();
         let keeps = owner.filter(|_| !acquisition.momentary);
         self.acquire_around(acquisition, fallible, keeps, &closures, site.range);
         // What a wrapper puts around the guard may run code when it goes.
         let is_around = model.wraps.is_some() && self.guard_model(&ty).is_none();
-        let value = Value { owner, ..Value::of(ty).at(place) };
-        if is_around { self.made(value, site.range) } else { value }
+        let value = Value {
+            owner,
+            ..Value::of(ty).at(place)
+        };
+        if is_around {
+            self.made(value, site.range)
+        } else {
+            value
+        }
     }
 
     /// Acquires, and runs closures that the operation calls while it holds the lock.
@@ -77,16 +109,32 @@ impl Builder<'_> {
         self.pop_scope();
     }
 
-    pub(crate) fn acquire(&mut self, acquisition: Acquisition, fallible: bool, slot: Option<SlotId>) {
-        let token = self.new_token(Token::Guard { acquisition: acquisition.into(), fallible });
+    pub(crate) fn acquire(
+        &mut self,
+        acquisition: Acquisition,
+        fallible: bool,
+        slot: Option<SlotId>,
+    ) {
+        let token = self.new_token(Token::Guard {
+            acquisition: acquisition.into(),
+            fallible,
+        });
         self.op(Op::Acquire { token, slot });
     }
 
-    fn acquisition(&self, site: &Site<'_>, model: AcquireModel, values: &[Value], ty: &Ty) -> Acquisition {
+    fn acquisition(
+        &self,
+        site: &Site<'_>,
+        model: AcquireModel,
+        values: &[Value],
+        ty: &Ty,
+    ) -> Acquisition {
         let index = self.index;
         let data = index.fn_data(site.function);
-        let lock_ty =
-            site.self_ty.clone().unwrap_or_else(|| values.first().map_or(Ty::Never, |value| value.ty.clone()));
+        let lock_ty = site
+            .self_ty
+            .clone()
+            .unwrap_or_else(|| values.first().map_or(Ty::Never, |value| value.ty.clone()));
         let lock_ty = lock_ty.peeled().clone();
         let wrapped = model.wraps.map(|wrapped| Ty::Adt(wrapped.lock, [].into()));
         let of_library = wrapped.as_ref().unwrap_or(&lock_ty);
@@ -94,29 +142,51 @@ impl Builder<'_> {
             Ty::Adt(id, _) => index.type_data(*id).model,
             _ => TypeModel::default(),
         };
-        let known_guard = model.through.map(|through| through.guard).or(model.wraps.map(|wrapped| wrapped.guard));
-        let place = values.first().map(|value| value.place.clone()).unwrap_or_default();
+        let known_guard = model
+            .through
+            .map(|through| through.guard)
+            .or(model.wraps.map(|wrapped| wrapped.guard));
+        let place = values
+            .first()
+            .map(|value| value.place.clone())
+            .unwrap_or_default();
         let class = self.lock_class(&place, &lock_ty);
         let is_future = index.is_future(ty);
-        let output = if is_future { index.awaited(ty) } else { ty.clone() };
+        let output = if is_future {
+            index.awaited(ty)
+        } else {
+            ty.clone()
+        };
         Acquisition {
-            lock: LockRef { class, path: place.path },
+            lock: LockRef {
+                class,
+                path: place.path,
+            },
             lock_type: match model.through {
                 Some(through) => index.trait_data(through.of_trait).path,
                 None => index.show(of_library).into(),
             },
             guarded: index.declared_name(lock_ty.args().first()),
-            family: type_model.family.or(model.through.map(|through| through.family)).unwrap_or(LockFamily::Mutex),
+            family: type_model
+                .family
+                .or(model.through.map(|through| through.family))
+                .unwrap_or(LockFamily::Mutex),
             mode: model.mode,
             wait: match (model.is_try, is_future) {
                 (true, _) => Wait::Never,
                 (false, true) => Wait::Task,
                 (false, false) => Wait::Thread,
             },
-            blocking_guard: known_guard.or_else(|| self.guard_model(&output)) == Some(GuardModel::Blocking),
+            blocking_guard: known_guard.or_else(|| self.guard_model(&output))
+                == Some(GuardModel::Blocking),
             reentrant: type_model.reentrant
-                || (model.mode == Mode::Shared && (model.recursive || type_model.reader_preferring)),
-            extent: if type_model.family == Some(LockFamily::Map) { model.extent } else { Extent::Whole },
+                || (model.mode == Mode::Shared
+                    && (model.recursive || type_model.reader_preferring)),
+            extent: if type_model.family == Some(LockFamily::Map) {
+                model.extent
+            } else {
+                Extent::Whole
+            },
             operation: site.name.clone(),
             assumed: model.through.is_some_and(|through| through.is_assumed),
             momentary: match known_guard {
@@ -132,42 +202,81 @@ impl Builder<'_> {
 
     /// The class of a lock at a place, or else a name for it.
     pub(super) fn lock_class(&self, place: &Place, lock: &Ty) -> LockClass {
-        place.class.clone().unwrap_or_else(|| self.unplaced(lock.peeled()))
+        place
+            .class
+            .clone()
+            .unwrap_or_else(|| self.unplaced(lock.peeled()))
     }
 
     /// The class of a lock that no declaration is known for: its type, within this function. One whose type the callers
     /// choose is another lock for each of them.
     fn unplaced(&self, lock: &Ty) -> LockClass {
-        let inner = lock.args().first().map_or_else(|| "_".to_owned(), |inner| self.index.show(inner));
+        let inner = lock
+            .args()
+            .first()
+            .map_or_else(|| "_".to_owned(), |inner| self.index.show(inner));
         let name = format!("<{}<{inner}>>", self.index.show(lock));
         if is_open(self.index, self.index.fn_data(FnId(self.function)), lock) {
-            return LockClass::Param { function: self.item, name: name.into() };
+            return LockClass::Param {
+                function: self.item,
+                name: name.into(),
+            };
         }
         LockClass::Accessor(format!("{}::{name}", self.item).into())
     }
 
     /// A guard that is turned into one of another mode: what was held goes, and a writer waits for the other readers.
-    pub(super) fn changed_guard(&mut self, given: &Value, mode: Mode, span: Span) -> Option<SlotId> {
+    pub(super) fn changed_guard(
+        &mut self,
+        given: &Value,
+        mode: Mode,
+        span: Span,
+    ) -> Option<SlotId> {
         let from = given.owner?;
-        let Token::Guard { acquisition, fallible } = self.only_guard_in(from)? else { return None };
+        let Token::Guard {
+            acquisition,
+            fallible,
+        } = self.only_guard_in(from)?
+        else {
+            return None;
+        };
         let changed = match mode {
-            Mode::Shared => Acquisition { mode, ..(*acquisition).clone() },
-            Mode::Exclusive => Acquisition { mode, span, wait: Wait::Thread, ..(*acquisition).clone() },
+            Mode::Shared => Acquisition {
+                mode,
+                ..(*acquisition).clone()
+            },
+            Mode::Exclusive => Acquisition {
+                mode,
+                span,
+                wait: Wait::Thread,
+                ..(*acquisition).clone()
+            },
         };
         self.op(Op::Consume { slot: from });
         let to = self.new_temporary();
-        let token = self.new_token(Token::Guard { acquisition: changed.into(), fallible });
+        let token = self.new_token(Token::Guard {
+            acquisition: changed.into(),
+            fallible,
+        });
         self.op(match mode {
             Mode::Shared => Op::Make { token, slot: to },
-            Mode::Exclusive => Op::Acquire { token, slot: Some(to) },
+            Mode::Exclusive => Op::Acquire {
+                token,
+                slot: Some(to),
+            },
         });
         Some(to)
     }
 
     pub(super) fn spawn(&mut self, site: &Site<'_>, values: &[Value], scope: &TypeScope) -> Value {
         let data = self.index.fn_data(site.function);
-        let task = values.iter().skip(usize::from(data.def.self_param.is_some())).next_back();
-        let (body, output) = task.map_or((None, Ty::Unknown("spawned task")), |value| self.task_of(value));
+        let task = values
+            .iter()
+            .skip(usize::from(data.def.self_param.is_some()))
+            .next_back();
+        let (body, output) = task.map_or((None, Ty::Unknown("spawned task")), |value| {
+            self.task_of(value)
+        });
         let spawn = Spawn {
             function: data.path.clone(),
             body,
@@ -181,25 +290,40 @@ impl Builder<'_> {
         let span = self.span(site.range);
         self.tally.n_calls_resolved += 1;
         values.iter().for_each(|value| self.consume(value));
-        self.op(Op::Spawn { spawn: Box::new(spawn.clone()), span });
+        self.op(Op::Spawn {
+            spawn: Box::new(spawn.clone()),
+            span,
+        });
         let ty = self.index.result_type(data, scope, None);
         if !self.is_handle(&ty) {
             return Value::of(ty);
         }
         self.extend_to = site.extend_to;
         let slot = self.new_temporary();
-        let token = self.new_token(Token::Handle { spawn, spawned: span });
+        let token = self.new_token(Token::Handle {
+            spawn,
+            spawned: span,
+        });
         self.op(Op::Make { token, slot });
-        Value { owner: Some(slot), ..Value::of(ty) }
+        Value {
+            owner: Some(slot),
+            ..Value::of(ty)
+        }
     }
 
     /// The body that a spawned future or closure runs, and what it yields.
     fn task_of(&mut self, value: &Value) -> (Option<BodyId>, Ty) {
         let is_own = |place: &Place| {
-            matches!(place.class, Some(LockClass::Local { .. } | LockClass::Param { .. }))
-                || place.path.as_ref().is_some_and(|path| matches!(path.root, Root::Local { .. }))
+            matches!(
+                place.class,
+                Some(LockClass::Local { .. } | LockClass::Param { .. })
+            ) || place
+                .path
+                .as_ref()
+                .is_some_and(|path| matches!(path.root, Root::Local { .. }))
         };
-        let is_given_locks = |call: &RawCall| call.through.is_none() && call.args.iter().any(is_own);
+        let is_given_locks =
+            |call: &RawCall| call.through.is_none() && call.args.iter().any(is_own);
         let by_pending = match value.pending.as_deref() {
             // What the task is given is known here: it runs as the only call of a block.
             Some(Pending::Call(call)) if call.targets.len() == 1 && is_given_locks(call) => {
@@ -212,7 +336,13 @@ impl Builder<'_> {
             Some(Pending::Call(call)) if call.targets.len() == 1 => Some(call.targets[0]),
             _ => None,
         };
-        let by_pending = by_pending.or_else(|| if value.within.is_empty() { None } else { self.polling_body(value) });
+        let by_pending = by_pending.or_else(|| {
+            if value.within.is_empty() {
+                None
+            } else {
+                self.polling_body(value)
+            }
+        });
         match &value.ty {
             Ty::Future(future) => (by_pending.or(future.runs), future.output.clone()),
             Ty::Callable(callable) => (callable.body, callable.ret.clone()),
@@ -227,7 +357,9 @@ impl Builder<'_> {
             Ty::Adt(id, _) if *id == self.index.well_known.result => match ty.arg(1) {
                 // `()` says nothing, and a channel's error only that the other end has gone.
                 error if error.is_unit() || error == Ty::Never => TaskOutput::Value,
-                Ty::Adt(id, _) if self.index.is_model_type(id) && self.is_of_channel(id) => TaskOutput::Value,
+                Ty::Adt(id, _) if self.index.is_model_type(id) && self.is_of_channel(id) => {
+                    TaskOutput::Value
+                }
                 _ => TaskOutput::Result,
             },
             Ty::Unknown(_) => TaskOutput::Unknown,

@@ -61,7 +61,10 @@ impl Builder<'_> {
             return;
         };
         if !matches!(left.kind, ExprKind::Index { .. }) {
-            self.drop_slots(&Value { owner: Some(slot), ..place });
+            self.drop_slots(&Value {
+                owner: Some(slot),
+                ..place
+            });
         }
         self.store(value, slot);
     }
@@ -84,7 +87,14 @@ impl Builder<'_> {
         if let Some(slot) = slot {
             self.assign_parts(&old.value, &new, slot);
         }
-        let Some(local) = self.env.iter_mut().rev().find_map(|scope| scope.get_mut(name)) else { return };
+        let Some(local) = self
+            .env
+            .iter_mut()
+            .rev()
+            .find_map(|scope| scope.get_mut(name))
+        else {
+            return;
+        };
         if local.value.ty.is_unknown() {
             local.value.ty = new.ty;
         }
@@ -108,14 +118,25 @@ impl Builder<'_> {
 
     /// A slot for a variable that something is put into: a collection that was empty when it was declared.
     pub(super) fn slot_to_fill(&mut self, receiver: &Expr) -> Option<SlotId> {
-        let ExprKind::Path(path) = &receiver.kind else { return None };
-        let [only] = path.segments.as_slice() else { return None };
+        let ExprKind::Path(path) = &receiver.kind else {
+            return None;
+        };
+        let [only] = path.segments.as_slice() else {
+            return None;
+        };
         let local = self.peek(&only.name)?;
-        if local.body != self.state().id || local.value.may_own() || matches!(local.value.ty, Ty::Ref(_)) {
+        if local.body != self.state().id
+            || local.value.may_own()
+            || matches!(local.value.ty, Ty::Ref(_))
+        {
             return None;
         }
         let slot = self.slot_in(local.scope, Some(only.name));
-        let local = self.env.iter_mut().rev().find_map(|scope| scope.get_mut(&only.name))?;
+        let local = self
+            .env
+            .iter_mut()
+            .rev()
+            .find_map(|scope| scope.get_mut(&only.name))?;
         local.value.owner = Some(slot);
         Some(slot)
     }
@@ -127,20 +148,33 @@ impl Builder<'_> {
         }
         for (name, part) in &new.parts {
             match old.part(name).map(|known| (known, known.slots())) {
-                Some((known, slots)) if !slots.is_empty() => self.assign_parts(known, part, slots[0]),
+                Some((known, slots)) if !slots.is_empty() => {
+                    self.assign_parts(known, part, slots[0])
+                }
                 _ => self.move_to(part, slot),
             }
         }
     }
 
     /// `a += b`: the right side first when both are numbers, else the left side is the receiver of a call.
-    pub(super) fn assign_op(&mut self, op: BinaryOp, left: &Expr, right: &Expr, range: TextRange) -> Value {
+    pub(super) fn assign_op(
+        &mut self,
+        op: BinaryOp,
+        left: &Expr,
+        right: &Expr,
+        range: TextRange,
+    ) -> Value {
         let entry = self.state().current;
         let left_side = self.side(left);
         let right_side = self.side(right);
-        let is_built_in = |side: &Side| matches!(side.value.ty.peeled(), Ty::Scalar | Ty::Unknown(_));
+        let is_built_in =
+            |side: &Side| matches!(side.value.ty.peeled(), Ty::Scalar | Ty::Unknown(_));
         let right_first = is_built_in(&left_side) && is_built_in(&right_side);
-        let order = if right_first { [&right_side, &left_side] } else { [&left_side, &right_side] };
+        let order = if right_first {
+            [&right_side, &left_side]
+        } else {
+            [&left_side, &right_side]
+        };
         self.switch_to(entry);
         for side in order {
             self.edge(side.first);
@@ -159,7 +193,11 @@ impl Builder<'_> {
         let first = self.new_block();
         self.switch_to(first);
         let value = self.expr(operand);
-        Side { first, last: self.state().current, value }
+        Side {
+            first,
+            last: self.state().current,
+            value,
+        }
     }
 }
 

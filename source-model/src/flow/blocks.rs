@@ -24,7 +24,11 @@ impl Builder<'_> {
         self.env.push(HashMap::default());
         let index = self.index;
         let is_on = |stmt: &&Stmt| index.predicate_holds(outer, stmt.cfg.as_ref());
-        let last = block.stmts.iter().rfind(is_on).filter(|_| block.tail.is_none());
+        let last = block
+            .stmts
+            .iter()
+            .rfind(is_on)
+            .filter(|_| block.tail.is_none());
         let chosen = last.and_then(conditional_value);
         for stmt in &block.stmts {
             if !is_on(&stmt) {
@@ -49,7 +53,11 @@ impl Builder<'_> {
             StmtKind::Expr(expr) => crate::flow::control::diverges(expr),
             StmtKind::Let(_) => false,
         });
-        if diverges { Value::of(Ty::Never) } else { Value::unit() }
+        if diverges {
+            Value::of(Ty::Never)
+        } else {
+            Value::unit()
+        }
     }
 
     fn tail(&mut self, tail: &Expr, block: TextRange, extendable: Option<usize>) -> Value {
@@ -58,7 +66,11 @@ impl Builder<'_> {
         // Before, they belong to the enclosing temporary scope and outlive the locals.
         let redirect = (self.edition < Edition::E2024).then_some(outer);
         self.push_scope(false);
-        self.state_mut().scopes.last_mut().expect("just pushed").redirect = redirect;
+        self.state_mut()
+            .scopes
+            .last_mut()
+            .expect("just pushed")
+            .redirect = redirect;
         self.extendable = extendable;
         let value = match redirect {
             Some(_) => self.operand(tail, Construct::Tail, block),
@@ -86,13 +98,23 @@ impl Builder<'_> {
     }
 
     fn let_statement(&mut self, binding: &LetStmt) {
-        let LetStmt { pat, ty, init, otherwise } = binding;
+        let LetStmt {
+            pat,
+            ty,
+            init,
+            otherwise,
+        } = binding;
         let declared = self.index.lower(ty, &self.types);
         let Some(init) = init else {
             self.bind(pat, Value::of(declared));
             return;
         };
-        let block = self.state().scopes.iter().rposition(|scope| scope.is_block).unwrap_or_default();
+        let block = self
+            .state()
+            .scopes
+            .iter()
+            .rposition(|scope| scope.is_block)
+            .unwrap_or_default();
         let n_extended = self.state().scopes[block].slots.len();
         self.extendable = Some(block);
         let binds_by_ref = binds_by_ref(pat);
@@ -139,7 +161,9 @@ impl Builder<'_> {
 
 /// An expression under a `cfg` and without a semicolon: the value of its block where nothing behind it is on.
 fn conditional_value(stmt: &Stmt) -> Option<&Expr> {
-    let StmtKind::Expr(expr) = &stmt.kind else { return None };
+    let StmtKind::Expr(expr) = &stmt.kind else {
+        return None;
+    };
     (stmt.cfg.is_some() && stmt.range.end == expr.range.end).then_some(expr)
 }
 
@@ -147,9 +171,10 @@ fn conditional_value(stmt: &Stmt) -> Option<&Expr> {
 pub(super) fn binds_by_ref(pat: &Pat) -> bool {
     match pat {
         Pat::Bind { by_ref, sub, .. } => *by_ref || sub.as_deref().is_some_and(binds_by_ref),
-        Pat::Tuple(parts) | Pat::TupleStruct { elems: parts, .. } | Pat::Slice(parts) | Pat::Or(parts) => {
-            parts.iter().any(binds_by_ref)
-        }
+        Pat::Tuple(parts)
+        | Pat::TupleStruct { elems: parts, .. }
+        | Pat::Slice(parts)
+        | Pat::Or(parts) => parts.iter().any(binds_by_ref),
         Pat::Struct { fields, .. } => fields.iter().any(|(_, pat)| binds_by_ref(pat)),
         Pat::Typed(inner, _) => binds_by_ref(inner),
         _ => false,

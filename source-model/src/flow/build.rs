@@ -47,7 +47,10 @@ pub(crate) struct Value {
 #[derive(Clone, Debug)]
 pub(crate) enum Pending {
     Call(RawCall),
-    Acquire { acquisition: Acquisition, fallible: bool },
+    Acquire {
+        acquisition: Acquisition,
+        fallible: bool,
+    },
 }
 
 impl Value {
@@ -128,8 +131,16 @@ impl Capture {
             Op::Consume { slot } => *slot == own,
             _ => false,
         };
-        let moves_out = blocks.iter().flat_map(|block| &block.ops).any(|(op, _)| moves(op));
-        Capture { body, slot, own, moves_out }
+        let moves_out = blocks
+            .iter()
+            .flat_map(|block| &block.ops)
+            .any(|(op, _)| moves(op));
+        Capture {
+            body,
+            slot,
+            own,
+            moves_out,
+        }
     }
 }
 
@@ -237,7 +248,10 @@ impl<'a> Builder<'a> {
 
     /// Starts a body; what follows is lowered into it.
     pub(crate) fn enter(&mut self, kind: BodyKind, span: Span) -> BodyId {
-        let id = BodyId { function: self.function, part: self.n_parts };
+        let id = BodyId {
+            function: self.function,
+            part: self.n_parts,
+        };
         self.n_parts += 1;
         self.states.push(State {
             id,
@@ -250,7 +264,13 @@ impl<'a> Builder<'a> {
             slot_names: vec![None],
             tokens: Vec::new(),
             extensions: Vec::new(),
-            scopes: vec![Scope { is_block: true, ..Scope::default() }, Scope::default()],
+            scopes: vec![
+                Scope {
+                    is_block: true,
+                    ..Scope::default()
+                },
+                Scope::default(),
+            ],
             loops: Vec::new(),
             loop_depth: 0,
             has_loop: false,
@@ -275,8 +295,11 @@ impl<'a> Builder<'a> {
         let mut state = self.states.pop().expect("a body was entered");
         self.keep_flags(&mut state.blocks);
         let parent = self.states.last().map(|state| state.id);
-        let captures: Vec<Capture> =
-            state.captures.iter().map(|capture| Capture::of(*capture, &state.blocks)).collect();
+        let captures: Vec<Capture> = state
+            .captures
+            .iter()
+            .map(|capture| Capture::of(*capture, &state.blocks))
+            .collect();
         if captures.iter().any(|capture| capture.moves_out) {
             self.once.insert(state.id);
         }
@@ -357,7 +380,10 @@ impl<'a> Builder<'a> {
     // ---- scopes and slots ----
 
     pub(crate) fn push_scope(&mut self, is_block: bool) {
-        self.state_mut().scopes.push(Scope { is_block, ..Scope::default() });
+        self.state_mut().scopes.push(Scope {
+            is_block,
+            ..Scope::default()
+        });
     }
 
     pub(crate) fn pop_scope(&mut self) {
@@ -369,26 +395,40 @@ impl<'a> Builder<'a> {
 
     /// Drops what scopes above `n_scopes` own, without leaving them: an edge out of them.
     pub(crate) fn drop_down_to(&mut self, n_scopes: usize) {
-        let slots: Vec<SlotId> = self.state().scopes[n_scopes..].iter().flat_map(|scope| scope.slots.clone()).collect();
+        let slots: Vec<SlotId> = self.state().scopes[n_scopes..]
+            .iter()
+            .flat_map(|scope| scope.slots.clone())
+            .collect();
         for slot in slots.into_iter().rev() {
             self.op(Op::Drop { slot });
         }
     }
 
     pub(crate) fn has_live_slots(&self) -> bool {
-        self.state().scopes.iter().any(|scope| !scope.slots.is_empty())
+        self.state()
+            .scopes
+            .iter()
+            .any(|scope| !scope.slots.is_empty())
     }
 
     /// A slot that the innermost block scope drops.
     pub(crate) fn new_slot(&mut self, name: Option<Name>) -> SlotId {
-        let at = self.state().scopes.iter().rposition(|scope| scope.is_block).unwrap_or(0);
+        let at = self
+            .state()
+            .scopes
+            .iter()
+            .rposition(|scope| scope.is_block)
+            .unwrap_or(0);
         self.slot_in(at, name)
     }
 
     /// A temporary: dropped by the innermost scope, or by the block that extends it.
     pub(crate) fn new_temporary(&mut self) -> SlotId {
         let scopes = &self.state().scopes;
-        let mut at = self.extend_to.unwrap_or(scopes.len() - 1).min(scopes.len() - 1);
+        let mut at = self
+            .extend_to
+            .unwrap_or(scopes.len() - 1)
+            .min(scopes.len() - 1);
         while let Some(outer) = scopes[at].redirect {
             at = outer;
         }
@@ -427,8 +467,21 @@ impl<'a> Builder<'a> {
     pub(crate) fn declare(&mut self, name: Name, value: Value, body: Option<BodyId>) {
         self.trace.iter_mut().for_each(|trace| trace.shadow(name));
         let body = body.unwrap_or(self.state().id);
-        let scope = self.state().scopes.iter().rposition(|scope| scope.is_block).unwrap_or(0);
-        self.env.last_mut().expect("an environment").insert(name, Local { value, body, scope, flag: None });
+        let scope = self
+            .state()
+            .scopes
+            .iter()
+            .rposition(|scope| scope.is_block)
+            .unwrap_or(0);
+        self.env.last_mut().expect("an environment").insert(
+            name,
+            Local {
+                value,
+                body,
+                scope,
+                flag: None,
+            },
+        );
     }
 
     pub(crate) fn local(&mut self, name: &Name) -> Option<Local> {
@@ -442,6 +495,10 @@ impl<'a> Builder<'a> {
 
     /// A variable as the body that declares it sees it.
     pub(crate) fn peek(&self, name: &Name) -> Option<Local> {
-        self.env.iter().rev().find_map(|scope| scope.get(name)).cloned()
+        self.env
+            .iter()
+            .rev()
+            .find_map(|scope| scope.get(name))
+            .cloned()
     }
 }

@@ -30,7 +30,10 @@ fn constructor_of(base: &Ty) -> Callee {
 /// `Type::new` of an outside crate yields the type; other functions yield what is not known.
 fn outside_callee(path: &Name) -> Callee {
     let (head, last) = path.rsplit_once("::").unwrap_or(("", path));
-    let names_type = head.rsplit("::").next().is_some_and(|name| name.starts_with(char::is_uppercase));
+    let names_type = head
+        .rsplit("::")
+        .next()
+        .is_some_and(|name| name.starts_with(char::is_uppercase));
     if names_type && is_constructor_name(last) {
         return Callee::Made(Ty::Outside(head.into(), Arc::from([])));
     }
@@ -38,14 +41,19 @@ fn outside_callee(path: &Name) -> Callee {
 }
 
 fn is_constructor_name(name: &str) -> bool {
-    matches!(name, "new" | "default" | "with_capacity" | "builder" | "from" | "now" | "empty")
+    matches!(
+        name,
+        "new" | "default" | "with_capacity" | "builder" | "from" | "now" | "empty"
+    )
 }
 
 impl Builder<'_> {
     pub(super) fn callee(&mut self, path: &PathRef) -> Callee {
         if let Some(qself) = &path.qself {
             let base = self.index.lower(qself, &self.types);
-            let Some(last) = path.segments.last() else { return Callee::Unknown };
+            let Some(last) = path.segments.last() else {
+                return Callee::Unknown;
+            };
             return self.associated_fn(base, &last.name);
         }
         let names = segment_names(path);
@@ -60,12 +68,16 @@ impl Builder<'_> {
                 2 => self.associated_or_variant(base, &names[1]),
                 n => {
                     let between = names[1..n - 1].iter();
-                    let base = between.fold(base, |base, name| self.index.associated(&base, name, 0));
+                    let base =
+                        between.fold(base, |base, name| self.index.associated(&base, name, 0));
                     self.associated_fn(base, &names[n - 1])
                 }
             };
         }
-        let Some(resolved) = self.index.resolve_path(self.types.module, path, Namespace::Values) else {
+        let Some(resolved) = self
+            .index
+            .resolve_path(self.types.module, path, Namespace::Values)
+        else {
             return Callee::Unknown;
         };
         let rest = names.len() - resolved.n_used;
@@ -79,26 +91,40 @@ impl Builder<'_> {
                 let base = self.index.lower(&TypeRef::Path(head), &self.types);
                 self.associated_fn(base, names.last().expect("a path has a segment"))
             }
-            (Def::Trait(of_trait), 1) => self.trait_fn(*of_trait, names.last().expect("a path has a segment")),
+            (Def::Trait(of_trait), 1) => {
+                self.trait_fn(*of_trait, names.last().expect("a path has a segment"))
+            }
             (Def::Outside(path), 0) => outside_callee(path),
             _ => Callee::Unknown,
         }
     }
 
     /// The method that a call means. One of a trait that is not imported gives way to another of its name.
-    pub(super) fn method_in_scope(&self, receiver: &Ty, name: &Name, n_args: usize) -> Option<MethodMatch> {
+    pub(super) fn method_in_scope(
+        &self,
+        receiver: &Ty,
+        name: &Name,
+        n_args: usize,
+    ) -> Option<MethodMatch> {
         let index = self.index;
         let found = index.method_taking(receiver, name, n_args)?;
         let is_visible = |of_trait: TraitId| {
             !index.is_own_trait(of_trait)
-                || index.trait_impl_of(FnId(self.function)).is_some_and(|own| own.of_trait == Some(of_trait))
+                || index
+                    .trait_impl_of(FnId(self.function))
+                    .is_some_and(|own| own.of_trait == Some(of_trait))
                 || index.names_trait(self.types.module, of_trait)
         };
         let is_callable = |function: FnId| match index.fn_data(function).owner {
             Owner::Trait(of_trait) => is_visible(of_trait),
-            _ => index.trait_impl_of(function).is_none_or(|data| data.of_trait.is_some_and(is_visible)),
+            _ => index
+                .trait_impl_of(function)
+                .is_none_or(|data| data.of_trait.is_some_and(is_visible)),
         };
-        let Some(doubted) = index.trait_impl_of(found.function).filter(|_| !is_callable(found.function)) else {
+        let Some(doubted) = index
+            .trait_impl_of(found.function)
+            .filter(|_| !is_callable(found.function))
+        else {
             return Some(found);
         };
         // A trait that is not read may be in scope, unless the same type has that name from one that is.
@@ -106,7 +132,10 @@ impl Builder<'_> {
             Some(of_trait) => !index.imports_trait(self.types.module, of_trait),
             None => other.self_ty == found.self_ty,
         };
-        index.method_where(receiver, name, is_callable).filter(is_better).or(Some(found))
+        index
+            .method_where(receiver, name, is_callable)
+            .filter(is_better)
+            .or(Some(found))
     }
 
     /// False for `lock.read(|data| ..)`, where the lock's own `read` takes nothing: a trait that is not read has that method.
@@ -119,7 +148,10 @@ impl Builder<'_> {
     fn associated_or_variant(&mut self, base: Ty, name: &Name) -> Callee {
         if let Ty::Adt(ty, _) = base.peeled()
             && let Shape::Enum(def) = &self.index.type_data(*ty).shape
-            && let Some(variant) = def.variants.iter().position(|variant| variant.name == *name)
+            && let Some(variant) = def
+                .variants
+                .iter()
+                .position(|variant| variant.name == *name)
         {
             return Callee::Constructor(*ty, u32::try_from(variant).ok());
         }
@@ -135,11 +167,15 @@ impl Builder<'_> {
             };
         }
         match base {
-            Ty::Outside(path, args) if is_constructor_name(name) => Callee::Made(Ty::Outside(path, args)),
+            Ty::Outside(path, args) if is_constructor_name(name) => {
+                Callee::Made(Ty::Outside(path, args))
+            }
             Ty::Outside(path, _) => Callee::Outside(format!("{path}::{name}").into()),
             // `#[derive(Default)]` and constructors that a macro wrote.
             Ty::Adt(..) if is_constructor_name(name) => Callee::Made(base),
-            Ty::Adt(ty, _) => Callee::Outside(format!("{}::{name}", self.index.type_data(ty).path).into()),
+            Ty::Adt(ty, _) => {
+                Callee::Outside(format!("{}::{name}", self.index.type_data(ty).path).into())
+            }
             _ => Callee::Unknown,
         }
     }

@@ -65,7 +65,10 @@ pub(super) struct Site<'a> {
 impl Builder<'_> {
     // ---- method calls ----
 
-    #[expect(clippy::too_many_arguments, reason = "the parts of one expression, each used once")]
+    #[expect(
+        clippy::too_many_arguments,
+        reason = "the parts of one expression, each used once"
+    )]
     pub(crate) fn method_call(
         &mut self,
         receiver_expr: &Expr,
@@ -77,7 +80,9 @@ impl Builder<'_> {
         extend_to: Option<usize>,
     ) -> Value {
         let receiver = self.operand(receiver_expr, Construct::Receiver, range);
-        let found = self.method_in_scope(&receiver.ty, method, args.len()).filter(|found| self.takes(found, args));
+        let found = self
+            .method_in_scope(&receiver.ty, method, args.len())
+            .filter(|found| self.takes(found, args));
         let receiver = self.dereferenced(receiver, found.as_ref());
         if args.is_empty() && LOCK_LIKE.contains(&method.as_str()) {
             self.tally_receiver(&receiver, *method, range, found.as_ref());
@@ -93,11 +98,17 @@ impl Builder<'_> {
         let receiver = if by_value {
             receiver
         } else if fills && receiver.owner.or(receiver.lent).is_none() {
-            Value { lent: self.slot_to_fill(receiver_expr), ..receiver.unowned() }
+            Value {
+                lent: self.slot_to_fill(receiver_expr),
+                ..receiver.unowned()
+            }
         } else {
             // What the method gets is the object itself, not what it leads to: a guard is not what it guards.
             let is_own = same_head(&found.self_ty, receiver.ty.peeled());
-            Value { lent: receiver.owner.or(receiver.lent).filter(|_| is_own), ..receiver.unowned() }
+            Value {
+                lent: receiver.owner.or(receiver.lent).filter(|_| is_own),
+                ..receiver.unowned()
+            }
         };
         self.run(Site {
             function: found.function,
@@ -115,22 +126,43 @@ impl Builder<'_> {
 
     /// The receiver at the place that the method is called on.
     fn dereferenced(&self, receiver: Value, found: Option<&MethodMatch>) -> Value {
-        let Some(found) = found.filter(|found| found.n_derefs > 0) else { return receiver };
-        let place = dereferenced(self.index, &receiver.ty, receiver.place.clone(), 0, |at| *at == found.self_ty);
+        let Some(found) = found.filter(|found| found.n_derefs > 0) else {
+            return receiver;
+        };
+        let place = dereferenced(self.index, &receiver.ty, receiver.place.clone(), 0, |at| {
+            *at == found.self_ty
+        });
         receiver.at(place)
     }
 
     fn takes_self(&self, found: &MethodMatch) -> bool {
         let data = self.index.fn_data(found.function);
-        found.n_derefs == 0 && data.def.self_param.as_ref().is_some_and(|param| !param.by_ref)
+        found.n_derefs == 0
+            && data
+                .def
+                .self_param
+                .as_ref()
+                .is_some_and(|param| !param.by_ref)
     }
 
-    fn tally_receiver(&mut self, receiver: &Value, method: Name, range: TextRange, found: Option<&MethodMatch>) {
-        let acquires = |found: &MethodMatch| self.index.fn_data(found.function).model.acquire.is_some();
+    fn tally_receiver(
+        &mut self,
+        receiver: &Value,
+        method: Name,
+        range: TextRange,
+        found: Option<&MethodMatch>,
+    ) {
+        let acquires =
+            |found: &MethodMatch| self.index.fn_data(found.function).model.acquire.is_some();
         let lock = found.filter(|found| acquires(found) || self.index.is_lock(&found.self_ty));
         let kind = match (lock, unknown_cause(&self.pointee(&receiver.ty, found))) {
-            (Some(found), _) => ReceiverKind::Lock(self.lock_class(&receiver.place, &found.self_ty)),
-            (None, None) if let Some(class) = found.and_then(|found| self.wrapped_class(receiver, found)) => {
+            (Some(found), _) => {
+                ReceiverKind::Lock(self.lock_class(&receiver.place, &found.self_ty))
+            }
+            (None, None)
+                if let Some(class) =
+                    found.and_then(|found| self.wrapped_class(receiver, found)) =>
+            {
                 ReceiverKind::Lock(class)
             }
             (None, Some(cause)) if found.is_none() => ReceiverKind::Unknown(cause.into()),
@@ -143,7 +175,9 @@ impl Builder<'_> {
     /// The class of the lock whose guard a function of the workspace returns.
     fn wrapped_class(&self, receiver: &Value, found: &MethodMatch) -> Option<LockClass> {
         let data = self.index.fn_data(found.function);
-        let returned = self.index.result_type(data, &self.index.fn_scope(data, Some(&found.self_ty)), None);
+        let returned =
+            self.index
+                .result_type(data, &self.index.fn_scope(data, Some(&found.self_ty)), None);
         let output = match &returned {
             Ty::Future(future) => &future.output,
             other => other,
@@ -160,7 +194,11 @@ impl Builder<'_> {
         if let Some(found) = found {
             return found.self_ty.peeled().clone();
         }
-        self.index.derefs(receiver).filter(|at| !matches!(at, Ty::Ref(_))).last().unwrap_or_else(|| receiver.clone())
+        self.index
+            .derefs(receiver)
+            .filter(|at| !matches!(at, Ty::Ref(_)))
+            .last()
+            .unwrap_or_else(|| receiver.clone())
     }
 
     /// A method that neither the workspace nor a model declares.
@@ -173,8 +211,14 @@ impl Builder<'_> {
         awaiting: bool,
         extend_to: Option<usize>,
     ) -> Value {
-        let values: Vec<Value> = args.iter().map(|arg| self.given_outside(arg, range)).collect();
-        let places = std::iter::once(&receiver).chain(&values).map(|value| value.place.clone()).collect();
+        let values: Vec<Value> = args
+            .iter()
+            .map(|arg| self.given_outside(arg, range))
+            .collect();
+        let places = std::iter::once(&receiver)
+            .chain(&values)
+            .map(|value| value.place.clone())
+            .collect();
         let chain = self.driven_by_name(&receiver, method, range);
         let path = self.outside_path(&receiver.ty, method);
         let handed = self.handed(method, &values);
@@ -193,8 +237,20 @@ impl Builder<'_> {
         let own = value.pending.is_none().then_some(&receiver);
         let within = self.combined(method, own, &values);
         self.put_into(&receiver.place, method, &values);
-        let chain = if value.chain.is_empty() { chain } else { value.chain };
-        Value { chain, within: if within.is_empty() { value.within } else { within }, ..value }
+        let chain = if value.chain.is_empty() {
+            chain
+        } else {
+            value.chain
+        };
+        Value {
+            chain,
+            within: if within.is_empty() {
+                value.within
+            } else {
+                within
+            },
+            ..value
+        }
     }
 
     /// An argument of a function that is not known.
@@ -210,28 +266,31 @@ impl Builder<'_> {
         match method {
             // No guard can be cloned: the copy is of what it guards.
             "clone" | "to_owned" if self.is_bare_guard(&peeled) => {
-                let guarded = self.index.deref_step(&peeled).unwrap_or(Ty::Unknown("what a guard leads to"));
+                let guarded = self
+                    .index
+                    .deref_step(&peeled)
+                    .unwrap_or(Ty::Unknown("what a guard leads to"));
                 Value::of(guarded).at(receiver.place.clone())
             }
-            "clone" | "to_owned" | "by_ref" | "borrow" | "as_ref" | "as_mut" | "borrow_mut" | "deref" | "into_iter" => {
-                Value::of(peeled).at(receiver.place.clone())
-            }
+            "clone" | "to_owned" | "by_ref" | "borrow" | "as_ref" | "as_mut" | "borrow_mut"
+            | "deref" | "into_iter" => Value::of(peeled).at(receiver.place.clone()),
             // What `pin_project` makes: the fields of the pinned value.
             "project" | "project_ref" => {
                 let target = self.index.deref_step(&peeled).unwrap_or(peeled);
                 Value::of(Ty::reference(target)).at(receiver.place.clone())
             }
             // What rayon makes of collections: threads run by turns what it is given.
-            "par_iter" | "par_iter_mut" | "into_par_iter" | "par_bridge" | "par_chunks" | "par_drain" => {
-                self.in_parallel(receiver)
-            }
+            "par_iter" | "par_iter_mut" | "into_par_iter" | "par_bridge" | "par_chunks"
+            | "par_drain" => self.in_parallel(receiver),
             "to_string" => Value::of(self.index.string()),
-            "len" | "eq" | "ne" | "cmp" | "partial_cmp" | "is_empty" | "hash" if !peeled.is_unknown() => {
+            "len" | "eq" | "ne" | "cmp" | "partial_cmp" | "is_empty" | "hash"
+                if !peeled.is_unknown() =>
+            {
                 Value::of(Ty::Scalar)
             }
             // Extension traits that add context to an error keep the shape and what it owns.
-            "context" | "with_context" | "wrap_err" | "wrap_err_with" | "boxed" | "fuse" | "in_current_span"
-            | "instrument" | "with_subscriber" => receiver.clone(),
+            "context" | "with_context" | "wrap_err" | "wrap_err_with" | "boxed" | "fuse"
+            | "in_current_span" | "instrument" | "with_subscriber" => receiver.clone(),
             _ if matches!(peeled, Ty::Scalar) => Value::of(Ty::Scalar),
             _ => match peeled {
                 Ty::Unknown(cause) => Value::of(Ty::Unknown(cause)),
@@ -266,8 +325,16 @@ impl Builder<'_> {
         handed: Vec<(u32, Runnable)>,
     ) {
         let span = self.span(range);
-        self.note_traced(|call| _ = call.callee.get_or_insert(path.map_or(Called::Unknown, Called::Outside)));
-        let dispatch = if path.is_ok() { Dispatch::Outside } else { Dispatch::Unknown };
+        self.note_traced(|call| {
+            _ = call
+                .callee
+                .get_or_insert(path.map_or(Called::Unknown, Called::Outside))
+        });
+        let dispatch = if path.is_ok() {
+            Dispatch::Outside
+        } else {
+            Dispatch::Unknown
+        };
         self.count(dispatch, span, path.err().unwrap_or_default());
         let call = RawCall {
             span,
@@ -283,7 +350,10 @@ impl Builder<'_> {
             through: None,
             given: Given::default(),
         };
-        self.op(Op::Call { call: Box::new(call), result: None });
+        self.op(Op::Call {
+            call: Box::new(call),
+            result: None,
+        });
     }
 
     /// Counts a call, with why its target is unknown where it is.
@@ -308,12 +378,23 @@ impl Builder<'_> {
             let value = self.expr(callee);
             return self.call_value(range, &value, args, None);
         };
-        if path.qself.is_none() && path.segments.len() == 1 && self.peek(&path.segments[0].name).is_some() {
+        if path.qself.is_none()
+            && path.segments.len() == 1
+            && self.peek(&path.segments[0].name).is_some()
+        {
             let value = self.expr(callee);
             return self.call_value(range, &value, args, Some(&path.segments[0].name));
         }
-        let turbofish = path.segments.last().map(|last| last.args.as_slice()).unwrap_or_default();
-        let name = path.segments.last().map(|last| last.name.clone()).unwrap_or_default();
+        let turbofish = path
+            .segments
+            .last()
+            .map(|last| last.args.as_slice())
+            .unwrap_or_default();
+        let name = path
+            .segments
+            .last()
+            .map(|last| last.name.clone())
+            .unwrap_or_default();
         let name_range = callee.range.to(range);
         let site = |function, self_ty| Site {
             function,
@@ -329,32 +410,59 @@ impl Builder<'_> {
         };
         match self.callee(path) {
             Callee::Function(function, self_ty) => self.run(site(function, self_ty)),
-            Callee::TraitMethod(function, of_trait, self_ty) => {
-                self.run(Site { through_trait: Some(of_trait), ..site(function, self_ty) })
-            }
+            Callee::TraitMethod(function, of_trait, self_ty) => self.run(Site {
+                through_trait: Some(of_trait),
+                ..site(function, self_ty)
+            }),
             Callee::Constructor(ty, variant) => {
                 let value = self.construct(range, (ty, variant), args, extend_to);
                 self.made(value, range)
             }
             Callee::Outside(path) => self.outside_call(name_range, name.clone(), Ok(path), args),
             Callee::Made(ty) => {
-                let made = self.outside_call(name_range, name.clone(), Ok(self.index.show(&ty).into()), args);
+                let made = self.outside_call(
+                    name_range,
+                    name.clone(),
+                    Ok(self.index.show(&ty).into()),
+                    args,
+                );
                 Value { ty, ..made }
             }
-            Callee::Unknown => self.outside_call(name_range, name.clone(), Err("function that is not found"), args),
+            Callee::Unknown => self.outside_call(
+                name_range,
+                name.clone(),
+                Err("function that is not found"),
+                args,
+            ),
         }
     }
 
     /// A call through a value: a closure, a function pointer, a boxed callback.
-    fn call_value(&mut self, range: TextRange, callee: &Value, args: &[Expr], name: Option<&Name>) -> Value {
+    fn call_value(
+        &mut self,
+        range: TextRange,
+        callee: &Value,
+        args: &[Expr],
+        name: Option<&Name>,
+    ) -> Value {
         self.note_traced(|call| call.callee = Some(Called::Value));
         let callable = self.callable(&callee.ty);
-        let values: Vec<Value> = args.iter().map(|arg| self.operand(arg, Construct::Argument, range)).collect();
+        let values: Vec<Value> = args
+            .iter()
+            .map(|arg| self.operand(arg, Construct::Argument, range))
+            .collect();
         values.iter().for_each(|value| self.consume(value));
         let places: Vec<Place> = values.iter().map(|value| value.place.clone()).collect();
         let Some(callable) = callable else {
-            let cause = unknown_cause(&callee.ty).unwrap_or("call of a value that is not known to be a function");
-            self.note_call(range, name.copied().unwrap_or_default(), Err(cause), places, Vec::new());
+            let cause = unknown_cause(&callee.ty)
+                .unwrap_or("call of a value that is not known to be a function");
+            self.note_call(
+                range,
+                name.copied().unwrap_or_default(),
+                Err(cause),
+                places,
+                Vec::new(),
+            );
             return Value::unknown("result of calling a value");
         };
         let span = self.span(range);
@@ -362,19 +470,35 @@ impl Builder<'_> {
             (Some(body), _) => run_of(body, span, places),
             (None, Some(through)) => run_through(through, span, places),
             (None, None) => {
-                self.note_call(range, name.copied().unwrap_or_default(), Err(HANDED_IN), places, Vec::new());
+                self.note_call(
+                    range,
+                    name.copied().unwrap_or_default(),
+                    Err(HANDED_IN),
+                    places,
+                    Vec::new(),
+                );
                 return Value::of(callable.ret.clone());
             }
         };
         call.name = name.cloned().unwrap_or_else(|| "closure".into());
         call.passed = self.passed(&values);
         self.count(call.dispatch, span, HANDED_IN);
-        let polled = Pending::Call(RawCall { through: self.through(callee, true), ..call.clone() });
+        let polled = Pending::Call(RawCall {
+            through: self.through(callee, true),
+            ..call.clone()
+        });
         let is_future = call.through.is_some() && matches!(callable.ret, Ty::Future(_));
         self.hand_over(callee);
         let owner = (!is_future && self.owns(&callable.ret)).then(|| self.new_temporary());
-        self.op(Op::Call { call: Box::new(call), result: owner });
-        Value { pending: is_future.then(|| Box::new(polled)), owner, ..Value::of(callable.ret.clone()) }
+        self.op(Op::Call {
+            call: Box::new(call),
+            result: owner,
+        });
+        Value {
+            pending: is_future.then(|| Box::new(polled)),
+            owner,
+            ..Value::of(callable.ret.clone())
+        }
     }
 
     pub(super) fn callable(&self, ty: &Ty) -> Option<Arc<CallableTy>> {
@@ -385,13 +509,31 @@ impl Builder<'_> {
     }
 
     /// A function outside the index: its arguments are evaluated, its effects are not known.
-    fn outside_call(&mut self, range: TextRange, name: Name, path: Result<Name, &'static str>, args: &[Expr]) -> Value {
-        let values: Vec<Value> = args.iter().map(|arg| self.given_outside(arg, range)).collect();
+    fn outside_call(
+        &mut self,
+        range: TextRange,
+        name: Name,
+        path: Result<Name, &'static str>,
+        args: &[Expr],
+    ) -> Value {
+        let values: Vec<Value> = args
+            .iter()
+            .map(|arg| self.given_outside(arg, range))
+            .collect();
         let cause = path.err().unwrap_or("result of an outside function");
         let handed = self.handed(&name, &values);
-        self.note_call(range, name, path, values.iter().map(|value| value.place.clone()).collect(), handed);
+        self.note_call(
+            range,
+            name,
+            path,
+            values.iter().map(|value| value.place.clone()).collect(),
+            handed,
+        );
         let within = self.combined(&name, None, &values);
-        Value { within, ..Value::unknown(cause) }
+        Value {
+            within,
+            ..Value::unknown(cause)
+        }
     }
 
     /// `Some(x)`, `Wrapper(x)`: the result owns what its arguments owned.
@@ -404,46 +546,64 @@ impl Builder<'_> {
     ) -> Value {
         let fields: Vec<TypeRef> = match (&self.index.type_data(ty).shape, variant) {
             (Shape::Struct(def), _) => def.fields.iter().map(|field| field.ty.clone()).collect(),
-            (Shape::Enum(def), Some(variant)) => {
-                def.variants[variant as usize].fields.iter().map(|field| field.ty.clone()).collect()
-            }
+            (Shape::Enum(def), Some(variant)) => def.variants[variant as usize]
+                .fields
+                .iter()
+                .map(|field| field.ty.clone())
+                .collect(),
             (Shape::Enum(_), None) => Vec::new(),
         };
         let values: Vec<Value> = args.iter().map(|arg| self.expr(arg)).collect();
-        let given: Vec<(TypeRef, Ty)> = fields.into_iter().zip(values.iter().map(|value| value.ty.clone())).collect();
+        let given: Vec<(TypeRef, Ty)> = fields
+            .into_iter()
+            .zip(values.iter().map(|value| value.ty.clone()))
+            .collect();
         let made = self.index.made_of(ty, &given);
         // `Some(x)` stands for `x`. A struct is another object, and its field leads to `x`.
         let stands_for_it = variant.is_some() || self.index.is_model_type(ty);
         let place = match values.as_slice() {
-            [only] if stands_for_it || self.index.is_wrapped_lock(ty, "0".into()) => only.place.clone(),
+            [only] if stands_for_it || self.index.is_wrapped_lock(ty, "0".into()) => {
+                only.place.clone()
+            }
             _ if stands_for_it => Place::default(),
             many => self.held_in((0..many.len()).map(position_name).zip(many)),
         };
-        let named: Vec<(Name, &Value)> = (0..values.len()).map(position_name).zip(&values).collect();
+        let named: Vec<(Name, &Value)> =
+            (0..values.len()).map(position_name).zip(&values).collect();
         let place = self.construct_of((ty, variant), &named, place, range);
         self.extend_to = extend_to;
         let owner = self.gather(&values, &made);
         // A value that runs code when it goes is one of its own, whatever it was made of.
-        let owner = owner.or_else(|| (!stands_for_it && self.owns(&made)).then(|| self.new_temporary()));
+        let owner =
+            owner.or_else(|| (!stands_for_it && self.owns(&made)).then(|| self.new_temporary()));
         self.extend_to = None;
-        Value { owner, ..Value::of(made).at(place) }
+        Value {
+            owner,
+            ..Value::of(made).at(place)
+        }
     }
 
     /// What a `for` loop iterates: a map yields its iterator, which holds a shard.
     pub(crate) fn iterate(&mut self, value: Value, head: &Expr) -> Value {
         let item = self.index.iterated(&value.ty);
         let peeled = value.ty.peeled().clone();
-        let is_map = matches!(&peeled, Ty::Adt(id, _) if self.index.type_data(*id).model.family.is_some());
+        let is_map =
+            matches!(&peeled, Ty::Adt(id, _) if self.index.type_data(*id).model.family.is_some());
         if is_map
             && let Ty::Ref(_) = value.ty
-            && let Some(found) = self.index.method(&peeled, &self.index.well_known.names.iter)
+            && let Some(found) = self
+                .index
+                .method(&peeled, &self.index.well_known.names.iter)
         {
             let iterator = self.run(Site {
                 function: found.function,
                 through_trait: None,
                 name: "iter".into(),
                 range: head.range,
-                receiver: Some(Value { owner: None, ..value }),
+                receiver: Some(Value {
+                    owner: None,
+                    ..value
+                }),
                 self_ty: Some(found.self_ty),
                 turbofish: &[],
                 args: &[],
@@ -471,12 +631,18 @@ fn same_head(a: &Ty, b: &Ty) -> bool {
 }
 
 fn universal(method: &str) -> bool {
-    matches!(method, "clone" | "to_string" | "to_owned" | "eq" | "cmp" | "hash" | "into" | "fmt")
+    matches!(
+        method,
+        "clone" | "to_string" | "to_owned" | "eq" | "cmp" | "hash" | "into" | "fmt"
+    )
 }
 
 /// A bound of a crate that is not in the index: its methods are outside.
 fn outside_bound(bounds: &[Bound]) -> Option<&Name> {
-    bounds.iter().find(|bound| bound.of_trait.is_none()).map(|bound| &bound.path)
+    bounds
+        .iter()
+        .find(|bound| bound.of_trait.is_none())
+        .map(|bound| &bound.path)
 }
 
 fn unknown_cause(ty: &Ty) -> Option<&'static str> {

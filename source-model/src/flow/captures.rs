@@ -19,14 +19,23 @@ pub(crate) struct MovedIn {
 
 impl Builder<'_> {
     /// What a closure or block captured: moved into it, or lent to it.
-    pub(super) fn capture_into(&mut self, into: BodyId, captures: &[Capture], is_move: bool) -> Option<SlotId> {
+    pub(super) fn capture_into(
+        &mut self,
+        into: BodyId,
+        captures: &[Capture],
+        is_move: bool,
+    ) -> Option<SlotId> {
         let mut moved = Vec::new();
         for capture in captures {
             let slot = self.captured(capture.body, capture.slot);
             self.op(Op::Use { slot });
             if is_move || capture.moves_out {
                 let guard = self.only_guard_in(slot);
-                self.moved_in.extend(guard.map(|guard| MovedIn { into, slot: capture.own, guard }));
+                self.moved_in.extend(guard.map(|guard| MovedIn {
+                    into,
+                    slot: capture.own,
+                    guard,
+                }));
                 moved.push(slot);
             }
         }
@@ -45,7 +54,13 @@ impl Builder<'_> {
 
     /// The guard that a slot may own, if all that was put into it so far is one.
     pub(super) fn only_guard_in(&self, slot: SlotId) -> Option<Token> {
-        let ops = || self.state().blocks.iter().flat_map(|block| &block.ops).map(|(op, _)| op);
+        let ops = || {
+            self.state()
+                .blocks
+                .iter()
+                .flat_map(|block| &block.ops)
+                .map(|(op, _)| op)
+        };
         let mut slots = BTreeSet::from([slot]);
         loop {
             let sources = ops().filter_map(|op| match op {
@@ -59,7 +74,15 @@ impl Builder<'_> {
             slots.extend(more);
         }
         let mut acquired = ops().filter_map(|op| match op {
-            Op::Acquire { token, slot: Some(slot) } | Op::Make { token, slot } if slots.contains(slot) => Some(*token),
+            Op::Acquire {
+                token,
+                slot: Some(slot),
+            }
+            | Op::Make { token, slot }
+                if slots.contains(slot) =>
+            {
+                Some(*token)
+            }
             _ => None,
         });
         let only = acquired.next().filter(|_| acquired.next().is_none())?;
@@ -69,14 +92,20 @@ impl Builder<'_> {
 
     /// Guards that moved into a body that runs apart, or that lets go of them, are held there from its start.
     pub(super) fn hold_from_start(&mut self, into: BodyId) {
-        let (here, others) = std::mem::take(&mut self.moved_in).into_iter().partition(|moved| moved.into == into);
+        let (here, others) = std::mem::take(&mut self.moved_in)
+            .into_iter()
+            .partition(|moved| moved.into == into);
         self.moved_in = others;
-        let Some(body) = self.done.iter_mut().find(|body| body.id == into) else { return };
+        let Some(body) = self.done.iter_mut().find(|body| body.id == into) else {
+            return;
+        };
         let here: Vec<MovedIn> = here;
         for MovedIn { slot, guard, .. } in here {
             body.tokens.push(guard);
             let token = position(body.tokens.len() - 1);
-            body.blocks[0].ops.insert(0, (Op::Make { token, slot }, false));
+            body.blocks[0]
+                .ops
+                .insert(0, (Op::Make { token, slot }, false));
         }
     }
 

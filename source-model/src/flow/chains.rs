@@ -14,10 +14,18 @@ use crate::types::{Bound, Ty};
 impl Builder<'_> {
     /// What a modelled function does with the closures and iterators that it is given: it runs them, or its result keeps
     /// them.
-    pub(super) fn run_given(&mut self, data: &FnData, values: &[Value], span: Span) -> Vec<RawCall> {
+    pub(super) fn run_given(
+        &mut self,
+        data: &FnData,
+        values: &[Value],
+        span: Span,
+    ) -> Vec<RawCall> {
         let keeps = self.keeps_closures(data);
         let mut kept = Vec::new();
-        let parallel = values.first().and_then(|value| value.chain.first()).and_then(|call| call.branch);
+        let parallel = values
+            .first()
+            .and_then(|value| value.chain.first())
+            .and_then(|call| call.branch);
         let branches = self.branches_of(&data.name, values.len());
         for (at, value) in values.iter().enumerate() {
             let chain = self.chain_of(value);
@@ -31,7 +39,10 @@ impl Builder<'_> {
                 && self.calls_argument(data, at)
             {
                 if keeps {
-                    kept.extend(call_of(&runnable, span).map(|call| RawCall { branch: parallel, ..call }));
+                    kept.extend(call_of(&runnable, span).map(|call| RawCall {
+                        branch: parallel,
+                        ..call
+                    }));
                 } else {
                     self.hand_over(value);
                     let branch = branches.get(at).copied().or(parallel);
@@ -47,11 +58,24 @@ impl Builder<'_> {
         let of_trait = self.index.well_known.iterator;
         let item = ("Item".into(), self.index.iterated(&collection.ty));
         let path = self.index.trait_data(of_trait).path;
-        let bound = Bound { of_trait: Some(of_trait), path, args: Vec::new(), bindings: vec![item], call: None };
+        let bound = Bound {
+            of_trait: Some(of_trait),
+            path,
+            args: Vec::new(),
+            bindings: vec![item],
+            call: None,
+        };
         let branch = self.many();
-        let start = RawCall { targets: Vec::new(), branch, ..run_of(self.state().id, self.state().span, Vec::new()) };
+        let start = RawCall {
+            targets: Vec::new(),
+            branch,
+            ..run_of(self.state().id, self.state().span, Vec::new())
+        };
         let place = element_of(&collection.place);
-        Value { chain: vec![start], ..Value::of(Ty::Dyn([bound].into())).at(place) }
+        Value {
+            chain: vec![start],
+            ..Value::of(Ty::Dyn([bound].into())).at(place)
+        }
     }
 
     /// What driving an iterator runs: its closures, or what the caller gave.
@@ -60,13 +84,19 @@ impl Builder<'_> {
             return value.chain.clone();
         }
         let through = self.through(value, true);
-        through.map(|through| run_through(through, self.state().span, Vec::new())).into_iter().collect()
+        through
+            .map(|through| run_through(through, self.state().span, Vec::new()))
+            .into_iter()
+            .collect()
     }
 
     /// Runs a chain here.
     pub(super) fn drive(&mut self, chain: Vec<RawCall>, span: Span) {
         for call in chain {
-            self.op(Op::Call { call: Box::new(RawCall { span, ..call }), result: None });
+            self.op(Op::Call {
+                call: Box::new(RawCall { span, ..call }),
+                result: None,
+            });
         }
     }
 
@@ -84,8 +114,16 @@ impl Builder<'_> {
         if call.targets.is_empty() || !self.is_iterator(ty) {
             return Vec::new();
         }
-        let targets = call.targets.iter().map(|target| BodyId::returned_by(target.function)).collect();
-        vec![RawCall { targets, passed: Vec::new(), ..call.clone() }]
+        let targets = call
+            .targets
+            .iter()
+            .map(|target| BodyId::returned_by(target.function))
+            .collect();
+        vec![RawCall {
+            targets,
+            passed: Vec::new(),
+            ..call.clone()
+        }]
     }
 
     /// Polling a future that was made of a closure calls the closure.
@@ -103,7 +141,12 @@ impl Builder<'_> {
             }
             _ => {
                 let id = self.enter(BodyKind::Closure, span);
-                chain.into_iter().for_each(|call| self.op(Op::Call { call: Box::new(call), result: None }));
+                chain.into_iter().for_each(|call| {
+                    self.op(Op::Call {
+                        call: Box::new(call),
+                        result: None,
+                    })
+                });
                 self.leave();
                 Some(id)
             }
@@ -111,7 +154,12 @@ impl Builder<'_> {
     }
 
     /// A method that is not known, on an iterator whose closures are: one of `Iterator` by its name drives it.
-    pub(super) fn driven_by_name(&mut self, receiver: &Value, method: &Name, range: TextRange) -> Vec<RawCall> {
+    pub(super) fn driven_by_name(
+        &mut self,
+        receiver: &Value,
+        method: &Name,
+        range: TextRange,
+    ) -> Vec<RawCall> {
         let index = self.index;
         let declared = index.trait_data(index.well_known.iterator).fns.get(method);
         if declared.is_none_or(|function| self.keeps_closures(index.fn_data(*function))) {
@@ -123,7 +171,10 @@ impl Builder<'_> {
 
     /// Whether a modelled function keeps what it is given: it says so, or is declared to return an iterator.
     fn keeps_closures(&self, data: &FnData) -> bool {
-        let returned = || self.index.lower(&data.def.ret, &self.index.fn_scope(data, None));
+        let returned = || {
+            self.index
+                .lower(&data.def.ret, &self.index.fn_scope(data, None))
+        };
         data.model.lazy || self.is_iterator(&returned())
     }
 
@@ -136,16 +187,27 @@ impl Builder<'_> {
             };
         };
         let param = data.def.params.get(at);
-        param.is_some_and(|param| self.is_iterator(&self.index.lower(&param.ty, &self.index.fn_scope(data, None))))
+        param.is_some_and(|param| {
+            self.is_iterator(
+                &self
+                    .index
+                    .lower(&param.ty, &self.index.fn_scope(data, None)),
+            )
+        })
     }
 
     /// Whether a type says that it is an iterator.
     pub(super) fn is_iterator(&self, ty: &Ty) -> bool {
         let known = &self.index.well_known;
-        let iterates = |bound: &Bound| [Some(known.iterator), Some(known.into_iterator)].contains(&bound.of_trait);
+        let iterates = |bound: &Bound| {
+            [Some(known.iterator), Some(known.into_iterator)].contains(&bound.of_trait)
+        };
         self.index.derefs(ty).any(|at| match at {
             Ty::Dyn(bounds) | Ty::Param(_, bounds) => bounds.iter().any(iterates),
-            Ty::Adt(id, _) => self.index.impls_of_type(id).any(|data| data.of_trait == Some(known.iterator)),
+            Ty::Adt(id, _) => self
+                .index
+                .impls_of_type(id)
+                .any(|data| data.of_trait == Some(known.iterator)),
             _ => false,
         })
     }

@@ -15,35 +15,71 @@ use std::sync::Arc;
 
 impl Builder<'_> {
     /// A closure: lowered here, run wherever it is called. `place` is what its first parameter leads to.
-    pub(crate) fn closure(&mut self, def: &ClosureDef, expected: Option<&CallableTy>, place: &Place) -> Value {
+    pub(crate) fn closure(
+        &mut self,
+        def: &ClosureDef,
+        expected: Option<&CallableTy>,
+        place: &Place,
+    ) -> Value {
         let span = self.span(def.range);
-        let kind = if def.is_async { BodyKind::AsyncBlock } else { BodyKind::Closure };
+        let kind = if def.is_async {
+            BodyKind::AsyncBlock
+        } else {
+            BodyKind::Closure
+        };
         let id = self.enter(kind, span);
         self.state_mut().takes = def.is_move;
         for (at, param) in def.params.iter().enumerate() {
             let written = self.index.lower(&param.ty, &self.types);
-            let known = expected.and_then(|callable| callable.params.get(at)).cloned();
-            let ty = crate::flow::exprs::merged(written, known.unwrap_or(Ty::Unknown("closure parameter")));
+            let known = expected
+                .and_then(|callable| callable.params.get(at))
+                .cloned();
+            let ty = crate::flow::exprs::merged(
+                written,
+                known.unwrap_or(Ty::Unknown("closure parameter")),
+            );
             let place = self.closure_param_place(id, at, param, place);
             self.bind(&param.pat, Value::of(ty).at(place));
         }
         let declared = self.index.lower(&def.ret, &self.types);
         let value = self.in_scope(|builder| builder.expr(&def.body));
         self.keep_yielded(id, &value.place);
-        let polls = if def.is_async { None } else { self.polling_body(&value) };
+        let polls = if def.is_async {
+            None
+        } else {
+            self.polling_body(&value)
+        };
         let ret = crate::flow::exprs::merged(declared, self.finish_with(value));
         let ret = polls.map_or(ret.clone(), |body| polled_by(ret, body));
         let captures = self.leave();
         let owner = self.capture_into(id, &captures, def.is_move);
         let ret = match def.is_async {
-            true => Ty::Future(Arc::new(FutureTy { output: ret, runs: Some(id) })),
+            true => Ty::Future(Arc::new(FutureTy {
+                output: ret,
+                runs: Some(id),
+            })),
             false => ret,
         };
-        let params = expected.map(|callable| callable.params.clone()).unwrap_or_default();
-        Value { owner, ..Value::of(Ty::Callable(Arc::new(CallableTy { params, ret, body: Some(id) }))) }
+        let params = expected
+            .map(|callable| callable.params.clone())
+            .unwrap_or_default();
+        Value {
+            owner,
+            ..Value::of(Ty::Callable(Arc::new(CallableTy {
+                params,
+                ret,
+                body: Some(id),
+            })))
+        }
     }
 
-    fn closure_param_place(&self, body: BodyId, at: usize, param: &crate::ir::Param, given: &Place) -> Place {
+    fn closure_param_place(
+        &self,
+        body: BodyId,
+        at: usize,
+        param: &crate::ir::Param,
+        given: &Place,
+    ) -> Place {
         if at == 0 && *given != Place::default() {
             return given.clone();
         }
@@ -52,7 +88,12 @@ impl Builder<'_> {
     }
 
     /// An async block: a future that runs the block when it is polled.
-    pub(crate) fn async_block(&mut self, range: TextRange, block: &Arc<Block>, is_move: bool) -> Value {
+    pub(crate) fn async_block(
+        &mut self,
+        range: TextRange,
+        block: &Arc<Block>,
+        is_move: bool,
+    ) -> Value {
         let span = self.span(range);
         let id = self.enter(BodyKind::AsyncBlock, span);
         self.state_mut().takes = is_move;
@@ -65,16 +106,27 @@ impl Builder<'_> {
         let captures = self.leave();
         let owner = self.capture_into(id, &captures, is_move);
         let slot = owner.unwrap_or_else(|| self.new_temporary());
-        let token = self.new_token(Token::Future { callee: "async block".into(), made: span });
+        let token = self.new_token(Token::Future {
+            callee: "async block".into(),
+            made: span,
+        });
         self.op(Op::Make { token, slot });
         let pending = Some(Box::new(Pending::Call(run_of(id, span, Vec::new()))));
-        let ty = Ty::Future(Arc::new(FutureTy { output, runs: Some(id) }));
-        Value { owner: Some(slot), pending, ..Value::of(ty) }
+        let ty = Ty::Future(Arc::new(FutureTy {
+            output,
+            runs: Some(id),
+        }));
+        Value {
+            owner: Some(slot),
+            pending,
+            ..Value::of(ty)
+        }
     }
 
     /// What polling a future of that type runs, where the type says it.
     pub(crate) fn pending_of(&self, ty: &Ty, span: Span) -> Option<Box<Pending>> {
-        self.future_in(ty).map(|body| Box::new(Pending::Call(run_of(body, span, Vec::new()))))
+        self.future_in(ty)
+            .map(|body| Box::new(Pending::Call(run_of(body, span, Vec::new()))))
     }
 
     /// The body that polling a future runs, where its type says it.
@@ -91,13 +143,20 @@ impl Builder<'_> {
             return None;
         }
         let through = self.through(value, true)?;
-        Some(Box::new(Pending::Call(run_through(through, span, Vec::new()))))
+        Some(Box::new(Pending::Call(run_through(
+            through,
+            span,
+            Vec::new(),
+        ))))
     }
 
     /// Runs a closure, function or callable parameter here.
     pub(crate) fn run_here(&mut self, runnable: &Runnable, span: Span, branch: Option<Branch>) {
         if let Some(call) = call_of(runnable, span) {
-            self.op(Op::Call { call: Box::new(RawCall { branch, ..call }), result: None });
+            self.op(Op::Call {
+                call: Box::new(RawCall { branch, ..call }),
+                result: None,
+            });
         }
     }
 
@@ -124,7 +183,9 @@ impl Builder<'_> {
     pub(crate) fn passed(&self, values: &[Value]) -> Vec<(u32, Runnable)> {
         let runnable = |(at, value)| {
             let own = self.runnable(value).into_iter();
-            own.chain(self.driven(value)).map(move |runnable| (position(at), runnable)).collect::<Vec<_>>()
+            own.chain(self.driven(value))
+                .map(move |runnable| (position(at), runnable))
+                .collect::<Vec<_>>()
         };
         values.iter().enumerate().flat_map(runnable).collect()
     }
@@ -144,9 +205,15 @@ pub(super) fn body_of_future(ty: &Ty) -> Option<BodyId> {
 }
 
 pub(super) fn param_of(place: &Place) -> Option<ParamRef> {
-    let path = place.path.as_ref().filter(|path| path.projections.is_empty())?;
+    let path = place
+        .path
+        .as_ref()
+        .filter(|path| path.projections.is_empty())?;
     match &path.root {
-        Root::Param { body, index, .. } => Some(ParamRef { body: *body, index: *index }),
+        Root::Param { body, index, .. } => Some(ParamRef {
+            body: *body,
+            index: *index,
+        }),
         _ => None,
     }
 }
@@ -154,8 +221,17 @@ pub(super) fn param_of(place: &Place) -> Option<ParamRef> {
 /// The call that calling a closure, function or callable parameter is.
 pub(super) fn call_of(runnable: &Runnable, span: Span) -> Option<RawCall> {
     match runnable {
-        Runnable::Body { call: Some(call), .. } => Some(run_of(*call, span, Vec::new())),
-        Runnable::Param(param) => Some(run_through(Through { param: *param, polls: false }, span, Vec::new())),
+        Runnable::Body {
+            call: Some(call), ..
+        } => Some(run_of(*call, span, Vec::new())),
+        Runnable::Param(param) => Some(run_through(
+            Through {
+                param: *param,
+                polls: false,
+            },
+            span,
+            Vec::new(),
+        )),
         Runnable::Body { call: None, .. } | Runnable::Future(_) => None,
     }
 }

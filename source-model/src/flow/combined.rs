@@ -38,25 +38,43 @@ fn turns(name: &str) -> Turns {
         | "for_each_concurrent"
         | "try_for_each_concurrent"
         | "flatten_unordered" => Turns::Many,
-        "join" | "join3" | "join4" | "join5" | "try_join" | "try_join3" | "try_join4" | "try_join5" | "select"
-        | "try_select" | "race" | "zip" => Turns::Arguments,
+        "join" | "join3" | "join4" | "join5" | "try_join" | "try_join3" | "try_join4"
+        | "try_join5" | "select" | "try_select" | "race" | "zip" => Turns::Arguments,
         _ => Turns::Apart,
     }
 }
 
 /// Whether a function gives what it gets to somebody else, and does not run it.
 fn hands_over(name: &str) -> bool {
-    ["send", "push", "insert"].iter().any(|word| name.contains(word))
+    ["send", "push", "insert"]
+        .iter()
+        .any(|word| name.contains(word))
 }
 
 impl Builder<'_> {
     /// What awaiting the result of a function runs of the values that it was given.
-    pub(super) fn combined(&mut self, name: &str, receiver: Option<&Value>, args: &[Value]) -> Vec<Pending> {
+    pub(super) fn combined(
+        &mut self,
+        name: &str,
+        receiver: Option<&Value>,
+        args: &[Value],
+    ) -> Vec<Pending> {
         let args = if hands_over(name) { &[] } else { args };
         // What borrows nothing may be kept, and run by somebody else.
-        let kept: Vec<u32> = self.handed(name, args).into_iter().map(|(at, _)| at).collect();
-        let args = (0..).zip(args).filter(|(at, _)| !kept.contains(at)).map(|(_, value)| value);
-        let given: Vec<Vec<Pending>> = receiver.into_iter().chain(args).map(|value| self.within(value)).collect();
+        let kept: Vec<u32> = self
+            .handed(name, args)
+            .into_iter()
+            .map(|(at, _)| at)
+            .collect();
+        let args = (0..)
+            .zip(args)
+            .filter(|(at, _)| !kept.contains(at))
+            .map(|(_, value)| value);
+        let given: Vec<Vec<Pending>> = receiver
+            .into_iter()
+            .chain(args)
+            .map(|value| self.within(value))
+            .collect();
         if given.iter().all(Vec::is_empty) {
             return Vec::new();
         }
@@ -65,7 +83,10 @@ impl Builder<'_> {
         for (at, pending) in given.into_iter().enumerate() {
             let branch = branches.get(at).copied();
             all.extend(pending.into_iter().map(|pending| match pending {
-                Pending::Call(call) => Pending::Call(RawCall { branch: branch.or(call.branch), ..call }),
+                Pending::Call(call) => Pending::Call(RawCall {
+                    branch: branch.or(call.branch),
+                    ..call
+                }),
                 acquire => acquire,
             }));
         }
@@ -76,14 +97,25 @@ impl Builder<'_> {
     /// The futures that a collection is made of: whoever polls the collection polls them by turns.
     pub(super) fn collected(&mut self, name: &str, chain: &Value) -> Vec<Pending> {
         let item = self.index.iterated(&chain.ty);
-        let Some(body) = self.future_in(&item).filter(|_| name.starts_with("collect")) else { return Vec::new() };
+        let Some(body) = self
+            .future_in(&item)
+            .filter(|_| name.starts_with("collect"))
+        else {
+            return Vec::new();
+        };
         let branch = self.many();
-        vec![Pending::Call(RawCall { branch, ..run_of(body, self.state().span, Vec::new()) })]
+        vec![Pending::Call(RawCall {
+            branch,
+            ..run_of(body, self.state().span, Vec::new())
+        })]
     }
 
     /// Any number of branches of a further join.
     pub(super) fn many(&mut self) -> Option<Branch> {
-        self.new_join().next().map(|first| Branch { at: Branch::MANY, ..first })
+        self.new_join().next().map(|first| Branch {
+            at: Branch::MANY,
+            ..first
+        })
     }
 
     /// The branches that a function runs its arguments in, if it runs them by turns.
@@ -108,7 +140,13 @@ impl Builder<'_> {
             Pending::Call(call) => !call.targets.is_empty() || call.through.is_some(),
             Pending::Acquire { .. } => true,
         };
-        let mut within: Vec<Pending> = value.pending.as_deref().filter(runs).cloned().into_iter().collect();
+        let mut within: Vec<Pending> = value
+            .pending
+            .as_deref()
+            .filter(runs)
+            .cloned()
+            .into_iter()
+            .collect();
         within.extend(value.within.iter().cloned());
         if !within.is_empty() || value.ty.is_unknown() {
             return within;
@@ -129,36 +167,59 @@ impl Builder<'_> {
     fn made_by(&self, value: &Value, callable: &CallableTy, span: Span) -> Vec<Pending> {
         if let Some(poll) = body_of_future(&callable.ret) {
             let bodies = callable.body.into_iter().chain([poll]);
-            return bodies.map(|body| Pending::Call(run_of(body, span, Vec::new()))).collect();
+            return bodies
+                .map(|body| Pending::Call(run_of(body, span, Vec::new())))
+                .collect();
         }
-        let param = param_of(&value.place).filter(|_| self.index.is_future(&callable.ret) && callable.body.is_none());
-        let through = param.into_iter().flat_map(|param| [false, true].map(|polls| Through { param, polls }));
-        through.map(|through| Pending::Call(run_through(through, span, Vec::new()))).collect()
+        let param = param_of(&value.place)
+            .filter(|_| self.index.is_future(&callable.ret) && callable.body.is_none());
+        let through = param
+            .into_iter()
+            .flat_map(|param| [false, true].map(|polls| Through { param, polls }));
+        through
+            .map(|through| Pending::Call(run_through(through, span, Vec::new())))
+            .collect()
     }
 
     /// Runs what polling a future runs.
     pub(super) fn run_pending(&mut self, pending: Pending, owner: Option<SlotId>) {
         match pending {
-            Pending::Call(call) => self.op(Op::Call { call: Box::new(call), result: owner }),
-            Pending::Acquire { acquisition, fallible } => self.acquire(acquisition, fallible, owner),
+            Pending::Call(call) => self.op(Op::Call {
+                call: Box::new(call),
+                result: owner,
+            }),
+            Pending::Acquire {
+                acquisition,
+                fallible,
+            } => self.acquire(acquisition, fallible, owner),
         }
     }
 
     /// The body that polls what a value holds, where its type does not say which one does.
     pub(super) fn polling_body(&mut self, value: &Value) -> Option<BodyId> {
         let has_own = value.pending.is_some() || !value.within.is_empty();
-        let within = if has_own { self.within(value) } else { Vec::new() };
+        let within = if has_own {
+            self.within(value)
+        } else {
+            Vec::new()
+        };
         match within.as_slice() {
             [] => None,
-            [Pending::Call(call)] if call.args.is_empty() && call.through.is_none() && call.targets.len() == 1 => {
+            [Pending::Call(call)]
+                if call.args.is_empty() && call.through.is_none() && call.targets.len() == 1 =>
+            {
                 Some(call.targets[0])
             }
-            [Pending::Call(call), ..] | [_, Pending::Call(call), ..] if call.through.is_some() => None,
+            [Pending::Call(call), ..] | [_, Pending::Call(call), ..] if call.through.is_some() => {
+                None
+            }
             _ => {
                 let id = self.enter(BodyKind::AsyncBlock, self.state().span);
                 // What was made of them may wait for more than they do.
                 self.note_unread();
-                within.into_iter().for_each(|pending| self.run_pending(pending, None));
+                within
+                    .into_iter()
+                    .for_each(|pending| self.run_pending(pending, None));
                 self.leave();
                 Some(id)
             }
@@ -176,8 +237,13 @@ impl Builder<'_> {
         }
         let further = self.many();
         let own = self.state().id;
-        let mut locals = self.env.iter_mut().rev().flat_map(|scope| scope.values_mut());
-        let local = locals.find(|local| local.body == own && local.value.place.path == receiver.path);
+        let mut locals = self
+            .env
+            .iter_mut()
+            .rev()
+            .flat_map(|scope| scope.values_mut());
+        let local =
+            locals.find(|local| local.body == own && local.value.place.path == receiver.path);
         if let Some(local) = local.filter(|local| local.value.within.len() < MAX_WITHIN) {
             // All that is in one collection is polled by turns.
             let first = local.value.within.iter().find_map(|pending| match pending {
@@ -185,10 +251,13 @@ impl Builder<'_> {
                 Pending::Acquire { .. } => None,
             });
             let branch = first.or(further);
-            local.value.within.extend(within.into_iter().map(|pending| match pending {
-                Pending::Call(call) => Pending::Call(RawCall { branch, ..call }),
-                acquire => acquire,
-            }));
+            local
+                .value
+                .within
+                .extend(within.into_iter().map(|pending| match pending {
+                    Pending::Call(call) => Pending::Call(RawCall { branch, ..call }),
+                    acquire => acquire,
+                }));
         }
     }
 }
@@ -204,9 +273,10 @@ fn names_future(ty: &Ty) -> bool {
         Ty::Future(_) | Ty::Callable(_) => true,
         Ty::Ref(inner) | Ty::Slice(inner) => names_future(inner),
         Ty::Adt(_, args) | Ty::Outside(_, args) => args.iter().any(names_future),
-        Ty::Dyn(bounds) | Ty::Param(_, bounds) => {
-            bounds.iter().flat_map(|bound| &bound.bindings).any(|(_, ty)| names_future(ty))
-        }
+        Ty::Dyn(bounds) | Ty::Param(_, bounds) => bounds
+            .iter()
+            .flat_map(|bound| &bound.bindings)
+            .any(|(_, ty)| names_future(ty)),
         _ => false,
     }
 }
@@ -214,12 +284,25 @@ fn names_future(ty: &Ty) -> bool {
 /// A type with the body that polling its future runs.
 pub(super) fn polled_by(ty: Ty, body: BodyId) -> Ty {
     match ty {
-        Ty::Future(future) => Ty::Future(Arc::new(FutureTy { output: future.output.clone(), runs: Some(body) })),
-        Ty::Adt(id, args) if body_of_future(&args.first().cloned().unwrap_or(Ty::Never)).is_some() => {
+        Ty::Future(future) => Ty::Future(Arc::new(FutureTy {
+            output: future.output.clone(),
+            runs: Some(body),
+        })),
+        Ty::Adt(id, args)
+            if body_of_future(&args.first().cloned().unwrap_or(Ty::Never)).is_some() =>
+        {
             let first = polled_by(args[0].clone(), body);
-            Ty::Adt(id, std::iter::once(first).chain(args.iter().skip(1).cloned()).collect())
+            Ty::Adt(
+                id,
+                std::iter::once(first)
+                    .chain(args.iter().skip(1).cloned())
+                    .collect(),
+            )
         }
-        Ty::Unknown(cause) => Ty::Future(Arc::new(FutureTy { output: Ty::Unknown(cause), runs: Some(body) })),
+        Ty::Unknown(cause) => Ty::Future(Arc::new(FutureTy {
+            output: Ty::Unknown(cause),
+            runs: Some(body),
+        })),
         other => other,
     }
 }

@@ -20,7 +20,11 @@ pub(crate) struct Joined {
 impl Builder<'_> {
     pub(crate) fn control(&mut self, expr: &Expr) -> Value {
         match &expr.kind {
-            ExprKind::If { cond, then, otherwise } => self.if_expr(cond, then, otherwise.as_deref()),
+            ExprKind::If {
+                cond,
+                then,
+                otherwise,
+            } => self.if_expr(cond, then, otherwise.as_deref()),
             ExprKind::Match { scrutinee, arms } => {
                 let extendable = self.extendable.take();
                 let value = self.match_scrutinee(scrutinee, arms, expr.range.end);
@@ -30,7 +34,12 @@ impl Builder<'_> {
             }
             ExprKind::While { label, cond, body } => self.while_expr(label.as_ref(), cond, body),
             ExprKind::Loop { label, body } => self.loop_expr(label.as_ref(), body),
-            ExprKind::For { label, pat, iter, body } => self.for_expr(label.as_ref(), pat, iter, body),
+            ExprKind::For {
+                label,
+                pat,
+                iter,
+                body,
+            } => self.for_expr(label.as_ref(), pat, iter, body),
             ExprKind::Break { label, value } => self.break_expr(label.as_ref(), value.as_deref()),
             ExprKind::Continue { label } => self.continue_expr(label.as_ref()),
             // A `let` outside a condition: the operand of `matches!`-like code.
@@ -43,7 +52,10 @@ impl Builder<'_> {
     }
 
     pub(crate) fn start_join(&mut self) -> Joined {
-        Joined { value: None, slot: None }
+        Joined {
+            value: None,
+            slot: None,
+        }
     }
 
     /// Adds a branch that reaches the join.
@@ -56,11 +68,16 @@ impl Builder<'_> {
             None if value.ty == Ty::Never => Value::of(Ty::Never),
             None => value.unowned(),
             Some(known) if value.ty == Ty::Never => known,
-            Some(known) if known.ty == Ty::Never || (known.ty.is_unknown() && !value.ty.is_unknown()) => {
+            Some(known)
+                if known.ty == Ty::Never || (known.ty.is_unknown() && !value.ty.is_unknown()) =>
+            {
                 value.unowned()
             }
             // `None` in one branch, and what it is an option of in another.
-            Some(known) => Value { ty: merged(known.ty.clone(), value.ty), ..known },
+            Some(known) => Value {
+                ty: merged(known.ty.clone(), value.ty),
+                ..known
+            },
         });
     }
 
@@ -70,7 +87,10 @@ impl Builder<'_> {
             // Another branch may have made another future.
             call.is_open = true;
         }
-        Value { owner: joined.slot, ..value }
+        Value {
+            owner: joined.slot,
+            ..value
+        }
     }
 
     // ---- if ----
@@ -87,8 +107,17 @@ impl Builder<'_> {
         let first = self.state().extensions.len();
         // Before 2024, temporaries of an `if let` belong to the enclosing scope, `else` included. Since then they go by turns
         // with the variables: what a later part of the condition borrows from outlives it.
-        self.condition(cond, failed, outer + usize::from(self.edition >= Edition::E2024));
-        self.close_extensions(first, Construct::IfLet, then.range, otherwise.map(|otherwise| otherwise.range));
+        self.condition(
+            cond,
+            failed,
+            outer + usize::from(self.edition >= Edition::E2024),
+        );
+        self.close_extensions(
+            first,
+            Construct::IfLet,
+            then.range,
+            otherwise.map(|otherwise| otherwise.range),
+        );
         let value = self.branch(extendable, |builder| builder.block(then));
         let value = self.lift(value, outer);
         self.pop_scope_of_branch(failed);
@@ -109,7 +138,11 @@ impl Builder<'_> {
     }
 
     /// A branch in a scope of its own, where borrows extend their operands as they do outside of it.
-    fn branch(&mut self, extendable: Option<usize>, lower: impl FnOnce(&mut Self) -> Value) -> Value {
+    fn branch(
+        &mut self,
+        extendable: Option<usize>,
+        lower: impl FnOnce(&mut Self) -> Value,
+    ) -> Value {
         self.in_scope(|builder| {
             builder.extendable = extendable;
             lower(builder)
@@ -118,7 +151,12 @@ impl Builder<'_> {
 
     /// Ends the scope of an `if let` from 2024 on: dropped after the then-block, and before the else-block.
     fn pop_scope_of_branch(&mut self, failed: u32) {
-        let slots = self.state().scopes.last().map(|scope| scope.slots.clone()).unwrap_or_default();
+        let slots = self
+            .state()
+            .scopes
+            .last()
+            .map(|scope| scope.slots.clone())
+            .unwrap_or_default();
         self.pop_scope();
         let current = self.state().current;
         self.switch_to(failed);
@@ -133,7 +171,11 @@ impl Builder<'_> {
     /// `temporaries` is the scope that owns the temporaries of a `let` scrutinee.
     fn condition(&mut self, cond: &Expr, failed: u32, temporaries: usize) {
         match &cond.kind {
-            ExprKind::Binary { op: crate::ir::BinaryOp::And, left, right } => {
+            ExprKind::Binary {
+                op: crate::ir::BinaryOp::And,
+                left,
+                right,
+            } => {
                 self.condition(left, failed, temporaries);
                 self.condition(right, failed, temporaries);
             }
@@ -144,7 +186,11 @@ impl Builder<'_> {
 
     fn let_condition(&mut self, pat: &Pat, expr: &Expr, failed: u32, temporaries: usize) {
         self.push_scope(false);
-        self.state_mut().scopes.last_mut().expect("just pushed").redirect = Some(temporaries);
+        self.state_mut()
+            .scopes
+            .last_mut()
+            .expect("just pushed")
+            .redirect = Some(temporaries);
         let value = self.let_scrutinee(expr, pat);
         self.pop_scope();
         if self.is_refutable(pat) {
@@ -159,8 +205,15 @@ impl Builder<'_> {
     /// `match request.clone()` asks what `request` is. No lock has a clone, so both lead to the same ones.
     fn as_original(&mut self, scrutinee: &Expr, value: Value) -> Value {
         match &scrutinee.kind {
-            ExprKind::MethodCall { receiver, method, args, .. } if method == "clone" && args.is_empty() => {
-                let place = self.read(receiver).map_or_else(|| value.place.clone(), |original| original.place);
+            ExprKind::MethodCall {
+                receiver,
+                method,
+                args,
+                ..
+            } if method == "clone" && args.is_empty() => {
+                let place = self
+                    .read(receiver)
+                    .map_or_else(|| value.place.clone(), |original| original.place);
                 Value { place, ..value }
             }
             _ => value,
@@ -220,8 +273,15 @@ impl Builder<'_> {
     fn enter_loop(&mut self, label: Option<&Name>, break_to: u32, continue_to: Option<u32>) {
         let result = self.new_temporary();
         let n_scopes = self.state().scopes.len();
-        let frame =
-            LoopFrame { label: label.cloned(), n_scopes, break_to, continue_to, result, ty: None, has_break: false };
+        let frame = LoopFrame {
+            label: label.cloned(),
+            n_scopes,
+            break_to,
+            continue_to,
+            result,
+            ty: None,
+            has_break: false,
+        };
         let state = self.state_mut();
         if continue_to.is_some() {
             state.loop_depth += 1;
@@ -254,7 +314,10 @@ impl Builder<'_> {
             self.state_mut().runs_forever |= !leaves;
             return Value::of(Ty::Never);
         }
-        Value { owner: Some(frame.result), ..Value::of(frame.ty.unwrap_or_else(Ty::unit)) }
+        Value {
+            owner: Some(frame.result),
+            ..Value::of(frame.ty.unwrap_or_else(Ty::unit))
+        }
     }
 
     fn while_expr(&mut self, label: Option<&Name>, cond: &Expr, body: &Block) -> Value {
@@ -322,13 +385,20 @@ impl Builder<'_> {
 
     fn break_expr(&mut self, label: Option<&Name>, value: Option<&Expr>) -> Value {
         let value = value.map_or_else(Value::unit, |value| self.expr(value));
-        let Some(at) = self.find_loop(label, false) else { return Value::of(Ty::Never) };
+        let Some(at) = self.find_loop(label, false) else {
+            return Value::of(Ty::Never);
+        };
         let frame = self.state().loops[at].clone();
         let ty = value.ty.clone();
         self.move_to(&value, frame.result);
         let known = &mut self.state_mut().loops[at];
         known.has_break = true;
-        known.ty = Some(known.ty.take().map_or(ty.clone(), |known| merged(known, ty)));
+        known.ty = Some(
+            known
+                .ty
+                .take()
+                .map_or(ty.clone(), |known| merged(known, ty)),
+        );
         self.drop_down_to(frame.n_scopes);
         self.goto(frame.break_to);
         Value::of(Ty::Never)
@@ -351,7 +421,9 @@ impl Builder<'_> {
     }
 
     pub(crate) fn labelled_block(&mut self, label: Option<&Name>, block: &Block) -> Value {
-        let Some(label) = label else { return self.block(block) };
+        let Some(label) = label else {
+            return self.block(block);
+        };
         let after = self.new_block();
         self.enter_loop(Some(label), after, None);
         let value = self.block(block);
@@ -364,7 +436,10 @@ impl Builder<'_> {
             Some(broken) => merged(value.ty, broken),
             None => value.ty,
         };
-        Value { owner: Some(frame.result), ..Value::of(ty).at(value.place) }
+        Value {
+            owner: Some(frame.result),
+            ..Value::of(ty).at(value.place)
+        }
     }
 
     /// Control does not go on here: the process ends, or the thread panics. What unwinding drops is not followed.
@@ -389,10 +464,19 @@ impl Builder<'_> {
 pub(crate) fn diverges(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::Return(_) | ExprKind::Break { .. } | ExprKind::Continue { .. } => true,
-        ExprKind::Macro(call) => call.path.last().is_some_and(|name| is_diverging_macro(name)),
+        ExprKind::Macro(call) => call
+            .path
+            .last()
+            .is_some_and(|name| is_diverging_macro(name)),
         ExprKind::Block { block, label: None } => block_diverges(block),
-        ExprKind::If { then, otherwise: Some(otherwise), .. } => block_diverges(then) && diverges(otherwise),
-        ExprKind::Match { arms, .. } => !arms.is_empty() && arms.iter().all(|arm| diverges(&arm.body)),
+        ExprKind::If {
+            then,
+            otherwise: Some(otherwise),
+            ..
+        } => block_diverges(then) && diverges(otherwise),
+        ExprKind::Match { arms, .. } => {
+            !arms.is_empty() && arms.iter().all(|arm| diverges(&arm.body))
+        }
         _ => false,
     }
 }
@@ -406,5 +490,8 @@ fn block_diverges(block: &Block) -> bool {
 }
 
 pub(crate) fn is_diverging_macro(name: &str) -> bool {
-    matches!(name, "panic" | "unreachable" | "todo" | "unimplemented" | "bail")
+    matches!(
+        name,
+        "panic" | "unreachable" | "todo" | "unimplemented" | "bail"
+    )
 }

@@ -11,7 +11,10 @@ impl Builder<'_> {
     /// Notes what a pattern leaves in the temporaries of its initialiser: the parts that it binds nothing of.
     pub(super) fn discard(&mut self, pat: &Pat, value: &Value, init: &Expr) {
         match pat {
-            Pat::Tuple(parts) if !value.parts.is_empty() && !parts.iter().any(|part| matches!(part, Pat::Rest)) => {
+            Pat::Tuple(parts)
+                if !value.parts.is_empty()
+                    && !parts.iter().any(|part| matches!(part, Pat::Rest)) =>
+            {
                 for (at, part) in parts.iter().enumerate() {
                     let name = position_name(at);
                     if let (Some(given), ExprKind::Tuple(elems)) = (value.part(&name), &init.kind) {
@@ -32,7 +35,10 @@ impl Builder<'_> {
         let mut calls = Vec::new();
         self.calls_of(init, &mut calls);
         for slot in value.slots() {
-            self.op(Op::Discard { slot, calls: calls.clone() });
+            self.op(Op::Discard {
+                slot,
+                calls: calls.clone(),
+            });
         }
     }
 
@@ -40,13 +46,19 @@ impl Builder<'_> {
     /// guard that `Condvar::wait` is given.
     fn calls_of(&self, expr: &Expr, into: &mut Vec<Span>) {
         match &expr.kind {
-            ExprKind::MethodCall { receiver, call_range, .. } => {
+            ExprKind::MethodCall {
+                receiver,
+                call_range,
+                ..
+            } => {
                 into.push(self.span(*call_range));
                 self.calls_of(receiver, into);
             }
             ExprKind::Call { .. } => into.push(self.span(expr.range)),
             ExprKind::Await(base) | ExprKind::Try(base) => self.calls_of(base, into),
-            ExprKind::Block { block, .. } => block.tail.iter().for_each(|tail| self.calls_of(tail, into)),
+            ExprKind::Block { block, .. } => {
+                block.tail.iter().for_each(|tail| self.calls_of(tail, into))
+            }
             ExprKind::Tuple(parts) => parts.iter().for_each(|part| self.calls_of(part, into)),
             _ => {}
         }
@@ -56,12 +68,17 @@ impl Builder<'_> {
     pub(super) fn may_be_guard(&self, ty: &Ty) -> bool {
         let known = &self.index.well_known;
         match ty {
-            Ty::Adt(id, _) if *id == known.option || *id == known.result => self.may_be_guard(&ty.arg(0)),
+            Ty::Adt(id, _) if *id == known.option || *id == known.result => {
+                self.may_be_guard(&ty.arg(0))
+            }
             _ if self.is_bare_guard(ty) => true,
-            Ty::Adt(id, args) if self.index.is_model_type(*id) => args.iter().any(|arg| self.may_be_guard(arg)),
+            Ty::Adt(id, args) if self.index.is_model_type(*id) => {
+                args.iter().any(|arg| self.may_be_guard(arg))
+            }
             Ty::Adt(id, _) => {
                 let data = self.index.type_data(*id);
-                data.fields().any(|field| self.names_guard(data.module, &field.ty, 0))
+                data.fields()
+                    .any(|field| self.names_guard(data.module, &field.ty, 0))
             }
             Ty::Tuple(parts) => parts.iter().any(|part| self.may_be_guard(part)),
             _ => false,
@@ -72,9 +89,10 @@ impl Builder<'_> {
 fn binds_nothing(pat: &Pat) -> bool {
     match pat {
         Pat::Bind { .. } => false,
-        Pat::Tuple(parts) | Pat::TupleStruct { elems: parts, .. } | Pat::Slice(parts) | Pat::Or(parts) => {
-            parts.iter().all(binds_nothing)
-        }
+        Pat::Tuple(parts)
+        | Pat::TupleStruct { elems: parts, .. }
+        | Pat::Slice(parts)
+        | Pat::Or(parts) => parts.iter().all(binds_nothing),
         Pat::Struct { fields, .. } => fields.iter().all(|(_, pat)| binds_nothing(pat)),
         Pat::Typed(inner, _) | Pat::Ref(inner) => binds_nothing(inner),
         Pat::Wild | Pat::Path(_) | Pat::Literal | Pat::Rest => true,

@@ -17,7 +17,13 @@ pub(crate) struct Elsewhere(HashMap<u32, Vec<Fact>>);
 impl Elsewhere {
     /// Notes what is known where a guard is acquired, of what stays the same while the body runs.
     pub(crate) fn note(&mut self, body: &RawBody, op: &Op, known: &Known<'_>) {
-        let Op::Acquire { token, slot: Some(_) } = op else { return };
+        let Op::Acquire {
+            token,
+            slot: Some(_),
+        } = op
+        else {
+            return;
+        };
         // Each turn of a loop has its own variables.
         let stays = |fact: &Fact| !body.has_loop || matches!(fact.place.root, Root::Param { .. });
         let facts: Vec<Fact> = known.at_start().filter(stays).collect();
@@ -34,16 +40,21 @@ impl Elsewhere {
         let here: Vec<Fact> = known.at_start().collect();
         let is_excluded = |token: u32| {
             let facts = self.0.get(&token).into_iter().flatten();
-            facts
-                .clone()
-                .any(|fact| here.iter().any(|other| other.place == fact.place && other.claim.contradicts(&fact.claim)))
+            facts.clone().any(|fact| {
+                here.iter()
+                    .any(|other| other.place == fact.place && other.claim.contradicts(&fact.claim))
+            })
         };
-        let gone: Vec<_> = owned.iter().filter(|(_, token, must)| !must && is_excluded(*token)).collect();
+        let gone: Vec<_> = owned
+            .iter()
+            .filter(|(_, token, must)| !must && is_excluded(*token))
+            .collect();
         if gone.is_empty() {
             return Cow::Borrowed(owned);
         }
         let mut rest = owned.clone();
-        gone.into_iter().for_each(|(slot, token, _)| rest.remove(slot, token));
+        gone.into_iter()
+            .for_each(|(slot, token, _)| rest.remove(slot, token));
         Cow::Owned(rest)
     }
 }

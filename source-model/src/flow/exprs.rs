@@ -24,10 +24,24 @@ impl Builder<'_> {
         let extend_to = self.extend_to.take();
         let extendable = self.extendable.take();
         match &expr.kind {
-            ExprKind::MethodCall { receiver, method, call_range, turbofish, args } => {
-                self.method_call(receiver, method, *call_range, turbofish, args, awaiting, extend_to)
+            ExprKind::MethodCall {
+                receiver,
+                method,
+                call_range,
+                turbofish,
+                args,
+            } => self.method_call(
+                receiver,
+                method,
+                *call_range,
+                turbofish,
+                args,
+                awaiting,
+                extend_to,
+            ),
+            ExprKind::Call { callee, args } => {
+                self.call(expr.range, callee, args, awaiting, extend_to)
             }
-            ExprKind::Call { callee, args } => self.call(expr.range, callee, args, awaiting, extend_to),
             ExprKind::Await(base) => self.await_expr(expr, base, extend_to),
             ExprKind::Try(base) => self.try_expr(base, extend_to),
             ExprKind::Field { .. } | ExprKind::Deref(_) | ExprKind::Index { .. } => {
@@ -36,9 +50,10 @@ impl Builder<'_> {
             }
             // The operand of a borrow in an extending position lives as long as the `let` block.
             ExprKind::Ref(base) => self.borrow(base, extendable.or(extend_to)),
-            ExprKind::Tuple(_) | ExprKind::Array(_) | ExprKind::Struct { .. } | ExprKind::Cast { .. } => {
-                self.aggregate(expr, extendable)
-            }
+            ExprKind::Tuple(_)
+            | ExprKind::Array(_)
+            | ExprKind::Struct { .. }
+            | ExprKind::Cast { .. } => self.aggregate(expr, extendable),
             ExprKind::Block { label, block } => {
                 self.extendable = extendable;
                 self.labelled_block(label.as_ref(), block)
@@ -65,11 +80,15 @@ impl Builder<'_> {
                     parts.push((position_name(at), self.element(elem)));
                 }
                 let ty = Ty::Tuple(parts.iter().map(|(_, part)| part.ty.clone()).collect());
-                Value { parts, ..Value::of(ty) }
+                Value {
+                    parts,
+                    ..Value::of(ty)
+                }
             }
             ExprKind::Array(elems) => self.array(elems, extendable),
             ExprKind::Struct { path, fields, rest } => {
-                let value = self.struct_literal(path, fields, rest.as_deref(), extendable, expr.range);
+                let value =
+                    self.struct_literal(path, fields, rest.as_deref(), extendable, expr.range);
                 self.made(value, expr.range)
             }
             ExprKind::Cast { expr, ty } => {
@@ -79,7 +98,12 @@ impl Builder<'_> {
                 if !self.owns(&ty) {
                     self.consume(&value);
                 }
-                Value { owner: value.owner.filter(|_| self.owns(&ty)), ty, parts: Vec::new(), ..value }
+                Value {
+                    owner: value.owner.filter(|_| self.owns(&ty)),
+                    ty,
+                    parts: Vec::new(),
+                    ..value
+                }
             }
             _ => {
                 self.note_unread();
@@ -106,14 +130,19 @@ impl Builder<'_> {
                     // Whoever polls the generator gets it.
                     self.consume(&value);
                     let span = self.span(expr.range);
-                    self.op(Op::Await { span, at: span, polls: Box::default() });
+                    self.op(Op::Await {
+                        span,
+                        at: span,
+                        polls: Box::default(),
+                    });
                     return Value::unknown("what a generator is resumed with");
                 }
                 if let (UnaryOp::Display | UnaryOp::Debug, Some(method)) = (op, unary_method(*op)) {
                     self.show(method, &value, expr.range);
                     return value;
                 }
-                let made = unary_method(*op).and_then(|method| self.run_implicit(method, &[&value], expr.range));
+                let made = unary_method(*op)
+                    .and_then(|method| self.run_implicit(method, &[&value], expr.range));
                 made.unwrap_or_else(|| Value::of(value.ty))
             }
             ExprKind::Binary { op, left, right } => self.binary(*op, left, right, expr.range),
@@ -178,7 +207,10 @@ impl Builder<'_> {
                 parts.push((position_name(at), value));
             }
         }
-        Value { parts, ..Value::of(Ty::Slice(Arc::new(item))) }
+        Value {
+            parts,
+            ..Value::of(Ty::Slice(Arc::new(item)))
+        }
     }
 
     fn struct_literal(
@@ -196,34 +228,56 @@ impl Builder<'_> {
         }
         let rest = rest.map(|rest| self.expr(rest));
         let ty = self.literal_type(path, fields, &values);
-        let named: Vec<(Name, &Value)> = fields.iter().map(|(name, _)| *name).zip(&values).collect();
+        let named: Vec<(Name, &Value)> =
+            fields.iter().map(|(name, _)| *name).zip(&values).collect();
         let shape = self.shape_of(path, &ty);
         self.note_locks(shape, fields, &values);
         let is_variant = matches!(shape, Some((_, Some(_))));
-        let place = if is_variant { Place::default() } else { self.held_in(named.iter().copied()) };
+        let place = if is_variant {
+            Place::default()
+        } else {
+            self.held_in(named.iter().copied())
+        };
         let place = match shape {
             Some(shape) => self.construct_of(shape, &named, place, range),
             None => place,
         };
         let mut parts = Vec::new();
         for ((name, _), value) in fields.iter().zip(values) {
-            let declared = self.index.field(&ty, name).map_or_else(|| value.ty.clone(), |(ty, _)| ty);
+            let declared = self
+                .index
+                .field(&ty, name)
+                .map_or_else(|| value.ty.clone(), |(ty, _)| ty);
             parts.extend(self.literal_part(name, value, declared));
         }
         self.in_declared_order(&ty, &mut parts);
         if let Some(rest) = rest {
-            parts.extend(rest.parts.into_iter().filter(|(name, _)| !fields.iter().any(|(written, _)| written == name)));
-            let rest = Value { owner: rest.owner, ..Value::of(rest.ty) };
+            parts.extend(
+                rest.parts
+                    .into_iter()
+                    .filter(|(name, _)| !fields.iter().any(|(written, _)| written == name)),
+            );
+            let rest = Value {
+                owner: rest.owner,
+                ..Value::of(rest.ty)
+            };
             parts.extend(rest.owner.is_some().then(|| ("..".into(), rest)));
         }
         // What the type cannot own goes to someone else. If it runs a `Drop`, it has what that is about, and no more.
         let may_own = self.owns_at(&ty, 0);
-        let is_kept = |part: &Value| may_own || !self.index.drops.of_type(self.index, &part.ty).is_empty();
-        let (kept, given): (Vec<_>, Vec<_>) = parts.into_iter().partition(|(_, part)| is_kept(part));
+        let is_kept =
+            |part: &Value| may_own || !self.index.drops.of_type(self.index, &part.ty).is_empty();
+        let (kept, given): (Vec<_>, Vec<_>) =
+            parts.into_iter().partition(|(_, part)| is_kept(part));
         given.iter().for_each(|(_, part)| self.consume(part));
         let parts = kept;
         let owner = (parts.is_empty() && self.owns(&ty)).then(|| self.new_temporary());
-        Value { owner, parts, ..Value::of(ty) }.at(place)
+        Value {
+            owner,
+            parts,
+            ..Value::of(ty)
+        }
+        .at(place)
     }
 
     /// Sorts fields as their type declares them: they are dropped in that order.
@@ -238,24 +292,40 @@ impl Builder<'_> {
     fn literal_part(&mut self, name: &Name, value: Value, declared: Ty) -> Option<(Name, Value)> {
         let ty = merged(declared, value.ty);
         let is_empty = value.owner.is_none() && value.parts.is_empty();
-        let owner = if is_empty && self.owns(&ty) { Some(self.new_temporary()) } else { value.owner };
-        let part = Value { owner, parts: value.parts, ..Value::of(ty) };
+        let owner = if is_empty && self.owns(&ty) {
+            Some(self.new_temporary())
+        } else {
+            value.owner
+        };
+        let part = Value {
+            owner,
+            parts: value.parts,
+            ..Value::of(ty)
+        };
         part.may_own().then_some((*name, part))
     }
 
     /// The type of a struct literal: arguments that are not written are judged by the values of its fields.
     fn literal_type(&self, path: &PathRef, fields: &[(Name, Expr)], values: &[Value]) -> Ty {
         let written = self.index.lower(&TypeRef::Path(path.clone()), &self.types);
-        let Ty::Adt(id, args) = &written else { return written };
+        let Ty::Adt(id, args) = &written else {
+            return written;
+        };
         if !args.iter().any(Ty::is_unknown) {
             return written;
         }
-        let variant = path.segments.last().map(|last| last.name.as_str()).unwrap_or_default();
+        let variant = path
+            .segments
+            .last()
+            .map(|last| last.name.as_str())
+            .unwrap_or_default();
         let declared = match &self.index.type_data(*id).shape {
             Shape::Struct(def) => def.fields.as_slice(),
             Shape::Enum(def) => {
                 let known = def.variants.iter().find(|known| known.name == variant);
-                known.map(|known| known.fields.as_slice()).unwrap_or_default()
+                known
+                    .map(|known| known.fields.as_slice())
+                    .unwrap_or_default()
             }
         };
         let given = fields.iter().zip(values).filter_map(|((name, _), value)| {
@@ -280,9 +350,17 @@ impl Builder<'_> {
             return function;
         }
         if names.first().is_some_and(|first| first == "Self") {
-            return Value::of(self.types.self_ty.clone().unwrap_or(Ty::Unknown("Self outside an impl")));
+            return Value::of(
+                self.types
+                    .self_ty
+                    .clone()
+                    .unwrap_or(Ty::Unknown("Self outside an impl")),
+            );
         }
-        let Some(resolved) = self.index.resolve(self.types.module, &names, Namespace::Values) else {
+        let Some(resolved) = self
+            .index
+            .resolve(self.types.module, &names, Namespace::Values)
+        else {
             return Value::unknown("unresolved path");
         };
         self.value_of(&resolved.def, resolved.n_used == names.len())
@@ -312,10 +390,18 @@ impl Builder<'_> {
                 self.name_function(*id);
                 let data = self.index.fn_data(*id);
                 let scope = self.index.fn_scope(data, None);
-                let body = crate::locks::BodyId { function: id.0, part: 0 };
+                let body = crate::locks::BodyId {
+                    function: id.0,
+                    part: 0,
+                };
                 let runs = data.def.body.is_some().then_some(body);
                 let ret = self.index.result_type(data, &scope, runs);
-                let params = data.def.params.iter().map(|param| self.index.lower(&param.ty, &scope)).collect();
+                let params = data
+                    .def
+                    .params
+                    .iter()
+                    .map(|param| self.index.lower(&param.ty, &scope))
+                    .collect();
                 let body = runs.filter(|_| !data.is_model && !data.is_async);
                 Value::of(Ty::Callable(Arc::new(CallableTy { params, ret, body })))
             }
@@ -340,7 +426,11 @@ impl Builder<'_> {
             return Value::of(made);
         }
         let params = vec![Ty::Unknown("inferred type argument"); n_fields];
-        Value::of(Ty::Callable(Arc::new(CallableTy { params, ret: made, body: None })))
+        Value::of(Ty::Callable(Arc::new(CallableTy {
+            params,
+            ret: made,
+            body: None,
+        })))
     }
 
     /// The struct shape of a path in a pattern: the type and, for an enum, the variant.
@@ -349,9 +439,14 @@ impl Builder<'_> {
         if names.first().is_some_and(|first| first == "Self")
             && let Some(Ty::Adt(ty, _)) = self.types.self_ty.as_ref().map(Ty::peeled)
         {
-            return Some((*ty, names.get(1).and_then(|name| self.variant_named(*ty, name))));
+            return Some((
+                *ty,
+                names.get(1).and_then(|name| self.variant_named(*ty, name)),
+            ));
         }
-        if let Some(resolved) = self.index.resolve(self.types.module, &names, Namespace::Values)
+        if let Some(resolved) = self
+            .index
+            .resolve(self.types.module, &names, Namespace::Values)
             && resolved.n_used == names.len()
         {
             match resolved.def {
@@ -371,8 +466,13 @@ impl Builder<'_> {
     }
 
     fn variant_named(&self, ty: TypeId, name: &Name) -> Option<u32> {
-        let Shape::Enum(def) = &self.index.type_data(ty).shape else { return None };
-        def.variants.iter().position(|variant| variant.name == *name).and_then(|found| u32::try_from(found).ok())
+        let Shape::Enum(def) = &self.index.type_data(ty).shape else {
+            return None;
+        };
+        def.variants
+            .iter()
+            .position(|variant| variant.name == *name)
+            .and_then(|found| u32::try_from(found).ok())
     }
 
     // ---- await, `?` ----
@@ -386,17 +486,36 @@ impl Builder<'_> {
     }
 
     /// Polls a future to its end, `at` a place within `range`: the task may suspend, and the future's effects happen.
-    pub(crate) fn poll(&mut self, value: Value, range: TextRange, at: TextRange, branch: Option<Branch>) -> Value {
+    pub(crate) fn poll(
+        &mut self,
+        value: Value,
+        range: TextRange,
+        at: TextRange,
+        branch: Option<Branch>,
+    ) -> Value {
         let ty = self.index.awaited(&value.ty);
         self.lend(&value);
         self.hand_over(&value);
         let span = self.span(range);
-        self.op(Op::Await { span, at: self.span(at), polls: polled_alone(&value, range) });
+        self.op(Op::Await {
+            span,
+            at: self.span(at),
+            polls: polled_alone(&value, range),
+        });
         let owner = self.owns(&ty).then(|| self.new_temporary());
-        let by_type = || if value.within.is_empty() { self.pending_of(&value.ty, span) } else { None };
+        let by_type = || {
+            if value.within.is_empty() {
+                self.pending_of(&value.ty, span)
+            } else {
+                None
+            }
+        };
         let pending = value.pending.clone().or_else(by_type);
         let pending = pending.or_else(|| self.pending_param(&value, span));
-        let mut polled = pending.map(|pending| (*pending, owner)).into_iter().collect::<Vec<_>>();
+        let mut polled = pending
+            .map(|pending| (*pending, owner))
+            .into_iter()
+            .collect::<Vec<_>>();
         polled.extend(value.within.iter().map(|within| (within.clone(), None)));
         for (pending, owner) in polled {
             match pending {
@@ -406,9 +525,15 @@ impl Builder<'_> {
                         call.span = span;
                     }
                     call.branch = branch.or(call.branch);
-                    self.op(Op::Call { call: Box::new(call), result: owner });
+                    self.op(Op::Call {
+                        call: Box::new(call),
+                        result: owner,
+                    });
                 }
-                Pending::Acquire { acquisition, fallible } => {
+                Pending::Acquire {
+                    acquisition,
+                    fallible,
+                } => {
                     let keeps = owner.filter(|_| !acquisition.momentary);
                     self.acquire(acquisition, fallible, keeps);
                 }
@@ -416,7 +541,11 @@ impl Builder<'_> {
         }
         // Awaiting takes the future, and drops it when it has run.
         self.consume(&value);
-        Value { owner, place: value.place, ..Value::of(ty) }
+        Value {
+            owner,
+            place: value.place,
+            ..Value::of(ty)
+        }
     }
 
     fn try_expr(&mut self, base: &Expr, extend_to: Option<usize>) -> Value {
@@ -429,7 +558,10 @@ impl Builder<'_> {
             self.edge(passed);
             self.switch_to(failed);
             // The error goes to the caller, and there is nothing else.
-            value.owner.into_iter().for_each(|slot| self.op(Op::Empty { slot }));
+            value
+                .owner
+                .into_iter()
+                .for_each(|slot| self.op(Op::Empty { slot }));
             self.drop_down_to(0);
             let exit = self.state().exit;
             self.edge(exit);
@@ -443,14 +575,20 @@ impl Builder<'_> {
         if let Some(slot) = owner {
             self.op(Op::Confirm { slot });
         }
-        Value { ty, owner, place: value.place, ..Value::unit() }
+        Value {
+            ty,
+            owner,
+            place: value.place,
+            ..Value::unit()
+        }
     }
 }
 
 /// `0`, `1`, ..: the name of a part by its position.
 pub(crate) fn position_name(at: usize) -> Name {
     const FEW: [&str; 8] = ["0", "1", "2", "3", "4", "5", "6", "7"];
-    FEW.get(at).map_or_else(|| at.to_string().into(), |name| (*name).into())
+    FEW.get(at)
+        .map_or_else(|| at.to_string().into(), |name| (*name).into())
 }
 
 /// Fills what a written type leaves open from an inferred one.
@@ -459,10 +597,13 @@ pub(crate) fn merged(written: Ty, inferred: Ty) -> Ty {
         (Ty::Unknown(_), inferred) => inferred,
         (Ty::Ref(a), Ty::Ref(b)) => Ty::reference(merged((*a).clone(), (*b).clone())),
         (Ty::Adt(a, args), Ty::Adt(b, others)) if a == b => {
-            let filled = args.iter().enumerate().map(|(position, arg)| match others.get(position) {
-                Some(other) => merged(arg.clone(), other.clone()),
-                None => arg.clone(),
-            });
+            let filled =
+                args.iter()
+                    .enumerate()
+                    .map(|(position, arg)| match others.get(position) {
+                        Some(other) => merged(arg.clone(), other.clone()),
+                        None => arg.clone(),
+                    });
             Ty::Adt(a, filled.collect())
         }
         // A future or closure knows what it runs; the written bound does not.
@@ -483,10 +624,17 @@ const AWAIT_LEN: u32 = "await".len() as u32;
 
 /// Where the keyword of `.. .await` stands. Of an expression that a macro awaits only the first token is known.
 fn keyword_at_end(range: TextRange) -> TextRange {
-    let is_first_token = range.end.line == range.start.line && range.end.column <= range.start.column + AWAIT_LEN;
+    let is_first_token =
+        range.end.line == range.start.line && range.end.column <= range.start.column + AWAIT_LEN;
     if is_first_token {
         return range;
     }
-    let start = LineCol { column: range.end.column.saturating_sub(AWAIT_LEN), ..range.end };
-    TextRange { start, end: range.end }
+    let start = LineCol {
+        column: range.end.column.saturating_sub(AWAIT_LEN),
+        ..range.end
+    };
+    TextRange {
+        start,
+        end: range.end,
+    }
 }

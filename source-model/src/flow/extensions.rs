@@ -42,11 +42,30 @@ impl Extension {
 const MAX_DEPTH: u32 = 3;
 
 /// Methods that lead on to what their receiver refers to, also where no model says what they return.
-const LEADS_ON: [&str; 8] = ["as_ref", "as_mut", "borrow", "borrow_mut", "by_ref", "deref", "deref_mut", "into_iter"];
+const LEADS_ON: [&str; 8] = [
+    "as_ref",
+    "as_mut",
+    "borrow",
+    "borrow_mut",
+    "by_ref",
+    "deref",
+    "deref_mut",
+    "into_iter",
+];
 
 /// Types of the models that refer to what they were made of.
-const BORROWS: [&str; 10] =
-    ["Arguments", "Context", "Cow", "Entry", "Formatter", "OccupiedEntry", "Path", "Peekable", "Str", "VacantEntry"];
+const BORROWS: [&str; 10] = [
+    "Arguments",
+    "Context",
+    "Cow",
+    "Entry",
+    "Formatter",
+    "OccupiedEntry",
+    "Path",
+    "Peekable",
+    "Str",
+    "VacantEntry",
+];
 
 impl Builder<'_> {
     /// Lowers an expression that stands in a construct, and notes what the construct keeps of it over `over`.
@@ -89,7 +108,11 @@ impl Builder<'_> {
         if self.hands_on(expr, &value.ty, Construct::IfLet) {
             self.extension(Construct::IfLet, expr, TextRange::default());
         } else if !self.may_be_guard(&value.ty) {
-            let construct = if self.needs_nothing(expr, pat) { Construct::IfLet } else { Construct::Else };
+            let construct = if self.needs_nothing(expr, pat) {
+                Construct::IfLet
+            } else {
+                Construct::Else
+            };
             if construct == Construct::Else {
                 self.needed_extension(Construct::IfLet, expr, TextRange::default());
             }
@@ -106,11 +129,21 @@ impl Builder<'_> {
     }
 
     fn extension(&mut self, construct: Construct, expr: &Expr, over: TextRange) {
-        self.state_mut().extensions.push(Extension { construct, of: expr.range, over, is_needed: false });
+        self.state_mut().extensions.push(Extension {
+            construct,
+            of: expr.range,
+            over,
+            is_needed: false,
+        });
     }
 
     fn needed_extension(&mut self, construct: Construct, expr: &Expr, over: TextRange) {
-        self.state_mut().extensions.push(Extension { construct, of: expr.range, over, is_needed: true });
+        self.state_mut().extensions.push(Extension {
+            construct,
+            of: expr.range,
+            over,
+            is_needed: true,
+        });
     }
 
     /// Tells the extensions of `let` conditions, from `first` on, how far their construct reaches.
@@ -122,7 +155,9 @@ impl Builder<'_> {
         otherwise: Option<TextRange>,
     ) {
         // From 2024 on, an `else` is free of them.
-        let last = otherwise.filter(|_| self.edition < Edition::E2024).unwrap_or(body);
+        let last = otherwise
+            .filter(|_| self.edition < Edition::E2024)
+            .unwrap_or(body);
         let extensions = &mut self.state_mut().extensions;
         let is_open = |extension: &Extension<TextRange>| extension.over == TextRange::default();
         let mut noted = extensions.split_off(first);
@@ -141,8 +176,18 @@ impl Builder<'_> {
 
     /// Extensions with their places. One that a macro began and its caller ended has none: it is left out.
     pub(super) fn placed(&self, extensions: Vec<Extension<TextRange>>) -> Vec<Extension> {
-        let place = |Extension { construct, of, over, is_needed }: Extension<TextRange>| {
-            over.is_of_one_text().then(|| Extension { construct, of: self.span(of), over: self.span(over), is_needed })
+        let place = |Extension {
+                         construct,
+                         of,
+                         over,
+                         is_needed,
+                     }: Extension<TextRange>| {
+            over.is_of_one_text().then(|| Extension {
+                construct,
+                of: self.span(of),
+                over: self.span(over),
+                is_needed,
+            })
         };
         extensions.into_iter().filter_map(place).collect()
     }
@@ -154,10 +199,13 @@ impl Builder<'_> {
 
     fn binds_no_borrow(&self, pat: &Pat) -> bool {
         match pat {
-            Pat::Bind { name, by_ref, sub, .. } => !by_ref && sub.is_none() && self.names_constant(name),
-            Pat::Tuple(parts) | Pat::TupleStruct { elems: parts, .. } | Pat::Slice(parts) | Pat::Or(parts) => {
-                parts.iter().all(|part| self.binds_no_borrow(part))
-            }
+            Pat::Bind {
+                name, by_ref, sub, ..
+            } => !by_ref && sub.is_none() && self.names_constant(name),
+            Pat::Tuple(parts)
+            | Pat::TupleStruct { elems: parts, .. }
+            | Pat::Slice(parts)
+            | Pat::Or(parts) => parts.iter().all(|part| self.binds_no_borrow(part)),
             Pat::Struct { fields, .. } => fields.iter().all(|(_, pat)| self.binds_no_borrow(pat)),
             Pat::Typed(inner, _) => self.binds_no_borrow(inner),
             // `&n` copies what the reference leads to.
@@ -197,18 +245,29 @@ impl Builder<'_> {
             let name = data.path.rsplit("::").next().unwrap_or_default();
             return BORROWS.contains(&name);
         }
-        depth < MAX_DEPTH && data.fields().any(|field| self.field_borrows(data.module, &field.ty, depth + 1))
+        depth < MAX_DEPTH
+            && data
+                .fields()
+                .any(|field| self.field_borrows(data.module, &field.ty, depth + 1))
     }
 
     fn field_borrows(&self, module: ModuleId, ty: &TypeRef, depth: u32) -> bool {
         match ty {
             TypeRef::Ref(_) => true,
-            TypeRef::Tuple(parts) => parts.iter().any(|part| self.field_borrows(module, part, depth)),
+            TypeRef::Tuple(parts) => parts
+                .iter()
+                .any(|part| self.field_borrows(module, part, depth)),
             TypeRef::Path(path) => {
                 let named = self.index.type_of_path(module, path, 0);
-                let args = path.segments.last().map(|last| last.args.as_slice()).unwrap_or_default();
+                let args = path
+                    .segments
+                    .last()
+                    .map(|last| last.args.as_slice())
+                    .unwrap_or_default();
                 named.is_some_and(|id| self.borrows(id, depth))
-                    || args.iter().any(|arg| self.field_borrows(module, arg, depth))
+                    || args
+                        .iter()
+                        .any(|arg| self.field_borrows(module, arg, depth))
             }
             _ => false,
         }
@@ -219,18 +278,30 @@ impl Builder<'_> {
 pub(super) fn kept_over(of: TextRange, body: TextRange, end: LineCol) -> TextRange {
     let whole = TextRange { start: of.end, end };
     // The expression may be a macro's argument, and the construct in its definition.
-    if whole.is_of_one_text() { whole } else { TextRange { start: body.start, end } }
+    if whole.is_of_one_text() {
+        whole
+    } else {
+        TextRange {
+            start: body.start,
+            end,
+        }
+    }
 }
 
 /// Whether an expression names a part of something, rather than making a value.
 fn is_place(expr: &Expr) -> bool {
-    matches!(expr.kind, ExprKind::Path(_) | ExprKind::Field { .. } | ExprKind::Deref(_) | ExprKind::Index { .. })
+    matches!(
+        expr.kind,
+        ExprKind::Path(_) | ExprKind::Field { .. } | ExprKind::Deref(_) | ExprKind::Index { .. }
+    )
 }
 
 /// Whether the calls that made a value only led on to it.
 fn leads_on(expr: &Expr) -> bool {
     match &expr.kind {
-        ExprKind::MethodCall { receiver, method, .. } => LEADS_ON.contains(&method.as_str()) || leads_on(receiver),
+        ExprKind::MethodCall {
+            receiver, method, ..
+        } => LEADS_ON.contains(&method.as_str()) || leads_on(receiver),
         ExprKind::Try(base) | ExprKind::Await(base) => leads_on(base),
         _ => false,
     }

@@ -40,18 +40,27 @@ impl Flags {
     /// The values that two paths agree on.
     pub(crate) fn common(self, other: Flags) -> Flags {
         let known = self.known & other.known & !(self.values ^ other.values);
-        Flags { known, values: self.values & known }
+        Flags {
+            known,
+            values: self.values & known,
+        }
     }
 }
 
 impl Builder<'_> {
     /// Makes a candidate of the variable that was just declared, if its type allows.
     pub(super) fn declare_flag(&mut self, name: &Name, is_mutable: bool) {
-        let Some(local) = self.env.last_mut().and_then(|scope| scope.get_mut(name)) else { return };
+        let Some(local) = self.env.last_mut().and_then(|scope| scope.get_mut(name)) else {
+            return;
+        };
         if matches!(local.value.ty, Ty::Scalar | Ty::Unknown(_)) {
             let flag = position(self.flags.len());
             local.flag = Some(flag);
-            self.flags.push(Candidate { is_mutable, is_asked: false, has_escaped: false });
+            self.flags.push(Candidate {
+                is_mutable,
+                is_asked: false,
+                has_escaped: false,
+            });
             self.op(Op::SetFlag { flag, value: None });
         }
     }
@@ -80,9 +89,18 @@ impl Builder<'_> {
     /// The values that flags have where a condition holds, or where it fails.
     pub(super) fn flags_shown(&self, cond: &Expr, holds: bool) -> Vec<(u32, bool)> {
         match &cond.kind {
-            ExprKind::Unary { op: UnaryOp::Not, base } => self.flags_shown(base, !holds),
-            ExprKind::Binary { op, left, right } if *op == if holds { BinaryOp::And } else { BinaryOp::Or } => {
-                [self.flags_shown(left, holds), self.flags_shown(right, holds)].concat()
+            ExprKind::Unary {
+                op: UnaryOp::Not,
+                base,
+            } => self.flags_shown(base, !holds),
+            ExprKind::Binary { op, left, right }
+                if *op == if holds { BinaryOp::And } else { BinaryOp::Or } =>
+            {
+                [
+                    self.flags_shown(left, holds),
+                    self.flags_shown(right, holds),
+                ]
+                .concat()
             }
             _ => match variable(cond).and_then(|name| self.flag_named(name)) {
                 Some((flag, true)) => vec![(flag, holds)],
@@ -103,12 +121,21 @@ impl Builder<'_> {
         let mut kept: Vec<u32> = Vec::new();
         for block in blocks {
             block.ops.retain_mut(|(op, _)| {
-                let (Op::SetFlag { flag, .. } | Op::LearnFlag { flag, .. }) = op else { return true };
-                let Candidate { is_asked, has_escaped, .. } = self.flags[*flag as usize];
+                let (Op::SetFlag { flag, .. } | Op::LearnFlag { flag, .. }) = op else {
+                    return true;
+                };
+                let Candidate {
+                    is_asked,
+                    has_escaped,
+                    ..
+                } = self.flags[*flag as usize];
                 if is_asked && !has_escaped && kept.len() < MAX_FLAGS && !kept.contains(flag) {
                     kept.push(*flag);
                 }
-                kept.iter().position(|known| known == flag).map(|at| *flag = position(at)).is_some()
+                kept.iter()
+                    .position(|known| known == flag)
+                    .map(|at| *flag = position(at))
+                    .is_some()
             });
         }
     }
@@ -123,7 +150,9 @@ impl Builder<'_> {
 /// The name that an expression consists of.
 pub(super) fn variable(expr: &Expr) -> Option<&Name> {
     match &expr.kind {
-        ExprKind::Path(path) if path.qself.is_none() && path.segments.len() == 1 => Some(&path.segments[0].name),
+        ExprKind::Path(path) if path.qself.is_none() && path.segments.len() == 1 => {
+            Some(&path.segments[0].name)
+        }
         _ => None,
     }
 }

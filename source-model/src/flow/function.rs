@@ -19,21 +19,32 @@ pub(crate) struct BuiltFn {
 pub(crate) fn build_function(index: &Index, id: FnId) -> BuiltFn {
     let mut builder = Builder::new(index, id, index.fn_data(id));
     builder.function_body();
-    BuiltFn { bodies: builder.done, tally: builder.tally }
+    BuiltFn {
+        bodies: builder.done,
+        tally: builder.tally,
+    }
 }
 
 impl Builder<'_> {
     pub(super) fn function_body(&mut self) {
         let data = self.index.fn_data(FnId(self.function));
         let Some(code) = &data.def.body else { return };
-        let kind = if data.def.is_async { BodyKind::AsyncFunction } else { BodyKind::Function };
+        let kind = if data.def.is_async {
+            BodyKind::AsyncFunction
+        } else {
+            BodyKind::Function
+        };
         self.enter(kind, data.span);
         self.parameters(data);
         let block = code.decode();
         self.note_unseen(data, &block);
         let value = self.block(&block);
         self.yields_object(&value.place);
-        let chain = if data.def.is_async { Vec::new() } else { value.chain.clone() };
+        let chain = if data.def.is_async {
+            Vec::new()
+        } else {
+            value.chain.clone()
+        };
         let ty = self.finish_with(value);
         self.leave();
         let chain = self.body_of_chain(chain, data.span);
@@ -47,7 +58,11 @@ impl Builder<'_> {
         let body = self.state().id;
         let mut index = 0;
         if let Some(self_param) = &data.def.self_param {
-            let own = self.types.self_ty.clone().unwrap_or(Ty::Unknown("self outside an impl"));
+            let own = self
+                .types
+                .self_ty
+                .clone()
+                .unwrap_or(Ty::Unknown("self outside an impl"));
             let ty = match &self_param.ty {
                 Some(written) => self.index.lower(written, &self.types),
                 None if self_param.by_ref => Ty::reference(own),
@@ -70,7 +85,10 @@ impl Builder<'_> {
                     self.op(Op::Make { token, slot });
                 }
             }
-            let value = Value { owner: slot, ..Value::of(ty).at(place) };
+            let value = Value {
+                owner: slot,
+                ..Value::of(ty).at(place)
+            };
             self.bind(&param.pat, value);
             index += 1;
         }

@@ -91,7 +91,8 @@ impl Claim {
 
     /// Whether what it is said of holds nothing that could go, as far as that is known: a variant may hold nothing.
     pub(crate) fn may_be_empty(&self) -> bool {
-        self.holds && (self.kind == Kind::Variant || (self.kind == Kind::Option && self.value == "None"))
+        self.holds
+            && (self.kind == Kind::Variant || (self.kind == Kind::Option && self.value == "None"))
     }
 
     fn of(kind: Kind, value: &str, holds: bool) -> Claim {
@@ -107,7 +108,11 @@ impl Claim {
             _ => None,
         };
         let other = other.filter(|_| !matches!(kind, Kind::Variant | Kind::Constant));
-        Claim { kind, value: other.unwrap_or(value).into(), holds: holds || other.is_some() }
+        Claim {
+            kind,
+            value: other.unwrap_or(value).into(),
+            holds: holds || other.is_some(),
+        }
     }
 
     pub(crate) fn of_bool(value: bool) -> Claim {
@@ -116,7 +121,15 @@ impl Claim {
 
     /// That an option or result is `Some`, `None`, `Ok` or `Err`.
     pub(crate) fn of_answer(answer: &str) -> Claim {
-        Claim::of(if matches!(answer, "Some" | "None") { Kind::Option } else { Kind::Result }, answer, true)
+        Claim::of(
+            if matches!(answer, "Some" | "None") {
+                Kind::Option
+            } else {
+                Kind::Result
+            },
+            answer,
+            true,
+        )
     }
 
     /// That a list is empty, or is not.
@@ -126,7 +139,11 @@ impl Claim {
 
     /// That a value is of a type.
     pub(crate) fn of_type(path: Name) -> Claim {
-        Claim { kind: Kind::Type, value: path, holds: true }
+        Claim {
+            kind: Kind::Type,
+            value: path,
+            holds: true,
+        }
     }
 
     pub(crate) fn is_of_type(&self) -> bool {
@@ -139,16 +156,25 @@ impl Claim {
             (false, _) => false,
             _ if self.is_taken() => false,
             (true, true) => self.holds != other.holds,
-            (true, false) if self.is_of_type() => self.types().all(|ty| other.types().all(|other| ty != other)),
+            (true, false) if self.is_of_type() => self
+                .types()
+                .all(|ty| other.types().all(|other| ty != other)),
             (true, false) => self.holds && other.holds && self.kind != Kind::Constant,
         }
     }
 
     /// Whether the other claim is true wherever this one is.
     pub(crate) fn implies(&self, other: &Claim) -> bool {
-        let is_among = || self.types().all(|ty| other.types().any(|other| ty == other));
+        let is_among = || {
+            self.types()
+                .all(|ty| other.types().any(|other| ty == other))
+        };
         self == other
-            || (!other.holds && self.contradicts(&Claim { holds: true, ..*other }))
+            || (!other.holds
+                && self.contradicts(&Claim {
+                    holds: true,
+                    ..*other
+                }))
             || (self.is_of_type() && other.is_of_type() && is_among())
     }
 
@@ -170,13 +196,20 @@ impl Claim {
 
 impl Given {
     /// What is said of an argument, or of the field that some steps lead to.
-    pub(crate) fn claims<'a>(&'a self, argument: u32, steps: &'a [Projection]) -> impl Iterator<Item = &'a Claim> {
+    pub(crate) fn claims<'a>(
+        &'a self,
+        argument: u32,
+        steps: &'a [Projection],
+    ) -> impl Iterator<Item = &'a Claim> {
         let is_it = move |field: &Option<Name>| match (field, steps) {
             (None, []) => true,
             (Some(field), [Projection::Field(step)]) => field == step,
             _ => false,
         };
-        self.claims.iter().filter(move |(at, field, _)| *at == argument && is_it(field)).map(|(_, _, claim)| claim)
+        self.claims
+            .iter()
+            .filter(move |(at, field, _)| *at == argument && is_it(field))
+            .map(|(_, _, claim)| claim)
     }
 
     pub(crate) fn keeps(&self, argument: usize) -> bool {
@@ -197,14 +230,27 @@ impl RawCall {
 
 impl Builder<'_> {
     /// What a call says of its arguments, and which of them it leaves as they are.
-    pub(super) fn given(&self, site: &Site<'_>, scope: &TypeScope, values: &[Value], targets: &[BodyId]) -> Given {
+    pub(super) fn given(
+        &self,
+        site: &Site<'_>,
+        scope: &TypeScope,
+        values: &[Value],
+        targets: &[BodyId],
+    ) -> Given {
         let data = self.index.fn_data(site.function);
         let first = usize::from(site.receiver.is_some());
         let claimed = site.args.iter().enumerate().flat_map(|(at, arg)| {
-            let claims = values.get(at + first).map(|value| self.claims_of(arg, &value.ty)).unwrap_or_default();
-            claims.into_iter().map(move |(field, claim)| (position(at + first), field, claim))
+            let claims = values
+                .get(at + first)
+                .map(|value| self.claims_of(arg, &value.ty))
+                .unwrap_or_default();
+            claims
+                .into_iter()
+                .map(move |(field, claim)| (position(at + first), field, claim))
         });
-        let claimed = claimed.chain(self.constants(data, site.turbofish)).chain(self.types_given(data, values));
+        let claimed = claimed
+            .chain(self.constants(data, site.turbofish))
+            .chain(self.types_given(data, values));
         let (chosen, types) = self.types_chosen(data, scope);
         let keeps_self = data.def.self_param.as_ref().is_some_and(|own| !own.mutable);
         // Of other references the declaration does not say what may be done with them.
@@ -212,15 +258,44 @@ impl Builder<'_> {
             (0, Some(_)) => keeps_self,
             _ => data.is_model || !matches!(value.ty, Ty::Ref(_)),
         };
-        let kept = values.iter().enumerate().take(32).filter(|of| keeps(*of)).fold(0, |all, (at, _)| all | 1 << at);
+        let kept = values
+            .iter()
+            .enumerate()
+            .take(32)
+            .filter(|of| keeps(*of))
+            .fold(0, |all, (at, _)| all | 1 << at);
         let choices = self.choices(targets);
-        let chooser = site.self_ty.as_ref().filter(|_| !choices.is_empty()).and_then(|ty| self.type_param(ty));
+        let chooser = site
+            .self_ty
+            .as_ref()
+            .filter(|_| !choices.is_empty())
+            .and_then(|ty| self.type_param(ty));
         // Guards among several arguments that own something are held apart.
-        let is_only = values.iter().filter(|value| !value.slots().is_empty()).count() == 1;
-        let moved = values.iter().enumerate().filter(|(_, value)| is_only && self.is_bare_guard(&value.ty));
-        let guards = moved.flat_map(|(at, value)| value.slots().into_iter().map(move |slot| (position(at), slot)));
+        let is_only = values
+            .iter()
+            .filter(|value| !value.slots().is_empty())
+            .count()
+            == 1;
+        let moved = values
+            .iter()
+            .enumerate()
+            .filter(|(_, value)| is_only && self.is_bare_guard(&value.ty));
+        let guards = moved.flat_map(|(at, value)| {
+            value
+                .slots()
+                .into_iter()
+                .map(move |slot| (position(at), slot))
+        });
         let guards = guards.collect();
-        Given { claims: claimed.chain(chosen).collect(), choices, chooser, types, kept, guards, ..Given::default() }
+        Given {
+            claims: claimed.chain(chosen).collect(),
+            choices,
+            chooser,
+            types,
+            kept,
+            guards,
+            ..Given::default()
+        }
     }
 
     /// After an assignment: what the place is now, as far as the right side says it.
@@ -229,16 +304,24 @@ impl Builder<'_> {
             self.set_flag(name, right);
         }
         let Some(value) = self.read(left) else { return };
-        let Some(place) = self.asked_place(&value) else { return };
+        let Some(place) = self.asked_place(&value) else {
+            return;
+        };
         let becomes = right.and_then(|right| self.claim_of(right, &value.ty));
-        self.op(Op::Assigned { place: Box::new(place), becomes });
+        self.op(Op::Assigned {
+            place: Box::new(place),
+            becomes,
+        });
     }
 
     /// `slot.take()` leaves nothing behind, of which the next assignment could drop anything.
     pub(super) fn note_taken(&mut self, from: &Value) {
         let place = self.asked_place(from).filter(|place| !is_plain(place));
         if let Some(place) = place {
-            self.op(Op::Assigned { place: Box::new(place), becomes: Some(Claim::of(Kind::Option, "None", true)) });
+            self.op(Op::Assigned {
+                place: Box::new(place),
+                becomes: Some(Claim::of(Kind::Option, "None", true)),
+            });
         }
     }
 
@@ -253,9 +336,16 @@ impl Builder<'_> {
 
     /// Notes what a pattern shows where it matched, or where it did not.
     pub(super) fn learn_match(&mut self, pat: &Pat, value: &Value, matched: bool) {
-        let Some(place) = self.asked_place(value) else { return };
+        let Some(place) = self.asked_place(value) else {
+            return;
+        };
         let claim = self.claim_of_pattern(pat, &value.ty, matched);
-        self.learn(claim.map(|claim| Fact { place, claim }).into_iter().collect());
+        self.learn(
+            claim
+                .map(|claim| Fact { place, claim })
+                .into_iter()
+                .collect(),
+        );
     }
 
     /// Whether a pattern says anything that is kept, where it matched or where it did not.
@@ -265,7 +355,10 @@ impl Builder<'_> {
 
     /// Notes what an arm shows that takes the rest: the value is none of those before it.
     pub(super) fn learn_rest(&mut self, earlier: &[Arm], value: &Value) {
-        let excluded = earlier.iter().filter(|arm| arm.guard.is_none()).take(MAX_EXCLUDED);
+        let excluded = earlier
+            .iter()
+            .filter(|arm| arm.guard.is_none())
+            .take(MAX_EXCLUDED);
         excluded.for_each(|arm| self.learn_match(&arm.pat, value, false));
     }
 
@@ -278,25 +371,52 @@ impl Builder<'_> {
     }
 
     pub(super) fn learn(&mut self, facts: Vec<Fact>) {
-        facts.into_iter().for_each(|fact| self.op(Op::Learn { fact: Box::new(fact) }));
+        facts.into_iter().for_each(|fact| {
+            self.op(Op::Learn {
+                fact: Box::new(fact),
+            })
+        });
     }
 
     pub(super) fn shown(&mut self, cond: &Expr, holds: bool, into: &mut Vec<Fact>) {
         match &cond.kind {
-            ExprKind::Unary { op: UnaryOp::Not, base } => self.shown(base, !holds, into),
-            ExprKind::Binary { op: BinaryOp::And, left, right } if holds => {
+            ExprKind::Unary {
+                op: UnaryOp::Not,
+                base,
+            } => self.shown(base, !holds, into),
+            ExprKind::Binary {
+                op: BinaryOp::And,
+                left,
+                right,
+            } if holds => {
                 self.shown(left, true, into);
                 self.shown(right, true, into);
             }
-            ExprKind::Binary { op: BinaryOp::Or, left, right } if !holds => {
+            ExprKind::Binary {
+                op: BinaryOp::Or,
+                left,
+                right,
+            } if !holds => {
                 self.shown(left, false, into);
                 self.shown(right, false, into);
             }
-            ExprKind::Binary { op: op @ (BinaryOp::Eq | BinaryOp::Ne), left, right } => {
+            ExprKind::Binary {
+                op: op @ (BinaryOp::Eq | BinaryOp::Ne),
+                left,
+                right,
+            } => {
                 let holds = holds == (*op == BinaryOp::Eq);
-                into.extend(self.compared(left, right, holds).or_else(|| self.compared(right, left, holds)));
+                into.extend(
+                    self.compared(left, right, holds)
+                        .or_else(|| self.compared(right, left, holds)),
+                );
             }
-            ExprKind::MethodCall { receiver, method, args, .. } if args.is_empty() => {
+            ExprKind::MethodCall {
+                receiver,
+                method,
+                args,
+                ..
+            } if args.is_empty() => {
                 if self.sets_flag(receiver) {
                     return self.shown(receiver, holds, into);
                 }
@@ -308,12 +428,20 @@ impl Builder<'_> {
                     "is_err" => (Kind::Result, "Err"),
                     _ => return,
                 };
-                let place = self.read(receiver).and_then(|value| self.asked_place(&value));
-                into.extend(place.map(|place| Fact { place, claim: Claim::of(kind, answer, holds) }));
+                let place = self
+                    .read(receiver)
+                    .and_then(|value| self.asked_place(&value));
+                into.extend(place.map(|place| Fact {
+                    place,
+                    claim: Claim::of(kind, answer, holds),
+                }));
             }
             ExprKind::MethodCall { receiver, .. } if self.sets_flag(cond) => {
                 let place = self.read(receiver).and_then(|value| plain_place(&value));
-                into.extend(place.map(|place| Fact { place, claim: Claim::of(Kind::Taken, "taken", holds) }));
+                into.extend(place.map(|place| Fact {
+                    place,
+                    claim: Claim::of(Kind::Taken, "taken", holds),
+                }));
             }
             ExprKind::Macro(call) => {
                 if let MacroArgs::Matches(arm, scrutinee) = &call.args
@@ -326,8 +454,15 @@ impl Builder<'_> {
                 let place = self.read(cond).and_then(|value| plain_place(&value));
                 let binding = place.as_ref().and_then(own_binding);
                 let shown = binding.and_then(|binding| self.conditions.get(&binding));
-                into.extend(shown.into_iter().flat_map(|shown| shown[usize::from(holds)].iter().cloned()));
-                into.extend(place.map(|place| Fact { place, claim: Claim::of(Kind::Bool, "true", holds) }));
+                into.extend(
+                    shown
+                        .into_iter()
+                        .flat_map(|shown| shown[usize::from(holds)].iter().cloned()),
+                );
+                into.extend(place.map(|place| Fact {
+                    place,
+                    claim: Claim::of(Kind::Bool, "true", holds),
+                }));
             }
             _ => {}
         }
@@ -339,13 +474,19 @@ impl Builder<'_> {
         let place = plain_place(&value)?;
         let claim = self.claim_of(with, &value.ty)?;
         // `tag == Some(1)` fails for `Some(2)`, too.
-        let is_whole = holds || !matches!(with.kind, ExprKind::Call { .. } | ExprKind::Struct { .. });
-        is_whole.then(|| Fact { place, claim: Claim::of(claim.kind, &claim.value, holds) })
+        let is_whole =
+            holds || !matches!(with.kind, ExprKind::Call { .. } | ExprKind::Struct { .. });
+        is_whole.then(|| Fact {
+            place,
+            claim: Claim::of(claim.kind, &claim.value, holds),
+        })
     }
 
     /// Whether an expression asks for a flag and sets it in one step.
     fn sets_flag(&self, expr: &Expr) -> bool {
-        let ExprKind::MethodCall { method, args, .. } = &expr.kind else { return false };
+        let ExprKind::MethodCall { method, args, .. } = &expr.kind else {
+            return false;
+        };
         // Their last argument is an `Ordering`.
         let n_args = match method.as_str() {
             "swap" | "fetch_and" | "fetch_or" => 2,
@@ -361,8 +502,13 @@ impl Builder<'_> {
         match &expr.kind {
             ExprKind::Path(path) if path.qself.is_none() && path.segments.len() == 1 => {
                 let value = self.peek(&path.segments[0].name)?.value.unowned();
-                let is_itself = value.place.path.as_ref().is_some_and(|path| path.projections.is_empty());
-                (is_itself || matches!(value.ty, Ty::Ref(_)) || self.is_bare_guard(&value.ty)).then_some(value)
+                let is_itself = value
+                    .place
+                    .path
+                    .as_ref()
+                    .is_some_and(|path| path.projections.is_empty());
+                (is_itself || matches!(value.ty, Ty::Ref(_)) || self.is_bare_guard(&value.ty))
+                    .then_some(value)
             }
             ExprKind::Path(path) => self.constant_of_type(path),
             ExprKind::Field { base, name } => {
@@ -380,7 +526,13 @@ impl Builder<'_> {
         let behind_guard = || {
             let path = value.place.path.as_ref()?;
             let is_asked = path.projections.contains(&Projection::Guarded) && path.is_exact();
-            let drops = |ty: Ty| !self.index.drops.behind(self.index, &Ty::reference(ty)).is_empty();
+            let drops = |ty: Ty| {
+                !self
+                    .index
+                    .drops
+                    .behind(self.index, &Ty::reference(ty))
+                    .is_empty()
+            };
             (is_asked && self.index.derefs(&value.ty).any(drops)).then(|| path.clone())
         };
         plain_place(value).or_else(behind_guard)
@@ -394,7 +546,9 @@ impl Builder<'_> {
             ExprKind::Ref(base) => self.claim_of(base, ty),
             _ if is_empty_list(expr) => Some(Claim::of_emptiness(true)),
             ExprKind::Literal(Literal::Bool(value)) => Some(Claim::of_bool(*value)),
-            ExprKind::Path(path) | ExprKind::Struct { path, .. } => self.claim_of_path(path, ty, true),
+            ExprKind::Path(path) | ExprKind::Struct { path, .. } => {
+                self.claim_of_path(path, ty, true)
+            }
             ExprKind::Call { callee, .. } => match &callee.kind {
                 ExprKind::Path(path) => self.claim_of_path(path, ty, true),
                 _ => None,
@@ -409,12 +563,18 @@ impl Builder<'_> {
         match pat {
             Pat::Ref(inner) | Pat::Typed(inner, _) => self.claim_of_pattern(inner, ty, matched),
             Pat::Bind { sub: Some(sub), .. } => self.claim_of_pattern(sub, ty, matched),
-            Pat::Bind { name, sub: None, .. } if self.names_constant(name) => {
+            Pat::Bind {
+                name, sub: None, ..
+            } if self.names_constant(name) => {
                 self.claim_of_names(std::slice::from_ref(name), matched)
             }
             Pat::Path(path) => self.claim_of_path(path, ty, matched),
-            Pat::TupleStruct { path, elems } if is_whole(elems) => self.claim_of_path(path, ty, matched),
-            Pat::Struct { path, fields } if matched || !fields.iter().any(|(_, part)| self.is_refutable(part)) => {
+            Pat::TupleStruct { path, elems } if is_whole(elems) => {
+                self.claim_of_path(path, ty, matched)
+            }
+            Pat::Struct { path, fields }
+                if matched || !fields.iter().any(|(_, part)| self.is_refutable(part)) =>
+            {
                 self.claim_of_path(path, ty, matched)
             }
             _ => None,
@@ -430,10 +590,22 @@ impl Builder<'_> {
 
     fn claim_of_names(&self, names: &[Name], holds: bool) -> Option<Claim> {
         let last = names.last()?;
-        if last.len() > 1 && last.chars().all(|letter| letter.is_ascii_uppercase() || "_0123456789".contains(letter)) {
-            return Some(Claim { kind: Kind::Constant, value: *last, holds });
+        if last.len() > 1
+            && last
+                .chars()
+                .all(|letter| letter.is_ascii_uppercase() || "_0123456789".contains(letter))
+        {
+            return Some(Claim {
+                kind: Kind::Constant,
+                value: *last,
+                holds,
+            });
         }
-        match self.index.resolve(self.types.module, names, Namespace::Values)?.def {
+        match self
+            .index
+            .resolve(self.types.module, names, Namespace::Values)?
+            .def
+        {
             Def::Variant(id, variant) => Some(self.claim_of_variant(id, variant, holds)),
             _ => None,
         }

@@ -19,11 +19,18 @@ impl Builder<'_> {
     pub(super) fn function_value(&self, id: FnId, self_ty: Option<&Ty>) -> Value {
         let data = self.index.fn_data(id);
         let scope = self.index.fn_scope(data, self_ty);
-        let body = crate::locks::BodyId { function: id.0, part: 0 };
+        let body = crate::locks::BodyId {
+            function: id.0,
+            part: 0,
+        };
         let runs = data.def.body.is_some().then_some(body);
         let ret = self.index.result_type(data, &scope, runs);
         let own = data.def.self_param.as_ref().and(scope.self_ty.clone());
-        let rest = data.def.params.iter().map(|param| self.index.lower(&param.ty, &scope));
+        let rest = data
+            .def
+            .params
+            .iter()
+            .map(|param| self.index.lower(&param.ty, &scope));
         let params = own.into_iter().chain(rest).collect();
         let body = runs.filter(|_| !data.is_model && !data.is_async);
         Value::of(Ty::Callable(Arc::new(CallableTy { params, ret, body })))
@@ -39,14 +46,18 @@ impl Builder<'_> {
         }
         let given = given.filter_map(|(at, value)| Some((position(at), self.runnable(value)?)));
         let is_free = |body: BodyId| body.part == 0 || !self.bound.contains(&body);
-        given.filter(|(_, runnable)| runnable.bodies().into_iter().all(is_free)).collect()
+        given
+            .filter(|(_, runnable)| runnable.bodies().into_iter().all(is_free))
+            .collect()
     }
 
     /// A variable of another body is used: closures between the two are bound to where it lives if they borrow it.
     pub(super) fn note_borrow(&mut self, of: BodyId, ty: &Ty) {
         let between = self.states.iter().rev().take_while(|state| state.id != of);
-        let borrowing: Vec<BodyId> =
-            between.filter(|state| !state.takes || matches!(ty, Ty::Ref(_))).map(|state| state.id).collect();
+        let borrowing: Vec<BodyId> = between
+            .filter(|state| !state.takes || matches!(ty, Ty::Ref(_)))
+            .map(|state| state.id)
+            .collect();
         self.bound.extend(borrowing);
     }
 }
@@ -55,7 +66,15 @@ impl Index {
     /// True if `Iterator`, `Option` or `Result` have a method of that name: it keeps no closure beyond its result.
     pub(crate) fn runs_at_once(&self, name: &str) -> bool {
         let known = &self.well_known;
-        let has = |ty: TypeId| self.impls_of_type(ty).any(|data| data.fns.keys().any(|own| own == name));
-        self.trait_data(known.iterator).fns.keys().any(|own| own == name) || has(known.option) || has(known.result)
+        let has = |ty: TypeId| {
+            self.impls_of_type(ty)
+                .any(|data| data.fns.keys().any(|own| own == name))
+        };
+        self.trait_data(known.iterator)
+            .fns
+            .keys()
+            .any(|own| own == name)
+            || has(known.option)
+            || has(known.result)
     }
 }

@@ -32,7 +32,10 @@ pub(crate) struct Place {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Token {
     /// A guard. `fallible`: it may be absent (`Option<Guard>`), until a pattern or `unwrap` has shown it.
-    Guard { acquisition: Arc<Acquisition>, fallible: bool },
+    Guard {
+        acquisition: Arc<Acquisition>,
+        fallible: bool,
+    },
     /// A future that nobody has polled.
     Future { callee: Name, made: Span },
     /// A guard that the function is given by a parameter.
@@ -41,7 +44,11 @@ pub(crate) enum Token {
     Handle { spawn: Spawn, spawned: Span },
     /// A value whose `Drop` implementations run when it goes, and where it was made. What is not known to be there is
     /// there if one of the bodies that it came `out_of` hands it out.
-    Value { glue: Vec<Glue>, out_of: Vec<BodyId>, made: Span },
+    Value {
+        glue: Vec<Glue>,
+        out_of: Vec<BodyId>,
+        made: Span,
+    },
 }
 
 impl Token {
@@ -82,7 +89,10 @@ pub(crate) struct RawCall {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Runnable {
     /// A closure or function, and the future that calling it makes.
-    Body { call: Option<BodyId>, poll: Option<BodyId> },
+    Body {
+        call: Option<BodyId>,
+        poll: Option<BodyId>,
+    },
     /// A future, as the call that polling it is.
     Future(Box<RawCall>),
     /// A parameter, handed on.
@@ -110,13 +120,23 @@ pub(crate) enum Op {
     /// A lock is acquired. Without a slot it is released when the call returns.
     Acquire { token: u32, slot: Option<SlotId> },
     /// A call runs; guards that it returns go to `result`.
-    Call { call: Box<RawCall>, result: Option<SlotId> },
+    Call {
+        call: Box<RawCall>,
+        result: Option<SlotId>,
+    },
     /// The task may suspend: where `polls` are all that it runs here, only if one of them does.
-    Await { span: Span, at: Span, polls: Box<[BodyId]> },
+    Await {
+        span: Span,
+        at: Span,
+        polls: Box<[BodyId]>,
+    },
     /// Code that was not read: it may suspend the task.
     Unread,
     /// An expression of the trace begins; or it ends, with the slots that own its value.
-    Mark { expr: usize, owners: Option<Box<[SlotId]>> },
+    Mark {
+        expr: usize,
+        owners: Option<Box<[SlotId]>>,
+    },
     /// A task starts.
     Spawn { spawn: Box<Spawn>, span: Span },
     /// A future or handle comes to be in a slot.
@@ -126,13 +146,24 @@ pub(crate) enum Op {
     /// One element of the content of `from` moves to `to`: which one is not known.
     MoveElement { from: SlotId, to: SlotId },
     /// `to` owns what `from` has at a position of a tuple, and may own whatever has no known position.
-    Share { from: SlotId, to: SlotId, position: Option<Position> },
+    Share {
+        from: SlotId,
+        to: SlotId,
+        position: Option<Position>,
+    },
     /// The content lies at a position of a tuple from here on; without one, anywhere in its value.
-    Pack { slot: SlotId, position: Option<Position> },
+    Pack {
+        slot: SlotId,
+        position: Option<Position>,
+    },
     /// The slot stands for the only element of its tuple that owns anything.
     Unpack { slot: SlotId },
     /// A guard that a call was given moves to its result: `given` is the only callee, and which argument it was.
-    HandBack { from: SlotId, to: SlotId, given: Option<(BodyId, u32)> },
+    HandBack {
+        from: SlotId,
+        to: SlotId,
+        given: Option<(BodyId, u32)>,
+    },
     /// Values with a `Drop` have stayed with a callee: its result has room for their guards alone.
     Shed { slot: SlotId },
     /// A flag gets a value, or one that is not known.
@@ -148,7 +179,10 @@ pub(crate) enum Op {
     /// The slot goes out of scope.
     Drop { slot: SlotId },
     /// What was put elsewhere into a place, or into what a call works on, goes: unless it is known to be empty.
-    DropOld { token: u32, place: Option<Box<AccessPath>> },
+    DropOld {
+        token: u32,
+        place: Option<Box<AccessPath>>,
+    },
     /// The content is what `_` was given: nobody names it, and the end of the statement drops it. It came of `calls`.
     Discard { slot: SlotId, calls: Vec<Span> },
     /// The content is handed to someone else: released here, and not lost.
@@ -158,7 +192,10 @@ pub(crate) enum Op {
     /// A branch was taken that shows something of a value.
     Learn { fact: Box<Fact> },
     /// A place was assigned to, and what it is now, if the right side says it.
-    Assigned { place: Box<AccessPath>, becomes: Option<Claim> },
+    Assigned {
+        place: Box<AccessPath>,
+        becomes: Option<Claim>,
+    },
     /// The guard in the slot is there (a pattern matched, `unwrap` returned).
     Confirm { slot: SlotId },
     /// A fallible guard in the slot is not there (the pattern did not match).
@@ -206,7 +243,12 @@ pub(super) fn reverse_postorder(body: &RawBody) -> Vec<u32> {
     let mut stack: Vec<(u32, usize)> = vec![(0, 0)];
     seen[0] = true;
     while let Some((block, visited)) = stack.pop() {
-        match body.blocks[block as usize].successors.iter().rev().nth(visited) {
+        match body.blocks[block as usize]
+            .successors
+            .iter()
+            .rev()
+            .nth(visited)
+        {
             Some(next) => {
                 stack.push((block, visited + 1));
                 if !std::mem::replace(&mut seen[*next as usize], true) {

@@ -4,7 +4,10 @@ use crate::flow::build::{Builder, Value};
 use crate::flow::given::{Claim, FIRST_CONST, FIRST_OF_IMPL, FIRST_TYPE, Fact, plain_place};
 use crate::index::{FnData, Owner, position};
 use crate::infer::TypeScope;
-use crate::ir::{BinaryOp, Expr, ExprKind, GenericParam, Generics, MacroArgs, Name, Pat, PathRef, TypeRef, UnaryOp};
+use crate::ir::{
+    BinaryOp, Expr, ExprKind, GenericParam, Generics, MacroArgs, Name, Pat, PathRef, TypeRef,
+    UnaryOp,
+};
 use crate::locks::{AccessPath, BodyId, Projection, Root};
 use crate::types::{FnId, Ty};
 
@@ -18,7 +21,10 @@ impl Builder<'_> {
     /// What an expression is, as a whole and by its fields.
     pub(super) fn claims_of(&self, expr: &Expr, ty: &Ty) -> Vec<(Option<Name>, Claim)> {
         let whole = self.claim_of(expr, ty).map(|claim| (None, claim));
-        whole.into_iter().chain(self.claims_of_fields(expr)).collect()
+        whole
+            .into_iter()
+            .chain(self.claims_of_fields(expr))
+            .collect()
     }
 
     fn claims_of_fields(&self, expr: &Expr) -> Vec<(Option<Name>, Claim)> {
@@ -26,7 +32,9 @@ impl Builder<'_> {
             ExprKind::Ref(base) => self.claims_of_fields(base),
             ExprKind::Struct { fields, .. } => {
                 let open = Ty::Unknown("field of a struct expression");
-                let claim = |(name, value): &(Name, Expr)| Some((Some(*name), self.claim_of(value, &open)?));
+                let claim = |(name, value): &(Name, Expr)| {
+                    Some((Some(*name), self.claim_of(value, &open)?))
+                };
                 fields.iter().filter_map(claim).take(MAX_FIELDS).collect()
             }
             _ => Vec::new(),
@@ -37,16 +45,31 @@ impl Builder<'_> {
     pub(super) fn constants(&self, data: &FnData, turbofish: &[TypeRef]) -> Vec<ArgumentClaim> {
         let Generics { params, consts, .. } = &data.def.generics;
         let turbofish = if data.is_model { &[] } else { turbofish };
-        let of_types = turbofish.iter().take(params.len()).enumerate().flat_map(|(at, ty)| {
-            let claims = self.constants_of(&self.index.lower(ty, &self.types));
-            claims.into_iter().map(move |(name, claim)| (FIRST_TYPE + position(at), Some(name), claim))
-        });
-        let given = turbofish.iter().skip(params.len()).take(consts.len()).enumerate();
+        let of_types = turbofish
+            .iter()
+            .take(params.len())
+            .enumerate()
+            .flat_map(|(at, ty)| {
+                let claims = self.constants_of(&self.index.lower(ty, &self.types));
+                claims
+                    .into_iter()
+                    .map(move |(name, claim)| (FIRST_TYPE + position(at), Some(name), claim))
+            });
+        let given = turbofish
+            .iter()
+            .skip(params.len())
+            .take(consts.len())
+            .enumerate();
         let claim = |(at, value): (usize, &TypeRef)| match value {
             TypeRef::Path(path) => {
                 let value = path.segments.first()?.name;
-                matches!(value.as_str(), "true" | "false")
-                    .then(|| (FIRST_CONST + position(at), None, Claim::of_bool(value == "true")))
+                matches!(value.as_str(), "true" | "false").then(|| {
+                    (
+                        FIRST_CONST + position(at),
+                        None,
+                        Claim::of_bool(value == "true"),
+                    )
+                })
             }
             _ => None,
         };
@@ -55,19 +78,33 @@ impl Builder<'_> {
 
     /// The constants of a type that are `true` or `false`.
     fn constants_of(&self, ty: &Ty) -> Vec<(Name, Claim)> {
-        let Ty::Adt(id, _) = ty else { return Vec::new() };
+        let Ty::Adt(id, _) = ty else {
+            return Vec::new();
+        };
         let flags = self.index.impls_of_type(*id).flat_map(|data| &data.flags);
-        flags.map(|(name, flag)| (*name, Claim::of_bool(*flag))).take(MAX_FIELDS).collect()
+        flags
+            .map(|(name, flag)| (*name, Claim::of_bool(*flag)))
+            .take(MAX_FIELDS)
+            .collect()
     }
 
     /// `M::SYNC` of a type parameter: a field of what the caller chooses.
     pub(super) fn constant_of_type(&self, path: &PathRef) -> Option<Value> {
-        let [ty, name] = path.segments.as_slice() else { return None };
+        let [ty, name] = path.segments.as_slice() else {
+            return None;
+        };
         let params = &self.index.fn_data(FnId(self.function)).def.generics.params;
         let at = params.iter().position(|param| param.name == ty.name)?;
-        let body = BodyId { function: self.function, part: 0 };
+        let body = BodyId {
+            function: self.function,
+            part: 0,
+        };
         let mut place = self.param_place(body, FIRST_TYPE + position(at), &ty.name);
-        place.path.as_mut()?.projections.push(Projection::Field(name.name));
+        place
+            .path
+            .as_mut()?
+            .projections
+            .push(Projection::Field(name.name));
         Some(Value::of(Ty::Scalar).at(place))
     }
 
@@ -79,11 +116,21 @@ impl Builder<'_> {
         let n_self = usize::from(data.def.self_param.is_some());
         let is_open = |at: usize| match at.checked_sub(n_self) {
             None => matches!(data.owner, Owner::Trait(_)),
-            Some(at) => data.def.params.get(at).is_some_and(|param| knows_trait(&param.ty, &data.def.generics)),
+            Some(at) => data
+                .def
+                .params
+                .get(at)
+                .is_some_and(|param| knows_trait(&param.ty, &data.def.generics)),
         };
         let given = values.iter().enumerate().filter(|(at, _)| is_open(*at));
         given
-            .filter_map(|(at, value)| Some((position(at), None, Claim::of_type(self.type_behind(&value.ty)?))))
+            .filter_map(|(at, value)| {
+                Some((
+                    position(at),
+                    None,
+                    Claim::of_type(self.type_behind(&value.ty)?),
+                ))
+            })
             .collect()
     }
 
@@ -95,32 +142,55 @@ impl Builder<'_> {
         scope: &TypeScope,
     ) -> (Vec<ArgumentClaim>, Vec<(u32, AccessPath)>) {
         let (mut chosen, mut handed) = (Vec::new(), Vec::new());
-        for (at, param) in self.type_params(data).filter(|(_, param)| !data.is_model && !param.bounds.is_empty()) {
-            let Some(ty) = scope.generic(&param.name) else { continue };
+        for (at, param) in self
+            .type_params(data)
+            .filter(|(_, param)| !data.is_model && !param.bounds.is_empty())
+        {
+            let Some(ty) = scope.generic(&param.name) else {
+                continue;
+            };
             match self.type_param(ty) {
                 Some(own) => handed.push((at, own)),
-                None => chosen.extend(self.type_behind(ty).map(|path| (at, None, Claim::of_type(path)))),
+                None => chosen.extend(
+                    self.type_behind(ty)
+                        .map(|path| (at, None, Claim::of_type(path))),
+                ),
             }
         }
         (chosen, handed)
     }
 
     /// The type parameters of a function and of its impl, with their positions.
-    fn type_params<'d>(&'d self, data: &'d FnData) -> impl Iterator<Item = (u32, &'d GenericParam)> {
+    fn type_params<'d>(
+        &'d self,
+        data: &'d FnData,
+    ) -> impl Iterator<Item = (u32, &'d GenericParam)> {
         let of_impl: &[GenericParam] = match data.owner {
             Owner::Impl(id) => &self.index.impls[id as usize].def.generics.params,
             _ => &[],
         };
         let own = data.def.generics.params.iter().zip(FIRST_TYPE..);
-        own.chain(of_impl.iter().zip(FIRST_OF_IMPL..)).map(|(param, at)| (at, param))
+        own.chain(of_impl.iter().zip(FIRST_OF_IMPL..))
+            .map(|(param, at)| (at, param))
     }
 
     /// The type parameter of this function or its impl that a type is.
     pub(super) fn type_param(&self, ty: &Ty) -> Option<AccessPath> {
-        let Ty::Param(name, _) = ty.peeled() else { return None };
-        let (at, _) =
-            self.type_params(self.index.fn_data(FnId(self.function))).find(|(_, param)| param.name == *name)?;
-        self.param_place(BodyId { function: self.function, part: 0 }, at, name).path
+        let Ty::Param(name, _) = ty.peeled() else {
+            return None;
+        };
+        let (at, _) = self
+            .type_params(self.index.fn_data(FnId(self.function)))
+            .find(|(_, param)| param.name == *name)?;
+        self.param_place(
+            BodyId {
+                function: self.function,
+                part: 0,
+            },
+            at,
+            name,
+        )
+        .path
     }
 
     /// The type that a value is, or points to.
@@ -139,55 +209,104 @@ impl Builder<'_> {
     /// The types that the implementations among several are for.
     pub(super) fn choices(&self, targets: &[BodyId]) -> Vec<(u32, Name)> {
         let of_type = |target: &BodyId| {
-            let Owner::Impl(id) = self.index.fn_data(FnId(target.function)).owner else { return None };
-            let ty = self.index.impls[id as usize].self_type.filter(|ty| !self.index.is_pointer_type(*ty))?;
+            let Owner::Impl(id) = self.index.fn_data(FnId(target.function)).owner else {
+                return None;
+            };
+            let ty = self.index.impls[id as usize]
+                .self_type
+                .filter(|ty| !self.index.is_pointer_type(*ty))?;
             Some((target.function, self.index.type_data(ty).path))
         };
-        if targets.len() > 1 { targets.iter().filter_map(of_type).collect() } else { Vec::new() }
+        if targets.len() > 1 {
+            targets.iter().filter_map(of_type).collect()
+        } else {
+            Vec::new()
+        }
     }
 
     /// Notes what a variable is that nobody changes, and what it shows if it is a condition.
     pub(super) fn note_bound(&mut self, pat: &Pat, init: &Expr) {
-        let Pat::Bind { name, by_ref: false, mutable: false, sub: None, .. } = pat else { return };
-        let Some(value) = self.peek(name).map(|local| local.value) else { return };
-        let Some(place) = plain_place(&value).filter(|place| own_binding(place).is_some()) else { return };
+        let Pat::Bind {
+            name,
+            by_ref: false,
+            mutable: false,
+            sub: None,
+            ..
+        } = pat
+        else {
+            return;
+        };
+        let Some(value) = self.peek(name).map(|local| local.value) else {
+            return;
+        };
+        let Some(place) = plain_place(&value).filter(|place| own_binding(place).is_some()) else {
+            return;
+        };
         if is_condition(init) {
             let shown = [false, true].map(|holds| {
                 let mut facts = Vec::new();
                 self.shown(init, holds, &mut facts);
                 facts
             });
-            if let Some(binding) = own_binding(&place).filter(|_| shown.iter().any(|facts| !facts.is_empty())) {
+            if let Some(binding) =
+                own_binding(&place).filter(|_| shown.iter().any(|facts| !facts.is_empty()))
+            {
                 self.conditions.insert(binding, shown);
             }
             return;
         }
-        let facts = self.claims_of(init, &value.ty).into_iter().map(|(field, claim)| {
-            let mut place = place.clone();
-            place.projections.extend(field.map(Projection::Field));
-            Fact { place, claim }
-        });
+        let facts = self
+            .claims_of(init, &value.ty)
+            .into_iter()
+            .map(|(field, claim)| {
+                let mut place = place.clone();
+                place.projections.extend(field.map(Projection::Field));
+                Fact { place, claim }
+            });
         self.learn(facts.collect());
     }
 
     /// What `matches!` shows: the one variant that it asks for, or that the value is none of several.
-    pub(super) fn shown_by_patterns(&mut self, pat: &Pat, scrutinee: &Expr, holds: bool) -> Vec<Fact> {
+    pub(super) fn shown_by_patterns(
+        &mut self,
+        pat: &Pat,
+        scrutinee: &Expr,
+        holds: bool,
+    ) -> Vec<Fact> {
         let pats = match pat {
             Pat::Or(pats) if holds && pats.len() > 1 => return Vec::new(),
             Pat::Or(pats) => pats.as_slice(),
             one => std::slice::from_ref(one),
         };
-        let scrutinee = if let ExprKind::Ref(base) = &scrutinee.kind { base } else { scrutinee };
-        let Some(value) = self.read(scrutinee) else { return Vec::new() };
-        let Some(place) = self.asked_place(&value) else { return Vec::new() };
-        let claims = pats.iter().take(MAX_FIELDS).filter_map(|pat| self.claim_of_pattern(pat, &value.ty, holds));
-        claims.map(|claim| Fact { place: place.clone(), claim }).collect()
+        let scrutinee = if let ExprKind::Ref(base) = &scrutinee.kind {
+            base
+        } else {
+            scrutinee
+        };
+        let Some(value) = self.read(scrutinee) else {
+            return Vec::new();
+        };
+        let Some(place) = self.asked_place(&value) else {
+            return Vec::new();
+        };
+        let claims = pats
+            .iter()
+            .take(MAX_FIELDS)
+            .filter_map(|pat| self.claim_of_pattern(pat, &value.ty, holds));
+        claims
+            .map(|claim| Fact {
+                place: place.clone(),
+                claim,
+            })
+            .collect()
     }
 
     /// Within a loop over a list there is an element.
     pub(super) fn learn_filled(&mut self, iterated: &Expr) {
         let list = match &iterated.kind {
-            ExprKind::MethodCall { receiver, method, .. } if matches!(method.as_str(), "iter" | "iter_mut") => receiver,
+            ExprKind::MethodCall {
+                receiver, method, ..
+            } if matches!(method.as_str(), "iter" | "iter_mut") => receiver,
             _ => iterated,
         };
         let fact = self.about_list(list, false);
@@ -203,7 +322,10 @@ impl Builder<'_> {
             _ => false,
         };
         let place = plain_place(&value).filter(|_| is_list)?;
-        Some(Fact { place, claim: Claim::of_emptiness(is_empty) })
+        Some(Fact {
+            place,
+            claim: Claim::of_emptiness(is_empty),
+        })
     }
 }
 
@@ -213,7 +335,8 @@ fn knows_trait(ty: &TypeRef, generics: &Generics) -> bool {
         TypeRef::Dyn(_) | TypeRef::ImplTrait(_) => true,
         TypeRef::Ref(inner) => knows_trait(inner, generics),
         TypeRef::Path(path) => path.segments.last().is_some_and(|last| {
-            (path.segments.len() == 1 && generics.params.iter().any(|param| param.name == last.name))
+            (path.segments.len() == 1
+                && generics.params.iter().any(|param| param.name == last.name))
                 || last.args.iter().any(|arg| knows_trait(arg, generics))
         }),
         _ => false,
@@ -231,9 +354,16 @@ pub(super) fn own_binding(place: &AccessPath) -> Option<u32> {
 fn is_condition(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::Unary { op, .. } => *op == UnaryOp::Not,
-        ExprKind::Binary { op, .. } => matches!(op, BinaryOp::And | BinaryOp::Or | BinaryOp::Eq | BinaryOp::Ne),
+        ExprKind::Binary { op, .. } => matches!(
+            op,
+            BinaryOp::And | BinaryOp::Or | BinaryOp::Eq | BinaryOp::Ne
+        ),
         ExprKind::MethodCall { method, args, .. } => {
-            args.is_empty() && matches!(method.as_str(), "is_some" | "is_none" | "is_ok" | "is_err" | "is_empty")
+            args.is_empty()
+                && matches!(
+                    method.as_str(),
+                    "is_some" | "is_none" | "is_ok" | "is_err" | "is_empty"
+                )
         }
         _ => false,
     }
@@ -248,8 +378,11 @@ pub(super) fn is_empty_list(expr: &Expr) -> bool {
             is_bare && call.path.last().is_some_and(|name| *name == "vec")
         }
         ExprKind::Call { callee, args } => {
-            let ExprKind::Path(path) = &callee.kind else { return false };
-            let is_new = |names: &[crate::ir::Segment]| names[0].name == "Vec" && names[1].name == "new";
+            let ExprKind::Path(path) = &callee.kind else {
+                return false;
+            };
+            let is_new =
+                |names: &[crate::ir::Segment]| names[0].name == "Vec" && names[1].name == "new";
             args.is_empty() && path.segments.windows(2).last().is_some_and(is_new)
         }
         _ => false,

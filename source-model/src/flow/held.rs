@@ -23,7 +23,10 @@ pub(crate) struct GivenGuards {
 impl GivenGuards {
     /// The same for an acquisition within the call, where some of its arguments have ended.
     pub(crate) fn within(&self, ended_arguments: u32) -> u32 {
-        let moved = self.moved.iter().filter(|(_, argument)| ended_arguments & bit(*argument) != 0);
+        let moved = self
+            .moved
+            .iter()
+            .filter(|(_, argument)| ended_arguments & bit(*argument) != 0);
         moved.fold(self.ended, |ended, (param, _)| ended | bit(*param))
     }
 }
@@ -44,14 +47,19 @@ fn moved_in(op: &Op) -> &[(u32, SlotId)] {
 /// What became of a function's own guards; `None` for one that is given none.
 pub(super) fn given(known: &[Known], state: &Owned, op: &Op) -> Option<GivenGuards> {
     let params = || {
-        known.iter().enumerate().filter_map(|(token, known)| match known {
-            Known::Given { param } => Some((crate::index::position(token), *param)),
-            _ => None,
-        })
+        known
+            .iter()
+            .enumerate()
+            .filter_map(|(token, known)| match known {
+                Known::Given { param } => Some((crate::index::position(token), *param)),
+                _ => None,
+            })
     };
     params().next()?;
     let is_there = |token: u32| state.iter().any(|(_, other, _)| other == token);
-    let ended = params().filter(|(token, _)| !is_there(*token)).fold(0, |ended, (_, param)| ended | bit(param));
+    let ended = params()
+        .filter(|(token, _)| !is_there(*token))
+        .fold(0, |ended, (_, param)| ended | bit(param));
     let mut moved = Vec::new();
     for (argument, slot) in moved_in(op) {
         let own = params().filter(|(token, _)| state.by(*slot).any(|(other, _)| other == *token));
@@ -61,11 +69,22 @@ pub(super) fn given(known: &[Known], state: &Owned, op: &Op) -> Option<GivenGuar
 }
 
 /// The guards that slots own at a place, where an operation comes next.
-pub(super) fn held(body: &RawBody, known: &[Known], state: &Owned, at: Span, next: Option<&Op>) -> Vec<Held> {
+pub(super) fn held(
+    body: &RawBody,
+    known: &[Known],
+    state: &Owned,
+    at: Span,
+    next: Option<&Op>,
+) -> Vec<Held> {
     let moved = next.map(moved_in).unwrap_or_default();
     let mut held: BTreeMap<u32, Held> = BTreeMap::new();
     for (slot, token, must) in state.iter() {
-        let Known::Guard { acquisition, chain, .. } = &known[token as usize] else { continue };
+        let Known::Guard {
+            acquisition, chain, ..
+        } = &known[token as usize]
+        else {
+            continue;
+        };
         let variable = body.slot_names[slot.0 as usize].clone();
         let entry = held.entry(token).or_insert_with(|| Held {
             acquisition: acquisition.clone(),
@@ -78,15 +97,31 @@ pub(super) fn held(body: &RawBody, known: &[Known], state: &Owned, at: Span, nex
         });
         entry.must |= must;
         entry.variable = entry.variable.take().or(variable);
-        entry.argument = entry.argument.or(moved.iter().find(|(_, own)| *own == slot).map(|(argument, _)| *argument));
+        entry.argument = entry.argument.or(moved
+            .iter()
+            .find(|(_, own)| *own == slot)
+            .map(|(argument, _)| *argument));
     }
     let mut held: Vec<Held> = held.into_values().collect();
     for guard in held.iter_mut().filter(|guard| guard.variable.is_none()) {
-        let origin = guard.chain.first().map_or(guard.acquisition.span, |step| step.span);
-        let mut extensions = body.extensions.iter().filter(|extension| extension.keeps(origin, at));
-        let Some(first) = extensions.next() else { continue };
-        guard.kept_by = Some(Kept { construct: first.construct, until_line: first.over.range.end.line });
-        let mut alone = std::iter::once(first).chain(extensions).filter(|extension| !extension.is_needed);
+        let origin = guard
+            .chain
+            .first()
+            .map_or(guard.acquisition.span, |step| step.span);
+        let mut extensions = body
+            .extensions
+            .iter()
+            .filter(|extension| extension.keeps(origin, at));
+        let Some(first) = extensions.next() else {
+            continue;
+        };
+        guard.kept_by = Some(Kept {
+            construct: first.construct,
+            until_line: first.over.range.end.line,
+        });
+        let mut alone = std::iter::once(first)
+            .chain(extensions)
+            .filter(|extension| !extension.is_needed);
         guard.extended_by = alone.next().map(|extension| extension.construct);
     }
     held

@@ -21,14 +21,25 @@ pub(super) const DISPLAY: TraitMethod = ("Display", "fmt");
 
 impl Builder<'_> {
     /// Runs what the workspace implements of a trait for the first operand, and yields its result.
-    pub(super) fn run_implicit(&mut self, method: TraitMethod, operands: &[&Value], range: TextRange) -> Option<Value> {
+    pub(super) fn run_implicit(
+        &mut self,
+        method: TraitMethod,
+        operands: &[&Value],
+        range: TextRange,
+    ) -> Option<Value> {
         let index = self.index;
         let (function, self_ty) = index.implemented_here(&operands.first()?.ty, method)?;
         let data = index.fn_data(function);
-        let callee = BodyId { function: function.0, part: 0 };
+        let callee = BodyId {
+            function: function.0,
+            part: 0,
+        };
         let ty = index.result_type(data, &index.fn_scope(data, Some(&self_ty)), Some(callee));
         let takes_self = data.def.self_param.as_ref().is_some_and(|own| !own.by_ref);
-        operands.iter().skip(usize::from(!takes_self)).for_each(|operand| self.consume(operand));
+        operands
+            .iter()
+            .skip(usize::from(!takes_self))
+            .for_each(|operand| self.consume(operand));
         let call = RawCall {
             span: self.span(range),
             name: data.name,
@@ -38,15 +49,24 @@ impl Builder<'_> {
             is_bounded: false,
             is_open: false,
             branch: None,
-            args: operands.iter().map(|operand| operand.place.clone()).collect(),
+            args: operands
+                .iter()
+                .map(|operand| operand.place.clone())
+                .collect(),
             passed: Vec::new(),
             through: None,
             given: Given::default(),
         };
         self.count(call.dispatch, call.span, "");
         let owner = self.owns(&ty).then(|| self.new_temporary());
-        self.op(Op::Call { call: Box::new(call), result: owner });
-        Some(Value { owner, ..Value::of(ty) })
+        self.op(Op::Call {
+            call: Box::new(call),
+            result: owner,
+        });
+        Some(Value {
+            owner,
+            ..Value::of(ty)
+        })
     }
 
     /// Runs what the workspace implements to show a value, or what a pointer or guard leads to.
@@ -61,9 +81,15 @@ impl Builder<'_> {
 
     /// What a loop calls `next` of, if that is code of the workspace: its head, or what the head turns into.
     pub(super) fn looped(&mut self, head: &Value, range: TextRange) -> Option<Value> {
-        let own = Value { owner: None, parts: Vec::new(), ..head.clone() };
+        let own = Value {
+            owner: None,
+            parts: Vec::new(),
+            ..head.clone()
+        };
         let iterator = self.run_implicit(INTO_ITER, &[&own], range).unwrap_or(own);
-        self.index.implemented_here(&iterator.ty, NEXT).map(|_| iterator)
+        self.index
+            .implemented_here(&iterator.ty, NEXT)
+            .map(|_| iterator)
     }
 
     pub(super) fn run_next(&mut self, iterator: &Value, range: TextRange) {
@@ -71,7 +97,13 @@ impl Builder<'_> {
     }
 
     /// The type of `left op right`.
-    pub(super) fn operated(&mut self, method: TraitMethod, left: &Value, right: &Value, range: TextRange) -> Value {
+    pub(super) fn operated(
+        &mut self,
+        method: TraitMethod,
+        left: &Value,
+        right: &Value,
+        range: TextRange,
+    ) -> Value {
         let is_comparison = matches!(method.0, "PartialEq" | "PartialOrd");
         match self.run_implicit(method, &[left, right], range) {
             Some(value) if !value.ty.is_unknown() => value,

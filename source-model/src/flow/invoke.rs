@@ -25,9 +25,17 @@ impl Builder<'_> {
     pub(super) fn run(&mut self, site: Site<'_>) -> Value {
         let index = self.index;
         let data = index.fn_data(site.function);
-        let Site { function, through_trait, .. } = site;
+        let Site {
+            function,
+            through_trait,
+            ..
+        } = site;
         self.note_traced(|call| {
-            call.callee = Some(Called::Function { function, through_trait, self_ty: site.self_ty.clone() })
+            call.callee = Some(Called::Function {
+                function,
+                through_trait,
+                self_ty: site.self_ty.clone(),
+            })
         });
         let mut scope = index.fn_scope(data, site.self_ty.as_ref());
         let generics = index.all_generics(data);
@@ -39,15 +47,23 @@ impl Builder<'_> {
             self.reach_through_guard(data, &mut values, &mut scope);
         }
         if data.model.replaces {
-            let changed = |(at, value): &(usize, &Value)| *at == 0 || matches!(value.ty, Ty::Ref(_));
-            values.iter().enumerate().filter(changed).for_each(|(_, value)| self.replaced(value, None));
+            let changed =
+                |(at, value): &(usize, &Value)| *at == 0 || matches!(value.ty, Ty::Ref(_));
+            values
+                .iter()
+                .enumerate()
+                .filter(changed)
+                .for_each(|(_, value)| self.replaced(value, None));
         }
         self.fill_self(data, &mut scope);
         let model = data.model;
         if model.spawn {
             return self.spawn(&site, &values, &scope);
         }
-        let callee = BodyId { function: site.function.0, part: 0 };
+        let callee = BodyId {
+            function: site.function.0,
+            part: 0,
+        };
         let runs = data.def.body.is_some().then_some(callee);
         let mut ty = index.result_type(data, &scope, runs.filter(|_| !data.is_model));
         if let Ty::Unknown(_) = ty
@@ -61,7 +77,12 @@ impl Builder<'_> {
             let place = guarded(class_place.unwrap_or(model_place));
             return self.run_acquire(&site, acquire, &values, ty, place);
         }
-        let place = self.construct_by(site.function, &values, &ty, class_place.unwrap_or(model_place));
+        let place = self.construct_by(
+            site.function,
+            &values,
+            &ty,
+            class_place.unwrap_or(model_place),
+        );
         let value = self.run_plain(&site, &scope, values, ty, place);
         if model.ends { self.ends(value) } else { value }
     }
@@ -70,11 +91,18 @@ impl Builder<'_> {
     fn reach_through_guard(&self, data: &FnData, values: &mut [Value], scope: &mut TypeScope) {
         let [first, others @ ..] = values else { return };
         let is_guard = |value: &Value| self.is_bare_guard(value.ty.peeled());
-        if let (true, false, [param]) = (is_guard(first), others.iter().any(is_guard), &*data.def.generics.params)
-            && let Some(content) = self.index.deref_step(first.ty.peeled())
+        if let (true, false, [param]) = (
+            is_guard(first),
+            others.iter().any(is_guard),
+            &*data.def.generics.params,
+        ) && let Some(content) = self.index.deref_step(first.ty.peeled())
         {
             scope.bind(&param.name, content.clone());
-            *first = Value { ty: Ty::reference(content), lent: None, ..first.clone() };
+            *first = Value {
+                ty: Ty::reference(content),
+                lent: None,
+                ..first.clone()
+            };
         }
     }
 
@@ -83,7 +111,9 @@ impl Builder<'_> {
         if let (Owner::Impl(id), Some(own @ Ty::Adt(..))) = (data.owner, &scope.self_ty)
             && own.args().iter().any(Ty::is_unknown)
         {
-            let bound = self.index.lower(&self.index.impls[id as usize].def.self_ty, scope);
+            let bound = self
+                .index
+                .lower(&self.index.impls[id as usize].def.self_ty, scope);
             let is_open = |ty: &Ty| matches!(ty, Ty::Param(..));
             if !bound.args().iter().any(is_open) {
                 scope.self_ty = Some(merged(own.clone(), bound));
@@ -92,7 +122,12 @@ impl Builder<'_> {
     }
 
     /// Evaluates arguments in order, telling closures the types of their parameters.
-    fn arguments(&mut self, site: &Site<'_>, scope: &mut TypeScope, generics: &Generics) -> Vec<Value> {
+    fn arguments(
+        &mut self,
+        site: &Site<'_>,
+        scope: &mut TypeScope,
+        generics: &Generics,
+    ) -> Vec<Value> {
         let index = self.index;
         let data = index.fn_data(site.function);
         let mut values: Vec<Value> = site.receiver.iter().cloned().collect();
@@ -115,7 +150,11 @@ impl Builder<'_> {
                         Ty::Callable(callable) => Some(&**callable),
                         _ => None,
                     };
-                    self.traced(arg.range, |_| Form::Closure, |builder| builder.closure(def, expected, &given_place))
+                    self.traced(
+                        arg.range,
+                        |_| Form::Closure,
+                        |builder| builder.closure(def, expected, &given_place),
+                    )
                 }
                 _ => self.operand(arg, Construct::Argument, site.range),
             };
@@ -123,7 +162,13 @@ impl Builder<'_> {
                 index.unify(&param.ty, &value.ty, scope, generics);
             } else if takes_self && site.receiver.is_none() && at == 0 {
                 let own = value.ty.peeled().clone();
-                *scope = index.fn_scope(data, site.self_ty.as_ref().filter(|ty| has_known_args(ty)).or(Some(&own)));
+                *scope = index.fn_scope(
+                    data,
+                    site.self_ty
+                        .as_ref()
+                        .filter(|ty| has_known_args(ty))
+                        .or(Some(&own)),
+                );
             }
             values.push(value);
         }
@@ -132,28 +177,54 @@ impl Builder<'_> {
 
     /// What the first parameter of a closure argument leads to.
     fn closure_place(&self, site: &Site<'_>, model: FnModel) -> Place {
-        let Some(receiver) = &site.receiver else { return Place::default() };
+        let Some(receiver) = &site.receiver else {
+            return Place::default();
+        };
         if !self.index.fn_data(site.function).is_model {
             return Place::default();
         }
-        if model.element { element_of(&receiver.place) } else { receiver.place.clone() }
+        if model.element {
+            element_of(&receiver.place)
+        } else {
+            receiver.place.clone()
+        }
     }
 
     /// The place of a call's result: from the model, from an accessor's body, or the call itself.
-    fn result_place(&self, site: &Site<'_>, scope: &TypeScope, values: &[Value], ty: &Ty) -> (Option<Place>, Place) {
+    fn result_place(
+        &self,
+        site: &Site<'_>,
+        scope: &TypeScope,
+        values: &[Value],
+        ty: &Ty,
+    ) -> (Option<Place>, Place) {
         let data = self.index.fn_data(site.function);
         let model = data.model;
-        let first = values.first().map(|value| value.place.clone()).unwrap_or_default();
+        let first = values
+            .first()
+            .map(|value| value.place.clone())
+            .unwrap_or_default();
         if let (true, [first, .., callback]) = (model.yields, values) {
             return (None, self.yielded_by(callback, first));
         }
         if model.take {
             // It is no longer where it was taken from.
-            let taken = if model.element { element_of(&first) } else { first };
-            return (None, Place { path: None, ..taken });
+            let taken = if model.element {
+                element_of(&first)
+            } else {
+                first
+            };
+            return (
+                None,
+                Place {
+                    path: None,
+                    ..taken
+                },
+            );
         }
         if model.same {
-            let makes_lock = self.leads_to_lock(ty) && !values.iter().any(|value| self.holds_lock(&value.ty));
+            let makes_lock =
+                self.leads_to_lock(ty) && !values.iter().any(|value| self.holds_lock(&value.ty));
             return (None, if makes_lock { Place::default() } else { first });
         }
         if model.element {
@@ -168,17 +239,34 @@ impl Builder<'_> {
         }
         // A guard leads to its lock, whoever took it.
         if self.is_bare_guard(ty) {
-            let args: Vec<_> = values.iter().map(|value| (value.ty.clone(), value.place.clone())).collect();
+            let args: Vec<_> = values
+                .iter()
+                .map(|value| (value.ty.clone(), value.place.clone()))
+                .collect();
             if let Some(lock) = crate::accessors::acquired(self.index, site.function, &args, 0) {
                 return (None, guarded(lock));
             }
         }
         let caller = self.index.fn_data(FnId(self.function));
-        let chosen = Chosen { caller, scope: Some(scope), written: site.turbofish };
-        (None, crate::accessors::result_place(self.index, site.function, values, &chosen))
+        let chosen = Chosen {
+            caller,
+            scope: Some(scope),
+            written: site.turbofish,
+        };
+        (
+            None,
+            crate::accessors::result_place(self.index, site.function, values, &chosen),
+        )
     }
 
-    fn run_plain(&mut self, site: &Site<'_>, scope: &TypeScope, mut values: Vec<Value>, ty: Ty, place: Place) -> Value {
+    fn run_plain(
+        &mut self,
+        site: &Site<'_>,
+        scope: &TypeScope,
+        mut values: Vec<Value>,
+        ty: Ty,
+        place: Place,
+    ) -> Value {
         let data = self.index.fn_data(site.function);
         let model = data.model;
         let span = self.span(site.range);
@@ -189,14 +277,22 @@ impl Builder<'_> {
         };
         let mut call = self.raw_call(site, scope, &values);
         let is_same = model.same && !model.yields;
-        let made = (!is_same || self.takes_unseen(model, &values)).then(|| self.handed_out(site, &call, &values, &ty));
+        let made = (!is_same || self.takes_unseen(model, &values))
+            .then(|| self.handed_out(site, &call, &values, &ty));
         self.note_clone(site, &values);
         let is_future = data.is_async;
         if is_future {
             self.tally.n_calls_resolved += 1;
-            let within = if data.is_model { self.combined_of(data, &values, &ty) } else { Vec::new() };
+            let within = if data.is_model {
+                self.combined_of(data, &values, &ty)
+            } else {
+                Vec::new()
+            };
             self.consume_all(&values);
-            return Value { within, ..self.future(site, call, ty, place) };
+            return Value {
+                within,
+                ..self.future(site, call, ty, place)
+            };
         }
         let (pending, within) = self.polled_later(data, &values, &ty);
         self.note_content(data, &values);
@@ -204,32 +300,51 @@ impl Builder<'_> {
             // A future or handle that is given away is the callee's to poll or join.
             values.iter().for_each(|value| self.lend(value));
         }
-        let is_lazy = self.index.is_future(&ty) || (pending.is_none() && (within.is_empty() || !model.in_place));
+        let is_lazy = self.index.is_future(&ty)
+            || (pending.is_none() && (within.is_empty() || !model.in_place));
         self.note_yielding(data, &values, &ty, &mut call.given);
         let apart = self.hold_apart(data, &mut values, &ty);
         self.extend_to = site.extend_to;
         self.let_go(site, &values, span);
         let mut owner = self.handed_on(data, values, &ty, span);
-        owner.into_iter().for_each(|slot| self.rearrange(data, slot, &ty));
+        owner
+            .into_iter()
+            .for_each(|slot| self.rearrange(data, slot, &ty));
         let call_result = (owner.is_none() && self.owns(&ty)).then(|| {
             self.extend_to = site.extend_to;
             self.new_temporary()
         });
         self.extend_to = None;
         owner = owner.or(call_result);
-        self.count(call.dispatch, call.span, "trait method with more implementations than are followed");
-        let chain = if data.is_model { kept } else { self.returned_chain(&call, &ty) };
-        let returned = self.returned_future(&call, &ty).or_else(|| self.polled_chain(&chain, &ty));
+        self.count(
+            call.dispatch,
+            call.span,
+            "trait method with more implementations than are followed",
+        );
+        let chain = if data.is_model {
+            kept
+        } else {
+            self.returned_chain(&call, &ty)
+        };
+        let returned = self
+            .returned_future(&call, &ty)
+            .or_else(|| self.polled_chain(&chain, &ty));
         // An `async fn` runs nothing yet, even where its trait declares a function that returns a future. What is not
         // awaited here is taken to run here: whoever gets the future may poll it by hand.
         let is_later = site.awaiting && returned.is_some();
-        call.targets.retain(|target| !is_later || !self.is_async(*target));
+        call.targets
+            .retain(|target| !is_later || !self.is_async(*target));
         self.call_with(call, owner, &apart);
         if let (Some(token), Some(slot)) = (made, owner) {
             self.make_token(token, slot);
         }
         let pending = pending.or(returned);
-        let value = Value { owner, chain, within, ..Value::of(ty).at(place) };
+        let value = Value {
+            owner,
+            chain,
+            within,
+            ..Value::of(ty).at(place)
+        };
         if !is_lazy {
             return self.block_on(value, pending);
         }
@@ -248,7 +363,10 @@ impl Builder<'_> {
     fn let_go(&mut self, site: &Site<'_>, values: &[Value], span: Span) {
         let model = self.index.fn_data(site.function).model;
         if model.drops {
-            values.iter().flat_map(Value::slots).for_each(|slot| self.op(Op::Drop { slot }));
+            values
+                .iter()
+                .flat_map(Value::slots)
+                .for_each(|slot| self.op(Op::Drop { slot }));
         }
         if model.clear || model.drops {
             self.drop_content(site, values, span);
@@ -259,8 +377,17 @@ impl Builder<'_> {
     }
 
     /// The slot of what a call's arguments owned and its result owns.
-    fn handed_on(&mut self, data: &FnData, values: Vec<Value>, ty: &Ty, span: Span) -> Option<SlotId> {
-        let changed = data.model.becomes.and_then(|mode| self.changed_guard(values.first()?, mode, span));
+    fn handed_on(
+        &mut self,
+        data: &FnData,
+        values: Vec<Value>,
+        ty: &Ty,
+        span: Span,
+    ) -> Option<SlotId> {
+        let changed = data
+            .model
+            .becomes
+            .and_then(|mode| self.changed_guard(values.first()?, mode, span));
         if changed.is_some() {
             return changed;
         }
@@ -269,27 +396,42 @@ impl Builder<'_> {
         }
         // A guard that the closure of `lock.lock().map(f)` got comes out with what the closure yields. The one in the error of a
         // poisoned lock counts as none.
-        let result = if data.model.yields && self.is_lock_result(ty) { &ty.arg(0) } else { ty };
+        let result = if data.model.yields && self.is_lock_result(ty) {
+            &ty.arg(0)
+        } else {
+            ty
+        };
         // A library's function may make another guard of one, but not out of nothing: `get(key).map(|entry| entry.clone())`.
         if data.is_model && !self.holds_no_guard(result) {
             return self.gather(&values, ty);
         }
         // What `insert` is given stays there.
         let stays = data.model.put && !data.model.take && !data.model.same;
-        let (kept, given): (Vec<Value>, Vec<Value>) =
-            values.into_iter().partition(|value| !stays && self.may_come_out(value, result));
+        let (kept, given): (Vec<Value>, Vec<Value>) = values
+            .into_iter()
+            .partition(|value| !stays && self.may_come_out(value, result));
         self.consume_all(&given);
         self.gather(&kept, ty)
     }
 
     /// What polling the future that a call returns does.
     fn returned_future(&self, call: &RawCall, ty: &Ty) -> Option<Box<Pending>> {
-        let is_future = !call.targets.is_empty() && self.index.derefs(ty).any(|at| matches!(at, Ty::Future(_)));
+        let is_future =
+            !call.targets.is_empty() && self.index.derefs(ty).any(|at| matches!(at, Ty::Future(_)));
         is_future.then(|| {
-            let polled =
-                |target: BodyId| if self.is_async(target) { target } else { BodyId::returned_by(target.function) };
+            let polled = |target: BodyId| {
+                if self.is_async(target) {
+                    target
+                } else {
+                    BodyId::returned_by(target.function)
+                }
+            };
             let targets = call.targets.iter().map(|target| polled(*target)).collect();
-            Box::new(Pending::Call(RawCall { targets, passed: Vec::new(), ..call.clone() }))
+            Box::new(Pending::Call(RawCall {
+                targets,
+                passed: Vec::new(),
+                ..call.clone()
+            }))
         })
     }
 
@@ -302,32 +444,57 @@ impl Builder<'_> {
         let at = at.checked_sub(usize::from(data.def.self_param.is_some()));
         let param = at.and_then(|at| data.def.params.get(at));
         param.is_some_and(|param| {
-            matches!(self.index.lower(&param.ty, &self.index.fn_scope(data, None)), Ty::Callable(_))
+            matches!(
+                self.index
+                    .lower(&param.ty, &self.index.fn_scope(data, None)),
+                Ty::Callable(_)
+            )
         })
     }
 
     /// What a modelled function does with the future that it is given, and what awaiting its result runs beside.
-    fn polled_later(&mut self, data: &FnData, values: &[Value], ty: &Ty) -> (Option<Box<Pending>>, Vec<Pending>) {
+    fn polled_later(
+        &mut self,
+        data: &FnData,
+        values: &[Value],
+        ty: &Ty,
+    ) -> (Option<Box<Pending>>, Vec<Pending>) {
         let model = data.model;
-        let pending = if model.in_place { values.iter().find_map(|value| value.pending.clone()) } else { None };
-        let within = match data.is_model && (model.same || model.in_place || self.index.is_future(ty)) {
-            true if pending.is_some() => values.iter().flat_map(|value| value.within.clone()).collect(),
-            true => self.combined_of(data, values, ty),
-            false => Vec::new(),
+        let pending = if model.in_place {
+            values.iter().find_map(|value| value.pending.clone())
+        } else {
+            None
         };
+        let within =
+            match data.is_model && (model.same || model.in_place || self.index.is_future(ty)) {
+                true if pending.is_some() => values
+                    .iter()
+                    .flat_map(|value| value.within.clone())
+                    .collect(),
+                true => self.combined_of(data, values, ty),
+                false => Vec::new(),
+            };
         if !model.bounded {
             return (pending, within);
         }
-        (pending.map(|own| Box::new(bounded(*own))), within.into_iter().map(bounded).collect())
+        (
+            pending.map(|own| Box::new(bounded(*own))),
+            within.into_iter().map(bounded).collect(),
+        )
     }
 
     /// Notes what a collection or cell is given.
     fn note_content(&mut self, data: &FnData, values: &[Value]) {
-        let [receiver, given @ ..] = values else { return };
+        let [receiver, given @ ..] = values else {
+            return;
+        };
         if data.model.put {
             self.put_into(&receiver.place, &data.name, given);
         }
-        if let (true, [value]) = (data.is_model && SETTERS.contains(&data.name.as_str()), given) {
+        if let (true, [value]) = (
+            data.is_model && SETTERS.contains(&data.name.as_str()),
+            given,
+        ) {
             self.note_put(&receiver.place, value);
         }
     }
@@ -337,7 +504,8 @@ impl Builder<'_> {
         if !values.iter().any(may_run) {
             return Vec::new();
         }
-        let (receiver, args) = values.split_at(values.len().min(usize::from(data.def.self_param.is_some())));
+        let (receiver, args) =
+            values.split_at(values.len().min(usize::from(data.def.self_param.is_some())));
         match receiver.first() {
             _ if self.is_iterator(ty) => Vec::new(),
             // The closures of the chain run now.
@@ -355,7 +523,9 @@ impl Builder<'_> {
         if let Some(pending) = pending {
             self.run_pending(*pending, owner);
         }
-        std::mem::take(&mut value.within).into_iter().for_each(|pending| self.run_pending(pending, None));
+        std::mem::take(&mut value.within)
+            .into_iter()
+            .for_each(|pending| self.run_pending(pending, None));
         Value { owner, ..value }
     }
 
@@ -367,11 +537,18 @@ impl Builder<'_> {
             self.extend_to = site.extend_to;
             let slot = self.new_temporary();
             let callee = call.path.clone().unwrap_or_else(|| site.name.clone());
-            let token = self.new_token(Token::Future { callee, made: call.span });
+            let token = self.new_token(Token::Future {
+                callee,
+                made: call.span,
+            });
             self.op(Op::Make { token, slot });
             slot
         });
-        Value { owner, pending, ..Value::of(ty).at(place) }
+        Value {
+            owner,
+            pending,
+            ..Value::of(ty).at(place)
+        }
     }
 
     fn consume_all(&mut self, values: &[Value]) {
@@ -392,7 +569,11 @@ impl Builder<'_> {
             is_open: site.through_trait.is_some(),
             branch: None,
             args: values.iter().map(|value| value.place.clone()).collect(),
-            passed: if data.is_model { Vec::new() } else { self.passed(values) },
+            passed: if data.is_model {
+                Vec::new()
+            } else {
+                self.passed(values)
+            },
             through: None,
             given,
         }

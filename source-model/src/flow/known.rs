@@ -31,10 +31,17 @@ struct Item<'a> {
 
 impl<'a> Known<'a> {
     /// What holds at the entry of each block, if anything is acquired that could depend on it.
-    pub(crate) fn of_body(body: &'a RawBody, summaries: &Summaries, order: &[u32]) -> HashMap<u32, Known<'a>> {
+    pub(crate) fn of_body(
+        body: &'a RawBody,
+        summaries: &Summaries,
+        order: &[u32],
+    ) -> HashMap<u32, Known<'a>> {
         let acquires = |op: &Op| match op {
             Op::Acquire { .. } | Op::DropOld { .. } => true,
-            Op::Call { call, .. } => call.targets.iter().any(|target| summaries.acquires(*target)),
+            Op::Call { call, .. } => call
+                .targets
+                .iter()
+                .any(|target| summaries.acquires(*target)),
             _ => false,
         };
         let mut ops = body.blocks.iter().flat_map(|block| &block.ops);
@@ -48,7 +55,12 @@ impl<'a> Known<'a> {
     fn of_blocks(body: &'a RawBody, order: &[u32]) -> HashMap<u32, Known<'a>> {
         let says = |op: &Op| matches!(op, Op::Learn { .. } | Op::Assigned { .. });
         let mut entry: HashMap<u32, Known<'a>> = HashMap::default();
-        if !body.blocks.iter().flat_map(|block| &block.ops).any(|(op, _)| says(op)) {
+        if !body
+            .blocks
+            .iter()
+            .flat_map(|block| &block.ops)
+            .any(|(op, _)| says(op))
+        {
             return entry;
         }
         entry.insert(0, Known::default());
@@ -56,7 +68,9 @@ impl<'a> Known<'a> {
         while changed {
             changed = false;
             for block in order {
-                let Some(mut known) = entry.get(block).cloned() else { continue };
+                let Some(mut known) = entry.get(block).cloned() else {
+                    continue;
+                };
                 let block = &body.blocks[*block as usize];
                 block.ops.iter().for_each(|(op, _)| known.step(op));
                 for next in &block.successors {
@@ -75,19 +89,37 @@ impl<'a> Known<'a> {
 
     /// Keeps what holds on both paths; whether that is less than before.
     fn join(&mut self, other: &Known<'a>) -> bool {
-        let before = (self.facts.len(), self.changed.len(), self.derived, self.is_full);
+        let before = (
+            self.facts.len(),
+            self.changed.len(),
+            self.derived,
+            self.is_full,
+        );
         let mut weakened = false;
         self.facts.retain_mut(|item| {
-            let same = other.facts.iter().find(|known| known.place == item.place && known.claim == item.claim);
+            let same = other
+                .facts
+                .iter()
+                .find(|known| known.place == item.place && known.claim == item.claim);
             let from_start = item.from_start && same.is_some_and(|known| known.from_start);
             weakened |= from_start != item.from_start;
             item.from_start = from_start;
             same.is_some()
         });
-        other.changed.iter().for_each(|place| self.note_changed(place));
+        other
+            .changed
+            .iter()
+            .for_each(|place| self.note_changed(place));
         self.derived = self.derived.or(other.derived);
         self.is_full |= other.is_full;
-        weakened || before != (self.facts.len(), self.changed.len(), self.derived, self.is_full)
+        weakened
+            || before
+                != (
+                    self.facts.len(),
+                    self.changed.len(),
+                    self.derived,
+                    self.is_full,
+                )
     }
 
     pub(crate) fn step(&mut self, op: &'a Op) {
@@ -96,7 +128,11 @@ impl<'a> Known<'a> {
                 // What was read before a change may be a copy that is older than it.
                 let is_read = !self.has_changed(&fact.place) && self.derived != Some(&fact.place);
                 if is_read || fact.claim.is_taken() {
-                    self.add(Item { place: &fact.place, claim: fact.claim, from_start: true });
+                    self.add(Item {
+                        place: &fact.place,
+                        claim: fact.claim,
+                        from_start: true,
+                    });
                 }
             }
             Op::Assigned { place, becomes } => {
@@ -106,7 +142,11 @@ impl<'a> Known<'a> {
                     self.facts.retain(|item| *item.place != **place);
                 }
                 if let Some(claim) = becomes {
-                    self.add(Item { place, claim: *claim, from_start: false });
+                    self.add(Item {
+                        place,
+                        claim: *claim,
+                        from_start: false,
+                    });
                 }
             }
             Op::Call { call, .. } => self.step_call(call),
@@ -115,8 +155,14 @@ impl<'a> Known<'a> {
     }
 
     fn step_call(&mut self, call: &'a RawCall) {
-        let path = |place: &'a crate::flow::graph::Place| place.path.as_ref().filter(|path| is_plain(path));
-        self.derived = call.args.first().and_then(path).filter(|_| !keeps_shape(&call.name));
+        let path = |place: &'a crate::flow::graph::Place| {
+            place.path.as_ref().filter(|path| is_plain(path))
+        };
+        self.derived = call
+            .args
+            .first()
+            .and_then(path)
+            .filter(|_| !keeps_shape(&call.name));
         if is_operator(&call.name) {
             return;
         }
@@ -153,26 +199,44 @@ impl<'a> Known<'a> {
     }
 
     /// What is known of a place.
-    pub(crate) fn claims<'k>(&'k self, place: &'k AccessPath) -> impl Iterator<Item = &'k Claim> + 'k {
-        self.facts.iter().filter(move |item| item.place == place).map(|item| &item.claim)
+    pub(crate) fn claims<'k>(
+        &'k self,
+        place: &'k AccessPath,
+    ) -> impl Iterator<Item = &'k Claim> + 'k {
+        self.facts
+            .iter()
+            .filter(move |item| item.place == place)
+            .map(|item| &item.claim)
     }
 
     /// What was so when the body started, on every path to here.
     pub(crate) fn at_start(&self) -> impl Iterator<Item = Fact> + '_ {
         // What a lock guards may be another thing once the caller has it.
-        let items = self.facts.iter().filter(|item| item.from_start && is_plain(item.place));
-        items.map(|item| Fact { place: item.place.clone(), claim: item.claim })
+        let items = self
+            .facts
+            .iter()
+            .filter(|item| item.from_start && is_plain(item.place));
+        items.map(|item| Fact {
+            place: item.place.clone(),
+            claim: item.claim,
+        })
     }
 }
 
 /// Whether a path has only fields, which nobody changes unseen.
 pub(crate) fn is_plain(path: &AccessPath) -> bool {
-    path.projections.iter().all(|step| matches!(step, Projection::Field(_)))
+    path.projections
+        .iter()
+        .all(|step| matches!(step, Projection::Field(_)))
 }
 
 /// Whether one place is the other, or a part of it.
 fn overlap(a: &AccessPath, b: &AccessPath) -> bool {
-    a.root == b.root && a.projections.iter().zip(&b.projections).all(|(a, b)| a == b)
+    a.root == b.root
+        && a.projections
+            .iter()
+            .zip(&b.projections)
+            .all(|(a, b)| a == b)
 }
 
 /// Methods whose result is there, or is that variant, exactly if their receiver is.
@@ -202,5 +266,17 @@ fn keeps_shape(name: &str) -> bool {
 
 /// Operators and copies leave their operands as they are.
 fn is_operator(name: &str) -> bool {
-    matches!(name, "clone" | "cmp" | "deref" | "eq" | "hash" | "index" | "ne" | "not" | "partial_cmp" | "to_owned")
+    matches!(
+        name,
+        "clone"
+            | "cmp"
+            | "deref"
+            | "eq"
+            | "hash"
+            | "index"
+            | "ne"
+            | "not"
+            | "partial_cmp"
+            | "to_owned"
+    )
 }

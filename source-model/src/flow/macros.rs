@@ -26,19 +26,32 @@ enum ArgumentScope {
 /// What the expansions of well-known macros do.
 fn scope_of_arguments(name: &str) -> ArgumentScope {
     match name {
-        "vec" | "smallvec" | "write" | "writeln" | "format_args" | "assert_eq" | "assert_ne" | "debug_assert_eq"
-        | "debug_assert_ne" | "dbg" | "pin" | "ready" | "addr_of" | "addr_of_mut" | "span" | "trace_span"
-        | "debug_span" | "info_span" | "warn_span" | "error_span" | "matches" => ArgumentScope::Expression,
-        "format" | "print" | "println" | "eprint" | "eprintln" | "log" | "event" | "trace" | "debug" | "info"
-        | "warn" | "error" | "anyhow" | "eyre" | "format_err" => ArgumentScope::Statement,
+        "vec" | "smallvec" | "write" | "writeln" | "format_args" | "assert_eq" | "assert_ne"
+        | "debug_assert_eq" | "debug_assert_ne" | "dbg" | "pin" | "ready" | "addr_of"
+        | "addr_of_mut" | "span" | "trace_span" | "debug_span" | "info_span" | "warn_span"
+        | "error_span" | "matches" => ArgumentScope::Expression,
+        "format" | "print" | "println" | "eprint" | "eprintln" | "log" | "event" | "trace"
+        | "debug" | "info" | "warn" | "error" | "anyhow" | "eyre" | "format_err" => {
+            ArgumentScope::Statement
+        }
         _ if crate::flow::control::is_diverging_macro(name) => ArgumentScope::Statement,
         _ => ArgumentScope::Each,
     }
 }
 
 impl Builder<'_> {
-    pub(crate) fn macro_call(&mut self, expr: &Expr, call: &MacroCall, extend_to: Option<usize>) -> Value {
-        let name = call.path.last().filter(|_| !self.is_namesake(call)).copied().unwrap_or_default();
+    pub(crate) fn macro_call(
+        &mut self,
+        expr: &Expr,
+        call: &MacroCall,
+        extend_to: Option<usize>,
+    ) -> Value {
+        let name = call
+            .path
+            .last()
+            .filter(|_| !self.is_namesake(call))
+            .copied()
+            .unwrap_or_default();
         match &call.args {
             MacroArgs::Exprs(exprs) => self.macro_exprs(expr, &name, exprs, extend_to),
             MacroArgs::Block(block) => {
@@ -48,13 +61,23 @@ impl Builder<'_> {
                 self.note_unread();
                 self.macro_value(&name, Vec::new())
             }
-            MacroArgs::Select(branches) if self.is_of_futures(call) => self.select(expr.range, branches),
+            MacroArgs::Select(branches) if self.is_of_futures(call) => {
+                self.select(expr.range, branches)
+            }
             MacroArgs::Select(branches) => self.choose(branches),
             MacroArgs::Matches(arm, scrutinee) => {
                 // Expands to a `match`: the scrutinee's temporaries live to the end of the enclosing scope.
                 let value = self.expr(scrutinee);
-                let body = Expr { range: expr.range, kind: ExprKind::Literal(Literal::Bool(false)) };
-                let rest = Arm { pat: Pat::Wild, guard: None, body, cfg: None };
+                let body = Expr {
+                    range: expr.range,
+                    kind: ExprKind::Literal(Literal::Bool(false)),
+                };
+                let rest = Arm {
+                    pat: Pat::Wild,
+                    guard: None,
+                    body,
+                    cfg: None,
+                };
                 self.match_value(&value, &[(**arm).clone(), rest]);
                 Value::of(Ty::Scalar)
             }
@@ -65,7 +88,13 @@ impl Builder<'_> {
         }
     }
 
-    fn macro_exprs(&mut self, expr: &Expr, name: &str, exprs: &[Expr], extend_to: Option<usize>) -> Value {
+    fn macro_exprs(
+        &mut self,
+        expr: &Expr,
+        name: &str,
+        exprs: &[Expr],
+        extend_to: Option<usize>,
+    ) -> Value {
         if matches!(name, "join" | "try_join") {
             return self.join_macro(expr.range, exprs, name == "try_join");
         }
@@ -87,7 +116,10 @@ impl Builder<'_> {
         self.extend_to = extend_to;
         let is_plain = is_about_text(name, exprs) && !values.iter().any(may_run);
         let value = self.macro_value(name, values);
-        if value.ty.is_unknown() && !is_plain && matches!(scope_of_arguments(name), ArgumentScope::Each) {
+        if value.ty.is_unknown()
+            && !is_plain
+            && matches!(scope_of_arguments(name), ArgumentScope::Each)
+        {
             self.note_unread();
         }
         value
@@ -135,19 +167,28 @@ impl Builder<'_> {
         let index = self.index;
         match name {
             "vec" | "smallvec" => {
-                let item = values.first().map_or(Ty::Unknown("empty vec"), |value| value.ty.clone());
+                let item = values
+                    .first()
+                    .map_or(Ty::Unknown("empty vec"), |value| value.ty.clone());
                 let ty = index.vec_of(item);
                 self.extend_to = extend_to;
                 let owner = self.gather(&values, &ty);
                 self.extend_to = None;
                 let within = values.iter().filter(|value| value.pending.is_some());
                 let within = within.flat_map(|value| self.within(value)).collect();
-                Value { owner, within, ..Value::of(ty) }
+                Value {
+                    owner,
+                    within,
+                    ..Value::of(ty)
+                }
             }
             "format" => Value::of(index.string()),
-            "println" | "print" | "eprintln" | "eprint" | "info" | "debug" | "warn" | "error" | "trace" | "assert"
-            | "assert_eq" | "assert_ne" | "debug_assert" | "debug_assert_eq" | "debug_assert_ne" => Value::unit(),
-            "write" | "writeln" => Value::of(index.result_of(Ty::unit(), Ty::Unknown("error of write!"))),
+            "println" | "print" | "eprintln" | "eprint" | "info" | "debug" | "warn" | "error"
+            | "trace" | "assert" | "assert_eq" | "assert_ne" | "debug_assert"
+            | "debug_assert_eq" | "debug_assert_ne" => Value::unit(),
+            "write" | "writeln" => {
+                Value::of(index.result_of(Ty::unit(), Ty::Unknown("error of write!")))
+            }
             "dbg" | "pin" | "ready" if values.len() == 1 => values.remove(0),
             "addr_of" | "addr_of_mut" if values.len() == 1 => {
                 let value = values.remove(0);
@@ -160,7 +201,11 @@ impl Builder<'_> {
     }
 
     /// Futures that are made in one `let` statement: temporaries of making them end before any of them is polled.
-    fn futures<'e>(&mut self, exprs: impl Iterator<Item = Option<&'e Expr>>, extends: bool) -> Vec<Option<Value>> {
+    fn futures<'e>(
+        &mut self,
+        exprs: impl Iterator<Item = Option<&'e Expr>>,
+        extends: bool,
+    ) -> Vec<Option<Value>> {
         let owner = self.state().scopes.len() - 1;
         self.push_scope(false);
         let mut futures = Vec::new();
@@ -171,9 +216,16 @@ impl Builder<'_> {
         self.extendable = None;
         let kept = |builder: &mut Self, (value, is_place): (Value, bool)| {
             // A variable has its own scope.
-            if is_place { value } else { builder.lift(value, owner) }
+            if is_place {
+                value
+            } else {
+                builder.lift(value, owner)
+            }
         };
-        let futures = futures.into_iter().map(|future| future.map(|future| kept(self, future))).collect();
+        let futures = futures
+            .into_iter()
+            .map(|future| future.map(|future| kept(self, future)))
+            .collect();
         self.pop_scope();
         futures
     }
@@ -191,17 +243,30 @@ impl Builder<'_> {
         let futures = self.futures(exprs.iter().map(Some), false);
         let branches = self.new_join();
         let futures = futures.into_iter().flatten().zip(branches);
-        let outputs: Vec<Value> =
-            futures.map(|(future, branch)| self.poll(future, range, range, Some(branch))).collect();
+        let outputs: Vec<Value> = futures
+            .map(|(future, branch)| self.poll(future, range, range, Some(branch)))
+            .collect();
         if !is_try {
             let types: Vec<Ty> = outputs.iter().map(|output| output.ty.clone()).collect();
-            let parts = outputs.into_iter().enumerate().map(|(at, output)| (position_name(at), output)).collect();
-            return Value { parts, ..Value::of(Ty::Tuple(types.into())) };
+            let parts = outputs
+                .into_iter()
+                .enumerate()
+                .map(|(at, output)| (position_name(at), output))
+                .collect();
+            return Value {
+                parts,
+                ..Value::of(Ty::Tuple(types.into()))
+            };
         }
         let oks: Vec<Ty> = outputs.iter().map(|output| output.ty.arg(0)).collect();
-        let ty = self.index.result_of(Ty::Tuple(oks.into()), Ty::Unknown("error of try_join!"));
+        let ty = self
+            .index
+            .result_of(Ty::Tuple(oks.into()), Ty::Unknown("error of try_join!"));
         let owner = self.gather(&outputs, &ty);
-        Value { owner, ..Value::of(ty) }
+        Value {
+            owner,
+            ..Value::of(ty)
+        }
     }
 
     /// `select!`: every future is made, one is polled to its end, and its handler runs.
@@ -211,12 +276,29 @@ impl Builder<'_> {
         for future in futures.iter().flatten() {
             self.lend(future);
         }
-        let owned = self.state().scopes.last().map(|scope| scope.slots.clone()).unwrap_or_default();
+        let owned = self
+            .state()
+            .scopes
+            .last()
+            .map(|scope| scope.slots.clone())
+            .unwrap_or_default();
         let span = self.span(range);
-        let polled: Vec<_> = futures.iter().flatten().map(|future| polled_alone(future, range)).collect();
+        let polled: Vec<_> = futures
+            .iter()
+            .flatten()
+            .map(|future| polled_alone(future, range))
+            .collect();
         let is_known = polled.iter().all(|polls| !polls.is_empty());
-        let polls = if is_known { polled.concat().into() } else { Box::default() };
-        self.op(Op::Await { span, at: span, polls });
+        let polls = if is_known {
+            polled.concat().into()
+        } else {
+            Box::default()
+        };
+        self.op(Op::Await {
+            span,
+            at: span,
+            polls,
+        });
         let mut joined = self.start_join();
         let outer = self.state().scopes.len() - 2;
         let after = self.new_block();
@@ -237,12 +319,21 @@ impl Builder<'_> {
     }
 
     /// One future is done. All of them, and what they borrowed, end before the handler runs.
-    fn select_branch(&mut self, branch: &SelectBranch, future: Option<(Value, Branch)>, owned: &[SlotId]) -> Value {
+    fn select_branch(
+        &mut self,
+        branch: &SelectBranch,
+        future: Option<(Value, Branch)>,
+        owned: &[SlotId],
+    ) -> Value {
         self.env.push(HashMap::default());
         let outer = self.state().scopes.len() - 1;
         self.push_scope(true);
         let output = future.map(|(future, at)| {
-            let range = branch.future.as_ref().map(|future| future.range).unwrap_or_default();
+            let range = branch
+                .future
+                .as_ref()
+                .map(|future| future.range)
+                .unwrap_or_default();
             self.poll(future, range, range, Some(at))
         });
         for slot in owned.iter().rev() {

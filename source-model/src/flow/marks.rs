@@ -23,6 +23,16 @@ pub(super) fn mark(known: &[Known], state: &Owned, expr: usize, owners: Option<&
         Known::Guard { acquisition, .. } => Some(Arc::clone(acquisition)),
         _ => None,
     };
-    let owned = |owners: &[SlotId]| state.iter().filter(|(slot, ..)| owners.contains(slot)).filter_map(guard).collect();
-    Mark { expr, held: state.iter().filter_map(guard).collect(), owned: owners.map(owned) }
+    let owned = |owners: &[SlotId]| {
+        state
+            .iter()
+            .filter(|(slot, ..)| owners.contains(slot))
+            .filter_map(guard)
+            .collect()
+    };
+    Mark {
+        expr,
+        held: state.iter().filter_map(guard).collect(),
+        owned: owners.map(owned),
+    }
 }

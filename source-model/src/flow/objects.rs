@@ -21,20 +21,40 @@ pub(crate) struct Building {
 
 impl Builder<'_> {
     pub(crate) fn param_place(&self, body: BodyId, index: u32, name: &Name) -> Place {
-        let root = Root::Param { body, index, name: name.clone() };
+        let root = Root::Param {
+            body,
+            index,
+            name: name.clone(),
+        };
         Place {
-            path: Some(AccessPath { root, projections: Vec::new() }),
-            class: Some(LockClass::Param { function: self.item.clone(), name: name.clone() }),
+            path: Some(AccessPath {
+                root,
+                projections: Vec::new(),
+            }),
+            class: Some(LockClass::Param {
+                function: self.item.clone(),
+                name: name.clone(),
+            }),
         }
     }
 
     pub(crate) fn new_local_place(&mut self, name: &Name) -> Place {
         self.n_bindings += 1;
         let name = name.as_written();
-        let root = Root::Local { body: self.state().id, binding: self.n_bindings, name };
+        let root = Root::Local {
+            body: self.state().id,
+            binding: self.n_bindings,
+            name,
+        };
         Place {
-            path: Some(AccessPath { root, projections: Vec::new() }),
-            class: Some(LockClass::Local { function: self.item.clone(), name }),
+            path: Some(AccessPath {
+                root,
+                projections: Vec::new(),
+            }),
+            class: Some(LockClass::Local {
+                function: self.item.clone(),
+                name,
+            }),
         }
     }
 
@@ -45,8 +65,12 @@ impl Builder<'_> {
 
     /// The object that a closure builds and is given.
     pub(super) fn object_to_build(&mut self, closure: Option<&Expr>) -> Place {
-        let Some(ExprKind::Closure(def)) = closure.map(|closure| &closure.kind) else { return Place::default() };
-        let Some(literal) = literal_of(&def.body) else { return Place::default() };
+        let Some(ExprKind::Closure(def)) = closure.map(|closure| &closure.kind) else {
+            return Place::default();
+        };
+        let Some(literal) = literal_of(&def.body) else {
+            return Place::default();
+        };
         let place = self.new_object("new_cyclic()");
         self.building = place.path.clone().map(|path| Building { literal, path });
         place
@@ -63,8 +87,10 @@ impl Builder<'_> {
         if self.index.is_model_type(ty) || self.is_test {
             return place;
         }
-        let given: Vec<FieldSource> =
-            fields.iter().filter_map(|(name, value)| self.field_source(*name, value)).collect();
+        let given: Vec<FieldSource> = fields
+            .iter()
+            .filter_map(|(name, value)| self.field_source(*name, value))
+            .collect();
         if given.is_empty() {
             if variant.is_none() {
                 let made = Construction::Plain(self.index.type_data(ty).path);
@@ -81,16 +107,26 @@ impl Builder<'_> {
         // Of several fields that lead somewhere none stands for the whole: it is an object of its own.
         let is_known = given.iter().any(|given| given.place.path.is_some());
         let place = if place.path.is_none() && is_known && variant.is_none() {
-            self.new_object(&format!("{}{{..}}", owner.rsplit("::").next().unwrap_or_default()))
+            self.new_object(&format!(
+                "{}{{..}}",
+                owner.rsplit("::").next().unwrap_or_default()
+            ))
         } else {
             place
         };
         let place = match built {
-            Some(building) => Place { path: Some(building.path), ..place },
+            Some(building) => Place {
+                path: Some(building.path),
+                ..place
+            },
             None => place,
         };
         let object = own_binding(&place);
-        self.state_mut().made.push(Construction::Object { owner, object, fields: given.into() });
+        self.state_mut().made.push(Construction::Object {
+            owner,
+            object,
+            fields: given.into(),
+        });
         place
     }
 
@@ -101,17 +137,31 @@ impl Builder<'_> {
         fields: &[(Name, Expr)],
         values: &[Value],
     ) {
-        let Some((ty, None)) = shape.filter(|_| !self.is_test) else { return };
+        let Some((ty, None)) = shape.filter(|_| !self.is_test) else {
+            return;
+        };
         let owner = self.index.type_data(ty).path;
         for ((name, expr), value) in fields.iter().zip(values) {
             if self.is_semaphore(&value.ty) {
-                let field = LockClass::Field { owner, field: *name };
-                self.state_mut().made.push(Construction::Permits { field, is_one: has_one_permit(expr) });
+                let field = LockClass::Field {
+                    owner,
+                    field: *name,
+                };
+                self.state_mut().made.push(Construction::Permits {
+                    field,
+                    is_one: has_one_permit(expr),
+                });
             } else if matches!(value.ty, Ty::Adt(id, _) if self.index.well_known.shares(id))
                 && self.leads_to_lock(&value.ty)
             {
-                let field = LockClass::Field { owner, field: *name };
-                self.state_mut().made.push(Construction::Pointer { field, is_new: is_new(expr) });
+                let field = LockClass::Field {
+                    owner,
+                    field: *name,
+                };
+                self.state_mut().made.push(Construction::Pointer {
+                    field,
+                    is_new: is_new(expr),
+                });
             }
         }
     }
@@ -133,8 +183,16 @@ impl Builder<'_> {
         let is_open = value.ty.peeled().is_unknown() && value.place.path.is_some();
         let matters = is_lock || is_open || self.leads_on(&value.ty);
         // An open type says nothing, and a place that nobody can name neither.
-        let place = if value.place.path.is_some() { value.place.clone() } else { Place::default() };
-        matters.then_some(FieldSource { name, is_lock, place })
+        let place = if value.place.path.is_some() {
+            value.place.clone()
+        } else {
+            Place::default()
+        };
+        matters.then_some(FieldSource {
+            name,
+            is_lock,
+            place,
+        })
     }
 
     /// Whether a value is a lock, or a pointer to one.
@@ -174,7 +232,13 @@ impl Builder<'_> {
     }
 
     /// Notes a call that makes an object, or that hands shared ones over, and finds a place for the result.
-    pub(super) fn construct_by(&mut self, function: FnId, values: &[Value], ty: &Ty, place: Place) -> Place {
+    pub(super) fn construct_by(
+        &mut self,
+        function: FnId,
+        values: &[Value],
+        ty: &Ty,
+        place: Place,
+    ) -> Place {
         let data = self.index.fn_data(function);
         if data.is_model || self.is_test {
             return place;
@@ -190,13 +254,20 @@ impl Builder<'_> {
         }
         let place = if makes {
             let label = format!("{}()", data.name);
-            Place { path: self.new_object(&label).path, ..place }
+            Place {
+                path: self.new_object(&label).path,
+                ..place
+            }
         } else {
             place
         };
         let object = own_binding(&place).filter(|_| makes);
         let args = values.iter().map(|value| value.place.clone()).collect();
-        self.state_mut().made.push(Construction::Call { function: function.0, object, args });
+        self.state_mut().made.push(Construction::Call {
+            function: function.0,
+            object,
+            args,
+        });
         place
     }
 
@@ -211,16 +282,27 @@ impl Builder<'_> {
         if let (Some(class @ LockClass::Field { .. }), false) = (&at.place.class, self.is_test)
             && (self.leads_to_lock(&at.ty) || self.leads_on(&at.ty))
         {
-            let made = Construction::Assigned { field: class.clone(), place: by.cloned().unwrap_or_default() };
+            let made = Construction::Assigned {
+                field: class.clone(),
+                place: by.cloned().unwrap_or_default(),
+            };
             self.state_mut().made.push(made);
         }
         let mut env = std::mem::take(&mut self.env);
         for (name, local) in env.iter_mut().flatten() {
-            let led = local.value.place.path.as_ref().is_some_and(|old| old.starts_with(path));
+            let led = local
+                .value
+                .place
+                .path
+                .as_ref()
+                .is_some_and(|old| old.starts_with(path));
             if led && self.shares(&local.value.ty) {
                 let Place { path, class } = self.new_local_place(name);
                 let own = local.value.place.class.take();
-                local.value.place = Place { path, class: own.or(class) };
+                local.value.place = Place {
+                    path,
+                    class: own.or(class),
+                };
             }
         }
         self.env = env;
@@ -228,12 +310,18 @@ impl Builder<'_> {
 
     /// Notes that a cell or field gets a pointer to something that may lead to it: a back reference that is set late.
     pub(super) fn note_put(&mut self, into: &Place, given: &Value) {
-        let (Some(into), Some(path), false) = (&into.path, &given.place.path, self.is_test) else { return };
+        let (Some(into), Some(path), false) = (&into.path, &given.place.path, self.is_test) else {
+            return;
+        };
         if into.projections.is_empty() || !path.projections.is_empty() {
             return;
         }
         if let Some(owner) = self.pointed_to(&given.ty) {
-            let put = Construction::Put { owner, into: into.clone(), given: path.clone() };
+            let put = Construction::Put {
+                owner,
+                into: into.clone(),
+                given: path.clone(),
+            };
             self.state_mut().made.push(put);
         }
     }
@@ -263,7 +351,10 @@ impl Builder<'_> {
 
     /// The place that a closure yields, or a function that is given by its name, when it is given `first`.
     pub(super) fn yielded_by(&self, callback: &Value, first: &Value) -> Place {
-        let Some(body) = self.callable(&callback.ty).and_then(|callable| callable.body) else {
+        let Some(body) = self
+            .callable(&callback.ty)
+            .and_then(|callable| callable.body)
+        else {
             // `Arc::clone`, `Weak::upgrade`.
             return first.place.clone();
         };
@@ -276,7 +367,11 @@ impl Builder<'_> {
                     self.index,
                     function,
                     given,
-                    &Chosen { caller, scope: None, written: &[] },
+                    &Chosen {
+                        caller,
+                        scope: None,
+                        written: &[],
+                    },
                 )
             }
             None => Place::default(),
@@ -289,17 +384,28 @@ impl Builder<'_> {
             Root::Param { body, .. } | Root::Local { body, .. } => *body == closure,
             Root::Static(_) => false,
         });
-        let class = place.class.clone().filter(|class| !matches!(class, LockClass::Param { .. }));
-        let place = if is_own { Place { path: None, class } } else { place.clone() };
+        let class = place
+            .class
+            .clone()
+            .filter(|class| !matches!(class, LockClass::Param { .. }));
+        let place = if is_own {
+            Place { path: None, class }
+        } else {
+            place.clone()
+        };
         self.yielded.insert(closure, place);
     }
 
     /// The ends of a channel: one object under two types.
     pub(super) fn ends(&mut self, value: Value) -> Value {
-        let Ty::Tuple(types) = &value.ty else { return value };
+        let Ty::Tuple(types) = &value.ty else {
+            return value;
+        };
         let place = self.new_object("channel()");
         let ends = types.iter().enumerate();
-        let parts = ends.map(|(at, ty)| (position_name(at), Value::of(ty.clone()).at(place.clone()))).collect();
+        let parts = ends
+            .map(|(at, ty)| (position_name(at), Value::of(ty.clone()).at(place.clone())))
+            .collect();
         Value { parts, ..value }
     }
 
@@ -307,7 +413,9 @@ impl Builder<'_> {
     pub(super) fn named_ends(&self, value: &mut Value, variable: Option<Name>) {
         let Some(variable) = variable else { return };
         let (first, second) = (value.parts.first(), value.parts.get(1));
-        let are_one = first.zip(second).is_some_and(|(a, b)| a.1.place.path.is_some() && a.1.place == b.1.place);
+        let are_one = first
+            .zip(second)
+            .is_some_and(|(a, b)| a.1.place.path.is_some() && a.1.place == b.1.place);
         for (_, part) in value.parts.iter_mut().filter(|_| are_one) {
             part.place = self.named_place(&variable, std::mem::take(&mut part.place));
         }
@@ -316,22 +424,35 @@ impl Builder<'_> {
     /// Notes which object the function yields.
     pub(super) fn yields_object(&mut self, place: &Place) {
         let leads = |path: &&AccessPath| {
-            matches!(path.projections.last(), Some(Projection::Holder(_))) || matches!(path.root, Root::Local { .. })
+            matches!(path.projections.last(), Some(Projection::Holder(_)))
+                || matches!(path.root, Root::Local { .. })
         };
-        if let Some(path) = place.path.as_ref().filter(leads).filter(|_| !self.is_test).cloned() {
+        if let Some(path) = place
+            .path
+            .as_ref()
+            .filter(leads)
+            .filter(|_| !self.is_test)
+            .cloned()
+        {
             self.state_mut().made.push(Construction::Returned(path));
         }
     }
 
     /// A place under the name of the variable that it is bound to, where it has none yet.
     pub(super) fn named_place(&self, variable: &Name, mut place: Place) -> Place {
-        if let Some(AccessPath { root: Root::Local { name, .. }, projections }) = &mut place.path
+        if let Some(AccessPath {
+            root: Root::Local { name, .. },
+            projections,
+        }) = &mut place.path
             && projections.is_empty()
             && is_label(name)
         {
             *name = variable.as_written();
             if !matches!(place.class, Some(LockClass::Accessor(_))) {
-                place.class = Some(LockClass::Local { function: self.item, name: variable.as_written() });
+                place.class = Some(LockClass::Local {
+                    function: self.item,
+                    name: variable.as_written(),
+                });
             }
         }
         place
@@ -340,11 +461,26 @@ impl Builder<'_> {
 
 /// `Semaphore::new(1)`, `Arc::new(Semaphore::new(1))`.
 fn has_one_permit(expr: &Expr) -> bool {
-    let ExprKind::Call { callee, args } = &expr.kind else { return false };
-    let ExprKind::Path(path) = &callee.kind else { return false };
-    let makes = |name: &str| path.segments.iter().rev().nth(1).is_some_and(|ty| ty.name == name);
+    let ExprKind::Call { callee, args } = &expr.kind else {
+        return false;
+    };
+    let ExprKind::Path(path) = &callee.kind else {
+        return false;
+    };
+    let makes = |name: &str| {
+        path.segments
+            .iter()
+            .rev()
+            .nth(1)
+            .is_some_and(|ty| ty.name == name)
+    };
     match args.as_slice() {
-        [Expr { kind: ExprKind::Literal(Literal::One), .. }] => makes("Semaphore"),
+        [
+            Expr {
+                kind: ExprKind::Literal(Literal::One),
+                ..
+            },
+        ] => makes("Semaphore"),
         [inner] => makes("Arc") && has_one_permit(inner),
         _ => false,
     }
@@ -352,9 +488,17 @@ fn has_one_permit(expr: &Expr) -> bool {
 
 /// `Arc::new(RwLock::new(..))`
 fn is_new(expr: &Expr) -> bool {
-    let ExprKind::Call { callee, .. } = &expr.kind else { return false };
-    let ExprKind::Path(path) = &callee.kind else { return false };
-    let mut names = path.segments.iter().rev().map(|segment| segment.name.as_str());
+    let ExprKind::Call { callee, .. } = &expr.kind else {
+        return false;
+    };
+    let ExprKind::Path(path) = &callee.kind else {
+        return false;
+    };
+    let mut names = path
+        .segments
+        .iter()
+        .rev()
+        .map(|segment| segment.name.as_str());
     matches!(names.next(), Some("new" | "default")) && matches!(names.next(), Some("Arc" | "Rc"))
 }
 
@@ -364,7 +508,10 @@ fn is_label(name: &Name) -> bool {
 
 fn own_binding(place: &Place) -> Option<u32> {
     match place.path.as_ref()? {
-        AccessPath { root: Root::Local { binding, .. }, projections } if projections.is_empty() => Some(*binding),
+        AccessPath {
+            root: Root::Local { binding, .. },
+            projections,
+        } if projections.is_empty() => Some(*binding),
         _ => None,
     }
 }

@@ -27,25 +27,40 @@ pub(crate) struct Order {
 }
 
 /// Adds the order of a point and one of the body's effects, if the callers decide which locks these are.
-pub(crate) fn note(orders: &mut Vec<Order>, body: BodyId, point: &Point, wanted: u32, entries: &[Entry]) {
+pub(crate) fn note(
+    orders: &mut Vec<Order>,
+    body: BodyId,
+    point: &Point,
+    wanted: u32,
+    entries: &[Entry],
+) {
     let entry = &entries[wanted as usize];
     // The way that is known of it may be another one, without the guards.
     let is_shown = entry.way.span == point.span;
-    let is_open = |held: &Held| is_decided_by_callers(body, &held.acquisition.lock, &entry.acquisition.lock);
+    let is_open =
+        |held: &Held| is_decided_by_callers(body, &held.acquisition.lock, &entry.acquisition.lock);
     let is_known = |order: &Order| order.wanted == wanted && order.held == point.held;
     if is_shown
         && orders.len() < MAX_ORDERS
-        && point.held.iter().any(|held| held.chain.len() <= MAX_CHAIN && is_open(held))
+        && point
+            .held
+            .iter()
+            .any(|held| held.chain.len() <= MAX_CHAIN && is_open(held))
         && !orders.iter().any(is_known)
     {
-        orders.push(Order { held: point.held.clone(), wanted });
+        orders.push(Order {
+            held: point.held.clone(),
+            wanted,
+        });
     }
 }
 
 /// Whether a caller tells what one of the locks is, or whether both are one.
 fn is_decided_by_callers(body: BodyId, held: &LockRef, wanted: &LockRef) -> bool {
     let param = |lock: &LockRef| match lock.path.as_ref().map(|path| &path.root) {
-        Some(Root::Param { body: own, index, .. }) if *own == body => Some(*index),
+        Some(Root::Param {
+            body: own, index, ..
+        }) if *own == body => Some(*index),
         _ => None,
     };
     let is_given = |lock: &LockRef| match &lock.class {
@@ -68,37 +83,64 @@ pub(super) fn run(
     in_loop: bool,
     solved: &mut Solved,
 ) {
-    for target in call.targets.iter().filter_map(|target| summaries.run_by(*target)) {
+    for target in call
+        .targets
+        .iter()
+        .filter_map(|target| summaries.run_by(*target))
+    {
         for order in summaries.orders(target) {
             let callee = as_called(body.id, target);
-            let Some(wanted) = summaries.acquisition(target, order.wanted) else { continue };
+            let Some(wanted) = summaries.acquisition(target, order.wanted) else {
+                continue;
+            };
             let lock = lock_through(&wanted.lock, &call.args, callee);
             if lock.as_ref().unwrap_or(&wanted.lock).path.is_none() {
                 continue;
             }
-            let step = ChainStep { span: call.span, item: body.item, callee: summaries.item(target) };
+            let step = ChainStep {
+                span: call.span,
+                item: body.item,
+                callee: summaries.item(target),
+            };
             let mut held = held();
-            held.extend(order.held.iter().map(|inner| Held {
-                acquisition: substitute(&inner.acquisition, &call.args, callee),
-                must: inner.must && call.targets.len() == 1,
-                variable: None,
-                chain: std::iter::once(step.clone()).chain(inner.chain.iter().cloned()).collect(),
-                extended_by: None,
-                kept_by: None,
-                argument: None,
+            held.extend(order.held.iter().map(|inner| {
+                Held {
+                    acquisition: substitute(&inner.acquisition, &call.args, callee),
+                    must: inner.must && call.targets.len() == 1,
+                    variable: None,
+                    chain: std::iter::once(step.clone())
+                        .chain(inner.chain.iter().cloned())
+                        .collect(),
+                    extended_by: None,
+                    kept_by: None,
+                    argument: None,
+                }
             }));
             let at = crate::index::position(solved.points.len());
-            let kind = PointKind::Call(Call { targets: vec![target], path: None, ..public_call(call, summaries) });
+            let kind = PointKind::Call(Call {
+                targets: vec![target],
+                path: None,
+                ..public_call(call, summaries)
+            });
             solved.args.insert(at, call.args.clone());
             solved.alone.push((at, (target, order.wanted)));
-            solved.points.push(Point { span: call.span, kind, held, in_loop });
+            solved.points.push(Point {
+                span: call.span,
+                kind,
+                held,
+                in_loop,
+            });
         }
     }
 }
 
 /// Sees to it that nothing but its own effect happens at each point that a call made of an order.
 pub(super) fn tell_apart(call_at: usize, solved: &mut Solved) {
-    let of_call = solved.feasible.get(&crate::index::position(call_at)).cloned().unwrap_or_default();
+    let of_call = solved
+        .feasible
+        .get(&crate::index::position(call_at))
+        .cloned()
+        .unwrap_or_default();
     for (at, only) in std::mem::take(&mut solved.alone) {
         solved.feasible.insert(at, of_call.clone().only(only));
     }

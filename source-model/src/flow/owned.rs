@@ -35,12 +35,23 @@ impl Hold {
 
     /// The same, where it may as well be somewhere else.
     pub(crate) fn unsure(self) -> Hold {
-        Hold { must: false, ..self }
+        Hold {
+            must: false,
+            ..self
+        }
     }
 
     fn either(self, other: Hold, must: bool) -> Hold {
-        let part = if self.part == other.part { self.part } else { Part::UNKNOWN };
-        Hold { must, part, flags: self.flags.common(other.flags) }
+        let part = if self.part == other.part {
+            self.part
+        } else {
+            Part::UNKNOWN
+        };
+        Hold {
+            must,
+            part,
+            flags: self.flags.common(other.flags),
+        }
     }
 }
 
@@ -51,11 +62,15 @@ impl Owned {
     }
 
     pub(crate) fn holds(&self, slot: SlotId) -> impl Iterator<Item = (u32, Hold)> + '_ {
-        self.holds.range((slot, 0)..=(slot, u32::MAX)).map(|((_, token), hold)| (*token, *hold))
+        self.holds
+            .range((slot, 0)..=(slot, u32::MAX))
+            .map(|((_, token), hold)| (*token, *hold))
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = (SlotId, u32, bool)> + '_ {
-        self.holds.iter().map(|((slot, token), hold)| (*slot, *token, hold.must))
+        self.holds
+            .iter()
+            .map(|((slot, token), hold)| (*slot, *token, hold.must))
     }
 
     /// Whether something may be missing, because there was too much.
@@ -65,13 +80,25 @@ impl Owned {
 
     /// The slot owns the token from here on.
     pub(crate) fn put(&mut self, slot: SlotId, token: u32, must: bool, part: Part) {
-        self.insert(slot, token, Hold { must, part, flags: self.flags });
+        self.insert(
+            slot,
+            token,
+            Hold {
+                must,
+                part,
+                flags: self.flags,
+            },
+        );
     }
 
     /// The slot owns the token, too: what it owned for sure, it still does.
     pub(crate) fn add(&mut self, slot: SlotId, token: u32, hold: Hold) {
         let known = self.holds.get(&(slot, token));
-        self.insert(slot, token, known.map_or(hold, |known| known.either(hold, known.must || hold.must)));
+        self.insert(
+            slot,
+            token,
+            known.map_or(hold, |known| known.either(hold, known.must || hold.must)),
+        );
     }
 
     fn insert(&mut self, slot: SlotId, token: u32, hold: Hold) {
@@ -82,13 +109,17 @@ impl Owned {
 
     /// Changes the way in which a slot owns each of its tokens.
     pub(crate) fn change(&mut self, slot: SlotId, change: impl Fn(u32, &mut Hold)) {
-        self.holds.range_mut((slot, 0)..=(slot, u32::MAX)).for_each(|((_, token), hold)| change(*token, hold));
+        self.holds
+            .range_mut((slot, 0)..=(slot, u32::MAX))
+            .for_each(|((_, token), hold)| change(*token, hold));
     }
 
     /// Takes all out of a slot.
     pub(crate) fn take(&mut self, slot: SlotId) -> Vec<(u32, Hold)> {
         let taken: Vec<_> = self.holds(slot).collect();
-        taken.iter().for_each(|(token, _)| self.remove(slot, *token));
+        taken
+            .iter()
+            .for_each(|(token, _)| self.remove(slot, *token));
         taken
     }
 
@@ -98,20 +129,27 @@ impl Owned {
 
     /// Lets go of what a slot owns, but for what is to stay.
     pub(crate) fn keep(&mut self, slot: SlotId, stays: impl Fn(u32) -> bool) {
-        let gone: Vec<u32> = self.by(slot).map(|(token, _)| token).filter(|token| !stays(*token)).collect();
+        let gone: Vec<u32> = self
+            .by(slot)
+            .map(|(token, _)| token)
+            .filter(|token| !stays(*token))
+            .collect();
         gone.into_iter().for_each(|token| self.remove(slot, token));
     }
 
     /// A flag gets a value, or one that is not known.
     pub(crate) fn set_flag(&mut self, flag: u32, value: Option<bool>) {
         self.flags.set(flag, value);
-        self.holds.values_mut().for_each(|hold| hold.flags.set(flag, value));
+        self.holds
+            .values_mut()
+            .for_each(|hold| hold.flags.set(flag, value));
     }
 
     /// A branch shows the value of a flag: what is owned only where it has the other one is not there.
     pub(crate) fn learn_flag(&mut self, flag: u32, value: bool) {
         // What is owned on every path stays so behind a branch that is never taken.
-        self.holds.retain(|_, hold| hold.must || hold.flags.get(flag) != Some(!value));
+        self.holds
+            .retain(|_, hold| hold.must || hold.flags.get(flag) != Some(!value));
         self.set_flag(flag, Some(value));
     }
 
@@ -120,7 +158,9 @@ impl Owned {
         let flags = self.flags.common(other.flags);
         let mut changed = std::mem::replace(&mut self.flags, flags) != flags;
         for (key, hold) in &mut self.holds {
-            let both = other.holds.get(key).map_or(hold.unsure(), |other| hold.either(*other, hold.must && other.must));
+            let both = other.holds.get(key).map_or(hold.unsure(), |other| {
+                hold.either(*other, hold.must && other.must)
+            });
             changed |= std::mem::replace(hold, both) != both;
         }
         for (key, hold) in &other.holds {

@@ -21,7 +21,11 @@ impl Builder<'_> {
         }
         let slot = self.new_temporary();
         for value in values {
-            if self.can_keep(ty, value) { self.move_to(value, slot) } else { self.consume(value) }
+            if self.can_keep(ty, value) {
+                self.move_to(value, slot)
+            } else {
+                self.consume(value)
+            }
         }
         Some(slot)
     }
@@ -48,13 +52,23 @@ impl Builder<'_> {
         let slot = value.owner.unwrap_or_else(|| self.new_temporary());
         if value.owner.is_none() {
             // Its parts are known apart. What runs when the whole goes runs before theirs.
-            let whole = Value { owner: Some(slot), ..Value::of(value.ty.clone()) };
+            let whole = Value {
+                owner: Some(slot),
+                ..Value::of(value.ty.clone())
+            };
             value.parts.insert(0, ("..".into(), whole));
         }
         for glue in &mut glue {
             glue.present = self.is_own(*glue, &value.ty);
         }
-        self.make_token(Token::Value { glue, out_of: Vec::new(), made: self.span(range) }, slot);
+        self.make_token(
+            Token::Value {
+                glue,
+                out_of: Vec::new(),
+                made: self.span(range),
+            },
+            slot,
+        );
         value
     }
 
@@ -69,7 +83,14 @@ impl Builder<'_> {
     pub(crate) fn make_value(&mut self, ty: &Ty, slot: SlotId, made: Span) {
         let mut glue = self.index.drops.of_type(self.index, ty);
         glue.iter_mut().for_each(|glue| glue.present = true);
-        self.make_token(Token::Value { glue, out_of: Vec::new(), made }, slot);
+        self.make_token(
+            Token::Value {
+                glue,
+                out_of: Vec::new(),
+                made,
+            },
+            slot,
+        );
     }
 
     pub(super) fn make_token(&mut self, token: Token, slot: SlotId) {
@@ -83,29 +104,47 @@ impl Builder<'_> {
     ///
     /// A function of the workspace hands out what its body shows. One of a library hands out what its closures yield and
     /// what the references lead to that it was given; a clone of an `Arc` is not the last one.
-    pub(super) fn handed_out(&self, site: &Site<'_>, call: &RawCall, values: &[Value], ty: &Ty) -> Token {
+    pub(super) fn handed_out(
+        &self,
+        site: &Site<'_>,
+        call: &RawCall,
+        values: &[Value],
+        ty: &Ty,
+    ) -> Token {
         let mut glue = self.index.drops.of_type(self.index, ty);
         let data = self.index.fn_data(site.function);
         let made = call.span;
         if glue.is_empty() || !data.is_model {
-            return Token::Value { glue, out_of: call.targets.clone(), made };
+            return Token::Value {
+                glue,
+                out_of: call.targets.clone(),
+                made,
+            };
         }
         let runnable = values.iter().filter_map(|value| self.runnable(value));
         let out_of: Vec<BodyId> = runnable.flat_map(|runnable| runnable.bodies()).collect();
         // `insert` gives back what was there under the key: nothing, as a rule. What `map(f)` gives is what `f` does.
-        let gives_back = (!data.model.put || data.model.take) && (!data.model.yields || out_of.is_empty());
-        let lends_self = data.def.self_param.as_ref().is_some_and(|param| param.by_ref);
+        let gives_back =
+            (!data.model.put || data.model.take) && (!data.model.yields || out_of.is_empty());
+        let lends_self = data
+            .def
+            .self_param
+            .as_ref()
+            .is_some_and(|param| param.by_ref);
         for (at, value) in values.iter().enumerate().filter(|_| gives_back) {
             let lent = match &site.self_ty {
                 // What a guard or pointer leads to, and not that itself.
-                Some(own) if at == 0 && lends_self && site.receiver.is_some() => Ty::reference(own.peeled().clone()),
+                Some(own) if at == 0 && lends_self && site.receiver.is_some() => {
+                    Ty::reference(own.peeled().clone())
+                }
                 _ if at == 0 && lends_self => Ty::reference(value.ty.clone()),
                 _ => value.ty.clone(),
             };
             let behind = self.index.drops.behind(self.index, &lent);
             for glue in &mut glue {
                 let source = behind.iter().find(|known| known.function == glue.function);
-                glue.present |= source.is_some_and(|known| !(is_clone(&site.name) && (known.shared || glue.shared)));
+                glue.present |= source
+                    .is_some_and(|known| !(is_clone(&site.name) && (known.shared || glue.shared)));
             }
         }
         Token::Value { glue, out_of, made }
@@ -114,7 +153,11 @@ impl Builder<'_> {
     /// `list.clear()`, `list.retain(..)`: what was put in elsewhere goes.
     pub(super) fn drop_content(&mut self, site: &Site<'_>, values: &[Value], made: Span) {
         let data = self.index.fn_data(site.function);
-        let lends_self = data.def.self_param.as_ref().is_some_and(|param| param.by_ref);
+        let lends_self = data
+            .def
+            .self_param
+            .as_ref()
+            .is_some_and(|param| param.by_ref);
         if let (true, Some(own), [first, ..]) = (lends_self, &site.self_ty, values)
             && first.lent.is_none()
         {
@@ -127,24 +170,40 @@ impl Builder<'_> {
         let mut glue = self.index.drops.of_type(self.index, old.ty.peeled());
         if !glue.is_empty() {
             glue.iter_mut().for_each(|glue| glue.present = true);
-            let token = self.new_token(Token::Value { glue, out_of: Vec::new(), made });
-            self.op(Op::DropOld { token, place: old.place.path.clone().map(Box::new) });
+            let token = self.new_token(Token::Value {
+                glue,
+                out_of: Vec::new(),
+                made,
+            });
+            self.op(Op::DropOld {
+                token,
+                place: old.place.path.clone().map(Box::new),
+            });
         }
     }
 
     /// `self.step.take()`, `weak.upgrade()`: out comes what was put in elsewhere, or what nobody else may own.
     pub(super) fn takes_unseen(&self, model: FnModel, values: &[Value]) -> bool {
-        let Some(first) = values.first() else { return false };
-        let is_weak = matches!(first.ty.peeled(), Ty::Adt(id, _) if self.index.well_known.lends(*id));
+        let Some(first) = values.first() else {
+            return false;
+        };
+        let is_weak =
+            matches!(first.ty.peeled(), Ty::Adt(id, _) if self.index.well_known.lends(*id));
         is_weak || (model.take && first.lent.is_none() && !first.may_own())
     }
 
     /// Notes that what the receiver or first argument of a `clone` owns has another owner from here on.
     pub(super) fn note_clone(&mut self, site: &Site<'_>, values: &[Value]) {
-        let Some(first) = values.first().filter(|_| is_clone(&site.name)) else { return };
-        let is_shared = matches!(first.ty.peeled(), Ty::Adt(id, _) if self.index.well_known.shares(*id));
+        let Some(first) = values.first().filter(|_| is_clone(&site.name)) else {
+            return;
+        };
+        let is_shared =
+            matches!(first.ty.peeled(), Ty::Adt(id, _) if self.index.well_known.shares(*id));
         let slots = first.lent.into_iter().chain(first.slots());
-        slots.collect::<Vec<_>>().into_iter().for_each(|slot| self.op(Op::Cloned { slot, is_shared }));
+        slots
+            .collect::<Vec<_>>()
+            .into_iter()
+            .for_each(|slot| self.op(Op::Cloned { slot, is_shared }));
     }
 
     pub(super) fn owns_at(&self, ty: &Ty, depth: u32) -> bool {
@@ -160,9 +219,11 @@ impl Builder<'_> {
                     return true;
                 }
                 if self.index.is_model_type(*id) {
-                    return data.model.family.is_none() && args.iter().any(|arg| self.owns_at(arg, depth + 1));
+                    return data.model.family.is_none()
+                        && args.iter().any(|arg| self.owns_at(arg, depth + 1));
                 }
-                self.index.holds_guard(*id) || (self.guard_model(ty).is_some() && self.has_owning_field(*id, ty, depth))
+                self.index.holds_guard(*id)
+                    || (self.guard_model(ty).is_some() && self.has_owning_field(*id, ty, depth))
             }
             Ty::Outside(_, args) => args.iter().any(|arg| self.owns_at(arg, depth + 1)),
             _ => false,
@@ -173,10 +234,15 @@ impl Builder<'_> {
     fn has_owning_field(&self, id: TypeId, ty: &Ty, depth: u32) -> bool {
         let variants: Vec<Option<u32>> = match &self.index.type_data(id).shape {
             Shape::Struct(_) => vec![None],
-            Shape::Enum(def) => (0..def.variants.len()).map(|at| Some(position(at))).collect(),
+            Shape::Enum(def) => (0..def.variants.len())
+                .map(|at| Some(position(at)))
+                .collect(),
         };
-        let mut fields = variants.into_iter().flat_map(|variant| self.fields_of(id, variant, ty));
-        fields.any(|(_, field)| self.guard_model(&field).is_some() && self.owns_at(&field, depth + 1))
+        let mut fields = variants
+            .into_iter()
+            .flat_map(|variant| self.fields_of(id, variant, ty));
+        fields
+            .any(|(_, field)| self.guard_model(&field).is_some() && self.owns_at(&field, depth + 1))
     }
 
     /// Whether a written type is a guard or contains one.
@@ -187,10 +253,20 @@ impl Builder<'_> {
                     let model = self.index.type_data(id).model;
                     model.guard.is_some() || self.index.holds_guard(id)
                 });
-                let args = path.segments.last().map(|last| last.args.as_slice()).unwrap_or_default();
-                is_guard || (depth < 4 && args.iter().any(|arg| self.names_guard(module, arg, depth + 1)))
+                let args = path
+                    .segments
+                    .last()
+                    .map(|last| last.args.as_slice())
+                    .unwrap_or_default();
+                is_guard
+                    || (depth < 4
+                        && args
+                            .iter()
+                            .any(|arg| self.names_guard(module, arg, depth + 1)))
             }
-            TypeRef::Tuple(parts) => parts.iter().any(|part| self.names_guard(module, part, depth + 1)),
+            TypeRef::Tuple(parts) => parts
+                .iter()
+                .any(|part| self.names_guard(module, part, depth + 1)),
             _ => false,
         }
     }
@@ -207,11 +283,14 @@ impl Builder<'_> {
             Ty::Adt(id, _) if !self.index.is_model_type(*id) && !self.is_bare_guard(ty) => {
                 let data = self.index.type_data(*id);
                 let is_guard = |ty: &TypeRef| {
-                    let TypeRef::Path(path) = ty else { return false };
+                    let TypeRef::Path(path) = ty else {
+                        return false;
+                    };
                     let found = self.index.type_of_path(data.module, path, 0);
                     found.is_some_and(|id| self.index.type_data(id).model.guard.is_some())
                 };
-                matches!(data.shape, Shape::Struct(_)) && data.fields().any(|field| is_guard(&field.ty))
+                matches!(data.shape, Shape::Struct(_))
+                    && data.fields().any(|field| is_guard(&field.ty))
             }
             other => self.is_bare_guard(other),
         }
@@ -230,7 +309,9 @@ impl Builder<'_> {
 
     pub(super) fn is_handle(&self, ty: &Ty) -> bool {
         match ty {
-            Ty::Adt(id, args) => self.index.type_data(*id).model.handle || args.iter().any(|arg| self.is_handle(arg)),
+            Ty::Adt(id, args) => {
+                self.index.type_data(*id).model.handle || args.iter().any(|arg| self.is_handle(arg))
+            }
             _ => false,
         }
     }
@@ -255,7 +336,10 @@ impl Builder<'_> {
     pub(super) fn is_lock_result(&self, ty: &Ty) -> bool {
         let is_error = |ty: &Ty| match ty {
             Ty::Adt(id, _) => {
-                matches!(&*self.index.type_data(*id).path, "std::sync::PoisonError" | "std::sync::TryLockError")
+                matches!(
+                    &*self.index.type_data(*id).path,
+                    "std::sync::PoisonError" | "std::sync::TryLockError"
+                )
             }
             _ => false,
         };
@@ -267,8 +351,10 @@ impl Builder<'_> {
     pub(super) fn may_come_out(&self, value: &Value, result: &Ty) -> bool {
         let (mut given, mut returned) = (Vec::new(), Vec::new());
         // A type of the workspace that keeps a guard may keep it in any of its fields.
-        let is_known = self.guard_types(&value.ty, &mut given) && self.guard_types(result, &mut returned);
-        let is_value = given.is_empty() && !self.index.drops.of_type(self.index, &value.ty).is_empty();
+        let is_known =
+            self.guard_types(&value.ty, &mut given) && self.guard_types(result, &mut returned);
+        let is_value =
+            given.is_empty() && !self.index.drops.of_type(self.index, &value.ty).is_empty();
         !is_known || is_value || given.iter().any(|guard| returned.contains(guard))
     }
 
@@ -281,10 +367,14 @@ impl Builder<'_> {
         if !self.owns_at(whole.peeled(), 0) {
             return true;
         }
-        let holder = self.index.derefs(whole).find(|at| !matches!(at, Ty::Ref(_)) && !self.is_box(at));
+        let holder = self
+            .index
+            .derefs(whole)
+            .find(|at| !matches!(at, Ty::Ref(_)) && !self.is_box(at));
         let mut guards = Vec::new();
         self.guard_types(part, &mut guards);
-        !guards.is_empty() || (self.owns_at(part, 0) && holder.is_none_or(|holder| has_part(&holder)))
+        !guards.is_empty()
+            || (self.owns_at(part, 0) && holder.is_none_or(|holder| has_part(&holder)))
     }
 
     /// Whether no value of the type owns a guard.

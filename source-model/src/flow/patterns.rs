@@ -13,9 +13,10 @@ use crate::types::{Ty, TypeId};
 pub(crate) fn first_name(pat: &Pat) -> Option<Name> {
     match pat {
         Pat::Bind { name, .. } => Some(name.clone()),
-        Pat::Tuple(parts) | Pat::TupleStruct { elems: parts, .. } | Pat::Slice(parts) | Pat::Or(parts) => {
-            parts.iter().find_map(first_name)
-        }
+        Pat::Tuple(parts)
+        | Pat::TupleStruct { elems: parts, .. }
+        | Pat::Slice(parts)
+        | Pat::Or(parts) => parts.iter().find_map(first_name),
         Pat::Ref(inner) | Pat::Typed(inner, _) => first_name(inner),
         Pat::Struct { fields, .. } => fields.iter().find_map(|(_, pat)| first_name(pat)),
         _ => None,
@@ -26,10 +27,22 @@ impl Builder<'_> {
     /// Binds a pattern that matches. What the value owns moves into the bindings.
     pub(crate) fn bind(&mut self, pat: &Pat, value: Value) {
         match pat {
-            Pat::Bind { name, by_ref, mutable, sub, .. } => {
+            Pat::Bind {
+                name,
+                by_ref,
+                mutable,
+                sub,
+                ..
+            } => {
                 self.bind_name(name, value.clone(), *by_ref, *mutable);
                 if let Some(sub) = sub {
-                    self.bind(sub, Value { owner: None, ..value });
+                    self.bind(
+                        sub,
+                        Value {
+                            owner: None,
+                            ..value
+                        },
+                    );
                 }
             }
             Pat::Typed(inner, ty) => {
@@ -58,11 +71,21 @@ impl Builder<'_> {
                         .part(&position_name(at))
                         .filter(|_| !parts[..at].iter().any(|part| matches!(part, Pat::Rest)));
                     let known = known.cloned().unwrap_or_else(|| Value::of(item.clone()));
-                    self.bind(part, Value { owner: known.owner, parts: known.parts, ..element });
+                    self.bind(
+                        part,
+                        Value {
+                            owner: known.owner,
+                            parts: known.parts,
+                            ..element
+                        },
+                    );
                 }
             }
             Pat::TupleStruct { path, elems } => {
-                let fields = elems.iter().enumerate().map(|(at, pat)| (Name::from(at.to_string()), pat));
+                let fields = elems
+                    .iter()
+                    .enumerate()
+                    .map(|(at, pat)| (Name::from(at.to_string()), pat));
                 self.bind_fields(path, fields.collect(), &value);
             }
             Pat::Struct { path, fields } => {
@@ -75,11 +98,30 @@ impl Builder<'_> {
 
     fn bind_name(&mut self, name: &Name, value: Value, by_ref: bool, mutable: bool) {
         let fresh = self.new_local_place(name);
-        let value = if by_ref { value } else { self.guards_apart(value) };
-        let value = Value { place: self.named_place(name, value.place), ..value };
-        let ty = if by_ref { Ty::reference(value.ty.clone()) } else { value.ty.clone() };
-        let (owner, parts) = if by_ref { (None, Vec::new()) } else { self.settle(name, &value, &ty, mutable) };
-        let lent = if by_ref { value.owner.or(value.lent) } else { value.lent.filter(|_| !mutable) };
+        let value = if by_ref {
+            value
+        } else {
+            self.guards_apart(value)
+        };
+        let value = Value {
+            place: self.named_place(name, value.place),
+            ..value
+        };
+        let ty = if by_ref {
+            Ty::reference(value.ty.clone())
+        } else {
+            value.ty.clone()
+        };
+        let (owner, parts) = if by_ref {
+            (None, Vec::new())
+        } else {
+            self.settle(name, &value, &ty, mutable)
+        };
+        let lent = if by_ref {
+            value.owner.or(value.lent)
+        } else {
+            value.lent.filter(|_| !mutable)
+        };
         let place = Place {
             // A mutable variable may come to name another object.
             path: value
@@ -91,7 +133,16 @@ impl Builder<'_> {
         };
         self.declare(
             name.clone(),
-            Value { ty, place, owner, pending: value.pending, parts, lent, chain: value.chain, within: value.within },
+            Value {
+                ty,
+                place,
+                owner,
+                pending: value.pending,
+                parts,
+                lent,
+                chain: value.chain,
+                within: value.within,
+            },
             None,
         );
         self.declare_flag(name, mutable);
@@ -103,7 +154,11 @@ impl Builder<'_> {
             Ty::Tuple(types) => types.to_vec(),
             _ => Vec::new(),
         };
-        let named = types.iter().enumerate().map(|(at, ty)| (position_name(at), ty.clone())).collect();
+        let named = types
+            .iter()
+            .enumerate()
+            .map(|(at, ty)| (position_name(at), ty.clone()))
+            .collect();
         let mut value = self.unbundled(value, named);
         self.named_ends(&mut value, parts.iter().find_map(first_name));
         let value = &value;
@@ -115,15 +170,23 @@ impl Builder<'_> {
             };
             let name = position_name(at);
             let whole = value.part(&name).cloned();
-            let ty = types.get(at).cloned().unwrap_or_else(|| unknown_part(&value.ty));
+            let ty = types
+                .get(at)
+                .cloned()
+                .unwrap_or_else(|| unknown_part(&value.ty));
             let place = self.field_place(&value.place, None, &name);
             let bound = match whole {
                 // A part of a variable is found at the variable.
-                Some(whole) if whole.place == Place::default() && value.place != Place::default() => {
+                Some(whole)
+                    if whole.place == Place::default() && value.place != Place::default() =>
+                {
                     Value { place, ty, ..whole }
                 }
                 Some(whole) => whole,
-                None => Value { owner: value.owner.filter(|_| self.owns(&ty)), ..Value::of(ty).at(place) },
+                None => Value {
+                    owner: value.owner.filter(|_| self.owns(&ty)),
+                    ..Value::of(ty).at(place)
+                },
             };
             self.bind(part, bound);
         }
@@ -132,7 +195,9 @@ impl Builder<'_> {
     /// Fields of a struct or variant. The payload of `Some` and `Ok` is the object itself.
     fn bind_fields(&mut self, path: &PathRef, fields: Vec<(Name, &Pat)>, value: &Value) {
         let shape = self.shape_of(path, &value.ty);
-        let named = shape.map(|(ty, variant)| self.fields_of(ty, variant, &value.ty)).unwrap_or_default();
+        let named = shape
+            .map(|(ty, variant)| self.fields_of(ty, variant, &value.ty))
+            .unwrap_or_default();
         let value = &self.unbundled(value, named);
         for (name, pat) in fields {
             let bound = match shape {
@@ -144,7 +209,12 @@ impl Builder<'_> {
     }
 
     /// The fields of a struct or variant, with their types.
-    pub(super) fn fields_of(&self, ty: TypeId, variant: Option<u32>, whole: &Ty) -> Vec<(Name, Ty)> {
+    pub(super) fn fields_of(
+        &self,
+        ty: TypeId,
+        variant: Option<u32>,
+        whole: &Ty,
+    ) -> Vec<(Name, Ty)> {
         let args = match whole.peeled() {
             Ty::Adt(own, args) if *own == ty => args,
             _ => return Vec::new(),
@@ -155,7 +225,10 @@ impl Builder<'_> {
             (Shape::Enum(_), None) => return Vec::new(),
         };
         let typed = |name| Some((name, self.index.declared_field(ty, args, &name, variant)?));
-        fields.iter().filter_map(|field| typed(field.name)).collect()
+        fields
+            .iter()
+            .filter_map(|field| typed(field.name))
+            .collect()
     }
 
     fn payload(&mut self, ty: TypeId, variant: Option<u32>, name: &Name, value: &Value) -> Value {
@@ -174,23 +247,42 @@ impl Builder<'_> {
         let apart = value.part(name).filter(|_| !by_ref).cloned();
         let (owner, parts) = match apart {
             Some(part) => (part.owner, part.parts),
-            None => (value.owner.filter(|_| !by_ref && self.owns(&field_ty)), Vec::new()),
+            None => (
+                value.owner.filter(|_| !by_ref && self.owns(&field_ty)),
+                Vec::new(),
+            ),
         };
         let place = if ty == known.option || ty == known.result || self.index.is_model_type(ty) {
             value.place.clone()
         } else {
             self.variant_place(ty, variant, name, &value.place)
         };
-        let field_ty = if by_ref { Ty::reference(field_ty) } else { field_ty };
+        let field_ty = if by_ref {
+            Ty::reference(field_ty)
+        } else {
+            field_ty
+        };
         let lent = value.lent.filter(|_| by_ref);
-        Value { owner, parts, lent, ..Value::of(field_ty).at(place) }
+        Value {
+            owner,
+            parts,
+            lent,
+            ..Value::of(field_ty).at(place)
+        }
     }
 
     fn variant_place(&self, ty: TypeId, variant: Option<u32>, name: &Name, base: &Place) -> Place {
         let mut place = self.field_place(base, Some(ty), name);
         if let (Shape::Enum(def), Some(variant)) = (&self.index.type_data(ty).shape, variant) {
-            let owner = format!("{}::{}", self.index.type_data(ty).path, def.variants[variant as usize].name);
-            place.class = Some(LockClass::Field { owner: owner.into(), field: name.clone() });
+            let owner = format!(
+                "{}::{}",
+                self.index.type_data(ty).path,
+                def.variants[variant as usize].name
+            );
+            place.class = Some(LockClass::Field {
+                owner: owner.into(),
+                field: name.clone(),
+            });
         }
         place
     }
@@ -213,7 +305,11 @@ impl Builder<'_> {
         name.starts_with(char::is_uppercase)
             && self
                 .index
-                .resolve(self.types.module, std::slice::from_ref(name), crate::resolve::Namespace::Values)
+                .resolve(
+                    self.types.module,
+                    std::slice::from_ref(name),
+                    crate::resolve::Namespace::Values,
+                )
                 .is_some()
     }
 }

@@ -6,17 +6,35 @@ use crate::facts::BodyKind;
 use crate::flow::build::{Builder, Pending, Value};
 use crate::flow::graph::Op;
 use crate::index::FnData;
-use crate::ir::{Block, Expr, ExprKind, Literal, MacroCall, Name, Pat, SelectBranch, Stmt, StmtKind};
+use crate::ir::{
+    Block, Expr, ExprKind, Literal, MacroCall, Name, Pat, SelectBranch, Stmt, StmtKind,
+};
 use crate::locks::BodyId;
 use crate::span::TextRange;
 use crate::types::segment_names;
 
 /// Names that libraries give to macros which poll or pin futures, and others to macros of their own.
-const NAMES: [&str; 7] = ["join", "try_join", "join_biased", "pin", "ready", "select", "select_biased"];
+const NAMES: [&str; 7] = [
+    "join",
+    "try_join",
+    "join_biased",
+    "pin",
+    "ready",
+    "select",
+    "select_biased",
+];
 
 /// Crates whose macros of these names are about futures.
-const OF_FUTURES: [&str; 8] =
-    ["std", "core", "futures", "futures_util", "futures_lite", "monoio", "tokio", "futures_concurrency"];
+const OF_FUTURES: [&str; 8] = [
+    "std",
+    "core",
+    "futures",
+    "futures_util",
+    "futures_lite",
+    "monoio",
+    "tokio",
+    "futures_concurrency",
+];
 
 /// Crates whose `select!` makes a thread wait for a channel.
 const OF_THREADS: [&str; 3] = ["crossbeam", "crossbeam_channel", "chan"];
@@ -38,12 +56,17 @@ pub(super) fn polled_alone(value: &Value, range: TextRange) -> Box<[BodyId]> {
 }
 
 /// What the names of macros that log or put a text together end with.
-const ABOUT_TEXT: [&str; 12] =
-    ["debug", "error", "event", "format", "info", "ln", "log", "print", "trace", "warn", "warning", "write"];
+const ABOUT_TEXT: [&str; 12] = [
+    "debug", "error", "event", "format", "info", "ln", "log", "print", "trace", "warn", "warning",
+    "write",
+];
 
 /// Whether a macro that is given these is one that puts a text together, as those that log do.
 pub(super) fn is_about_text(name: &str, exprs: &[Expr]) -> bool {
-    is_named_as_text(name) && exprs.iter().any(|expr| matches!(expr.kind, ExprKind::Literal(Literal::Str)))
+    is_named_as_text(name)
+        && exprs
+            .iter()
+            .any(|expr| matches!(expr.kind, ExprKind::Literal(Literal::Str)))
 }
 
 /// True for the name of a macro that logs or puts a text together.
@@ -54,10 +77,15 @@ pub(crate) fn is_named_as_text(name: &str) -> bool {
 /// Whether a function does nothing: it is yet to be written, or is there for another platform.
 fn is_stub(body: &Block) -> bool {
     let is_nothing = |expr: &Expr| matches!(&expr.kind, ExprKind::Tuple(parts) if parts.is_empty());
-    let is_named = |path: &[Name], names: &[&str]| path.last().is_some_and(|last| names.contains(&last.as_str()));
+    let is_named = |path: &[Name], names: &[&str]| {
+        path.last()
+            .is_some_and(|last| names.contains(&last.as_str()))
+    };
     let says_nothing = |expr: &Expr| match &expr.kind {
         ExprKind::Call { callee, args } => match &callee.kind {
-            ExprKind::Path(path) => is_named(&segment_names(path), &["Ok"]) && args.iter().all(is_nothing),
+            ExprKind::Path(path) => {
+                is_named(&segment_names(path), &["Ok"]) && args.iter().all(is_nothing)
+            }
             _ => false,
         },
         ExprKind::Macro(call) => is_named(&call.path, &["todo", "unimplemented"]),
@@ -66,7 +94,16 @@ fn is_stub(body: &Block) -> bool {
     let is_idle = |stmt: &Stmt| match &stmt.kind {
         // A parameter that is not used.
         StmtKind::Let(stmt) => {
-            matches!((&stmt.pat, &stmt.init), (Pat::Wild, Some(Expr { kind: ExprKind::Path(_), .. })))
+            matches!(
+                (&stmt.pat, &stmt.init),
+                (
+                    Pat::Wild,
+                    Some(Expr {
+                        kind: ExprKind::Path(_),
+                        ..
+                    })
+                )
+            )
         }
         StmtKind::Expr(expr) => says_nothing(expr),
     };
@@ -77,7 +114,8 @@ impl Builder<'_> {
     /// Notes where a function may do more than its body says.
     pub(super) fn note_unseen(&mut self, data: &FnData, body: &Block) {
         // A free function of one statement was made `async` for what it is to become, or stands for another platform's.
-        let is_short = data.def.self_param.is_none() && body.stmts.len() + usize::from(body.tail.is_some()) <= 1;
+        let is_short = data.def.self_param.is_none()
+            && body.stmts.len() + usize::from(body.tail.is_some()) <= 1;
         if data.is_rewritten || is_short || is_stub(body) {
             self.note_unread();
         }
@@ -85,7 +123,10 @@ impl Builder<'_> {
 
     /// Notes code that was not read, and may have an await point in it.
     pub(super) fn note_unread(&mut self) {
-        if matches!(self.state().kind, BodyKind::AsyncFunction | BodyKind::AsyncBlock) {
+        if matches!(
+            self.state().kind,
+            BodyKind::AsyncFunction | BodyKind::AsyncBlock
+        ) {
             self.op(Op::Unread);
         }
     }
@@ -93,10 +134,26 @@ impl Builder<'_> {
     /// Whether a macro with the name of one that polls or pins futures is that one. Where no path leads to it, the code
     /// around decides: what polls stands in async code.
     pub(super) fn is_of_futures(&self, call: &MacroCall) -> bool {
-        let is_in_async = matches!(self.state().kind, BodyKind::AsyncFunction | BodyKind::AsyncBlock);
-        let is_known = |home: &&Name| OF_THREADS.contains(&home.as_str()) || OF_FUTURES.contains(&home.as_str());
-        let used_whole = || self.index.crate_of(self.types.module).macro_crates.iter().find(is_known).copied();
-        match self.index.home_of_macro(self.types.module, &call.path).or_else(used_whole) {
+        let is_in_async = matches!(
+            self.state().kind,
+            BodyKind::AsyncFunction | BodyKind::AsyncBlock
+        );
+        let is_known = |home: &&Name| {
+            OF_THREADS.contains(&home.as_str()) || OF_FUTURES.contains(&home.as_str())
+        };
+        let used_whole = || {
+            self.index
+                .crate_of(self.types.module)
+                .macro_crates
+                .iter()
+                .find(is_known)
+                .copied()
+        };
+        match self
+            .index
+            .home_of_macro(self.types.module, &call.path)
+            .or_else(used_whole)
+        {
             Some(home) if OF_THREADS.contains(&home.as_str()) => false,
             Some(home) => is_in_async || OF_FUTURES.contains(&home.as_str()),
             None => is_in_async,
@@ -105,7 +162,10 @@ impl Builder<'_> {
 
     /// Whether a call only has the name of a macro that polls or pins futures.
     pub(super) fn is_namesake(&self, call: &MacroCall) -> bool {
-        let has_name = call.path.last().is_some_and(|last| NAMES.contains(&last.as_str()));
+        let has_name = call
+            .path
+            .last()
+            .is_some_and(|last| NAMES.contains(&last.as_str()));
         has_name && !self.is_of_futures(call)
     }
 

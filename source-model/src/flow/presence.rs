@@ -27,8 +27,12 @@ impl Builder<'_> {
             }
             _ => {}
         }
-        let Some(slot) = value.owner.or(value.lent) else { return };
-        let Pat::TupleStruct { path, .. } = pat else { return };
+        let Some(slot) = value.owner.or(value.lent) else {
+            return;
+        };
+        let Pat::TupleStruct { path, .. } = pat else {
+            return;
+        };
         if matches!(last_name(path), "Some" | "Ok") && self.surely_owns(&value.ty.peeled().arg(0)) {
             self.op(Op::Confirm { slot });
         }
@@ -78,7 +82,11 @@ impl Builder<'_> {
 
     fn empty_slot(&mut self, slot: SlotId, ty: &Ty) {
         // An option that surely holds something is never `None`. A model says of no result that it cannot fail.
-        self.op(if self.is_optional(ty) { Op::Absent { slot } } else { Op::Empty { slot } });
+        self.op(if self.is_optional(ty) {
+            Op::Absent { slot }
+        } else {
+            Op::Empty { slot }
+        });
     }
 
     /// An edge to where a pattern did not match.
@@ -104,7 +112,9 @@ impl Builder<'_> {
     pub(super) fn arm_reached(&mut self, arm: &Arm, earlier: &[Arm], value: &Value) {
         let is_rest = match &arm.pat {
             Pat::Wild => true,
-            Pat::Bind { name, sub: None, .. } => !self.names_constant(name),
+            Pat::Bind {
+                name, sub: None, ..
+            } => !self.names_constant(name),
             _ => false,
         };
         if is_rest {
@@ -122,7 +132,11 @@ impl Builder<'_> {
             self.present(&arm.pat, value);
         }
         if is_rest {
-            let taken: Vec<&Pat> = earlier.iter().filter(|arm| arm.guard.is_none()).map(|arm| &arm.pat).collect();
+            let taken: Vec<&Pat> = earlier
+                .iter()
+                .filter(|arm| arm.guard.is_none())
+                .map(|arm| &arm.pat)
+                .collect();
             self.empty_if_left(&taken, value);
         }
     }
@@ -135,7 +149,8 @@ impl Builder<'_> {
     fn takes_every_value(&self, pat: &Pat) -> bool {
         match pat {
             Pat::TupleStruct { path, elems } => {
-                let is_taken = |elem: &Pat| self.takes_every_value(elem) || !self.is_refutable(elem);
+                let is_taken =
+                    |elem: &Pat| self.takes_every_value(elem) || !self.is_refutable(elem);
                 matches!(last_name(path), "Some" | "Ok") && elems.iter().all(is_taken)
             }
             Pat::Or(cases) => cases.iter().any(|case| self.takes_every_value(case)),
@@ -147,7 +162,9 @@ impl Builder<'_> {
     /// `guard.unwrap_or_else(f)`, `or_else`, `map_or_else`: the first closure runs only where there is no guard, the second
     /// only where there is one. False if it is another method, or nothing that owns a guard.
     pub(super) fn run_alternative(&mut self, name: &str, values: &[Value], span: Span) -> bool {
-        let [asked, otherwise, rest @ ..] = values else { return false };
+        let [asked, otherwise, rest @ ..] = values else {
+            return false;
+        };
         if !matches!(name, "unwrap_or_else" | "or_else" | "map_or_else") || !self.may_lack(asked) {
             return false;
         }
@@ -163,7 +180,8 @@ impl Builder<'_> {
         self.run_if_callable(otherwise, span);
         self.edge(after);
         self.switch_to(present);
-        rest.iter().for_each(|closure| self.run_if_callable(closure, span));
+        rest.iter()
+            .for_each(|closure| self.run_if_callable(closure, span));
         self.edge(after);
         self.switch_to(after);
         true
@@ -205,13 +223,17 @@ impl Builder<'_> {
             _ => return None,
         };
         let answer = match method {
-            "map" | "and_then" | "inspect" | "filter" | "is_some_and" | "is_ok_and" | "map_or" => answers[0],
-            "map_err" | "or_else" | "unwrap_or_else" | "inspect_err" | "ok_or_else" | "get_or_insert_with" => {
-                answers[1]
+            "map" | "and_then" | "inspect" | "filter" | "is_some_and" | "is_ok_and" | "map_or" => {
+                answers[0]
             }
+            "map_err" | "or_else" | "unwrap_or_else" | "inspect_err" | "ok_or_else"
+            | "get_or_insert_with" => answers[1],
             _ => return None,
         };
-        Some(Fact { place: plain_place(asked)?, claim: Claim::of_answer(answer) })
+        Some(Fact {
+            place: plain_place(asked)?,
+            claim: Claim::of_answer(answer),
+        })
     }
 
     fn run_if_callable(&mut self, value: &Value, span: Span) {
@@ -264,10 +286,15 @@ impl Builder<'_> {
     /// The variable or field whose presence a condition asks for, and the answer when the condition holds.
     fn asked_slot(&mut self, cond: &Expr) -> Option<(SlotId, bool, Ty)> {
         match &cond.kind {
-            ExprKind::Unary { op: UnaryOp::Not, base } => {
-                self.asked_slot(base).map(|(slot, is_there, ty)| (slot, !is_there, ty))
-            }
-            ExprKind::MethodCall { receiver, method, .. } => {
+            ExprKind::Unary {
+                op: UnaryOp::Not,
+                base,
+            } => self
+                .asked_slot(base)
+                .map(|(slot, is_there, ty)| (slot, !is_there, ty)),
+            ExprKind::MethodCall {
+                receiver, method, ..
+            } => {
                 let is_there = match method.as_str() {
                     "is_some" | "is_ok" => true,
                     "is_none" | "is_err" => false,
@@ -278,7 +305,8 @@ impl Builder<'_> {
                 let ty = value.ty.peeled().clone();
                 // Asked of a guard, it is a question to what is guarded.
                 let known = self.index.well_known;
-                let is_asked = matches!(ty, Ty::Adt(id, _) if id == known.option || id == known.result);
+                let is_asked =
+                    matches!(ty, Ty::Adt(id, _) if id == known.option || id == known.result);
                 is_asked.then_some((slot, is_there, ty))
             }
             _ => None,
@@ -302,13 +330,18 @@ impl Builder<'_> {
 }
 
 fn last_name(path: &PathRef) -> &'static str {
-    path.segments.last().map(|last| last.name.as_str()).unwrap_or_default()
+    path.segments
+        .last()
+        .map(|last| last.name.as_str())
+        .unwrap_or_default()
 }
 
 /// `None`, `Err(..)`: a fallible guard is absent.
 fn names_absence(pat: &Pat) -> bool {
     match pat {
-        Pat::Bind { name, sub: None, .. } => name == "None",
+        Pat::Bind {
+            name, sub: None, ..
+        } => name == "None",
         Pat::Path(path) => last_name(path) == "None",
         Pat::TupleStruct { path, .. } => last_name(path) == "Err",
         Pat::Or(cases) => cases.iter().all(names_absence),

@@ -33,13 +33,26 @@ impl Builder<'_> {
             }
             ExprKind::Deref(base) => {
                 let value = self.expr(base);
-                let ty = self.index.deref_step(&value.ty).unwrap_or_else(|| value.ty.clone());
+                let ty = self
+                    .index
+                    .deref_step(&value.ty)
+                    .unwrap_or_else(|| value.ty.clone());
                 // What is in a box can move out of it.
-                let owner = value.owner.filter(|_| self.is_box(&value.ty) && self.owns(&ty));
+                let owner = value
+                    .owner
+                    .filter(|_| self.is_box(&value.ty) && self.owns(&ty));
                 // A guard is not what it guards.
-                let lent =
-                    value.owner.or(value.lent).filter(|_| matches!(value.ty, Ty::Ref(_)) || self.is_box(&value.ty));
-                Value { ty, owner, parts: Vec::new(), lent, ..value }
+                let lent = value
+                    .owner
+                    .or(value.lent)
+                    .filter(|_| matches!(value.ty, Ty::Ref(_)) || self.is_box(&value.ty));
+                Value {
+                    ty,
+                    owner,
+                    parts: Vec::new(),
+                    lent,
+                    ..value
+                }
             }
             ExprKind::Index { base, index } => {
                 let value = self.expr(base);
@@ -47,7 +60,10 @@ impl Builder<'_> {
                 let by_range = matches!(index.kind, ExprKind::Range(_));
                 let index = self.expr(index);
                 match self.run_implicit(INDEX, &[&value, &index], expr.range) {
-                    Some(element) => Value { lent: value.owner.or(value.lent), ..element },
+                    Some(element) => Value {
+                        lent: value.owner.or(value.lent),
+                        ..element
+                    },
                     None => self.indexed(value, by_range),
                 }
             }
@@ -69,7 +85,11 @@ impl Builder<'_> {
         self.lend(&value);
         self.lend_flag(base);
         let lent = value.owner.or(value.lent);
-        Value { ty: Ty::reference(value.ty.clone()), lent, ..value.unowned() }
+        Value {
+            ty: Ty::reference(value.ty.clone()),
+            lent,
+            ..value.unowned()
+        }
     }
 
     pub(crate) fn field(&mut self, base: Value, name: &Name) -> Value {
@@ -86,19 +106,32 @@ impl Builder<'_> {
         let Some((ty, owner)) = self.index.field(&base.ty, name) else {
             return Value::unknown("field of an outside type");
         };
-        let at = dereferenced(self.index, &base.ty, base.place.clone(), 0, |at| at.head() == owner);
+        let at = dereferenced(self.index, &base.ty, base.place.clone(), 0, |at| {
+            at.head() == owner
+        });
         let place = self.field_place(&at, owner, name);
         let has_field = |holder: &Ty| holder.head() == owner;
         let can_own = self.owns(&ty) && self.may_lie_in(&ty, &base.ty, has_field);
         let lent = base.lent.filter(|_| can_own);
         if can_own {
-            self.state_mut().with_fields.extend(base.owner.into_iter().chain(lent));
+            self.state_mut()
+                .with_fields
+                .extend(base.owner.into_iter().chain(lent));
         }
         if let Some(part) = part {
-            return Value { owner: part.owner, parts: part.parts, lent, ..Value::of(ty).at(place) };
+            return Value {
+                owner: part.owner,
+                parts: part.parts,
+                lent,
+                ..Value::of(ty).at(place)
+            };
         }
         let owner = base.owner.filter(|_| can_own);
-        Value { owner, lent, ..Value::of(ty).at(place) }
+        Value {
+            owner,
+            lent,
+            ..Value::of(ty).at(place)
+        }
     }
 
     pub(crate) fn field_place(&self, base: &Place, owner: Option<TypeId>, name: &Name) -> Place {
@@ -131,13 +164,20 @@ impl Builder<'_> {
 
     fn indexed(&mut self, base: Value, by_range: bool) -> Value {
         let element = self.index.element(&base.ty);
-        let has_elements = |holder: &Ty| !matches!(holder, Ty::Adt(id, _) if !self.index.is_model_type(*id));
+        let has_elements =
+            |holder: &Ty| !matches!(holder, Ty::Adt(id, _) if !self.index.is_model_type(*id));
         let is_part = self.may_lie_in(&element, &base.ty, has_elements);
         let lent = base.owner.or(base.lent).filter(|_| is_part);
         if by_range {
-            return Value { lent, ..base.unowned() };
+            return Value {
+                lent,
+                ..base.unowned()
+            };
         }
-        Value { lent, ..Value::of(element).at(element_of(&base.place)) }
+        Value {
+            lent,
+            ..Value::of(element).at(element_of(&base.place))
+        }
     }
 }
 

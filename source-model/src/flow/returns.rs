@@ -20,14 +20,29 @@ pub(super) type CameOut = (u32, bool, Part);
 
 impl Builder<'_> {
     /// Gives each guard among several arguments a slot for the time of a call: the callee may end one and keep another.
-    pub(super) fn hold_apart(&mut self, data: &FnData, values: &mut [Value], result: &Ty) -> Vec<(u32, SlotId)> {
-        if data.is_model || values.iter().filter(|value| !value.slots().is_empty()).count() < 2 || !self.owns(result) {
+    pub(super) fn hold_apart(
+        &mut self,
+        data: &FnData,
+        values: &mut [Value],
+        result: &Ty,
+    ) -> Vec<(u32, SlotId)> {
+        if data.is_model
+            || values
+                .iter()
+                .filter(|value| !value.slots().is_empty())
+                .count()
+                < 2
+            || !self.owns(result)
+        {
             return Vec::new();
         }
         let mut apart = Vec::new();
         for (at, value) in values.iter_mut().enumerate() {
             let comes_out = self.may_come_out(value, result) && self.can_keep(result, value);
-            if let Some(from) = value.owner.take_if(|_| self.is_bare_guard(&value.ty) && comes_out) {
+            if let Some(from) = value
+                .owner
+                .take_if(|_| self.is_bare_guard(&value.ty) && comes_out)
+            {
                 let to = self.new_temporary();
                 self.op(Op::Move { from, to });
                 apart.push((position(at), to));
@@ -37,26 +52,56 @@ impl Builder<'_> {
     }
 
     /// A call, behind which the guards that were held apart move to its result.
-    pub(super) fn call_with(&mut self, call: RawCall, result: Option<SlotId>, apart: &[(u32, SlotId)]) {
-        let callee = call.targets.first().copied().filter(|_| call.targets.len() == 1);
-        self.op(Op::Call { call: Box::new(call.yielding(result, apart)), result });
+    pub(super) fn call_with(
+        &mut self,
+        call: RawCall,
+        result: Option<SlotId>,
+        apart: &[(u32, SlotId)],
+    ) {
+        let callee = call
+            .targets
+            .first()
+            .copied()
+            .filter(|_| call.targets.len() == 1);
+        self.op(Op::Call {
+            call: Box::new(call.yielding(result, apart)),
+            result,
+        });
         let Some(to) = result else { return };
         for (argument, from) in apart.iter().copied() {
-            self.op(Op::HandBack { from, to, given: callee.map(|callee| (callee, argument)) });
+            self.op(Op::HandBack {
+                from,
+                to,
+                given: callee.map(|callee| (callee, argument)),
+            });
         }
     }
 
     /// Notes the closures whose guards a function of the workspace hands on: it returns a type that they choose.
-    pub(super) fn note_yielding(&self, data: &FnData, values: &[Value], result: &Ty, given: &mut Given) {
+    pub(super) fn note_yielding(
+        &self,
+        data: &FnData,
+        values: &[Value],
+        result: &Ty,
+        given: &mut Given,
+    ) {
         // A guard that the declaration names may be one of the function's own.
-        if data.is_model || self.guard_model(result).is_none() || self.names_guard(data.module, &data.def.ret, 0) {
+        if data.is_model
+            || self.guard_model(result).is_none()
+            || self.names_guard(data.module, &data.def.ret, 0)
+        {
             return;
         }
         let callables = values.iter().filter_map(|value| self.callable(&value.ty));
-        let yielding: Vec<_> = callables.filter(|callable| self.wraps(result, &callable.ret)).collect();
-        given.yields_as_is =
-            yielding.iter().all(|callable| callable.ret == *result) && values.iter().all(|value| value.ty != *result);
-        given.yielding = yielding.iter().filter_map(|callable| callable.body).collect();
+        let yielding: Vec<_> = callables
+            .filter(|callable| self.wraps(result, &callable.ret))
+            .collect();
+        given.yields_as_is = yielding.iter().all(|callable| callable.ret == *result)
+            && values.iter().all(|value| value.ty != *result);
+        given.yielding = yielding
+            .iter()
+            .filter_map(|callable| callable.body)
+            .collect();
     }
 
     /// True if a type is one with a guard, or has it by value.
@@ -77,7 +122,10 @@ impl Builder<'_> {
             return;
         }
         if !data.model.same || data.model.yields {
-            self.op(Op::Pack { slot, position: None });
+            self.op(Op::Pack {
+                slot,
+                position: None,
+            });
         }
         if !data.is_model && self.is_only_guards(result) {
             self.op(Op::Shed { slot });
@@ -92,40 +140,84 @@ impl Flow<'_> {
             return tokens.clone();
         }
         let mut tokens = Vec::new();
-        for target in call.targets.iter().filter_map(|target| self.summaries.run_by(*target)) {
+        for target in call
+            .targets
+            .iter()
+            .filter_map(|target| self.summaries.run_by(*target))
+        {
             tokens.extend(self.returned_from(target, call, &call.args, call.targets.len()));
         }
         for closure in &call.given.yielding {
             // In a result of another type the guard may be missing, or lie anywhere.
             let yielded = self.returned_from(*closure, call, &[], call.given.yielding.len());
             let is_all = |must: bool| must && call.given.yields_as_is;
-            let part = |part: Part| if call.given.yields_as_is { part } else { Part::UNKNOWN };
-            tokens.extend(yielded.into_iter().map(|(token, must, own)| (token, is_all(must), part(own))));
+            let part = |part: Part| {
+                if call.given.yields_as_is {
+                    part
+                } else {
+                    Part::UNKNOWN
+                }
+            };
+            tokens.extend(
+                yielded
+                    .into_iter()
+                    .map(|(token, must, own)| (token, is_all(must), part(own))),
+            );
         }
         self.from_calls.insert(at, tokens.clone());
         tokens
     }
 
-    fn returned_from(&mut self, target: BodyId, call: &RawCall, args: &[Place], n_choices: usize) -> Vec<CameOut> {
+    fn returned_from(
+        &mut self,
+        target: BodyId,
+        call: &RawCall,
+        args: &[Place],
+        n_choices: usize,
+    ) -> Vec<CameOut> {
         let mut tokens = Vec::new();
         for returned in self.summaries.returned(target) {
-            let acquisition = substitute(&returned.acquisition, args, as_called(self.body.id, target));
+            let acquisition =
+                substitute(&returned.acquisition, args, as_called(self.body.id, target));
             // A closure's guard comes by way of the function that was given the closure.
             let given_to = call.path.filter(|_| call.given.yielding.contains(&target));
             let callee = given_to.unwrap_or_else(|| self.summaries.item(target));
-            let step = ChainStep { span: call.span, item: self.body.item, callee };
-            let chain = std::iter::once(step).chain(returned.chain.iter().cloned()).collect();
+            let step = ChainStep {
+                span: call.span,
+                item: self.body.item,
+                callee,
+            };
+            let chain = std::iter::once(step)
+                .chain(returned.chain.iter().cloned())
+                .collect();
             let by_choice = n_choices > 1;
-            tokens.push((position(self.known.len()), returned.must && !by_choice, returned.part));
-            self.known.push(Known::Guard { acquisition, fallible: returned.fallible, by_choice, chain });
+            tokens.push((
+                position(self.known.len()),
+                returned.must && !by_choice,
+                returned.part,
+            ));
+            self.known.push(Known::Guard {
+                acquisition,
+                fallible: returned.fallible,
+                by_choice,
+                chain,
+            });
         }
         tokens
     }
 
     /// Moves a guard that a callee was given into its result, unless that has put others in its place.
-    pub(super) fn hand_back(&self, state: &mut Owned, from: SlotId, to: SlotId, given: Option<(BodyId, u32)>) {
-        let back = given.and_then(|(callee, argument)| self.summaries.handed_back(callee, argument));
-        let is_replaced = given.is_some_and(|(callee, _)| !self.summaries.returned(callee).is_empty());
+    pub(super) fn hand_back(
+        &self,
+        state: &mut Owned,
+        from: SlotId,
+        to: SlotId,
+        given: Option<(BodyId, u32)>,
+    ) {
+        let back =
+            given.and_then(|(callee, argument)| self.summaries.handed_back(callee, argument));
+        let is_replaced =
+            given.is_some_and(|(callee, _)| !self.summaries.returned(callee).is_empty());
         for (token, hold) in state.take(from) {
             match back {
                 Some((true, part)) => state.add(to, token, hold.at(part)),
@@ -136,21 +228,40 @@ impl Flow<'_> {
         }
     }
 
-    pub(super) fn note_returned(&self, state: &Owned, solved: &mut Solved, used: &mut BTreeSet<u32>) {
+    pub(super) fn note_returned(
+        &self,
+        state: &Owned,
+        solved: &mut Solved,
+        used: &mut BTreeSet<u32>,
+    ) {
         for (token, hold) in state.holds(RESULT) {
             used.insert(token);
             let (must, part) = (hold.must, hold.part);
             match &self.known[token as usize] {
-                Known::Value { glue, is_new: true, .. } => solved.gives.extend(glue.iter().map(|glue| glue.function)),
+                Known::Value {
+                    glue, is_new: true, ..
+                } => solved.gives.extend(glue.iter().map(|glue| glue.function)),
                 Known::Given { param } => solved.handed_back.push((*param, must, part)),
-                Known::Guard { acquisition, fallible, chain, .. } if !self.body.keeps_guards => {
-                    let is_same =
-                        |known: &&mut Returned| known.acquisition.span == acquisition.span && known.part == part;
+                Known::Guard {
+                    acquisition,
+                    fallible,
+                    chain,
+                    ..
+                } if !self.body.keeps_guards => {
+                    let is_same = |known: &&mut Returned| {
+                        known.acquisition.span == acquisition.span && known.part == part
+                    };
                     match solved.returned.iter_mut().find(is_same) {
                         Some(known) => known.must &= must,
                         None => {
                             let (acquisition, chain) = (acquisition.clone(), chain.clone());
-                            solved.returned.push(Returned { acquisition, fallible: *fallible, must, part, chain });
+                            solved.returned.push(Returned {
+                                acquisition,
+                                fallible: *fallible,
+                                must,
+                                part,
+                                chain,
+                            });
                         }
                     }
                 }

@@ -88,25 +88,50 @@ pub(crate) struct Solved {
 /// Solves a body, given the summaries of what it calls.
 pub(crate) fn solve(body: &RawBody, summaries: &Summaries) -> Solved {
     let order = reverse_postorder(body);
-    let mut flow = Flow { body, summaries, known: own_tokens(body, summaries), from_calls: HashMap::default() };
+    let mut flow = Flow {
+        body,
+        summaries,
+        known: own_tokens(body, summaries),
+        from_calls: HashMap::default(),
+    };
     let entry = flow.fixpoint(&order);
     flow.collect(&order, &entry)
 }
 
 fn own_tokens(body: &RawBody, summaries: &Summaries) -> Vec<Known> {
-    let own = body.tokens.iter().enumerate().map(|(at, token)| match token {
-        Token::Guard { acquisition, fallible } => {
-            Known::Guard { acquisition: acquisition.clone(), fallible: *fallible, by_choice: false, chain: Vec::new() }
-        }
-        Token::Future { callee, made } => Known::Future { callee: callee.clone(), made: *made },
-        Token::Handle { .. } => Known::Handle { token: crate::index::position(at) },
-        Token::Given { param } => Known::Given { param: *param },
-        Token::Value { glue, out_of, made } => {
-            let is_there = |glue: &&Glue| glue.present || summaries.gives(out_of, glue.function);
-            let glue = glue.iter().filter(is_there).copied().collect();
-            Known::Value { glue, made: *made, is_new: *made != body.span }
-        }
-    });
+    let own = body
+        .tokens
+        .iter()
+        .enumerate()
+        .map(|(at, token)| match token {
+            Token::Guard {
+                acquisition,
+                fallible,
+            } => Known::Guard {
+                acquisition: acquisition.clone(),
+                fallible: *fallible,
+                by_choice: false,
+                chain: Vec::new(),
+            },
+            Token::Future { callee, made } => Known::Future {
+                callee: callee.clone(),
+                made: *made,
+            },
+            Token::Handle { .. } => Known::Handle {
+                token: crate::index::position(at),
+            },
+            Token::Given { param } => Known::Given { param: *param },
+            Token::Value { glue, out_of, made } => {
+                let is_there =
+                    |glue: &&Glue| glue.present || summaries.gives(out_of, glue.function);
+                let glue = glue.iter().filter(is_there).copied().collect();
+                Known::Value {
+                    glue,
+                    made: *made,
+                    is_new: *made != body.span,
+                }
+            }
+        });
     own.collect()
 }
 
@@ -126,10 +151,16 @@ impl Flow<'_> {
         while changed {
             changed = false;
             for block in order {
-                let Some(mut state) = entry.get(block).cloned() else { continue };
+                let Some(mut state) = entry.get(block).cloned() else {
+                    continue;
+                };
                 let body = self.body;
                 let ops = &body.blocks[*block as usize].ops;
-                if !ops.iter().enumerate().all(|(at, (op, _))| self.step(&mut state, op, (*block, at))) {
+                if !ops
+                    .iter()
+                    .enumerate()
+                    .all(|(at, (op, _))| self.step(&mut state, op, (*block, at)))
+                {
                     continue;
                 }
                 for next in &body.blocks[*block as usize].successors {
@@ -149,44 +180,66 @@ impl Flow<'_> {
     /// Applies an operation; whether the path goes on.
     fn step(&mut self, state: &mut Owned, op: &Op, at: (u32, usize)) -> bool {
         if let Op::Absent { slot } = op
-            && state.by(*slot).any(|(token, must)| must && matches!(self.known[token as usize], Known::Guard { .. }))
+            && state.by(*slot).any(|(token, must)| {
+                must && matches!(self.known[token as usize], Known::Guard { .. })
+            })
         {
             // Something is there on every path to here: this one is never taken.
             return false;
         }
         let known = &self.known;
         match op {
-            Op::Acquire { token, slot: Some(slot) } | Op::Make { token, slot } => {
+            Op::Acquire {
+                token,
+                slot: Some(slot),
+            }
+            | Op::Make { token, slot } => {
                 let known = &self.known[*token as usize];
                 if !matches!(known, Known::Value { glue, .. } if glue.is_empty()) {
                     state.put(*slot, *token, !is_fallible(known), Part::UNKNOWN);
                 }
             }
-            Op::Call { call, result: Some(slot) } => {
+            Op::Call {
+                call,
+                result: Some(slot),
+            } => {
                 for (token, must, part) in self.returned_by(call, at) {
                     state.put(*slot, token, must, part);
                 }
             }
-            Op::Move { from, to } => {
-                state.take(*from).into_iter().for_each(|(token, hold)| state.add(*to, token, hold))
-            }
+            Op::Move { from, to } => state
+                .take(*from)
+                .into_iter()
+                .for_each(|(token, hold)| state.add(*to, token, hold)),
             Op::MoveElement { from, to } => move_element(state, *from, *to),
             Op::Share { from, to, position } => share(state, *from, *to, *position),
-            Op::Pack { slot, position } => state.change(*slot, |_, hold| hold.part = hold.part.within(*position)),
+            Op::Pack { slot, position } => {
+                state.change(*slot, |_, hold| hold.part = hold.part.within(*position))
+            }
             Op::Unpack { slot } => state.change(*slot, |_, hold| hold.part = hold.part.inner()),
             Op::HandBack { from, to, given } => self.hand_back(state, *from, *to, *given),
-            Op::Shed { slot } => state.keep(*slot, |token| !matches!(known[token as usize], Known::Value { .. })),
+            Op::Shed { slot } => state.keep(*slot, |token| {
+                !matches!(known[token as usize], Known::Value { .. })
+            }),
             Op::SetFlag { flag, value } => state.set_flag(*flag, *value),
-            Op::LearnFlag { flag, value } if self.summaries.asks_for_paths() => state.learn_flag(*flag, *value),
+            Op::LearnFlag { flag, value } if self.summaries.asks_for_paths() => {
+                state.learn_flag(*flag, *value)
+            }
             Op::Drop { slot } | Op::Consume { slot } | Op::Absent { slot } | Op::Empty { slot } => {
                 state.keep(*slot, |_| false)
             }
             Op::Use { slot } => {
-                state
-                    .keep(*slot, |token| !matches!(known[token as usize], Known::Future { .. } | Known::Handle { .. }));
+                state.keep(*slot, |token| {
+                    !matches!(
+                        known[token as usize],
+                        Known::Future { .. } | Known::Handle { .. }
+                    )
+                });
             }
             Op::Cloned { slot, is_shared } if self.summaries.asks_for_owners() => {
-                state.keep(*slot, |token| !has_other_owner(&known[token as usize], *is_shared));
+                state.keep(*slot, |token| {
+                    !has_other_owner(&known[token as usize], *is_shared)
+                });
             }
             Op::Confirm { slot } => self.confirm(state, *slot),
             Op::Refute { slot } => state.keep(*slot, |token| !is_fallible(&known[token as usize])),
@@ -211,7 +264,13 @@ impl Flow<'_> {
         let is_only = state.by(slot).count() == 1;
         state.change(slot, |token, hold| {
             let known = &self.known[token as usize];
-            let by_choice = matches!(known, Known::Guard { by_choice: true, .. });
+            let by_choice = matches!(
+                known,
+                Known::Guard {
+                    by_choice: true,
+                    ..
+                }
+            );
             hold.must |= !by_choice && (is_only || is_fallible(known));
         });
     }
@@ -219,20 +278,33 @@ impl Flow<'_> {
     // ---- points ----
 
     fn collect(&mut self, order: &[u32], entry: &HashMap<u32, Owned>) -> Solved {
-        let is_future = matches!(self.body.kind, BodyKind::AsyncFunction | BodyKind::AsyncBlock);
-        let mut solved = Solved { runs_through: is_future, ..Solved::default() };
+        let is_future = matches!(
+            self.body.kind,
+            BodyKind::AsyncFunction | BodyKind::AsyncBlock
+        );
+        let mut solved = Solved {
+            runs_through: is_future,
+            ..Solved::default()
+        };
         let mut dropped: BTreeMap<u32, Point> = BTreeMap::new();
         let mut used: BTreeSet<u32> = BTreeSet::new();
         let body = self.body;
         let facts = Facts::of_body(body, self.summaries, order);
         let mut elsewhere = Elsewhere::default();
         'blocks: for block in order {
-            let Some(mut state) = entry.get(block).cloned() else { continue };
+            let Some(mut state) = entry.get(block).cloned() else {
+                continue;
+            };
             let mut known = facts.get(block).cloned().unwrap_or_default();
             for (at, (op, in_loop)) in body.blocks[*block as usize].ops.iter().enumerate() {
                 let first = solved.points.len();
                 solved.is_cut_off |= state.is_full();
-                self.point(&elsewhere.without(&state, &known), op, *in_loop, &mut solved);
+                self.point(
+                    &elsewhere.without(&state, &known),
+                    op,
+                    *in_loop,
+                    &mut solved,
+                );
                 self.run_drops(&state, op, &known, *in_loop, &mut solved);
                 if let Op::Call { call, .. } = op {
                     let held = || self.held(&state, call.span);
@@ -258,7 +330,12 @@ impl Flow<'_> {
         }
         solved.gives.sort_unstable();
         solved.gives.dedup();
-        solved.points.extend(dropped.into_iter().filter(|(token, _)| !used.contains(token)).map(|(_, point)| point));
+        solved.points.extend(
+            dropped
+                .into_iter()
+                .filter(|(token, _)| !used.contains(token))
+                .map(|(_, point)| point),
+        );
         solved
     }
 
@@ -271,29 +348,50 @@ impl Flow<'_> {
                 && self.summaries.asks_for_paths()
             {
                 for target in &call.targets {
-                    let Some(target) = self.summaries.run_by(*target) else { continue };
+                    let Some(target) = self.summaries.run_by(*target) else {
+                        continue;
+                    };
                     if !call.given.choices.is_empty() && self.summaries.acquires(target) {
-                        feasible.get_or_insert_default().choose((self.body.id, target), call, known);
+                        feasible.get_or_insert_default().choose(
+                            (self.body.id, target),
+                            call,
+                            known,
+                        );
                     }
                     let mut needs = self.summaries.needs(target).peekable();
                     if needs.peek().is_some() {
-                        feasible.get_or_insert_default().add((self.body.id, target), call, known, needs);
+                        feasible.get_or_insert_default().add(
+                            (self.body.id, target),
+                            call,
+                            known,
+                            needs,
+                        );
                     }
                 }
             }
-            solved.feasible.extend(feasible.map(|feasible| (crate::index::position(at), feasible)));
+            solved
+                .feasible
+                .extend(feasible.map(|feasible| (crate::index::position(at), feasible)));
         }
     }
 
     fn point(&self, state: &Owned, op: &Op, in_loop: bool, solved: &mut Solved) {
         let (span, kind) = match op {
             Op::Acquire { token, .. } => match &self.known[*token as usize] {
-                Known::Guard { acquisition, .. } => (acquisition.span, PointKind::Acquire(acquisition.clone())),
+                Known::Guard { acquisition, .. } => {
+                    (acquisition.span, PointKind::Acquire(acquisition.clone()))
+                }
                 _ => return,
             },
             Op::Call { call, .. } => {
-                solved.args.insert(crate::index::position(solved.points.len()), call.args.clone());
-                (call.span, PointKind::Call(public_call(call, self.summaries)))
+                solved.args.insert(
+                    crate::index::position(solved.points.len()),
+                    call.args.clone(),
+                );
+                (
+                    call.span,
+                    PointKind::Call(public_call(call, self.summaries)),
+                )
             }
             Op::Await { span, at, polls } => {
                 if self.summaries.run_through(polls) {
@@ -302,7 +400,11 @@ impl Flow<'_> {
                 solved.runs_through = false;
                 (*span, PointKind::Await { at: *at })
             }
-            Op::Mark { expr, owners } => return solved.marks.push(mark(&self.known, state, *expr, owners.as_deref())),
+            Op::Mark { expr, owners } => {
+                return solved
+                    .marks
+                    .push(mark(&self.known, state, *expr, owners.as_deref()));
+            }
             Op::Unread => {
                 solved.runs_through = false;
                 return;
@@ -311,13 +413,23 @@ impl Flow<'_> {
             _ => return,
         };
         let given = held::given(&self.known, state, op);
-        solved.given.extend(given.map(|given| (crate::index::position(solved.points.len()), given)));
+        solved
+            .given
+            .extend(given.map(|given| (crate::index::position(solved.points.len()), given)));
         let held = held::held(self.body, &self.known, state, span, Some(op));
-        solved.points.push(Point { span, kind, held, in_loop });
+        solved.points.push(Point {
+            span,
+            kind,
+            held,
+            in_loop,
+        });
     }
 
     fn spawned(&self, spawn: &Spawn) -> Spawn {
-        Spawn { body: spawn.body.and_then(|body| self.summaries.run_by(body)), ..spawn.clone() }
+        Spawn {
+            body: spawn.body.and_then(|body| self.summaries.run_by(body)),
+            ..spawn.clone()
+        }
     }
 
     fn held(&self, state: &Owned, at: Span) -> Vec<Held> {
@@ -327,10 +439,17 @@ impl Flow<'_> {
     /// Guards that an expression yields only for `_` to drop them. One that was acquired before, and only came out of
     /// something here, has had its critical section.
     fn note_discard(&self, state: &Owned, op: &Op, in_loop: bool, solved: &mut Solved) {
-        let Op::Discard { slot, calls } = op else { return };
+        let Op::Discard { slot, calls } = op else {
+            return;
+        };
         let is_temporary = self.body.slot_names[slot.0 as usize].is_none();
         for (token, must) in state.by(*slot).filter(|_| is_temporary) {
-            let Known::Guard { acquisition, chain, .. } = &self.known[token as usize] else { continue };
+            let Known::Guard {
+                acquisition, chain, ..
+            } = &self.known[token as usize]
+            else {
+                continue;
+            };
             let origin = chain.first().map_or(acquisition.span, |step| step.span);
             if !calls.contains(&origin) {
                 continue;
@@ -345,7 +464,12 @@ impl Flow<'_> {
                 argument: None,
             };
             let kind = PointKind::GuardDiscarded(guard);
-            solved.points.push(Point { span: origin, kind, held: self.held(state, origin), in_loop });
+            solved.points.push(Point {
+                span: origin,
+                kind,
+                held: self.held(state, origin),
+                in_loop,
+            });
         }
     }
 
@@ -359,8 +483,12 @@ impl Flow<'_> {
         used: &mut BTreeSet<u32>,
     ) {
         match op {
-            Op::Use { slot } | Op::Consume { slot } => used.extend(state.by(*slot).map(|(token, _)| token)),
-            Op::Move { from, to } | Op::MoveElement { from, to } | Op::Share { from, to, .. } if *to == RESULT => {
+            Op::Use { slot } | Op::Consume { slot } => {
+                used.extend(state.by(*slot).map(|(token, _)| token))
+            }
+            Op::Move { from, to } | Op::MoveElement { from, to } | Op::Share { from, to, .. }
+                if *to == RESULT =>
+            {
                 used.extend(state.by(*from).map(|(token, _)| token))
             }
             Op::Drop { slot } => {
@@ -376,9 +504,18 @@ impl Flow<'_> {
     }
 
     /// The `Drop` implementations that run when a slot goes out of scope, or a place gets another value.
-    fn run_drops(&self, state: &Owned, op: &Op, known: &Facts<'_>, in_loop: bool, solved: &mut Solved) {
+    fn run_drops(
+        &self,
+        state: &Owned,
+        op: &Op,
+        known: &Facts<'_>,
+        in_loop: bool,
+        solved: &mut Solved,
+    ) {
         let is_empty = |place: &Option<Box<AccessPath>>| {
-            place.as_ref().is_some_and(|place| known.claims(place).any(Claim::may_be_empty))
+            place
+                .as_ref()
+                .is_some_and(|place| known.claims(place).any(Claim::may_be_empty))
         };
         let gone: Vec<u32> = match op {
             Op::Drop { slot } => state.by(*slot).map(|(token, _)| token).collect(),
@@ -386,26 +523,52 @@ impl Flow<'_> {
             _ => return,
         };
         for token in gone {
-            let Known::Value { glue, made, .. } = &self.known[token as usize] else { continue };
+            let Known::Value { glue, made, .. } = &self.known[token as usize] else {
+                continue;
+            };
             for glue in glue {
-                callbacks::push(solved, self.summaries, &drop_of(*glue, *made), self.held(state, *made), in_loop);
+                callbacks::push(
+                    solved,
+                    self.summaries,
+                    &drop_of(*glue, *made),
+                    self.held(state, *made),
+                    in_loop,
+                );
             }
         }
     }
 
     fn drop_point(&self, token: u32, slot: SlotId, in_loop: bool) -> Option<Point> {
         let (span, kind) = match &self.known[token as usize] {
-            Known::Future { callee, made } => (*made, PointKind::FutureDropped { callee: callee.clone(), made: *made }),
+            Known::Future { callee, made } => (
+                *made,
+                PointKind::FutureDropped {
+                    callee: callee.clone(),
+                    made: *made,
+                },
+            ),
             Known::Handle { token } => match &self.body.tokens[*token as usize] {
                 Token::Handle { spawn, spawned } => {
                     let variable = self.body.slot_names[slot.0 as usize].clone();
-                    (*spawned, PointKind::HandleDropped { spawn: self.spawned(spawn), spawned: *spawned, variable })
+                    (
+                        *spawned,
+                        PointKind::HandleDropped {
+                            spawn: self.spawned(spawn),
+                            spawned: *spawned,
+                            variable,
+                        },
+                    )
                 }
                 _ => return None,
             },
             Known::Guard { .. } | Known::Given { .. } | Known::Value { .. } => return None,
         };
-        Some(Point { span, kind, held: Vec::new(), in_loop })
+        Some(Point {
+            span,
+            kind,
+            held: Vec::new(),
+            in_loop,
+        })
     }
 }
 
@@ -430,7 +593,14 @@ fn has_other_owner(known: &Known, is_shared: bool) -> bool {
 }
 
 fn drop_of(glue: Glue, made: Span) -> RawCall {
-    let mut call = run_of(BodyId { function: glue.function.0, part: 0 }, made, Vec::new());
+    let mut call = run_of(
+        BodyId {
+            function: glue.function.0,
+            part: 0,
+        },
+        made,
+        Vec::new(),
+    );
     (call.name, call.dispatch) = ("drop".into(), Dispatch::Drop);
     call
 }

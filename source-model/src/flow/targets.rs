@@ -14,10 +14,13 @@ impl Builder<'_> {
     /// The bodies that a call with these arguments may run, the receiver first where there is one.
     pub(super) fn targets_for(&self, site: &Site<'_>, values: &[Value]) -> (Vec<BodyId>, Dispatch) {
         let data = self.index.fn_data(site.function);
-        let (Some(self_ty), None, false) = (&site.self_ty, site.through_trait, data.is_model) else {
+        let (Some(self_ty), None, false) = (&site.self_ty, site.through_trait, data.is_model)
+        else {
             return self.targets(site);
         };
-        let given = values.iter().skip(usize::from(data.def.self_param.is_some()));
+        let given = values
+            .iter()
+            .skip(usize::from(data.def.self_param.is_some()));
         let given: Vec<Ty> = given.map(|value| value.ty.clone()).collect();
         let found = self.index.by_arguments(site.function, self_ty, &given);
         match found.len() {
@@ -35,10 +38,18 @@ impl Builder<'_> {
         }
         let Some(of_trait) = site.through_trait else {
             let known = data.def.body.is_some();
-            let targets = if known { vec![body_of(site.function)] } else { Vec::new() };
+            let targets = if known {
+                vec![body_of(site.function)]
+            } else {
+                Vec::new()
+            };
             return (targets, Dispatch::Direct);
         };
-        let found = self.index.implementations(of_trait, site.function, site.self_ty.as_ref().map(Ty::peeled));
+        let found = self.index.implementations(
+            of_trait,
+            site.function,
+            site.self_ty.as_ref().map(Ty::peeled),
+        );
         match found.len() {
             0 => (Vec::new(), Dispatch::Outside),
             1 => (vec![body_of(found[0])], Dispatch::Direct),
@@ -49,5 +60,8 @@ impl Builder<'_> {
 }
 
 fn body_of(function: FnId) -> BodyId {
-    BodyId { function: function.0, part: 0 }
+    BodyId {
+        function: function.0,
+        part: 0,
+    }
 }

@@ -125,7 +125,9 @@ pub(crate) fn trace_function(index: &Index, id: FnId) -> (Trace, Vec<RawBody>) {
 /// The trace of a static's initialiser, which a function may be the first to run.
 pub(crate) fn trace_static(index: &Index, id: u32, user: FnId) -> Trace {
     let data = &index.statics[id as usize];
-    let Some(init) = &data.def.init else { return Trace::default() };
+    let Some(init) = &data.def.init else {
+        return Trace::default();
+    };
     let mut builder = Builder::new(index, user, index.fn_data(user));
     builder.trace = Some(Trace::default());
     builder.types = TypeScope::of_module(data.module);
@@ -139,7 +141,11 @@ pub(crate) fn trace_static(index: &Index, id: u32, user: FnId) -> Trace {
 impl Builder<'_> {
     /// Lowers an expression in evaluation order.
     pub(crate) fn expr(&mut self, expr: &Expr) -> Value {
-        self.traced(expr.range, |builder| builder.form_of(expr), |builder| builder.untraced(expr))
+        self.traced(
+            expr.range,
+            |builder| builder.form_of(expr),
+            |builder| builder.untraced(expr),
+        )
     }
 
     /// Runs `lower`, and notes its value where a trace is kept.
@@ -174,18 +180,40 @@ impl Builder<'_> {
             acquires: None,
             constant: None,
         });
-        parent.into_iter().for_each(|parent| trace.exprs[parent].children.push(at));
+        parent
+            .into_iter()
+            .for_each(|parent| trace.exprs[parent].children.push(at));
         trace.open.push(at);
-        self.op(Op::Mark { expr: at, owners: None });
+        self.op(Op::Mark {
+            expr: at,
+            owners: None,
+        });
     }
 
     fn close_traced(&mut self, value: &Value) {
-        let Some((at, trace)) = self.trace.as_mut().and_then(|trace| Some((trace.open.pop()?, trace))) else { return };
-        let is_generic = !self.types.generics.is_empty() || matches!(self.types.self_ty, Some(Ty::Param(..)));
-        let ty = if is_generic { value.ty.clone() } else { without_params(&value.ty) };
-        trace.exprs[at].value = Value { ty, ..value.clone() };
+        let Some((at, trace)) = self
+            .trace
+            .as_mut()
+            .and_then(|trace| Some((trace.open.pop()?, trace)))
+        else {
+            return;
+        };
+        let is_generic =
+            !self.types.generics.is_empty() || matches!(self.types.self_ty, Some(Ty::Param(..)));
+        let ty = if is_generic {
+            value.ty.clone()
+        } else {
+            without_params(&value.ty)
+        };
+        trace.exprs[at].value = Value {
+            ty,
+            ..value.clone()
+        };
         trace.exprs[at].constant = trace.constant_of(self.index, at);
-        self.op(Op::Mark { expr: at, owners: Some(value.slots().into()) });
+        self.op(Op::Mark {
+            expr: at,
+            owners: Some(value.slots().into()),
+        });
     }
 
     /// Notes more of the expression that is being lowered.
@@ -213,15 +241,27 @@ impl Builder<'_> {
     /// Fills what is open in the type of the expression lowered last from that of its variable.
     pub(super) fn note_declared(&mut self, declared: &Ty) {
         if let Some(trace) = &mut self.trace
-            && let Some(&at) = trace.open.last().and_then(|open| trace.exprs[*open].children.last())
+            && let Some(&at) = trace
+                .open
+                .last()
+                .and_then(|open| trace.exprs[*open].children.last())
         {
-            trace.exprs[at].value.ty = merged(trace.exprs[at].value.ty.clone(), without_params(declared));
+            trace.exprs[at].value.ty =
+                merged(trace.exprs[at].value.ty.clone(), without_params(declared));
         }
     }
 
     /// Notes a variable that was just bound to a constant.
     pub(super) fn note_constant(&mut self, pat: &Pat) {
-        if let (Pat::Bind { name, mutable: false, by_ref: false, .. }, Some(constant)) = (pat, self.last_constant())
+        if let (
+            Pat::Bind {
+                name,
+                mutable: false,
+                by_ref: false,
+                ..
+            },
+            Some(constant),
+        ) = (pat, self.last_constant())
             && let (Some(local), Some(trace)) = (self.peek(name), &mut self.trace)
         {
             trace.constants.insert(*name, (local.value.place, constant));
@@ -241,26 +281,42 @@ impl Builder<'_> {
                 name: call.path.last().copied().unwrap_or_default(),
                 is_read: !matches!(call.args, MacroArgs::Unread),
             },
-            ExprKind::Repeat { .. } => Form::Macro { name: "vec".into(), is_read: true },
+            ExprKind::Repeat { .. } => Form::Macro {
+                name: "vec".into(),
+                is_read: true,
+            },
             ExprKind::Await(_) => Form::Await,
             ExprKind::Try(_) => Form::Try,
             ExprKind::Ref(_) => Form::Borrow,
             ExprKind::Deref(_) => Form::Deref,
-            ExprKind::Unary { op: UnaryOp::Not, .. } => Form::Not,
-            ExprKind::Unary { op: UnaryOp::Debug | UnaryOp::Display, .. } => Form::Shown,
-            ExprKind::Binary { op: BinaryOp::And, .. } => Form::And,
-            ExprKind::Binary { op: BinaryOp::Or, .. } => Form::Or,
-            ExprKind::Unary { .. } | ExprKind::Binary { .. } | ExprKind::AssignOp { .. } | ExprKind::Index { .. } => {
-                Form::Operator
-            }
+            ExprKind::Unary {
+                op: UnaryOp::Not, ..
+            } => Form::Not,
+            ExprKind::Unary {
+                op: UnaryOp::Debug | UnaryOp::Display,
+                ..
+            } => Form::Shown,
+            ExprKind::Binary {
+                op: BinaryOp::And, ..
+            } => Form::And,
+            ExprKind::Binary {
+                op: BinaryOp::Or, ..
+            } => Form::Or,
+            ExprKind::Unary { .. }
+            | ExprKind::Binary { .. }
+            | ExprKind::AssignOp { .. }
+            | ExprKind::Index { .. } => Form::Operator,
             ExprKind::Assign { .. } => Form::Assign,
-            ExprKind::Struct { .. } | ExprKind::Tuple(_) | ExprKind::Array(_) | ExprKind::Cast { .. } => {
-                Form::Aggregate
-            }
+            ExprKind::Struct { .. }
+            | ExprKind::Tuple(_)
+            | ExprKind::Array(_)
+            | ExprKind::Cast { .. } => Form::Aggregate,
             ExprKind::Closure(_) | ExprKind::Async { .. } => Form::Closure,
             ExprKind::If { .. } | ExprKind::Match { .. } => Form::Branch,
             ExprKind::For { .. } => Form::For,
-            ExprKind::While { cond, .. } => Form::While { is_let: matches!(cond.kind, ExprKind::Let { .. }) },
+            ExprKind::While { cond, .. } => Form::While {
+                is_let: matches!(cond.kind, ExprKind::Let { .. }),
+            },
             ExprKind::Loop { .. } => Form::Loop,
             ExprKind::Block { label: None, .. } => Form::Block,
             ExprKind::Return(_) | ExprKind::Break { .. } | ExprKind::Continue { .. } => Form::Exit,
@@ -276,7 +332,11 @@ impl Builder<'_> {
         if path.qself.is_none() && path.segments.len() == 1 && self.peek(&name).is_some() {
             return Form::Variable(name);
         }
-        match self.index.resolve_path(self.types.module, path, Namespace::Values).map(|found| found.def) {
+        match self
+            .index
+            .resolve_path(self.types.module, path, Namespace::Values)
+            .map(|found| found.def)
+        {
             Some(Def::Static(id)) => Form::Static(id),
             _ => Form::Item(name),
         }
@@ -296,20 +356,28 @@ impl Trace {
 
     /// An expression and all within it.
     pub(crate) fn within(&self, at: usize) -> &[Traced] {
-        let last = std::iter::successors(Some(at), |at| self.exprs[*at].children.last().copied()).last();
+        let last =
+            std::iter::successors(Some(at), |at| self.exprs[*at].children.last().copied()).last();
         &self.exprs[at..=last.unwrap_or(at)]
     }
 
     fn constant_of(&self, index: &Index, at: usize) -> Option<bool> {
         let expr = &self.exprs[at];
-        let mut parts = expr.children.iter().map(|child| self.exprs[*child].constant);
+        let mut parts = expr
+            .children
+            .iter()
+            .map(|child| self.exprs[*child].constant);
         match expr.form {
             Form::Literal(value) => value,
             Form::Not => parts.next()?.map(|value| !value),
             Form::Block => parts.next_back()?,
             Form::And | Form::Or => {
                 let (decides, both) = (Some(expr.form == Form::Or), [parts.next()?, parts.next()?]);
-                if both.contains(&decides) { decides } else { both[0].and(both[1]) }
+                if both.contains(&decides) {
+                    decides
+                } else {
+                    both[0].and(both[1])
+                }
             }
             Form::Variable(name) => {
                 let (place, value) = self.constants.get(&name)?;
@@ -317,7 +385,10 @@ impl Trace {
             }
             Form::Static(id) => {
                 let def = &index.statics[id as usize].def;
-                def.init.as_ref().and_then(Code::flag).filter(|_| def.is_const)
+                def.init
+                    .as_ref()
+                    .and_then(Code::flag)
+                    .filter(|_| def.is_const)
             }
             _ => None,
         }
@@ -339,5 +410,8 @@ fn without_params(ty: &Ty) -> Ty {
 }
 
 fn last_name(path: &PathRef) -> Name {
-    path.segments.last().map(|last| last.name).unwrap_or_default()
+    path.segments
+        .last()
+        .map(|last| last.name)
+        .unwrap_or_default()
 }

@@ -37,14 +37,20 @@ impl Part {
 impl Position {
     fn of(whole: &Ty, name: &Name) -> Option<Position> {
         let Ty::Tuple(parts) = whole else { return None };
-        Some(Position { at: name.as_str().parse().ok()?, len: parts.len().try_into().ok()? })
+        Some(Position {
+            at: name.as_str().parse().ok()?,
+            len: parts.len().try_into().ok()?,
+        })
     }
 }
 
 /// Gives a part of a value what is known to lie there, and what may.
 pub(super) fn share(state: &mut Owned, from: SlotId, to: SlotId, position: Option<Position>) {
     for (token, hold) in state.holds(from).collect::<Vec<_>>() {
-        match hold.part.0[0].zip(position).filter(|(own, asked)| own.len == asked.len) {
+        match hold.part.0[0]
+            .zip(position)
+            .filter(|(own, asked)| own.len == asked.len)
+        {
             Some((own, asked)) if own == asked => state.add(to, token, hold.at(hold.part.inner())),
             Some(_) => {}
             None => state.add(to, token, hold.unsure().at(Part::UNKNOWN)),
@@ -59,16 +65,26 @@ impl Builder<'_> {
             self.pack(part);
             let position = Position::of(&value.ty, name);
             if position.is_some() && self.index.may_hold_guard(&part.ty) {
-                part.slots().into_iter().for_each(|slot| self.op(Op::Pack { slot, position }));
+                part.slots()
+                    .into_iter()
+                    .for_each(|slot| self.op(Op::Pack { slot, position }));
             }
         }
     }
 
     /// A value whose parts own what it owned as one: what has no known position, any of them may own.
     pub(super) fn unbundled(&mut self, value: &Value, parts: Vec<(Name, Ty)>) -> Value {
-        let is_open = |builder: &Self, (name, ty): &(Name, Ty)| value.part(name).is_none() && builder.owns(ty);
-        let open: Vec<(Name, Ty)> = parts.into_iter().filter(|part| is_open(self, part)).collect();
-        let Some(bundle) = value.owner.filter(|_| !open.is_empty() && !matches!(value.ty, Ty::Ref(_))) else {
+        let is_open = |builder: &Self, (name, ty): &(Name, Ty)| {
+            value.part(name).is_none() && builder.owns(ty)
+        };
+        let open: Vec<(Name, Ty)> = parts
+            .into_iter()
+            .filter(|part| is_open(self, part))
+            .collect();
+        let Some(bundle) = value
+            .owner
+            .filter(|_| !open.is_empty() && !matches!(value.ty, Ty::Ref(_)))
+        else {
             return value.clone();
         };
         if open.len() == 1 {
@@ -77,11 +93,24 @@ impl Builder<'_> {
             }
             return value.clone();
         }
-        let mut value = Value { owner: None, ..value.clone() };
+        let mut value = Value {
+            owner: None,
+            ..value.clone()
+        };
         for (name, ty) in open {
             let to = self.new_temporary();
-            self.op(Op::Share { from: bundle, to, position: Position::of(&value.ty, &name) });
-            value.parts.push((name, Value { owner: Some(to), ..Value::of(ty) }));
+            self.op(Op::Share {
+                from: bundle,
+                to,
+                position: Position::of(&value.ty, &name),
+            });
+            value.parts.push((
+                name,
+                Value {
+                    owner: Some(to),
+                    ..Value::of(ty)
+                },
+            ));
         }
         self.op(Op::Consume { slot: bundle });
         value
@@ -89,11 +118,22 @@ impl Builder<'_> {
 
     /// A tuple of several guards with a slot for each; any other value as it is.
     pub(super) fn guards_apart(&mut self, value: Value) -> Value {
-        let Ty::Tuple(types) = &value.ty else { return value };
-        if types.iter().filter(|ty| self.guard_model(ty).is_some()).count() < 2 {
+        let Ty::Tuple(types) = &value.ty else {
+            return value;
+        };
+        if types
+            .iter()
+            .filter(|ty| self.guard_model(ty).is_some())
+            .count()
+            < 2
+        {
             return value;
         }
-        let named = types.iter().enumerate().map(|(at, ty)| (position_name(at), ty.clone())).collect();
+        let named = types
+            .iter()
+            .enumerate()
+            .map(|(at, ty)| (position_name(at), ty.clone()))
+            .collect();
         self.unbundled(&value, named)
     }
 }

@@ -15,12 +15,19 @@ type Owned = (Option<SlotId>, Vec<(Name, Value)>);
 impl Value {
     /// The part of that name that is known apart from the whole.
     pub(crate) fn part(&self, name: &Name) -> Option<&Value> {
-        self.parts.iter().find(|(known, _)| known == name).map(|(_, part)| part)
+        self.parts
+            .iter()
+            .find(|(known, _)| known == name)
+            .map(|(_, part)| part)
     }
 
     /// The value without what it owns: a reference to it, or its type alone.
     pub(crate) fn unowned(self) -> Value {
-        Value { owner: None, parts: Vec::new(), ..self }
+        Value {
+            owner: None,
+            parts: Vec::new(),
+            ..self
+        }
     }
 
     pub(crate) fn may_own(&self) -> bool {
@@ -41,7 +48,11 @@ impl Builder<'_> {
             let mut behind = self.index.derefs(&value.ty);
             behind.any(|at| matches!(&at, Ty::Adt(id, _) if !self.index.is_model_type(*id) || self.is_lock(*id)))
         };
-        holder_of(fields.filter(|(_, value)| leads(value)).map(|(name, value)| (name, &value.place)))
+        holder_of(
+            fields
+                .filter(|(_, value)| leads(value))
+                .map(|(name, value)| (name, &value.place)),
+        )
     }
 
     fn is_lock(&self, id: TypeId) -> bool {
@@ -84,21 +95,44 @@ impl Builder<'_> {
         while let Some(outer) = self.state().scopes[scope].redirect {
             scope = outer;
         }
-        let parts = value.parts.iter().map(|(name, part)| (*name, self.lift(part.clone(), scope))).collect();
-        let Some(from) = value.owner else { return Value { parts, ..value } };
+        let parts = value
+            .parts
+            .iter()
+            .map(|(name, part)| (*name, self.lift(part.clone(), scope)))
+            .collect();
+        let Some(from) = value.owner else {
+            return Value { parts, ..value };
+        };
         let to = self.slot_in(scope, None);
         self.op(Op::Move { from, to });
-        Value { owner: Some(to), parts, ..value }
+        Value {
+            owner: Some(to),
+            parts,
+            ..value
+        }
     }
 
     /// Moves what a value owns into slots of a variable. Parts that are known apart stay so: each can move out alone.
-    pub(crate) fn settle(&mut self, name: &Name, value: &Value, ty: &Ty, is_mutable: bool) -> Owned {
+    pub(crate) fn settle(
+        &mut self,
+        name: &Name,
+        value: &Value,
+        ty: &Ty,
+        is_mutable: bool,
+    ) -> Owned {
         let mut parts = Vec::new();
         // Parts are dropped in their order, and slots in the reverse of theirs.
         for (part, inner) in value.parts.iter().rev() {
             let (owner, inner_parts) = self.settle(name, inner, &inner.ty, is_mutable);
             if owner.is_some() || !inner_parts.is_empty() {
-                parts.push((*part, Value { owner, parts: inner_parts, ..Value::of(inner.ty.clone()) }));
+                parts.push((
+                    *part,
+                    Value {
+                        owner,
+                        parts: inner_parts,
+                        ..Value::of(inner.ty.clone())
+                    },
+                ));
             }
         }
         parts.reverse();
@@ -106,7 +140,9 @@ impl Builder<'_> {
             return (None, parts);
         }
         // `let mut slot = None;` may come to own a guard.
-        let may_own = self.owns(ty) || (is_mutable && self.is_optional(ty)) || (value.owner.is_some() && is_open(ty));
+        let may_own = self.owns(ty)
+            || (is_mutable && self.is_optional(ty))
+            || (value.owner.is_some() && is_open(ty));
         if !may_own || (value.owner.is_none() && matches!(ty, Ty::Ref(_))) {
             return (None, parts);
         }
@@ -130,8 +166,17 @@ impl Builder<'_> {
             return value;
         }
         let owner = value.owner.map(|slot| self.captured(body, slot));
-        let parts = value.parts.into_iter().map(|(name, part)| (name, self.view(body, part))).collect();
-        Value { owner, parts, lent: None, ..value }
+        let parts = value
+            .parts
+            .into_iter()
+            .map(|(name, part)| (name, self.view(body, part)))
+            .collect();
+        Value {
+            owner,
+            parts,
+            lent: None,
+            ..value
+        }
     }
 
     /// The slot of the current body for a slot of an enclosing one. The bodies between them capture it as well.
@@ -139,24 +184,45 @@ impl Builder<'_> {
         if body == self.state().id {
             return slot;
         }
-        for state in self.states.iter_mut().rev().take_while(|state| state.id != body) {
-            if !state.captures.iter().any(|(known, _)| *known == (body, slot)) {
+        for state in self
+            .states
+            .iter_mut()
+            .rev()
+            .take_while(|state| state.id != body)
+        {
+            if !state
+                .captures
+                .iter()
+                .any(|(known, _)| *known == (body, slot))
+            {
                 // No scope drops it: the closure's value owns what was captured.
                 state.slot_names.push(None);
-                state.captures.push(((body, slot), SlotId(position(state.slot_names.len() - 1))));
+                state
+                    .captures
+                    .push(((body, slot), SlotId(position(state.slot_names.len() - 1))));
             }
         }
-        let known = self.state().captures.iter().find(|(known, _)| *known == (body, slot));
+        let known = self
+            .state()
+            .captures
+            .iter()
+            .find(|(known, _)| *known == (body, slot));
         known.map_or(slot, |(_, own)| *own)
     }
 
     /// What a library function does with the content of what it gets a reference to: takes it out, puts something in,
     /// drops it. The slot that owns the result, if it is such a function.
-    pub(super) fn through_reference(&mut self, model: FnModel, values: &[Value]) -> Option<Option<SlotId>> {
+    pub(super) fn through_reference(
+        &mut self,
+        model: FnModel,
+        values: &[Value],
+    ) -> Option<Option<SlotId>> {
         if model.forget {
             return Some(self.forget(values));
         }
-        let [first, rest @ ..] = values else { return None };
+        let [first, rest @ ..] = values else {
+            return None;
+        };
         if model.put && model.replaces && !first.may_own() && first.lent.is_none() {
             // The place belongs to somebody else, who has what is put there from here on.
             for value in rest {
@@ -165,18 +231,28 @@ impl Builder<'_> {
             }
             return Some(None);
         }
-        let content = first.lent.filter(|_| model.take || model.put || model.clear)?;
+        let content = first
+            .lent
+            .filter(|_| model.take || model.put || model.clear)?;
         let mut owner = None;
         if model.take {
             let to = self.new_temporary();
-            self.op(if model.element { Op::MoveElement { from: content, to } } else { Op::Move { from: content, to } });
+            self.op(if model.element {
+                Op::MoveElement { from: content, to }
+            } else {
+                Op::Move { from: content, to }
+            });
             owner = Some(to);
         }
         if model.clear {
             self.op(Op::Drop { slot: content });
         }
         for value in rest {
-            if model.put { self.store(value, content) } else { self.consume(value) }
+            if model.put {
+                self.store(value, content)
+            } else {
+                self.consume(value)
+            }
         }
         Some(owner)
     }

@@ -22,7 +22,9 @@ impl Builder<'_> {
     fn empty_if(&mut self, value: &Value, is_empty: impl Fn(&Self, &Ty) -> bool) {
         // A field that is empty says nothing of the others in its slot.
         let is_whole = |slot: &SlotId| !self.state().with_fields.contains(slot);
-        let Some(slot) = value.owner.or(value.lent).filter(is_whole) else { return };
+        let Some(slot) = value.owner.or(value.lent).filter(is_whole) else {
+            return;
+        };
         let ty = value.ty.peeled();
         if self.owns_at(ty, 0) && is_empty(self, ty) {
             self.op(Op::Empty { slot });
@@ -33,31 +35,52 @@ impl Builder<'_> {
     fn has_no_room(&self, pat: &Pat, ty: &Ty) -> bool {
         match pat {
             Pat::Or(cases) => cases.iter().all(|case| self.has_no_room(case, ty)),
-            Pat::Ref(inner) | Pat::Bind { sub: Some(inner), .. } => self.has_no_room(inner, ty),
+            Pat::Ref(inner)
+            | Pat::Bind {
+                sub: Some(inner), ..
+            } => self.has_no_room(inner, ty),
             _ => self.variant_of(pat, ty).is_some_and(|(id, variant)| {
                 let within = fields_within(pat);
-                self.fields_of(id, Some(variant), ty).iter().all(|(name, ty)| {
-                    self.is_plain_data(ty) || within.iter().any(|(of, pat)| of == name && self.has_no_room(pat, ty))
-                })
+                self.fields_of(id, Some(variant), ty)
+                    .iter()
+                    .all(|(name, ty)| {
+                        self.is_plain_data(ty)
+                            || within
+                                .iter()
+                                .any(|(of, pat)| of == name && self.has_no_room(pat, ty))
+                    })
             }),
         }
     }
 
     /// True if the patterns take every value that owns anything.
     fn leave_no_room(&self, pats: &[&Pat], ty: &Ty) -> bool {
-        let Some((id, n_variants)) = self.plain_enum(ty) else { return false };
+        let Some((id, n_variants)) = self.plain_enum(ty) else {
+            return false;
+        };
         (0..position(n_variants)).all(|variant| {
             pats.iter().any(|pat| self.takes_variant(pat, ty, variant))
-                || self.fields_of(id, Some(variant), ty).iter().all(|(_, ty)| self.is_plain_data(ty))
+                || self
+                    .fields_of(id, Some(variant), ty)
+                    .iter()
+                    .all(|(_, ty)| self.is_plain_data(ty))
         })
     }
 
     fn takes_variant(&self, pat: &Pat, ty: &Ty, variant: u32) -> bool {
         match pat {
-            Pat::Or(cases) => cases.iter().any(|case| self.takes_variant(case, ty, variant)),
+            Pat::Or(cases) => cases
+                .iter()
+                .any(|case| self.takes_variant(case, ty, variant)),
             _ => {
-                let is_whole = || fields_within(pat).iter().all(|(_, pat)| !self.is_refutable(pat));
-                self.variant_of(pat, ty).is_some_and(|(_, own)| own == variant) && is_whole()
+                let is_whole = || {
+                    fields_within(pat)
+                        .iter()
+                        .all(|(_, pat)| !self.is_refutable(pat))
+                };
+                self.variant_of(pat, ty)
+                    .is_some_and(|(_, own)| own == variant)
+                    && is_whole()
             }
         }
     }
@@ -69,8 +92,15 @@ impl Builder<'_> {
     /// An enum that is no more than its fields, and the number of its variants: no guard itself, and without a `Drop`.
     fn plain_enum(&self, ty: &Ty) -> Option<(TypeId, usize)> {
         let Ty::Adt(id, _) = ty else { return None };
-        let Shape::Enum(def) = &self.index.type_data(*id).shape else { return None };
-        let has_drop = self.index.drops.of_type(self.index, ty).into_iter().any(|glue| self.is_own(glue, ty));
+        let Shape::Enum(def) = &self.index.type_data(*id).shape else {
+            return None;
+        };
+        let has_drop = self
+            .index
+            .drops
+            .of_type(self.index, ty)
+            .into_iter()
+            .any(|glue| self.is_own(glue, ty));
         (!self.is_bare_guard(ty) && !has_drop).then_some((*id, def.variants.len()))
     }
 
@@ -78,9 +108,21 @@ impl Builder<'_> {
     fn variant_of(&self, pat: &Pat, ty: &Ty) -> Option<(TypeId, u32)> {
         let (own, _) = self.plain_enum(ty)?;
         let (id, variant) = match pat {
-            Pat::Path(path) | Pat::TupleStruct { path, .. } | Pat::Struct { path, .. } => self.shape_of(path, ty)?,
-            Pat::Bind { name, sub: None, .. } => {
-                match self.index.resolve(self.types.module, std::slice::from_ref(name), Namespace::Values)?.def {
+            Pat::Path(path) | Pat::TupleStruct { path, .. } | Pat::Struct { path, .. } => {
+                self.shape_of(path, ty)?
+            }
+            Pat::Bind {
+                name, sub: None, ..
+            } => {
+                match self
+                    .index
+                    .resolve(
+                        self.types.module,
+                        std::slice::from_ref(name),
+                        Namespace::Values,
+                    )?
+                    .def
+                {
                     Def::Variant(id, variant) => (id, Some(variant)),
                     _ => return None,
                 }
@@ -96,9 +138,22 @@ fn fields_within(pat: &Pat) -> Vec<(Name, &Pat)> {
     match pat {
         Pat::Struct { fields, .. } => fields.iter().map(|(name, pat)| (*name, pat)).collect(),
         Pat::TupleStruct { elems, .. } => {
-            let n_named = elems.iter().position(|elem| matches!(elem, Pat::Rest)).unwrap_or(elems.len());
-            let name = |at: usize| if at < n_named { position_name(at) } else { Name::default() };
-            elems.iter().enumerate().map(|(at, pat)| (name(at), pat)).collect()
+            let n_named = elems
+                .iter()
+                .position(|elem| matches!(elem, Pat::Rest))
+                .unwrap_or(elems.len());
+            let name = |at: usize| {
+                if at < n_named {
+                    position_name(at)
+                } else {
+                    Name::default()
+                }
+            };
+            elems
+                .iter()
+                .enumerate()
+                .map(|(at, pat)| (name(at), pat))
+                .collect()
         }
         _ => Vec::new(),
     }

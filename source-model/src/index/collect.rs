@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use rustc_hash::FxHashMap as HashMap;
 
-use super::{AliasData, Def, Index, ModuleId, Owner, Shape, StaticData, TraitData, TypeData, position};
+use super::{
+    AliasData, Def, Index, ModuleId, Owner, Shape, StaticData, TraitData, TypeData, position,
+};
 use crate::cfg::CfgExpr;
 use crate::ir::{Item, ItemKind, Name, TraitDef, UseLeaf};
 use crate::models::TypeModel;
@@ -36,7 +38,11 @@ impl Collector<'_, '_> {
             ItemKind::Use(leaves) => self.uses(module, leaves),
             ItemKind::ExternCrate(name) => {
                 let krate = &mut self.index.crates[self.krate as usize];
-                let meant = krate.externs.get(name).cloned().unwrap_or_else(|| name.clone());
+                let meant = krate
+                    .externs
+                    .get(name)
+                    .cloned()
+                    .unwrap_or_else(|| name.clone());
                 if item.attrs.iter().any(|attr| attr.name == "macro_use") {
                     krate.macro_crates.push(meant);
                 }
@@ -46,23 +52,37 @@ impl Collector<'_, '_> {
             ItemKind::Enum(def) => self.add_type(module, item, Shape::Enum(Arc::clone(def))),
             ItemKind::Alias(def) => {
                 let id = position(self.index.aliases.len());
-                self.index.aliases.push(AliasData { module, def: Arc::clone(def) });
+                self.index.aliases.push(AliasData {
+                    module,
+                    def: Arc::clone(def),
+                });
                 self.define(module, &item.name, Def::Alias(id));
             }
             ItemKind::Static(def) => {
                 let id = position(self.index.statics.len());
                 let path = self.static_path(module, &item.name);
-                self.index.statics.push(StaticData { path, module, def: Arc::clone(def) });
+                self.index.statics.push(StaticData {
+                    path,
+                    module,
+                    def: Arc::clone(def),
+                });
                 self.define(module, &item.name, Def::Static(id));
             }
             ItemKind::Trait(def) => self.add_trait(module, item, def),
             ItemKind::Impl(def) => {
-                let is_exposed = item.attrs.iter().any(|attr| !super::PLAIN_ATTRIBUTES.contains(&attr.name.as_str()));
-                self.index.pending_impls.push((module, Arc::clone(def), is_exposed));
+                let is_exposed = item
+                    .attrs
+                    .iter()
+                    .any(|attr| !super::PLAIN_ATTRIBUTES.contains(&attr.name.as_str()));
+                self.index
+                    .pending_impls
+                    .push((module, Arc::clone(def), is_exposed));
             }
             ItemKind::Fn(def) => {
                 let path = self.path(module, &item.name);
-                let id = self.index.add_fn(module, Owner::Module, path, item, def, false);
+                let id = self
+                    .index
+                    .add_fn(module, Owner::Module, path, item, def, false);
                 self.define(module, &item.name, Def::Fn(id));
             }
             ItemKind::BlockScope { id, items } => self.block_scope(module, *id, items),
@@ -100,8 +120,15 @@ impl Collector<'_, '_> {
         } else {
             TypeModel::default()
         };
-        let derived = item.attrs.iter().filter(|attr| attr.name == "derive").flat_map(|attr| &attr.args);
-        let derives = derived.filter_map(|path| path.rsplit("::").next()).map(Name::new).collect();
+        let derived = item
+            .attrs
+            .iter()
+            .filter(|attr| attr.name == "derive")
+            .flat_map(|attr| &attr.args);
+        let derives = derived
+            .filter_map(|path| path.rsplit("::").next())
+            .map(Name::new)
+            .collect();
         self.index.types.push(TypeData {
             path,
             module,
@@ -123,7 +150,14 @@ impl Collector<'_, '_> {
                 && self.index.is_on(self.krate, member)
             {
                 let fn_path = format!("{path}::{}", member.name);
-                let fn_id = self.index.add_fn(module, Owner::Trait(id), fn_path.into(), member, function, false);
+                let fn_id = self.index.add_fn(
+                    module,
+                    Owner::Trait(id),
+                    fn_path.into(),
+                    member,
+                    function,
+                    false,
+                );
                 fns.insert(member.name.clone(), fn_id);
             }
         }
@@ -144,7 +178,10 @@ impl Collector<'_, '_> {
             if leaf.glob {
                 data.globs.push(leaf.clone());
             } else {
-                data.uses.entry(leaf.alias.clone()).or_insert_with(|| Vec::with_capacity(1)).push(leaf.clone());
+                data.uses
+                    .entry(leaf.alias.clone())
+                    .or_insert_with(|| Vec::with_capacity(1))
+                    .push(leaf.clone());
             }
         }
     }
@@ -154,7 +191,9 @@ impl Collector<'_, '_> {
             let data = self.index.module(module);
             (data.path.clone(), data.file, data.is_test)
         };
-        let scope = self.index.new_module(self.krate, Some(module), path, file, true, is_test);
+        let scope = self
+            .index
+            .new_module(self.krate, Some(module), path, file, true, is_test);
         self.index.block_scopes.insert((module, id), scope);
         self.items(scope, items);
     }
@@ -164,23 +203,39 @@ impl Collector<'_, '_> {
         let parent_file = self.index.module(parent).file;
         let is_test = self.index.module(parent).is_test || is_test_only(item);
         if let Some(items) = inline {
-            let id = self.index.new_module(self.krate, Some(parent), path, parent_file, false, is_test);
+            let id =
+                self.index
+                    .new_module(self.krate, Some(parent), path, parent_file, false, is_test);
             self.define(parent, &item.name, Def::Module(id));
             self.items(id, items);
             return;
         }
-        let Some((sources, source)) = self.files else { return };
-        let Some(file) = source.module_files.get(&(parent_file, item.range)) else { return };
+        let Some((sources, source)) = self.files else {
+            return;
+        };
+        let Some(file) = source.module_files.get(&(parent_file, item.range)) else {
+            return;
+        };
         let declared = sources.file(*file);
         let krate = &self.index.crates[self.krate as usize];
-        if declared.outline.cfg.as_ref().is_some_and(|predicate| !krate.cfg.matches(predicate)) {
+        if declared
+            .outline
+            .cfg
+            .as_ref()
+            .is_some_and(|predicate| !krate.cfg.matches(predicate))
+        {
             self.index.n_cfg_skipped += 1;
             return;
         }
         let is_test = is_test || declared.outline.cfg.as_ref().is_some_and(asks_for_test);
-        let id = self.index.new_module(self.krate, Some(parent), path, *file, false, is_test);
+        let id = self
+            .index
+            .new_module(self.krate, Some(parent), path, *file, false, is_test);
         self.define(parent, &item.name, Def::Module(id));
-        let items = self.decoded.remove(file).unwrap_or_else(|| declared.items());
+        let items = self
+            .decoded
+            .remove(file)
+            .unwrap_or_else(|| declared.items());
         self.items(id, &items);
     }
 }

@@ -21,19 +21,29 @@ impl Index {
     pub(super) fn find_guard_holders(&self, mentions: &Mentions) -> GuardHolders {
         let types = self.types_with_guards(mentions);
         let holds = |id: TypeId| types.contains(&id) || self.type_data(id).model.guard.is_some();
-        let of_holders = self.impls.iter().filter(|data| data.self_type.is_none_or(holds));
+        let of_holders = self
+            .impls
+            .iter()
+            .filter(|data| data.self_type.is_none_or(holds));
         let traits = of_holders.filter_map(|data| data.of_trait).collect();
         GuardHolders { types, traits }
     }
 
     fn types_with_guards(&self, mentions: &Mentions) -> HashSet<TypeId> {
         let ids = (0..position(self.types.len())).map(TypeId);
-        let mut inner: Vec<TypeId> = ids.filter(|id| self.type_data(*id).model.guard.is_some()).collect();
+        let mut inner: Vec<TypeId> = ids
+            .filter(|id| self.type_data(*id).model.guard.is_some())
+            .collect();
         let mut holders: HashSet<TypeId> = HashSet::default();
         for _ in 0..MAX_DEPTH {
-            let candidates: HashSet<TypeId> = inner.iter().flat_map(|id| mentions.of_type(self, *id)).collect();
-            inner =
-                candidates.into_iter().filter(|id| !holders.contains(id) && self.has_guard(*id, &holders)).collect();
+            let candidates: HashSet<TypeId> = inner
+                .iter()
+                .flat_map(|id| mentions.of_type(self, *id))
+                .collect();
+            inner = candidates
+                .into_iter()
+                .filter(|id| !holders.contains(id) && self.has_guard(*id, &holders))
+                .collect();
             holders.extend(&inner);
         }
         holders
@@ -45,7 +55,8 @@ impl Index {
         let mut scope = TypeScope::of_module(data.module);
         self.declare_params(data.generics(), &mut scope);
         let mut fields = data.fields();
-        data.model.guard.is_none() && fields.any(|field| self.holds(&self.lower(&field.ty, &scope), holders))
+        data.model.guard.is_none()
+            && fields.any(|field| self.holds(&self.lower(&field.ty, &scope), holders))
     }
 
     fn holds(&self, ty: &Ty, holders: &HashSet<TypeId>) -> bool {
@@ -54,7 +65,9 @@ impl Index {
                 let is_one = self.type_data(*id).model.guard.is_some() || holders.contains(id);
                 is_one || args.iter().any(|arg| self.holds(arg, holders))
             }
-            Ty::Outside(_, args) | Ty::Tuple(args) => args.iter().any(|arg| self.holds(arg, holders)),
+            Ty::Outside(_, args) | Ty::Tuple(args) => {
+                args.iter().any(|arg| self.holds(arg, holders))
+            }
             Ty::Slice(item) => self.holds(item, holders),
             _ => false,
         }
@@ -67,7 +80,10 @@ impl Index {
 
     /// Whether guards, or what holds one, may implement a trait: one that is seen to be theirs, `Drop`, or a marker.
     fn may_be_a_guards(&self, id: TraitId) -> bool {
-        let is_marker = || self.with_supers(id).all(|id| self.trait_data(id).fns.is_empty());
+        let is_marker = || {
+            self.with_supers(id)
+                .all(|id| self.trait_data(id).fns.is_empty())
+        };
         self.guard_holders.traits.contains(&id) || id == self.well_known.drop || is_marker()
     }
 
@@ -81,7 +97,9 @@ impl Index {
                 let is_guard = self.type_data(*id).model.guard.is_some();
                 is_guard || self.holds_guard(*id) || args.iter().any(|arg| self.may_hold_guard(arg))
             }
-            Ty::Dyn(bounds) => bounds.iter().all(|bound| bound.of_trait.is_none_or(|id| self.may_be_a_guards(id))),
+            Ty::Dyn(bounds) => bounds
+                .iter()
+                .all(|bound| bound.of_trait.is_none_or(|id| self.may_be_a_guards(id))),
             Ty::Outside(_, args) => args.iter().any(|arg| self.may_hold_guard(arg)),
             Ty::Unknown(_) | Ty::Param(..) | Ty::Future(_) | Ty::Callable(_) => true,
         }

@@ -13,7 +13,12 @@ impl Index {
     /// Resolves the headers of all impls, once every name is known.
     pub(super) fn link_impls(&mut self) {
         self.impls.reserve_exact(self.pending_impls.len());
-        self.fns.reserve_exact(self.pending_impls.iter().map(|(_, def, _)| def.items.len()).sum());
+        self.fns.reserve_exact(
+            self.pending_impls
+                .iter()
+                .map(|(_, def, _)| def.items.len())
+                .sum(),
+        );
         for (module, def, is_exposed) in std::mem::take(&mut self.pending_impls) {
             let id = position(self.impls.len());
             let self_type = match &def.self_ty {
@@ -25,7 +30,10 @@ impl Index {
                 },
                 _ => None,
             };
-            let of_trait = def.of_trait.as_ref().and_then(|path| self.trait_of(module, path));
+            let of_trait = def
+                .of_trait
+                .as_ref()
+                .and_then(|path| self.trait_of(module, path));
             let mut data = ImplData {
                 module,
                 of_trait,
@@ -63,7 +71,12 @@ impl Index {
     fn impl_path(&self, module: ModuleId, def: &ImplDef, self_type: Option<TypeId>) -> Name {
         match self_type {
             Some(ty) if !self.is_model_type(ty) => self.types[ty.0 as usize].path.clone(),
-            _ => format!("{}::<{}>", self.modules[module.0 as usize].path, spelled(&def.self_ty)).into(),
+            _ => format!(
+                "{}::<{}>",
+                self.modules[module.0 as usize].path,
+                spelled(&def.self_ty)
+            )
+            .into(),
         }
     }
 
@@ -76,7 +89,14 @@ impl Index {
             match &item.kind {
                 ItemKind::Fn(function) => {
                     let path = format!("{owner_path}::{}", item.name);
-                    let fn_id = self.add_fn(data.module, Owner::Impl(id), path.into(), item, function, false);
+                    let fn_id = self.add_fn(
+                        data.module,
+                        Owner::Impl(id),
+                        path.into(),
+                        item,
+                        function,
+                        false,
+                    );
                     if is_exposed {
                         self.exposed.insert(fn_id);
                     }
@@ -108,10 +128,15 @@ fn is_blanket(def: &ImplDef) -> bool {
 /// A self type as text, for the path of an impl on a type that is not declared in the workspace.
 fn spelled(ty: &TypeRef) -> String {
     match ty {
-        TypeRef::Path(path) => path.segments.last().map_or_else(String::new, |segment| segment.name.to_string()),
+        TypeRef::Path(path) => path
+            .segments
+            .last()
+            .map_or_else(String::new, |segment| segment.name.to_string()),
         TypeRef::Ref(inner) => spelled(inner),
         TypeRef::Slice(inner) => format!("[{}]", spelled(inner)),
-        TypeRef::Dyn(bounds) | TypeRef::ImplTrait(bounds) => bounds.first().map_or_else(String::new, spelled),
+        TypeRef::Dyn(bounds) | TypeRef::ImplTrait(bounds) => {
+            bounds.first().map_or_else(String::new, spelled)
+        }
         _ => "_".to_owned(),
     }
 }

@@ -8,9 +8,15 @@ use crate::types::{FnId, TraitId, Ty, TypeId};
 
 impl Index {
     /// The type that the path of an impl header names; `None` for one of its parameters.
-    pub(super) fn head_type(&self, module: ModuleId, path: &PathRef, generics: &Generics) -> Option<TypeId> {
+    pub(super) fn head_type(
+        &self,
+        module: ModuleId,
+        path: &PathRef,
+        generics: &Generics,
+    ) -> Option<TypeId> {
         let first = path.segments.first()?;
-        if path.segments.len() == 1 && generics.params.iter().any(|param| param.name == first.name) {
+        if path.segments.len() == 1 && generics.params.iter().any(|param| param.name == first.name)
+        {
             return None;
         }
         self.type_of_path(module, path, 0)
@@ -21,7 +27,10 @@ impl Index {
     pub(crate) fn span(&self, file: FileId, range: TextRange) -> Span {
         let call_of = |place: LineCol| self.calls.get(&file)?.get(place.call().checked_sub(1)?);
         let start = call_of(range.start).map_or(range.start, |call| call.start);
-        self.placed(file, TextRange::from_to(start, call_of(range.end).map_or(range.end, |call| call.end)))
+        self.placed(
+            file,
+            TextRange::from_to(start, call_of(range.end).map_or(range.end, |call| call.end)),
+        )
     }
 
     /// Where the definition of a macro has what its call stands for; `None` for what the code itself says.
@@ -32,18 +41,37 @@ impl Index {
     fn placed(&self, file: FileId, range: TextRange) -> Span {
         let origin = range.start.origin();
         if origin == 0 {
-            return Span { file, range: range.plain() };
+            return Span {
+                file,
+                range: range.plain(),
+            };
         }
-        let known = self.origins.get(&file).and_then(|origins| *origins.get(origin - 1)?);
+        let known = self
+            .origins
+            .get(&file)
+            .and_then(|origins| *origins.get(origin - 1)?);
         let first = LineCol { line: 1, column: 1 };
-        known.map_or(Span { file, range: TextRange { start: first, end: first } }, |file| Span {
-            file,
-            range: range.plain(),
-        })
+        known.map_or(
+            Span {
+                file,
+                range: TextRange {
+                    start: first,
+                    end: first,
+                },
+            },
+            |file| Span {
+                file,
+                range: range.plain(),
+            },
+        )
     }
 
     /// Whether a predicate within code of `module` holds.
-    pub(crate) fn predicate_holds(&self, module: ModuleId, predicate: Option<&crate::cfg::CfgExpr>) -> bool {
+    pub(crate) fn predicate_holds(
+        &self,
+        module: ModuleId,
+        predicate: Option<&crate::cfg::CfgExpr>,
+    ) -> bool {
         let krate = &self.crates[self.modules[module.0 as usize].krate as usize];
         predicate.is_none_or(|predicate| krate.is_model || krate.cfg.matches(predicate))
     }
@@ -86,15 +114,21 @@ impl Index {
     pub(crate) fn is_lock(&self, ty: &Ty) -> bool {
         match ty {
             Ty::Adt(id, _) => self.type_data(*id).model.family.is_some(),
-            Ty::Param(_, bounds) | Ty::Dyn(bounds) => bounds
-                .iter()
-                .any(|bound| bound.of_trait.is_some_and(|of_trait| self.trait_locks.binary_search(&of_trait).is_ok())),
+            Ty::Param(_, bounds) | Ty::Dyn(bounds) => bounds.iter().any(|bound| {
+                bound
+                    .of_trait
+                    .is_some_and(|of_trait| self.trait_locks.binary_search(&of_trait).is_ok())
+            }),
             _ => false,
         }
     }
 
     pub(crate) fn impls_of_type(&self, ty: TypeId) -> impl Iterator<Item = &ImplData> {
-        self.impls_of_type.get(&ty).into_iter().flatten().map(|id| &self.impls[*id as usize])
+        self.impls_of_type
+            .get(&ty)
+            .into_iter()
+            .flatten()
+            .map(|id| &self.impls[*id as usize])
     }
 
     /// A type of a library that stands for what it refers to: `Arc`, `Box`, a guard.
@@ -104,20 +138,33 @@ impl Index {
     }
 
     pub(crate) fn impls_of_trait(&self, of_trait: TraitId) -> impl Iterator<Item = &ImplData> {
-        self.impls_of_trait.get(&of_trait).into_iter().flatten().map(|id| &self.impls[*id as usize])
+        self.impls_of_trait
+            .get(&of_trait)
+            .into_iter()
+            .flatten()
+            .map(|id| &self.impls[*id as usize])
     }
 
     /// What the workspace implements of a method of a trait that other crates declare, and the type that it is for.
-    pub(crate) fn implemented_here(&self, ty: &Ty, (of_trait, method): (&str, &str)) -> Option<(FnId, Ty)> {
+    pub(crate) fn implemented_here(
+        &self,
+        ty: &Ty,
+        (of_trait, method): (&str, &str),
+    ) -> Option<(FnId, Ty)> {
         let ty = ty.peeled();
         let is_it = |data: &&ImplData| data.trait_name().is_some_and(|name| name == of_trait);
-        let mut impls = self.impls_of_type(ty.head()?).filter(is_it).filter(|data| self.impl_fits(data, ty));
+        let mut impls = self
+            .impls_of_type(ty.head()?)
+            .filter(is_it)
+            .filter(|data| self.impl_fits(data, ty));
         let function = impls.find_map(|data| data.fns.get(&Name::new(method)).copied())?;
         (!self.fn_data(function).is_model).then(|| (function, ty.clone()))
     }
 
     pub(crate) fn blanket_impls(&self) -> impl Iterator<Item = &ImplData> {
-        self.blanket_impls.iter().map(|id| &self.impls[*id as usize])
+        self.blanket_impls
+            .iter()
+            .map(|id| &self.impls[*id as usize])
     }
 
     pub(crate) fn block_scope(&self, module: ModuleId, id: u32) -> Option<ModuleId> {
@@ -126,8 +173,14 @@ impl Index {
 
     /// The crates of that name, curated models first.
     pub(crate) fn crates_named(&self, name: &str) -> impl Iterator<Item = &CrateData> {
-        let name = ALIASES.iter().find(|alias| alias.0 == name).map_or(name, |alias| alias.1);
+        let name = ALIASES
+            .iter()
+            .find(|alias| alias.0 == name)
+            .map_or(name, |alias| alias.1);
         let known = Name::find(name).and_then(|name| self.crates_by_name.get(&name));
-        known.into_iter().flatten().map(|id| &self.crates[*id as usize])
+        known
+            .into_iter()
+            .flatten()
+            .map(|id| &self.crates[*id as usize])
     }
 }

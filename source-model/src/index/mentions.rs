@@ -23,7 +23,8 @@ impl Mentions {
                 continue;
             }
             let mut names = Vec::new();
-            data.fields().for_each(|field| names_in(&field.ty, &mut names));
+            data.fields()
+                .for_each(|field| names_in(&field.ty, &mut names));
             for name in names {
                 let types = mentions.types.entry(name).or_default();
                 if types.last() != Some(&ty) {
@@ -36,26 +37,51 @@ impl Mentions {
     }
 
     /// Types with a field that may be of the type or have it within.
-    pub(crate) fn of_type<'a>(&'a self, index: &Index, ty: TypeId) -> impl Iterator<Item = TypeId> + 'a {
-        let own = Name::from(index.type_data(ty).path.rsplit("::").next().unwrap_or_default());
+    pub(crate) fn of_type<'a>(
+        &'a self,
+        index: &Index,
+        ty: TypeId,
+    ) -> impl Iterator<Item = TypeId> + 'a {
+        let own = Name::from(
+            index
+                .type_data(ty)
+                .path
+                .rsplit("::")
+                .next()
+                .unwrap_or_default(),
+        );
         let mut names = vec![own];
         let mut seen = HashSet::from_iter([own]);
         let mut at = 0;
         while let Some(name) = names.get(at) {
             let others = self.other_names.get(name).into_iter().flatten();
-            names.extend(others.filter(|other| seen.insert(**other)).copied().collect::<Vec<_>>());
+            names.extend(
+                others
+                    .filter(|other| seen.insert(**other))
+                    .copied()
+                    .collect::<Vec<_>>(),
+            );
             at += 1;
         }
-        names.into_iter().flat_map(|name| self.types.get(&name).into_iter().flatten().copied())
+        names
+            .into_iter()
+            .flat_map(|name| self.types.get(&name).into_iter().flatten().copied())
     }
 }
 
 fn other_names(index: &Index) -> HashMap<Name, Vec<Name>> {
     let mut pairs: Vec<(Name, Name)> = Vec::new();
     for module in &index.modules {
-        let renamed = module.uses.values().flatten().filter_map(|leaf| Some((*leaf.path.last()?, leaf.alias)));
+        let renamed = module
+            .uses
+            .values()
+            .flatten()
+            .filter_map(|leaf| Some((*leaf.path.last()?, leaf.alias)));
         pairs.extend(renamed.filter(|(name, alias)| name != alias));
-        let defs = module.names.iter().flat_map(|(name, defs)| defs.iter().map(move |def| (*name, def)));
+        let defs = module
+            .names
+            .iter()
+            .flat_map(|(name, defs)| defs.iter().map(move |def| (*name, def)));
         pairs.extend(defs.flat_map(|(name, def)| {
             let mut within = Vec::new();
             if let Def::Alias(alias) = def {
@@ -67,7 +93,9 @@ fn other_names(index: &Index) -> HashMap<Name, Vec<Name>> {
     pairs.sort_unstable();
     pairs.dedup();
     let mut found: HashMap<Name, Vec<Name>> = HashMap::default();
-    pairs.into_iter().for_each(|(name, other)| found.entry(name).or_default().push(other));
+    pairs
+        .into_iter()
+        .for_each(|(name, other)| found.entry(name).or_default().push(other));
     found
 }
 

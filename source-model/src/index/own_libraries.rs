@@ -18,7 +18,9 @@ impl Index {
     /// Notes that a crate of the workspace is a library that has a model. Those that come with the compiler are no
     /// packages: another crate of such a name is another crate.
     pub(super) fn note_own_library(&mut self, krate: u32, name: &str) {
-        let model = self.crates_named(name).find(|data| data.is_model && data.name != "std");
+        let model = self
+            .crates_named(name)
+            .find(|data| data.is_model && data.name != "std");
         if let Some(model) = model.map(|data| data.root) {
             self.own_libraries.push((krate, model));
         }
@@ -42,14 +44,22 @@ impl Index {
     fn own_definitions(&self, root: ModuleId, model: ModuleId) -> Described {
         let mut found = Described::default();
         for (path, namespace) in self.paths_below(model) {
-            let Some(described) = self.whole(model, &path, namespace) else { continue };
-            let Some(own) = self.whole(root, &path, namespace) else { continue };
+            let Some(described) = self.whole(model, &path, namespace) else {
+                continue;
+            };
+            let Some(own) = self.whole(root, &path, namespace) else {
+                continue;
+            };
             match (own, described) {
-                (Def::Type(own), Def::Type(described)) if self.is_declared_below(root, self.type_data(own).module) => {
+                (Def::Type(own), Def::Type(described))
+                    if self.is_declared_below(root, self.type_data(own).module) =>
+                {
                     found.types.push((own, self.type_data(described).model));
                     self.own_methods(own, described, &mut found.fns);
                 }
-                (Def::Fn(own), Def::Fn(described)) if self.is_declared_below(root, self.fn_data(own).module) => {
+                (Def::Fn(own), Def::Fn(described))
+                    if self.is_declared_below(root, self.fn_data(own).module) =>
+                {
                     found.fns.push((own, self.fn_data(described).model));
                 }
                 _ => {}
@@ -61,9 +71,16 @@ impl Index {
     /// The methods of one type that the model of another describes, as its own or as those of the same trait.
     fn own_methods(&self, own: TypeId, described: TypeId, fns: &mut Vec<(FnId, FnModel)>) {
         for data in self.impls_of_type(own) {
-            let is_same = |of_trait: Option<TraitId>| of_trait.is_none() || of_trait == data.of_trait;
-            for model in self.impls_of_type(described).filter(|model| is_same(model.of_trait)) {
-                let described = model.fns.iter().filter_map(|(name, function)| Some((*data.fns.get(name)?, *function)));
+            let is_same =
+                |of_trait: Option<TraitId>| of_trait.is_none() || of_trait == data.of_trait;
+            for model in self
+                .impls_of_type(described)
+                .filter(|model| is_same(model.of_trait))
+            {
+                let described = model
+                    .fns
+                    .iter()
+                    .filter_map(|(name, function)| Some((*data.fns.get(name)?, *function)));
                 fns.extend(described.map(|(own, function)| (own, self.fn_data(function).model)));
             }
         }
@@ -86,7 +103,10 @@ impl Index {
                         open.push((*inner, below.clone()));
                     }
                 }
-                paths.extend([(below.clone(), Namespace::Types), (below, Namespace::Values)]);
+                paths.extend([
+                    (below.clone(), Namespace::Types),
+                    (below, Namespace::Values),
+                ]);
             }
         }
         paths

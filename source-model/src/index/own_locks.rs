@@ -28,14 +28,31 @@ impl Index {
         let ids = (0..position(self.types.len())).map(TypeId);
         let locks: Vec<OwnLock> = ids.filter_map(|id| self.own_lock(id, &guards)).collect();
         // A guard of no lock is some other pointer that cleans up.
-        let methods = locks.iter().flat_map(|lock| &lock.methods).map(|(method, _)| *method);
-        let used = methods.filter_map(|method| Some((self.given(method, &guards)?, self.fn_data(method).is_async)));
+        let methods = locks
+            .iter()
+            .flat_map(|lock| &lock.methods)
+            .map(|(method, _)| *method);
+        let used = methods.filter_map(|method| {
+            Some((self.given(method, &guards)?, self.fn_data(method).is_async))
+        });
         let used: Vec<(TypeId, bool)> = used.collect();
         for (guard, is_async) in used {
-            let model = if is_async { GuardModel::Task } else { GuardModel::Blocking };
-            self.types[guard.0 as usize].model.guard.get_or_insert(model);
+            let model = if is_async {
+                GuardModel::Task
+            } else {
+                GuardModel::Blocking
+            };
+            self.types[guard.0 as usize]
+                .model
+                .guard
+                .get_or_insert(model);
         }
-        for OwnLock { id, family, methods } in locks {
+        for OwnLock {
+            id,
+            family,
+            methods,
+        } in locks
+        {
             let reader_preferring = !self.has_queueing_readers(id);
             let model = &mut self.types[id.0 as usize].model;
             (model.family, model.reader_preferring) = (Some(family), reader_preferring);
@@ -47,64 +64,103 @@ impl Index {
 
     /// Types of the workspace that dereference to a parameter of theirs and are dropped by hand.
     fn own_guards(&self) -> HashSet<TypeId> {
-        self.pointers_to_params().filter(|id| self.is_dropped_by_hand(*id)).collect()
+        self.pointers_to_params()
+            .filter(|id| self.is_dropped_by_hand(*id))
+            .collect()
     }
 
     /// Types of the workspace that dereference to a parameter of theirs.
     pub(super) fn pointers_to_params(&self) -> impl Iterator<Item = TypeId> {
         let of_deref = self.impls_of_trait(self.well_known.deref).filter(|data| {
             let target = data.assoc.get(&self.well_known.names.target);
-            target.is_some_and(|target| matches!(self.lower(target, &self.scope_of(data)), Ty::Param(..)))
+            target.is_some_and(|target| {
+                matches!(self.lower(target, &self.scope_of(data)), Ty::Param(..))
+            })
         });
-        of_deref.filter_map(|data| data.self_type).filter(|id| !self.is_model_type(*id))
+        of_deref
+            .filter_map(|data| data.self_type)
+            .filter(|id| !self.is_model_type(*id))
     }
 
     /// True if a type is built on a library's lock whose readers queue behind a writer. Of others nobody knows that.
     fn has_queueing_readers(&self, id: TypeId) -> bool {
         let queues = |at: Ty| {
-            let model = at.head().map(|id| self.type_data(id).model).unwrap_or_default();
+            let model = at
+                .head()
+                .map(|id| self.type_data(id).model)
+                .unwrap_or_default();
             model.family == Some(LockFamily::RwLock) && !model.reader_preferring
         };
-        self.field_types(id).iter().any(|(_, ty)| self.derefs(ty).any(queues))
+        self.field_types(id)
+            .iter()
+            .any(|(_, ty)| self.derefs(ty).any(queues))
     }
 
     fn own_lock(&self, id: TypeId, guards: &HashSet<TypeId>) -> Option<OwnLock> {
         let data = self.type_data(id);
-        if data.generics().params.is_empty() || data.model.family.is_some() || self.is_model_type(id) {
+        if data.generics().params.is_empty()
+            || data.model.family.is_some()
+            || self.is_model_type(id)
+        {
             return None;
         }
         // What wraps a library's lock and nothing else is that lock.
         if self.wrappers.contains_key(&id) || self.n_locks(id) > 1 {
             return None;
         }
-        let own = self.impls_of_type(id).filter(|own| own.of_trait.is_none()).flat_map(|own| &own.fns);
+        let own = self
+            .impls_of_type(id)
+            .filter(|own| own.of_trait.is_none())
+            .flat_map(|own| &own.fns);
         let methods = own.filter_map(|(name, method)| Some((*method, acquires(name)?)));
-        let mut methods: Vec<(FnId, AcquireModel)> =
-            methods.filter(|(method, _)| self.is_shared(*method) && self.given(*method, guards).is_some()).collect();
+        let mut methods: Vec<(FnId, AcquireModel)> = methods
+            .filter(|(method, _)| self.is_shared(*method) && self.given(*method, guards).is_some())
+            .collect();
         methods.sort_unstable_by_key(|(method, _)| *method);
         // What nobody acquires alone is a snapshot.
-        let is_lock = methods.iter().any(|(_, model)| model.mode == Mode::Exclusive);
+        let is_lock = methods
+            .iter()
+            .any(|(_, model)| model.mode == Mode::Exclusive);
         let is_shared = methods.iter().any(|(_, model)| model.mode == Mode::Shared);
-        let family = if is_shared { LockFamily::RwLock } else { LockFamily::Mutex };
-        is_lock.then_some(OwnLock { id, family, methods })
+        let family = if is_shared {
+            LockFamily::RwLock
+        } else {
+            LockFamily::Mutex
+        };
+        is_lock.then_some(OwnLock {
+            id,
+            family,
+            methods,
+        })
     }
 
     pub(super) fn is_shared(&self, method: FnId) -> bool {
-        self.fn_data(method).def.self_param.as_ref().is_some_and(|receiver| !receiver.mutable)
+        self.fn_data(method)
+            .def
+            .self_param
+            .as_ref()
+            .is_some_and(|receiver| !receiver.mutable)
     }
 
     /// How many fields are locks of what the type is for: one that guards notes on the other is a part of it.
     fn n_locks(&self, id: TypeId) -> usize {
-        let is_of_param =
-            |ty: &Ty| matches!(ty, Ty::Adt(_, args) if args.iter().any(|arg| matches!(arg, Ty::Param(..))));
-        let is_lock = |ty: &Ty| self.derefs(ty).any(|at| self.is_lock(&at) && is_of_param(&at));
-        self.field_types(id).iter().filter(|(_, ty)| is_lock(ty)).count()
+        let is_of_param = |ty: &Ty| matches!(ty, Ty::Adt(_, args) if args.iter().any(|arg| matches!(arg, Ty::Param(..))));
+        let is_lock = |ty: &Ty| {
+            self.derefs(ty)
+                .any(|at| self.is_lock(&at) && is_of_param(&at))
+        };
+        self.field_types(id)
+            .iter()
+            .filter(|(_, ty)| is_lock(ty))
+            .count()
     }
 
     /// The guard of a type parameter that a method gives, maybe within a `Result` or `Option`.
     pub(super) fn given(&self, method: FnId, guards: &HashSet<TypeId>) -> Option<TypeId> {
         let data = self.fn_data(method);
-        let super::Owner::Impl(owner) = data.owner else { return None };
+        let super::Owner::Impl(owner) = data.owner else {
+            return None;
+        };
         let scope = self.scope_of(&self.impls[owner as usize]);
         self.guard_in(&self.lower(&data.def.ret, &scope), guards, 0)
     }
@@ -113,7 +169,10 @@ impl Index {
         let Ty::Adt(id, args) = ty else { return None };
         let is_guard = guards.contains(id) || self.type_data(*id).model.guard.is_some();
         if is_guard {
-            return args.iter().any(|arg| matches!(arg, Ty::Param(..))).then_some(*id);
+            return args
+                .iter()
+                .any(|arg| matches!(arg, Ty::Param(..)))
+                .then_some(*id);
         }
         let is_around = *id == self.well_known.option || *id == self.well_known.result;
         let mut parts = args.iter().filter(|_| is_around && depth < 3);
@@ -137,5 +196,12 @@ pub(super) fn acquires(name: &str) -> Option<AcquireModel> {
         "read" => Mode::Shared,
         _ => return None,
     };
-    Some(AcquireModel { mode, is_try, recursive: false, extent: Extent::Whole, through: None, wraps: None })
+    Some(AcquireModel {
+        mode,
+        is_try,
+        recursive: false,
+        extent: Extent::Whole,
+        through: None,
+        wraps: None,
+    })
 }

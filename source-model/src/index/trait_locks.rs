@@ -28,15 +28,25 @@ struct Words {
 impl Words {
     fn of(method: &str) -> Option<Words> {
         let is_try = method.starts_with("try_");
-        let verb = method.strip_prefix("try_").or_else(|| method.strip_prefix("blocking_")).unwrap_or(method);
-        let verb = verb.strip_suffix("_owned").or_else(|| verb.strip_suffix("_arc")).unwrap_or(verb);
+        let verb = method
+            .strip_prefix("try_")
+            .or_else(|| method.strip_prefix("blocking_"))
+            .unwrap_or(method);
+        let verb = verb
+            .strip_suffix("_owned")
+            .or_else(|| verb.strip_suffix("_arc"))
+            .unwrap_or(verb);
         let (mode, family) = match verb {
             "lock" => (Mode::Exclusive, LockFamily::Mutex),
             "read" => (Mode::Shared, LockFamily::RwLock),
             "write" => (Mode::Exclusive, LockFamily::RwLock),
             _ => return None,
         };
-        Some(Words { mode, is_try, family })
+        Some(Words {
+            mode,
+            is_try,
+            family,
+        })
     }
 }
 
@@ -49,21 +59,43 @@ impl Index {
                 continue;
             }
             let keepers = self.keepers(of_trait, &guards);
-            let Some(lock) = self.trait_lock(of_trait, &guards) else { continue };
+            let Some(lock) = self.trait_lock(of_trait, &guards) else {
+                continue;
+            };
             let methods = self.acquiring_methods(of_trait, &guards, &keepers);
             // What nobody acquires alone is a snapshot.
-            if !methods.iter().any(|(_, words)| words.mode == Mode::Exclusive) {
+            if !methods
+                .iter()
+                .any(|(_, words)| words.mode == Mode::Exclusive)
+            {
                 continue;
             }
             self.trait_locks.push(of_trait);
-            for (function, Words { mode, is_try, family }) in methods {
+            for (
+                function,
+                Words {
+                    mode,
+                    is_try,
+                    family,
+                },
+            ) in methods
+            {
                 let through = Some(TraitLock { family, ..lock });
-                let model =
-                    AcquireModel { mode, is_try, recursive: false, extent: Extent::Whole, through, wraps: None };
+                let model = AcquireModel {
+                    mode,
+                    is_try,
+                    recursive: false,
+                    extent: Extent::Whole,
+                    through,
+                    wraps: None,
+                };
                 self.fns[function.0 as usize].model.acquire = Some(model);
             }
             for keeper in keepers {
-                self.types[keeper.0 as usize].model.guard.get_or_insert(lock.guard);
+                self.types[keeper.0 as usize]
+                    .model
+                    .guard
+                    .get_or_insert(lock.guard);
             }
         }
     }
@@ -71,16 +103,24 @@ impl Index {
     /// The associated types of a trait of the workspace that dereference to something.
     fn guard_names(&self, of_trait: TraitId) -> Vec<Name> {
         let data = self.trait_data(of_trait);
-        let locks = data.def.items.iter().any(|item| Words::of(&item.name).is_some());
+        let locks = data
+            .def
+            .items
+            .iter()
+            .any(|item| Words::of(&item.name).is_some());
         if !locks || self.crate_of(data.module).is_model {
             return Vec::new();
         }
         let guards = data.def.items.iter().filter(|item| match &item.kind {
             ItemKind::Alias(alias) => match &alias.ty {
-                TypeRef::ImplTrait(bounds) | TypeRef::Dyn(bounds) => bounds.iter().any(|bound| match bound {
-                    TypeRef::Path(path) => self.trait_of(data.module, path).is_some_and(|found| self.is_deref(found)),
-                    _ => false,
-                }),
+                TypeRef::ImplTrait(bounds) | TypeRef::Dyn(bounds) => {
+                    bounds.iter().any(|bound| match bound {
+                        TypeRef::Path(path) => self
+                            .trait_of(data.module, path)
+                            .is_some_and(|found| self.is_deref(found)),
+                        _ => false,
+                    })
+                }
                 _ => false,
             },
             _ => false,
@@ -90,8 +130,12 @@ impl Index {
 
     /// Types of the workspace that keep such a guard and dereference to what it guards.
     fn keepers(&self, of_trait: TraitId, guards: &[Name]) -> Vec<TypeId> {
-        let of_deref = self.impls_of_trait(self.well_known.deref).filter_map(|data| data.self_type);
-        let mut keepers: Vec<TypeId> = of_deref.filter(|id| self.keeps(*id, of_trait, guards)).collect();
+        let of_deref = self
+            .impls_of_trait(self.well_known.deref)
+            .filter_map(|data| data.self_type);
+        let mut keepers: Vec<TypeId> = of_deref
+            .filter(|id| self.keeps(*id, of_trait, guards))
+            .collect();
         keepers.sort_unstable();
         keepers
     }
@@ -100,13 +144,19 @@ impl Index {
         let data = self.type_data(id);
         let params = &data.generics().params;
         let is_lock = |name: &Name| {
-            let bounds = params.iter().filter(|param| param.name == *name).flat_map(|param| &param.bounds);
+            let bounds = params
+                .iter()
+                .filter(|param| param.name == *name)
+                .flat_map(|param| &param.bounds);
             bounds.into_iter().any(|bound| match bound {
                 TypeRef::Path(path) => self.trait_of(data.module, path) == Some(of_trait),
                 _ => false,
             })
         };
-        !self.is_model_type(id) && data.fields().any(|field| names_projection(&field.ty, guards, &is_lock))
+        !self.is_model_type(id)
+            && data
+                .fields()
+                .any(|field| names_projection(&field.ty, guards, &is_lock))
     }
 
     /// What the implementations agree on; `None` where one yields no guard.
@@ -126,11 +176,18 @@ impl Index {
         }
         let is_assumed = is_assumed || known.is_none();
         let guard = known.filter(|_| !is_assumed).unwrap_or(GuardModel::Task);
-        Some(TraitLock { of_trait, family: LockFamily::Mutex, guard, is_assumed })
+        Some(TraitLock {
+            of_trait,
+            family: LockFamily::Mutex,
+            guard,
+            is_assumed,
+        })
     }
 
     fn yields(&self, data: &ImplData, name: &Name) -> Yields {
-        let Some(written) = data.assoc.get(name) else { return Yields::Unknown };
+        let Some(written) = data.assoc.get(name) else {
+            return Yields::Unknown;
+        };
         let mut scope = TypeScope::of_module(data.module);
         self.declare_params(&data.def.generics, &mut scope);
         scope.self_ty = Some(data.header.clone());
@@ -140,13 +197,23 @@ impl Index {
     fn yielded(&self, ty: &Ty, depth: u32) -> Yields {
         match ty {
             Ty::Adt(id, _) if self.guards_a_cell(*id) => Yields::Other,
-            Ty::Adt(id, _) if let Some(guard) = self.type_data(*id).model.guard => Yields::Guard(guard),
+            Ty::Adt(id, _) if let Some(guard) = self.type_data(*id).model.guard => {
+                Yields::Guard(guard)
+            }
             Ty::Adt(id, _) if !self.is_model_type(*id) && depth < 4 => {
                 let data = self.type_data(*id);
                 let mut scope = TypeScope::of_module(data.module);
                 self.declare_params(data.generics(), &mut scope);
-                let kept = data.fields().map(|field| self.yielded(&self.lower(&field.ty, &scope), depth + 1));
-                let kept = kept.reduce(|best, other| if matches!(best, Yields::Guard(_)) { best } else { other });
+                let kept = data
+                    .fields()
+                    .map(|field| self.yielded(&self.lower(&field.ty, &scope), depth + 1));
+                let kept = kept.reduce(|best, other| {
+                    if matches!(best, Yields::Guard(_)) {
+                        best
+                    } else {
+                        other
+                    }
+                });
                 match kept {
                     Some(Yields::Guard(guard)) => Yields::Guard(guard),
                     // What releases something by hand.
@@ -154,22 +221,27 @@ impl Index {
                     _ => Yields::Other,
                 }
             }
-            Ty::Adt(..) | Ty::Ref(_) | Ty::Scalar | Ty::Str | Ty::Tuple(_) | Ty::Slice(_) => Yields::Other,
+            Ty::Adt(..) | Ty::Ref(_) | Ty::Scalar | Ty::Str | Ty::Tuple(_) | Ty::Slice(_) => {
+                Yields::Other
+            }
             _ => Yields::Unknown,
         }
     }
 
     pub(super) fn is_dropped_by_hand(&self, id: TypeId) -> bool {
-        self.impls_of_type(id).any(|data| data.of_trait == Some(self.well_known.drop))
+        self.impls_of_type(id)
+            .any(|data| data.of_trait == Some(self.well_known.drop))
     }
 
     /// Whether a guard is what the methods of a cell give: nobody waits for one.
     fn guards_a_cell(&self, guard: TypeId) -> bool {
-        let cells = self
-            .impls
-            .iter()
-            .filter(|data| data.self_type.is_some_and(|id| self.type_data(id).model.family == Some(LockFamily::Cell)));
-        let mut methods = cells.flat_map(|data| data.fns.values()).map(|function| self.fn_data(*function));
+        let cells = self.impls.iter().filter(|data| {
+            data.self_type
+                .is_some_and(|id| self.type_data(id).model.family == Some(LockFamily::Cell))
+        });
+        let mut methods = cells
+            .flat_map(|data| data.fns.values())
+            .map(|function| self.fn_data(*function));
         methods.any(|data| match &data.def.ret {
             TypeRef::Path(path) => self.type_of_path(data.module, path, 0) == Some(guard),
             _ => false,
@@ -177,15 +249,23 @@ impl Index {
     }
 
     /// The methods of a trait that give such a guard, at once or as a future.
-    fn acquiring_methods(&self, of_trait: TraitId, guards: &[Name], keepers: &[TypeId]) -> Vec<(FnId, Words)> {
+    fn acquiring_methods(
+        &self,
+        of_trait: TraitId,
+        guards: &[Name],
+        keepers: &[TypeId],
+    ) -> Vec<(FnId, Words)> {
         let data = self.trait_data(of_trait);
         let is_self = |name: &Name| name == "Self";
         let gives = |def: &FnDef| {
-            let is_keeper =
-                |path: &PathRef| self.type_of_path(data.module, path, 0).is_some_and(|found| keepers.contains(&found));
+            let is_keeper = |path: &PathRef| {
+                self.type_of_path(data.module, path, 0)
+                    .is_some_and(|found| keepers.contains(&found))
+            };
             def.self_param.is_some()
                 && def.params.is_empty()
-                && (names_projection(&def.ret, guards, &is_self) || names_type(&def.ret, &is_keeper))
+                && (names_projection(&def.ret, guards, &is_self)
+                    || names_type(&def.ret, &is_keeper))
         };
         let methods = data.def.items.iter().filter_map(|item| {
             let function = *data.fns.get(&item.name)?;
@@ -214,7 +294,10 @@ fn names_projection(ty: &TypeRef, names: &[Name], is_base: &dyn Fn(&Name) -> boo
 }
 
 fn names_type(ty: &TypeRef, is_it: &dyn Fn(&PathRef) -> bool) -> bool {
-    contains(ty, &|part| matches!(part, TypeRef::Path(path) if is_it(path)))
+    contains(
+        ty,
+        &|part| matches!(part, TypeRef::Path(path) if is_it(path)),
+    )
 }
 
 /// Whether a written type or a part of it that comes out with it is one.
@@ -222,10 +305,13 @@ fn contains(ty: &TypeRef, is_it: &dyn Fn(&TypeRef) -> bool) -> bool {
     let any = |parts: &[TypeRef]| parts.iter().any(|part| contains(part, is_it));
     is_it(ty)
         || match ty {
-            TypeRef::Path(path) => path
-                .segments
-                .iter()
-                .any(|segment| any(&segment.args) || segment.bindings.iter().any(|(_, bound)| contains(bound, is_it))),
+            TypeRef::Path(path) => path.segments.iter().any(|segment| {
+                any(&segment.args)
+                    || segment
+                        .bindings
+                        .iter()
+                        .any(|(_, bound)| contains(bound, is_it))
+            }),
             TypeRef::Tuple(parts) | TypeRef::Dyn(parts) | TypeRef::ImplTrait(parts) => any(parts),
             _ => false,
         }

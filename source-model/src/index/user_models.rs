@@ -63,7 +63,11 @@ impl Index {
 impl ModuleData {
     /// What it declares, in order of the names.
     fn sorted_names(&self) -> Vec<(Name, Vec<Def>)> {
-        let mut names: Vec<_> = self.names.iter().map(|(name, defs)| (*name, defs.clone())).collect();
+        let mut names: Vec<_> = self
+            .names
+            .iter()
+            .map(|(name, defs)| (*name, defs.clone()))
+            .collect();
         names.sort_by_key(|(name, _)| *name);
         names
     }

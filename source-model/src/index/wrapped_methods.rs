@@ -28,11 +28,20 @@ type Operation = (AcquireModel, bool);
 
 impl Index {
     /// The methods of a wrapper that are acquisitions. `guards` are the workspace's own.
-    pub(super) fn wrapped_methods(&self, wrapper: &Wrapper, guards: &HashSet<TypeId>) -> Vec<(FnId, AcquireModel)> {
-        let own = self.impls_of_type(wrapper.id).filter(|own| own.of_trait.is_none()).flat_map(|own| own.fns.values());
-        let giving = own.filter(|method| self.is_shared(**method) && self.given(**method, guards).is_some());
-        let mut methods: Vec<(FnId, AcquireModel)> =
-            giving.filter_map(|method| Some((*method, self.operation_of(wrapper, *method, 0)?))).collect();
+    pub(super) fn wrapped_methods(
+        &self,
+        wrapper: &Wrapper,
+        guards: &HashSet<TypeId>,
+    ) -> Vec<(FnId, AcquireModel)> {
+        let own = self
+            .impls_of_type(wrapper.id)
+            .filter(|own| own.of_trait.is_none())
+            .flat_map(|own| own.fns.values());
+        let giving =
+            own.filter(|method| self.is_shared(**method) && self.given(**method, guards).is_some());
+        let mut methods: Vec<(FnId, AcquireModel)> = giving
+            .filter_map(|method| Some((*method, self.operation_of(wrapper, *method, 0)?)))
+            .collect();
         methods.sort_unstable_by_key(|(method, _)| *method);
         methods
     }
@@ -45,10 +54,13 @@ impl Index {
         }
         let body = data.def.body.as_ref()?.shown()?;
         let mut found = Vec::new();
-        in_block(&body)
-            .into_iter()
-            .try_for_each(|expr| self.operations((wrapper, data.module), expr, depth, &mut found))?;
-        let (model, is_async) = *found.iter().find(|(model, _)| !model.is_try).or(found.first())?;
+        in_block(&body).into_iter().try_for_each(|expr| {
+            self.operations((wrapper, data.module), expr, depth, &mut found)
+        })?;
+        let (model, is_async) = *found
+            .iter()
+            .find(|(model, _)| !model.is_try)
+            .or(found.first())?;
         // One that waits and may give nothing acquires under a condition.
         let result = self.lower(&data.def.ret, &self.fn_scope(data, None));
         if !model.is_try && result.head() == Some(self.well_known.option) {
@@ -61,55 +73,104 @@ impl Index {
     /// True if a method is given closures or guards, or may call the workspace's methods of what is guarded.
     fn runs_callers_code(&self, method: FnId) -> bool {
         let data = self.fn_data(method);
-        let Owner::Impl(owner) = data.owner else { return true };
+        let Owner::Impl(owner) = data.owner else {
+            return true;
+        };
         let scope = self.fn_scope(data, None);
         let has_own_bound = |name: &Name| {
-            let Some(Ty::Param(_, bounds)) = scope.generic(name) else { return false };
-            bounds.iter().filter_map(|bound| bound.of_trait).any(|of_trait| self.is_own_trait(of_trait))
+            let Some(Ty::Param(_, bounds)) = scope.generic(name) else {
+                return false;
+            };
+            bounds
+                .iter()
+                .filter_map(|bound| bound.of_trait)
+                .any(|of_trait| self.is_own_trait(of_trait))
         };
-        self.impls[owner as usize].def.generics.params.iter().any(|param| has_own_bound(&param.name))
-            || data.def.params.iter().any(|param| self.may_hold_guard(&self.lower(&param.ty, &scope)))
+        self.impls[owner as usize]
+            .def
+            .generics
+            .params
+            .iter()
+            .any(|param| has_own_bound(&param.name))
+            || data
+                .def
+                .params
+                .iter()
+                .any(|param| self.may_hold_guard(&self.lower(&param.ty, &scope)))
     }
 
     /// Collects the acquisitions of the wrapped lock; `None` where one is not understood, or another lock may be acquired too.
-    fn operations(&self, of: (&Wrapper, ModuleId), expr: &Expr, depth: u32, into: &mut Vec<Operation>) -> Option<()> {
+    fn operations(
+        &self,
+        of: (&Wrapper, ModuleId),
+        expr: &Expr,
+        depth: u32,
+        into: &mut Vec<Operation>,
+    ) -> Option<()> {
         let (wrapper, module) = of;
         let n_before = into.len();
-        if matches!(&expr.kind, ExprKind::Field { base, name } if is_self(base) && *name == wrapper.field) {
+        if matches!(&expr.kind, ExprKind::Field { base, name } if is_self(base) && *name == wrapper.field)
+        {
             return None;
         }
-        if let ExprKind::MethodCall { receiver, method, args, .. } = &expr.kind {
+        if let ExprKind::MethodCall {
+            receiver,
+            method,
+            args,
+            ..
+        } = &expr.kind
+        {
             match &plain(receiver).kind {
                 ExprKind::Field { base, name } if is_self(base) && *name == wrapper.field => {
                     into.extend(self.operation_on(&wrapper.lock, method));
-                    return args.iter().try_for_each(|arg| self.operations(of, arg, depth, into));
+                    return args
+                        .iter()
+                        .try_for_each(|arg| self.operations(of, arg, depth, into));
                 }
                 _ if is_self(receiver) => {
-                    let own = self.impls_of_type(wrapper.id).find_map(|own| own.fns.get(method).copied());
+                    let own = self
+                        .impls_of_type(wrapper.id)
+                        .find_map(|own| own.fns.get(method).copied());
                     if let Some(own) = own.filter(|own| self.is_shown(*own)) {
-                        into.push((self.operation_of(wrapper, own, depth + 1)?, self.fn_data(own).is_async));
+                        into.push((
+                            self.operation_of(wrapper, own, depth + 1)?,
+                            self.fn_data(own).is_async,
+                        ));
                     }
                 }
-                _ if args.is_empty() && is_global(receiver) && matches!(method.as_str(), "lock" | "read" | "write") => {
+                _ if args.is_empty()
+                    && is_global(receiver)
+                    && matches!(method.as_str(), "lock" | "read" | "write") =>
+                {
                     return None;
                 }
                 _ => {}
             }
         }
-        parts(expr).into_iter().try_for_each(|part| self.operations(of, part, depth, into))?;
+        parts(expr)
+            .into_iter()
+            .try_for_each(|part| self.operations(of, part, depth, into))?;
         // A function around the acquisition unwraps its result. Any other one may lock something.
         (into.len() > n_before || !self.calls_own_function(module, expr)).then_some(())
     }
 
     fn calls_own_function(&self, module: ModuleId, expr: &Expr) -> bool {
-        let ExprKind::Call { callee, .. } = &expr.kind else { return false };
-        let ExprKind::Path(path) = &callee.kind else { return false };
+        let ExprKind::Call { callee, .. } = &expr.kind else {
+            return false;
+        };
+        let ExprKind::Path(path) = &callee.kind else {
+            return false;
+        };
         let resolved = self.resolve_path(module, path, Namespace::Values);
         resolved.is_some_and(|resolved| matches!(resolved.def, Def::Fn(function) if !self.fn_data(function).is_model))
     }
 
     fn is_shown(&self, method: FnId) -> bool {
-        self.fn_data(method).def.body.as_ref().is_some_and(|body| body.is_shown())
+        self.fn_data(method)
+            .def
+            .body
+            .as_ref()
+            .is_some_and(|body| body.is_shown())
     }
 
     /// The acquisition that a method of the wrapped lock is.
@@ -120,14 +181,30 @@ impl Index {
         let result = self.result_type(data, &self.fn_scope(data, Some(&found.self_ty)), None);
         let is_async = self.is_future(&result);
         let wraps = model.wraps.or_else(|| {
-            let output = if is_async { self.awaited(&result) } else { result };
-            Some(WrappedLock { lock: found.self_ty.head()?, guard: self.guard_within(&output)? })
+            let output = if is_async {
+                self.awaited(&result)
+            } else {
+                result
+            };
+            Some(WrappedLock {
+                lock: found.self_ty.head()?,
+                guard: self.guard_within(&output)?,
+            })
         })?;
-        Some((AcquireModel { wraps: Some(wraps), ..model }, is_async))
+        Some((
+            AcquireModel {
+                wraps: Some(wraps),
+                ..model
+            },
+            is_async,
+        ))
     }
 
     fn guard_within(&self, ty: &Ty) -> Option<GuardModel> {
-        self.type_data(ty.head()?).model.guard.or_else(|| self.guard_within(ty.args().first()?))
+        self.type_data(ty.head()?)
+            .model
+            .guard
+            .or_else(|| self.guard_within(ty.args().first()?))
     }
 }
 
@@ -135,7 +212,9 @@ impl Index {
 fn plain(expr: &Expr) -> &Expr {
     match &expr.kind {
         ExprKind::Ref(base) | ExprKind::Deref(base) => plain(base),
-        ExprKind::MethodCall { receiver, method, .. } if method == "clone" || method == "as_ref" => plain(receiver),
+        ExprKind::MethodCall {
+            receiver, method, ..
+        } if method == "clone" || method == "as_ref" => plain(receiver),
         _ => expr,
     }
 }
@@ -147,8 +226,13 @@ fn is_self(expr: &Expr) -> bool {
 /// True if a receiver is reached from a static, or from what a function gives.
 fn is_global(expr: &Expr) -> bool {
     match &plain(expr).kind {
-        ExprKind::Path(path) => path.segments.last().is_some_and(|last| last.name.starts_with(char::is_uppercase)),
-        ExprKind::Field { base, .. } | ExprKind::MethodCall { receiver: base, .. } => is_global(base),
+        ExprKind::Path(path) => path
+            .segments
+            .last()
+            .is_some_and(|last| last.name.starts_with(char::is_uppercase)),
+        ExprKind::Field { base, .. } | ExprKind::MethodCall { receiver: base, .. } => {
+            is_global(base)
+        }
         ExprKind::Call { .. } => true,
         _ => false,
     }

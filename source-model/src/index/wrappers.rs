@@ -21,17 +21,25 @@ const MAX_DEPTH: usize = 3;
 impl Index {
     pub(super) fn find_wrappers(&self) -> HashMap<TypeId, Name> {
         let ids = (0..position(self.types.len())).map(TypeId);
-        ids.filter_map(|id| Some((id, self.wrapped_field(id)?))).collect()
+        ids.filter_map(|id| Some((id, self.wrapped_field(id)?)))
+            .collect()
     }
 
     /// Makes acquisitions of the methods of wrappers, innermost first.
     pub(super) fn describe_wrappers(&mut self) {
         let ids = (0..position(self.types.len())).map(TypeId);
         let mut open: Vec<TypeId> = ids.filter(|id| self.may_wrap(*id)).collect();
-        let guards: HashSet<TypeId> = self.pointers_to_params().filter(|id| self.may_be_guard(*id)).collect();
+        let guards: HashSet<TypeId> = self
+            .pointers_to_params()
+            .filter(|id| self.may_be_guard(*id))
+            .collect();
         for _ in 0..MAX_DEPTH {
             let found: Vec<Wrapper> = open.iter().filter_map(|id| self.wrapper(*id)).collect();
-            let is_ready = |wrapper: &&Wrapper| found.iter().all(|inner| wrapper.lock.head() != Some(inner.id));
+            let is_ready = |wrapper: &&Wrapper| {
+                found
+                    .iter()
+                    .all(|inner| wrapper.lock.head() != Some(inner.id))
+            };
             for wrapper in found.iter().filter(is_ready) {
                 open.retain(|id| *id != wrapper.id);
                 self.describe_wrapper(wrapper, &guards);
@@ -42,22 +50,40 @@ impl Index {
     fn describe_wrapper(&mut self, wrapper: &Wrapper, guards: &HashSet<TypeId>) {
         let mut methods = self.wrapped_methods(wrapper, guards);
         methods.retain(|(method, model)| self.says_all(*method, *model, guards));
-        let is_own = self.field_types(wrapper.id).contains(&(wrapper.field, wrapper.lock.clone()));
-        let inner = wrapper.lock.head().map(|lock| self.type_data(lock).model).filter(|_| is_own);
+        let is_own = self
+            .field_types(wrapper.id)
+            .contains(&(wrapper.field, wrapper.lock.clone()));
+        let inner = wrapper
+            .lock
+            .head()
+            .map(|lock| self.type_data(lock).model)
+            .filter(|_| is_own);
         // What points to its lock shares it with its clones: it is no lock of its own.
         let inner = inner.filter(|inner| inner.family.is_some());
         // Beside another lock the field keeps its name, by which the type's own methods order the two.
         let is_lock = |(_, ty): &&(Name, Ty)| self.derefs(ty).any(|at| self.is_lock(&at));
-        let stands_for_it = inner.is_some() && self.field_types(wrapper.id).iter().filter(is_lock).count() == 1;
+        let stands_for_it =
+            inner.is_some() && self.field_types(wrapper.id).iter().filter(is_lock).count() == 1;
         if methods.is_empty() || !(stands_for_it || self.is_known_wrapper(wrapper.id)) {
             return;
         }
         if stands_for_it {
             self.wrappers.insert(wrapper.id, wrapper.field);
         }
-        if let Some(TypeModel { family, reentrant, reader_preferring, .. }) = inner {
+        if let Some(TypeModel {
+            family,
+            reentrant,
+            reader_preferring,
+            ..
+        }) = inner
+        {
             let model = &mut self.types[wrapper.id.0 as usize].model;
-            *model = TypeModel { family: model.family.or(family), reentrant, reader_preferring, ..*model };
+            *model = TypeModel {
+                family: model.family.or(family),
+                reentrant,
+                reader_preferring,
+                ..*model
+            };
         }
         for (method, model) in methods {
             self.fns[method.0 as usize].model.acquire = Some(model);
@@ -70,7 +96,12 @@ impl Index {
         let data = self.fn_data(method);
         match data.model.acquire {
             Some(by_name) => by_name.is_try || !model.is_try,
-            None => !data.is_async || self.given(method, guards).is_none_or(|guard| !self.is_dropped_by_hand(guard)),
+            None => {
+                !data.is_async
+                    || self
+                        .given(method, guards)
+                        .is_none_or(|guard| !self.is_dropped_by_hand(guard))
+            }
         }
     }
 
@@ -81,7 +112,8 @@ impl Index {
     /// True if a type is a generic struct of the workspace with a method that is named as an acquisition.
     fn may_wrap(&self, id: TypeId) -> bool {
         let data = self.type_data(id);
-        let is_generic = matches!(&data.shape, Shape::Struct(def) if !def.generics.params.is_empty());
+        let is_generic =
+            matches!(&data.shape, Shape::Struct(def) if !def.generics.params.is_empty());
         let is_modelled = || {
             let krate = self.module(data.module).krate;
             self.is_model_type(id) || self.own_libraries.iter().any(|(own, _)| *own == krate)
@@ -92,7 +124,8 @@ impl Index {
 
     /// True if a pointer of the workspace releases something by hand, or has a guard in it.
     fn may_be_guard(&self, id: TypeId) -> bool {
-        let has_guard = |ty: &Ty| self.is_guard(ty) || ty.args().iter().any(|arg| self.is_guard(arg));
+        let has_guard =
+            |ty: &Ty| self.is_guard(ty) || ty.args().iter().any(|arg| self.is_guard(arg));
         self.is_dropped_by_hand(id) || self.field_types(id).iter().any(|(_, ty)| has_guard(ty))
     }
 
@@ -104,8 +137,13 @@ impl Index {
                 || (is_wrapper && at.args().iter().any(|arg| matches!(arg, Ty::Param(..))))
         };
         let fields = self.field_types(id).into_iter();
-        let mut locks =
-            fields.filter_map(|(field, ty)| Some(Wrapper { id, field, lock: self.derefs(&ty).find(is_lock)? }));
+        let mut locks = fields.filter_map(|(field, ty)| {
+            Some(Wrapper {
+                id,
+                field,
+                lock: self.derefs(&ty).find(is_lock)?,
+            })
+        });
         locks.next().filter(|_| locks.next().is_none())
     }
 
@@ -114,8 +152,12 @@ impl Index {
         let data = self.type_data(id);
         let mut scope = TypeScope::of_module(data.module);
         self.declare_params(data.generics(), &mut scope);
-        let fields = data.fields().filter(|field| self.predicate_holds(data.module, field.cfg.as_ref()));
-        fields.map(|field| (field.name, self.lower(&field.ty, &scope))).collect()
+        let fields = data
+            .fields()
+            .filter(|field| self.predicate_holds(data.module, field.cfg.as_ref()));
+        fields
+            .map(|field| (field.name, self.lower(&field.ty, &scope)))
+            .collect()
     }
 
     /// Whether a field is the lock that its type wraps.
@@ -126,11 +168,16 @@ impl Index {
     /// The only field with content, where that is a lock of a type parameter.
     fn wrapped_field(&self, id: TypeId) -> Option<Name> {
         let data = self.type_data(id);
-        let Shape::Struct(def) = &data.shape else { return None };
+        let Shape::Struct(def) = &data.shape else {
+            return None;
+        };
         if def.generics.params.is_empty() || self.is_model_type(id) || !self.locks_by_method(id) {
             return None;
         }
-        let mut content = self.field_types(id).into_iter().filter(|(_, ty)| !self.is_phantom(ty));
+        let mut content = self
+            .field_types(id)
+            .into_iter()
+            .filter(|(_, ty)| !self.is_phantom(ty));
         let (name, ty) = content.next()?;
         (content.next().is_none() && self.is_lock_of_param(ty)).then_some(name)
     }
@@ -138,7 +185,8 @@ impl Index {
     /// Whether it offers what a lock does, so that nobody need reach into it.
     fn locks_by_method(&self, id: TypeId) -> bool {
         let names: [Name; 3] = ["lock".into(), "read".into(), "write".into()];
-        self.impls_of_type(id).any(|data| names.iter().any(|name| data.fns.contains_key(name)))
+        self.impls_of_type(id)
+            .any(|data| names.iter().any(|name| data.fns.contains_key(name)))
     }
 
     fn is_phantom(&self, ty: &Ty) -> bool {
@@ -146,13 +194,18 @@ impl Index {
     }
 
     fn is_lock_of_param(&self, ty: Ty) -> bool {
-        self.derefs(&ty).find_map(|at| self.locks_a_param(&at)).unwrap_or(false)
+        self.derefs(&ty)
+            .find_map(|at| self.locks_a_param(&at))
+            .unwrap_or(false)
     }
 
     /// Whether a lock holds a parameter; `None` of what is no lock.
     fn locks_a_param(&self, ty: &Ty) -> Option<bool> {
         let Ty::Adt(id, args) = ty else { return None };
-        matches!(self.type_data(*id).model.family, Some(LockFamily::Mutex | LockFamily::RwLock))
-            .then(|| args.iter().any(|arg| matches!(arg, Ty::Param(..))))
+        matches!(
+            self.type_data(*id).model.family,
+            Some(LockFamily::Mutex | LockFamily::RwLock)
+        )
+        .then(|| args.iter().any(|arg| matches!(arg, Ty::Param(..))))
     }
 }

@@ -8,7 +8,9 @@ use crate::cfg::CfgExpr;
 use crate::ir::{Attr, Name};
 
 /// Attributes that say nothing to the analysis.
-const IGNORED: &[&str] = &["doc", "cfg", "inline", "allow", "warn", "deny", "expect", "rustfmt"];
+const IGNORED: &[&str] = &[
+    "doc", "cfg", "inline", "allow", "warn", "deny", "expect", "rustfmt",
+];
 
 /// The conjunction of all `#[cfg(..)]` among the attributes.
 pub(crate) fn predicate(attrs: &[Attribute]) -> Option<CfgExpr> {
@@ -41,7 +43,10 @@ pub(crate) fn path_attr(attrs: &[Attribute]) -> Option<String> {
 fn path_of(meta: &Meta) -> Option<String> {
     match meta {
         Meta::NameValue(pair) if pair.path.is_ident("path") => match &pair.value {
-            syn::Expr::Lit(syn::ExprLit { lit: syn::Lit::Str(text), .. }) => Some(text.value()),
+            syn::Expr::Lit(syn::ExprLit {
+                lit: syn::Lit::Str(text),
+                ..
+            }) => Some(text.value()),
             _ => None,
         },
         _ => None,
@@ -52,13 +57,21 @@ fn path_of(meta: &Meta) -> Option<String> {
 pub(crate) fn conditional_paths(attrs: &[Attribute]) -> Vec<(CfgExpr, String)> {
     let conditional = attrs.iter().filter(|attr| attr.path().is_ident("cfg_attr"));
     let parsed = conditional.filter_map(|attr| attr.parse_args_with(conditional_metas).ok());
-    parsed.filter_map(|(predicate, metas)| Some((predicate, metas.iter().find_map(path_of)?))).collect()
+    parsed
+        .filter_map(|(predicate, metas)| Some((predicate, metas.iter().find_map(path_of)?)))
+        .collect()
 }
 
 fn conditional_metas(input: ParseStream<'_>) -> syn::Result<(CfgExpr, Vec<Meta>)> {
     let predicate = parse_predicate(input)?;
     let _: syn::Token![,] = input.parse()?;
-    Ok((predicate, input.parse_terminated(Meta::parse, syn::Token![,])?.into_iter().collect()))
+    Ok((
+        predicate,
+        input
+            .parse_terminated(Meta::parse, syn::Token![,])?
+            .into_iter()
+            .collect(),
+    ))
 }
 
 /// The other attributes, as names and arguments.
@@ -71,10 +84,15 @@ fn kept_attr(attr: &Attribute) -> Option<Attr> {
     // What is derived under some predicate may be derived.
     if name == "cfg_attr" {
         let metas = attr.parse_args_with(conditional_metas).ok()?.1;
-        let derives =
-            metas.iter().filter(|meta| meta.path().is_ident("derive")).filter_map(|meta| meta.require_list().ok());
+        let derives = metas
+            .iter()
+            .filter(|meta| meta.path().is_ident("derive"))
+            .filter_map(|meta| meta.require_list().ok());
         let args: Vec<Name> = derives.flat_map(|list| arguments(&list.tokens)).collect();
-        return (!args.is_empty()).then(|| Attr { name: "derive".into(), args });
+        return (!args.is_empty()).then(|| Attr {
+            name: "derive".into(),
+            args,
+        });
     }
     if IGNORED.contains(&name.as_str()) {
         return None;
@@ -83,7 +101,10 @@ fn kept_attr(attr: &Attribute) -> Option<Attr> {
         Meta::List(list) => arguments(&list.tokens),
         _ => Vec::new(),
     };
-    Some(Attr { name: name.into(), args })
+    Some(Attr {
+        name: name.into(),
+        args,
+    })
 }
 
 /// The tokens split at commas, as text: white space is removed save within literals.
@@ -97,7 +118,10 @@ fn arguments(tokens: &TokenStream) -> Vec<Name> {
             (_, None) => {}
         }
     }
-    args.into_iter().filter(|arg| !arg.is_empty()).map(Name::from).collect()
+    args.into_iter()
+        .filter(|arg| !arg.is_empty())
+        .map(Name::from)
+        .collect()
 }
 
 /// A predicate in the syntax of `#[cfg(..)]`.
@@ -114,14 +138,26 @@ impl Parse for Predicate {
 fn parse_predicate(input: ParseStream<'_>) -> syn::Result<CfgExpr> {
     if input.peek(syn::LitBool) {
         let literal: syn::LitBool = input.parse()?;
-        return Ok(if literal.value { CfgExpr::All(Vec::new()) } else { CfgExpr::Any(Vec::new()) });
+        return Ok(if literal.value {
+            CfgExpr::All(Vec::new())
+        } else {
+            CfgExpr::Any(Vec::new())
+        });
     }
     let path = syn::Path::parse_mod_style(input)?;
-    let name = path.segments.iter().map(|segment| segment.ident.to_string()).collect::<Vec<_>>().join("::");
+    let name = path
+        .segments
+        .iter()
+        .map(|segment| segment.ident.to_string())
+        .collect::<Vec<_>>()
+        .join("::");
     if input.peek(syn::token::Paren) {
         let content;
         syn::parenthesized!(content in input);
-        let parts = content.parse_terminated(parse_predicate, syn::Token![,])?.into_iter().collect::<Vec<_>>();
+        let parts = content
+            .parse_terminated(parse_predicate, syn::Token![,])?
+            .into_iter()
+            .collect::<Vec<_>>();
         return Ok(match name.as_str() {
             "any" => CfgExpr::Any(parts),
             "not" => CfgExpr::Not(Box::new(CfgExpr::All(parts))),

@@ -24,7 +24,12 @@ impl Lowerer {
     }
 
     /// `within`: the expansion that each statement came out of; empty where none did.
-    fn statements_within(&mut self, stmts: &[syn::Stmt], within: &[Within], range: TextRange) -> Block {
+    fn statements_within(
+        &mut self,
+        stmts: &[syn::Stmt],
+        within: &[Within],
+        range: TextRange,
+    ) -> Block {
         if !stmts.iter().any(declares_items) {
             return self.plain_statements(stmts, within, range);
         }
@@ -45,12 +50,30 @@ impl Lowerer {
         items.append(&mut self.scopes);
         self.scopes = outer;
         let kind = ItemKind::BlockScope { id, items };
-        self.scopes.push(Item { name: "".into(), range, cfg: None, is_public: false, attrs: Vec::new(), kind });
-        Block { scope: Some(id), ..block }
+        self.scopes.push(Item {
+            name: "".into(),
+            range,
+            cfg: None,
+            is_public: false,
+            attrs: Vec::new(),
+            kind,
+        });
+        Block {
+            scope: Some(id),
+            ..block
+        }
     }
 
-    fn plain_statements(&mut self, stmts: &[syn::Stmt], within: &[Within], range: TextRange) -> Block {
-        let mut block = Block { range, ..Block::default() };
+    fn plain_statements(
+        &mut self,
+        stmts: &[syn::Stmt],
+        within: &[Within],
+        range: TextRange,
+    ) -> Block {
+        let mut block = Block {
+            range,
+            ..Block::default()
+        };
         let (front, value) = match stmts.split_last() {
             Some((last, front)) if is_value(last) => (front, Some(last)),
             _ => (stmts, None),
@@ -58,16 +81,25 @@ impl Lowerer {
         let n_items = front.iter().filter(|stmt| declares_items(stmt)).count();
         block.stmts.reserve_exact(front.len() - n_items);
         for (at, stmt) in front.iter().enumerate() {
-            self.at_statement(within.get(at), |lowerer| lowerer.statement(stmt, &mut block.stmts));
+            self.at_statement(within.get(at), |lowerer| {
+                lowerer.statement(stmt, &mut block.stmts)
+            });
         }
-        let value = value.and_then(|value| self.at_statement(within.last(), |lowerer| lowerer.value(value)));
+        let value = value
+            .and_then(|value| self.at_statement(within.last(), |lowerer| lowerer.value(value)));
         block.tail = value.map(Box::new);
         block
     }
 
     /// Lowers what came out of an expansion as a part of it.
-    fn at_statement<T>(&mut self, within: Option<&Within>, lower: impl FnOnce(&mut Lowerer) -> T) -> T {
-        let Some(within) = within else { return lower(self) };
+    fn at_statement<T>(
+        &mut self,
+        within: Option<&Within>,
+        lower: impl FnOnce(&mut Lowerer) -> T,
+    ) -> T {
+        let Some(within) = within else {
+            return lower(self);
+        };
         let outer = self.expander.enter(within.clone());
         let result = lower(self);
         self.expander.enter(outer);
@@ -92,7 +124,11 @@ impl Lowerer {
                 let start = attributes_start(written).map_or(expr.range.start, start_of);
                 let end = semi.map_or(expr.range.end, |semi| end_of(semi.span));
                 let range = TextRange::from_to(start, end);
-                into.push(Stmt { range, cfg: attrs::predicate(written), kind: StmtKind::Expr(expr) });
+                into.push(Stmt {
+                    range,
+                    cfg: attrs::predicate(written),
+                    kind: StmtKind::Expr(expr),
+                });
             }
             syn::Stmt::Macro(_) if declares_items(stmt) => {}
             syn::Stmt::Macro(call) => self.macro_statement(call, into),
@@ -113,7 +149,12 @@ impl Lowerer {
         Stmt {
             range,
             cfg: attrs::predicate(&local.attrs),
-            kind: StmtKind::Let(Box::new(LetStmt { pat, ty, init, otherwise })),
+            kind: StmtKind::Let(Box::new(LetStmt {
+                pat,
+                ty,
+                init,
+                otherwise,
+            })),
         }
     }
 
@@ -121,15 +162,31 @@ impl Lowerer {
         let expr = self.expr(diverge);
         match expr.kind {
             ExprKind::Block { block, .. } => block,
-            _ => Block { range: expr.range, tail: Some(Box::new(expr)), ..Block::default() },
+            _ => Block {
+                range: expr.range,
+                tail: Some(Box::new(expr)),
+                ..Block::default()
+            },
         }
     }
 
     fn macro_statement(&mut self, call: &syn::StmtMacro, into: &mut Vec<Stmt>) {
         let cfg = attrs::predicate(&call.attrs);
         match macro_name(&call.mac).as_str() {
-            "cfg_if" => return self.branches_under_cfg(cfg_if::branches(call.mac.tokens.clone()), cfg, into),
-            "cfg_select" => return self.branches_under_cfg(cfg_if::selected(call.mac.tokens.clone()), cfg, into),
+            "cfg_if" => {
+                return self.branches_under_cfg(
+                    cfg_if::branches(call.mac.tokens.clone()),
+                    cfg,
+                    into,
+                );
+            }
+            "cfg_select" => {
+                return self.branches_under_cfg(
+                    cfg_if::selected(call.mac.tokens.clone()),
+                    cfg,
+                    into,
+                );
+            }
             "pin" if let Some(locals) = pinned_locals(&call.mac) => {
                 // `pin! { let a = ..; }` declares in the block around it.
                 for stmt in &locals {
@@ -141,34 +198,59 @@ impl Lowerer {
         }
         let expr = self.macro_expr(&call.mac, macro_range(&call.mac));
         let start = attributes_start(&call.attrs).map_or(expr.range.start, start_of);
-        let end = call.semi_token.map_or(expr.range.end, |semi| end_of(semi.span));
-        into.push(Stmt { range: TextRange::from_to(start, end), cfg, kind: StmtKind::Expr(expr) });
+        let end = call
+            .semi_token
+            .map_or(expr.range.end, |semi| end_of(semi.span));
+        into.push(Stmt {
+            range: TextRange::from_to(start, end),
+            cfg,
+            kind: StmtKind::Expr(expr),
+        });
     }
 
     /// One block a branch, under the branch's predicate.
-    fn branches_under_cfg(&mut self, branches: Vec<cfg_if::Branch>, outer: Option<CfgExpr>, into: &mut Vec<Stmt>) {
+    fn branches_under_cfg(
+        &mut self,
+        branches: Vec<cfg_if::Branch>,
+        outer: Option<CfgExpr>,
+        into: &mut Vec<Stmt>,
+    ) {
         for branch in branches {
             let Ok(stmts) = syn::Block::parse_within.parse2(branch.tokens) else {
                 self.n_macros_unread += 1;
                 continue;
             };
             let block = self.statements(&stmts, branch.range);
-            let expr = Expr { range: branch.range, kind: ExprKind::Block { label: None, block } };
+            let expr = Expr {
+                range: branch.range,
+                kind: ExprKind::Block { label: None, block },
+            };
             let cfg = attrs::both(outer.clone(), Some(branch.predicate));
-            into.push(Stmt { range: branch.range, cfg, kind: StmtKind::Expr(expr) });
+            into.push(Stmt {
+                range: branch.range,
+                cfg,
+                kind: StmtKind::Expr(expr),
+            });
         }
     }
 }
 
 /// The last segment of the macro's path.
 pub(crate) fn macro_name(call: &syn::Macro) -> String {
-    call.path.segments.last().map(|last| last.ident.to_string()).unwrap_or_default()
+    call.path
+        .segments
+        .last()
+        .map(|last| last.ident.to_string())
+        .unwrap_or_default()
 }
 
 fn declares_items(stmt: &syn::Stmt) -> bool {
     match stmt {
         syn::Stmt::Item(_) => true,
-        syn::Stmt::Macro(call) => matches!(macro_name(&call.mac).as_str(), "lazy_static" | "thread_local"),
+        syn::Stmt::Macro(call) => matches!(
+            macro_name(&call.mac).as_str(),
+            "lazy_static" | "thread_local"
+        ),
         _ => false,
     }
 }
@@ -178,7 +260,10 @@ fn is_value(stmt: &syn::Stmt) -> bool {
     match stmt {
         syn::Stmt::Expr(expr, None) => attrs::predicate(leading_attrs(expr)).is_none(),
         syn::Stmt::Macro(call) => {
-            let is_special = matches!(macro_name(&call.mac).as_str(), "cfg_if" | "lazy_static" | "thread_local");
+            let is_special = matches!(
+                macro_name(&call.mac).as_str(),
+                "cfg_if" | "lazy_static" | "thread_local"
+            );
             call.semi_token.is_none() && !is_special && attrs::predicate(&call.attrs).is_none()
         }
         _ => false,
@@ -187,7 +272,10 @@ fn is_value(stmt: &syn::Stmt) -> bool {
 
 fn pinned_locals(call: &syn::Macro) -> Option<Vec<syn::Stmt>> {
     let stmts = syn::Block::parse_within.parse2(call.tokens.clone()).ok()?;
-    stmts.iter().all(|stmt| matches!(stmt, syn::Stmt::Local(_))).then_some(stmts)
+    stmts
+        .iter()
+        .all(|stmt| matches!(stmt, syn::Stmt::Local(_)))
+        .then_some(stmts)
 }
 
 /// The attributes of a statement that is an expression: the grammar hangs them on its leftmost operand.
@@ -239,9 +327,13 @@ mod tests {
     fn body(text: &str) -> (Block, Vec<String>) {
         let ir = parse_file(text);
         assert!(ir.gaps.is_empty(), "{:?}", ir.gaps);
-        let ItemKind::Fn(def) = &ir.items[0].kind else { panic!("{:?}", ir.items) };
+        let ItemKind::Fn(def) = &ir.items[0].kind else {
+            panic!("{:?}", ir.items)
+        };
         let names = ir.items[1..].iter().flat_map(|item| match &item.kind {
-            ItemKind::BlockScope { items, .. } => items.iter().map(|item| format!("{}", item.name)).collect(),
+            ItemKind::BlockScope { items, .. } => {
+                items.iter().map(|item| format!("{}", item.name)).collect()
+            }
             _ => vec!["not a scope".to_owned()],
         });
         (def.body.clone().unwrap().decode(), names.collect())
@@ -249,7 +341,10 @@ mod tests {
 
     fn check(text: &str, n_stmts: usize, has_tail: bool) {
         let (block, _) = body(text);
-        assert_eq!((block.stmts.len(), block.tail.is_some()), (n_stmts, has_tail));
+        assert_eq!(
+            (block.stmts.len(), block.tail.is_some()),
+            (n_stmts, has_tail)
+        );
     }
 
     #[test]
@@ -285,21 +380,31 @@ mod tests {
 
     #[test]
     fn branches_of_cfg_select_are_statements_with_predicates() {
-        let (block, _) =
-            body("fn f() { cfg_select! { feature = \"a\" => { b(); } any(c, d) => e(g, h), _ => { i() } } j() }");
+        let (block, _) = body(
+            "fn f() { cfg_select! { feature = \"a\" => { b(); } any(c, d) => e(g, h), _ => { i() } } j() }",
+        );
         assert_eq!((block.stmts.len(), block.tail.is_some()), (3, true));
-        let [first, second, last] = &*block.stmts else { panic!("{:?}", block.stmts) };
+        let [first, second, last] = &*block.stmts else {
+            panic!("{:?}", block.stmts)
+        };
         let (first, second) = (first.cfg.clone().unwrap(), second.cfg.clone().unwrap());
         let not = |one: &CfgExpr| CfgExpr::Not(Box::new(one.clone()));
-        let (CfgExpr::All(a), CfgExpr::All(c_or_d)) = (&first, &second) else { panic!("{first:?} {second:?}") };
+        let (CfgExpr::All(a), CfgExpr::All(c_or_d)) = (&first, &second) else {
+            panic!("{first:?} {second:?}")
+        };
         assert_eq!((a.len(), c_or_d.len(), &c_or_d[0]), (1, 2, &not(&a[0])));
-        assert_eq!(last.cfg, Some(CfgExpr::All(vec![not(&a[0]), not(&c_or_d[1])])));
+        assert_eq!(
+            last.cfg,
+            Some(CfgExpr::All(vec![not(&a[0]), not(&c_or_d[1])]))
+        );
     }
 
     #[test]
     fn a_cfg_select_at_the_end_is_the_value() {
         let (block, _) = body("fn f() -> G { cfg_select! { a => b(), _ => { c(); d() } } }");
-        let Some(ExprKind::Match { arms, .. }) = block.tail.map(|tail| tail.kind) else { panic!("no value") };
+        let Some(ExprKind::Match { arms, .. }) = block.tail.map(|tail| tail.kind) else {
+            panic!("no value")
+        };
         assert!(arms.len() == 2 && arms.iter().all(|arm| arm.cfg.is_some()));
     }
 
@@ -310,7 +415,8 @@ mod tests {
 
     #[test]
     fn items_of_a_block_stand_in_a_scope_beside_the_function() {
-        let (block, names) = body("fn f() { struct A; use b::c; lazy_static! { static ref D: u8 = 1; } d() }");
+        let (block, names) =
+            body("fn f() { struct A; use b::c; lazy_static! { static ref D: u8 = 1; } d() }");
         assert_eq!(names, ["A", "", "D"]);
         assert_eq!((block.scope, block.stmts.len()), (Some(0), 0));
     }
@@ -318,9 +424,15 @@ mod tests {
     #[test]
     fn scopes_nest() {
         let ir = parse_file("impl I { fn f() { struct A; { struct B; } } }");
-        let [_, outer] = ir.items.as_slice() else { panic!("{:?}", ir.items) };
-        let ItemKind::BlockScope { items, .. } = &outer.kind else { panic!("{outer:?}") };
-        let [a, inner] = items.as_slice() else { panic!("{items:?}") };
+        let [_, outer] = ir.items.as_slice() else {
+            panic!("{:?}", ir.items)
+        };
+        let ItemKind::BlockScope { items, .. } = &outer.kind else {
+            panic!("{outer:?}")
+        };
+        let [a, inner] = items.as_slice() else {
+            panic!("{items:?}")
+        };
         assert_eq!(a.name, "A");
         assert!(matches!(&inner.kind, ItemKind::BlockScope { items, .. } if items[0].name == "B"));
     }

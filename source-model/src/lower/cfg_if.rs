@@ -19,7 +19,9 @@ pub(crate) fn branches(tokens: TokenStream) -> Vec<Branch> {
     let mut branches = Branches::default();
     let mut own: Option<CfgExpr> = None;
     for token in tokens {
-        let TokenTree::Group(group) = token else { continue };
+        let TokenTree::Group(group) = token else {
+            continue;
+        };
         match group.delimiter() {
             Delimiter::Bracket => own = bracketed(group.stream()),
             Delimiter::Brace => branches.add(own.take(), group.stream(), range_of(group.span())),
@@ -33,9 +35,13 @@ pub(crate) fn branches(tokens: TokenStream) -> Vec<Branch> {
 pub(crate) fn selected(tokens: TokenStream) -> Vec<Branch> {
     let mut branches = Branches::default();
     let mut tokens = tokens.into_iter().peekable();
-    let is_comma = |token: &TokenTree| matches!(token, TokenTree::Punct(punct) if punct.as_char() == ',');
+    let is_comma =
+        |token: &TokenTree| matches!(token, TokenTree::Punct(punct) if punct.as_char() == ',');
     while tokens.peek().is_some() {
-        let predicate: TokenStream = tokens.by_ref().take_while(|token| !begins_arrow(token)).collect();
+        let predicate: TokenStream = tokens
+            .by_ref()
+            .take_while(|token| !begins_arrow(token))
+            .collect();
         // Its other half.
         tokens.next();
         let (stream, range) = match tokens.next() {
@@ -50,7 +56,13 @@ pub(crate) fn selected(tokens: TokenStream) -> Vec<Branch> {
             }
             None => break,
         };
-        branches.add(syn::parse2::<Predicate>(predicate).ok().map(|predicate| predicate.0), stream, range);
+        branches.add(
+            syn::parse2::<Predicate>(predicate)
+                .ok()
+                .map(|predicate| predicate.0),
+            stream,
+            range,
+        );
     }
     branches.all
 }
@@ -69,10 +81,18 @@ struct Branches {
 
 impl Branches {
     fn add(&mut self, own: Option<CfgExpr>, tokens: TokenStream, range: TextRange) {
-        let mut parts: Vec<CfgExpr> = self.earlier.iter().map(|one| CfgExpr::Not(Box::new(one.clone()))).collect();
+        let mut parts: Vec<CfgExpr> = self
+            .earlier
+            .iter()
+            .map(|one| CfgExpr::Not(Box::new(one.clone())))
+            .collect();
         parts.extend(own.clone());
         self.earlier.extend(own);
-        self.all.push(Branch { predicate: CfgExpr::All(parts), tokens, range });
+        self.all.push(Branch {
+            predicate: CfgExpr::All(parts),
+            tokens,
+            range,
+        });
     }
 }
 
@@ -82,5 +102,7 @@ fn bracketed(tokens: TokenStream) -> Option<CfgExpr> {
         TokenTree::Group(group) => Some(group.stream()),
         _ => None,
     })?;
-    syn::parse2::<Predicate>(group).ok().map(|predicate| predicate.0)
+    syn::parse2::<Predicate>(group)
+        .ok()
+        .map(|predicate| predicate.0)
 }

@@ -14,9 +14,13 @@ pub(crate) fn directives(text: &str, items: &[Item]) -> Vec<Directive> {
         return Vec::new();
     }
     let all: Vec<Token> = tokens(text).collect();
-    let comments = all.iter().enumerate().filter(|(_, token)| token.kind == TokenKind::Comment);
+    let comments = all
+        .iter()
+        .enumerate()
+        .filter(|(_, token)| token.kind == TokenKind::Comment);
     let said = comments.filter_map(|(at, token)| Some((at, said(&text[token.bytes()])?)));
-    said.map(|(at, said)| directive(text, &all, at, said, items)).collect()
+    said.map(|(at, said)| directive(text, &all, at, said, items))
+        .collect()
 }
 
 fn ends_with_name(text: &str) -> bool {
@@ -28,17 +32,27 @@ fn ends_with_name(text: &str) -> bool {
 /// The words of a comment to this tool. Any comment but `// interlock:` may be prose, and counts only with `allow(`.
 fn said(comment: &str) -> Option<&str> {
     let inner = comment.get(2..)?;
-    let inner = if comment.starts_with("/*") { inner.trim_end_matches("*/") } else { inner };
+    let inner = if comment.starts_with("/*") {
+        inner.trim_end_matches("*/")
+    } else {
+        inner
+    };
     let (name, said) = inner.split_once(':')?;
     let is_plain = comment.starts_with("//") && name.trim_start() == NAME;
-    let name = name.trim_start_matches(['/', '!']).trim_matches(|c: char| c == '*' || c.is_whitespace());
-    let allows = said.split_once('(').is_some_and(|(word, _)| word.trim().eq_ignore_ascii_case("allow"));
+    let name = name
+        .trim_start_matches(['/', '!'])
+        .trim_matches(|c: char| c == '*' || c.is_whitespace());
+    let allows = said
+        .split_once('(')
+        .is_some_and(|(word, _)| word.trim().eq_ignore_ascii_case("allow"));
     (is_plain || (allows && name.eq_ignore_ascii_case(NAME))).then(|| said.trim())
 }
 
 /// The innermost item around a place.
 fn item_around(items: &[Item], place: TextRange) -> Option<TextRange> {
-    let item = items.iter().find(|item| item.range.is_of_one_text() && item.range.contains(place))?;
+    let item = items
+        .iter()
+        .find(|item| item.range.is_of_one_text() && item.range.contains(place))?;
     item_around(item.members(), place).or(Some(item.range))
 }
 
@@ -46,20 +60,34 @@ fn directive(text: &str, all: &[Token], at: usize, said: &str, items: &[Item]) -
     let is_code = |token: &&Token| token.kind != TokenKind::Comment;
     let comment = all[at];
     let end = comment.start + text[comment.bytes()].trim_end().len();
-    let range = TextRange { start: place_of(text, comment.start), end: place_of(text, end) };
+    let range = TextRange {
+        start: place_of(text, comment.start),
+        end: place_of(text, end),
+    };
     let before = all[..at].iter().rfind(is_code);
     let is_trailing = before.is_some_and(|before| !text[before.end..comment.start].contains('\n'));
-    let next = all[at..].iter().find(is_code).map(|next| place_of(text, next.start));
+    let next = all[at..]
+        .iter()
+        .find(is_code)
+        .map(|next| place_of(text, next.start));
     let (line, item) = match next {
         // An inner doc comment is about all that it stands in.
         _ if text[comment.start + 2..].starts_with('!') => {
-            let file = TextRange { start: LineCol { line: 1, column: 1 }, end: place_of(text, text.len()) };
+            let file = TextRange {
+                start: LineCol { line: 1, column: 1 },
+                end: place_of(text, text.len()),
+            };
             (range.start.line, item_around(items, range).or(Some(file)))
         }
         Some(next) if !is_trailing => (next.line, item_at(text, items, next)),
         _ => (range.start.line, None),
     };
-    Directive { range, text: said.to_owned(), line, item }
+    Directive {
+        range,
+        text: said.to_owned(),
+        line,
+        item,
+    }
 }
 
 /// The outermost item that the code at a place begins, whatever attributes and comments stand before it.
@@ -67,7 +95,11 @@ fn item_at(text: &str, items: &[Item], place: LineCol) -> Option<TextRange> {
     let around = items.iter().filter(|item| item.range.is_of_one_text());
     let around = around.filter(|item| item.range.start <= place && place < item.range.end);
     around.into_iter().find_map(|item| {
-        if begins(text, item, place) { Some(item.range) } else { item_at(text, item.members(), place) }
+        if begins(text, item, place) {
+            Some(item.range)
+        } else {
+            item_at(text, item.members(), place)
+        }
     })
 }
 
@@ -76,7 +108,10 @@ fn begins(text: &str, item: &Item, place: LineCol) -> bool {
     if matches!(item.kind, ItemKind::BlockScope { .. }) {
         return false;
     }
-    let before = TextRange { start: item.range.start, end: place };
+    let before = TextRange {
+        start: item.range.start,
+        end: place,
+    };
     let before = &text[crate::tokens::byte_range(text, before)];
     let mut depth = 0_usize;
     tokens(before).all(|token| {
@@ -104,34 +139,77 @@ mod tests {
     fn check(text: &str, line: u32, item: Option<(u32, u32)>) {
         let ir = parse_file(text);
         assert!(ir.gaps.is_empty(), "{:?}", ir.gaps);
-        let [directive] = ir.directives.as_slice() else { panic!("{:?}", ir.directives) };
-        let lines = directive.item.map(|range| (range.start.line, range.end.line));
-        assert_eq!((directive.text.as_str(), directive.line, lines), ("allow(a): why", line, item));
+        let [directive] = ir.directives.as_slice() else {
+            panic!("{:?}", ir.directives)
+        };
+        let lines = directive
+            .item
+            .map(|range| (range.start.line, range.end.line));
+        assert_eq!(
+            (directive.text.as_str(), directive.line, lines),
+            ("allow(a): why", line, item)
+        );
     }
 
     #[test]
     fn a_trailing_comment_applies_to_its_line() {
-        check("fn f() {\n    g(); // interlock: allow(a): why\n}\n", 2, None);
-        check("fn f() { // interlock: allow(a): why\n    g();\n}\n", 1, None);
+        check(
+            "fn f() {\n    g(); // interlock: allow(a): why\n}\n",
+            2,
+            None,
+        );
+        check(
+            "fn f() { // interlock: allow(a): why\n    g();\n}\n",
+            1,
+            None,
+        );
     }
 
     #[test]
     fn a_comment_above_applies_to_the_next_line_with_code() {
-        check("fn f() {\n    // interlock: allow(a): why\n\n    // more\n    g();\n}\n", 5, None);
+        check(
+            "fn f() {\n    // interlock: allow(a): why\n\n    // more\n    g();\n}\n",
+            5,
+            None,
+        );
     }
 
     #[test]
     fn a_comment_above_an_item_applies_to_the_item() {
-        check("// interlock: allow(a): why\nfn f() {\n}\n", 2, Some((2, 3)));
-        check("impl A {\n    // interlock: allow(a): why\n    fn f() {\n    }\n}\n", 3, Some((3, 4)));
-        check("fn f() {\n    // interlock: allow(a): why\n    fn g() {}\n}\n", 3, Some((3, 3)));
+        check(
+            "// interlock: allow(a): why\nfn f() {\n}\n",
+            2,
+            Some((2, 3)),
+        );
+        check(
+            "impl A {\n    // interlock: allow(a): why\n    fn f() {\n    }\n}\n",
+            3,
+            Some((3, 4)),
+        );
+        check(
+            "fn f() {\n    // interlock: allow(a): why\n    fn g() {}\n}\n",
+            3,
+            Some((3, 3)),
+        );
     }
 
     #[test]
     fn doc_comments_and_attributes_belong_to_the_item() {
-        check("// interlock: allow(a): why\n/// Doc.\n#[a(b)]\nfn f() {}\n", 3, Some((2, 4)));
-        check("/// Doc.\n// interlock: allow(a): why\nfn f() {}\n", 3, Some((1, 3)));
-        check("#[a(b)]\n// interlock: allow(a): why\nfn f() {}\n", 3, Some((1, 3)));
+        check(
+            "// interlock: allow(a): why\n/// Doc.\n#[a(b)]\nfn f() {}\n",
+            3,
+            Some((2, 4)),
+        );
+        check(
+            "/// Doc.\n// interlock: allow(a): why\nfn f() {}\n",
+            3,
+            Some((1, 3)),
+        );
+        check(
+            "#[a(b)]\n// interlock: allow(a): why\nfn f() {}\n",
+            3,
+            Some((1, 3)),
+        );
     }
 
     #[test]

@@ -41,15 +41,28 @@ const FORMATS: &[&str] = &[
 ];
 
 /// Marks the arguments that the format string among them shows, and adds the variables that it names itself.
-pub(super) fn mark_shown<'a>(name: &str, args: impl Iterator<Item = &'a syn::Expr> + Clone, exprs: &mut Vec<Expr>) {
+pub(super) fn mark_shown<'a>(
+    name: &str,
+    args: impl Iterator<Item = &'a syn::Expr> + Clone,
+    exprs: &mut Vec<Expr>,
+) {
     if !FORMATS.contains(&name) {
         return;
     }
     let text = |expr: &syn::Expr| match expr {
-        syn::Expr::Lit(syn::ExprLit { lit: syn::Lit::Str(text), .. }) => Some(text.value()),
+        syn::Expr::Lit(syn::ExprLit {
+            lit: syn::Lit::Str(text),
+            ..
+        }) => Some(text.value()),
         _ => None,
     };
-    let Some((at, text)) = args.clone().enumerate().find_map(|(at, arg)| Some((at, text(arg)?))) else { return };
+    let Some((at, text)) = args
+        .clone()
+        .enumerate()
+        .find_map(|(at, arg)| Some((at, text(arg)?)))
+    else {
+        return;
+    };
     let named = args.enumerate().filter_map(|(at, arg)| match arg {
         syn::Expr::Assign(assign) => match &*assign.left {
             syn::Expr::Path(path) => Some((name_of(path.path.get_ident()?), at)),
@@ -64,12 +77,15 @@ pub(super) fn mark_shown<'a>(name: &str, args: impl Iterator<Item = &'a syn::Exp
 pub(super) fn mark_shown_in_pieces(name: &str, pieces: &[Vec<TokenTree>], exprs: &mut Vec<Expr>) {
     let text = pieces.iter().find_map(|piece| match piece.as_slice() {
         [TokenTree::Literal(literal)] => {
-            let text: syn::LitStr = syn::parse2(TokenStream::from(TokenTree::from(literal.clone()))).ok()?;
+            let text: syn::LitStr =
+                syn::parse2(TokenStream::from(TokenTree::from(literal.clone()))).ok()?;
             Some((range_of(literal.span()), text.value()))
         }
         _ => None,
     });
-    let Some((range, text)) = text.filter(|_| FORMATS.contains(&name)) else { return };
+    let Some((range, text)) = text.filter(|_| FORMATS.contains(&name)) else {
+        return;
+    };
     if let Some(at) = exprs.iter().position(|expr| expr.range == range) {
         mark(exprs, at, &text, &[]);
     }
@@ -94,7 +110,10 @@ fn mark(exprs: &mut Vec<Expr>, format: usize, text: &str, named: &[(Name, usize)
                 n_unnamed += 1;
                 Some(first + n_unnamed - 1)
             }
-            Err(_) => named.iter().find(|(name, _)| name == argument).map(|(_, at)| *at),
+            Err(_) => named
+                .iter()
+                .find(|(name, _)| name == argument)
+                .map(|(_, at)| *at),
         };
         match at {
             Some(at) => {
@@ -105,8 +124,17 @@ fn mark(exprs: &mut Vec<Expr>, format: usize, text: &str, named: &[(Name, usize)
             None => {
                 let range = exprs[format].range;
                 let segments = vec![Segment::plain(argument.into())];
-                let variable = ExprKind::Path(PathRef { segments, ..PathRef::default() });
-                exprs.push(shown(Expr { range, kind: variable }, op));
+                let variable = ExprKind::Path(PathRef {
+                    segments,
+                    ..PathRef::default()
+                });
+                exprs.push(shown(
+                    Expr {
+                        range,
+                        kind: variable,
+                    },
+                    op,
+                ));
             }
         }
     }
@@ -122,9 +150,18 @@ fn placeholders(text: &str) -> Vec<(&str, UnaryOp)> {
             rest = after;
             continue;
         }
-        let Some((placeholder, after)) = rest.split_once('}') else { break };
+        let Some((placeholder, after)) = rest.split_once('}') else {
+            break;
+        };
         let (argument, how) = placeholder.split_once(':').unwrap_or((placeholder, ""));
-        found.push((argument.trim(), if how.trim_end().ends_with('?') { UnaryOp::Debug } else { UnaryOp::Display }));
+        found.push((
+            argument.trim(),
+            if how.trim_end().ends_with('?') {
+                UnaryOp::Debug
+            } else {
+                UnaryOp::Display
+            },
+        ));
         rest = after;
     }
     found
@@ -132,11 +169,28 @@ fn placeholders(text: &str) -> Vec<(&str, UnaryOp)> {
 
 /// What has a type of the workspace may run its code; a literal and what is marked already need no mark.
 fn shown(expr: Expr, op: UnaryOp) -> Expr {
-    let is_marked = matches!(expr.kind, ExprKind::Unary { op: UnaryOp::Display | UnaryOp::Debug, .. });
-    if is_marked || matches!(expr.kind, ExprKind::Literal(Literal::Str | Literal::Scalar | Literal::Bool(_))) {
+    let is_marked = matches!(
+        expr.kind,
+        ExprKind::Unary {
+            op: UnaryOp::Display | UnaryOp::Debug,
+            ..
+        }
+    );
+    if is_marked
+        || matches!(
+            expr.kind,
+            ExprKind::Literal(Literal::Str | Literal::Scalar | Literal::Bool(_))
+        )
+    {
         return expr;
     }
-    Expr { range: expr.range, kind: ExprKind::Unary { op, base: Box::new(expr) } }
+    Expr {
+        range: expr.range,
+        kind: ExprKind::Unary {
+            op,
+            base: Box::new(expr),
+        },
+    }
 }
 
 #[cfg(test)]
@@ -146,6 +200,13 @@ mod tests {
     #[test]
     fn placeholders_are_told_from_braces() {
         let found = placeholders("{{}} {} {0:>8} {name:#?} {{x}} {");
-        assert_eq!(found, [("", UnaryOp::Display), ("0", UnaryOp::Display), ("name", UnaryOp::Debug)]);
+        assert_eq!(
+            found,
+            [
+                ("", UnaryOp::Display),
+                ("0", UnaryOp::Display),
+                ("name", UnaryOp::Debug)
+            ]
+        );
     }
 }

@@ -16,7 +16,10 @@ impl Generators {
     pub(super) fn enter(&mut self, name: &str) -> u32 {
         let outer = self.depth;
         // `json!({ "id": tri!(id) })` may yield from the function around it.
-        self.depth += u32::from(matches!(name, "gen" | "generate" | "generator" | "stream" | "try_stream"));
+        self.depth += u32::from(matches!(
+            name,
+            "gen" | "generate" | "generator" | "stream" | "try_stream"
+        ));
         outer
     }
 
@@ -35,6 +38,16 @@ impl Generators {
 /// The macro call as a future of its own.
 pub(super) fn deferred(call: Expr) -> Expr {
     let range = call.range;
-    let block = Block { range, tail: Some(Box::new(call)), ..Block::default() };
-    Expr { range, kind: ExprKind::Async { is_move: false, block: Arc::new(block) } }
+    let block = Block {
+        range,
+        tail: Some(Box::new(call)),
+        ..Block::default()
+    };
+    Expr {
+        range,
+        kind: ExprKind::Async {
+            is_move: false,
+            block: Arc::new(block),
+        },
+    }
 }

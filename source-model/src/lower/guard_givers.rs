@@ -12,7 +12,10 @@ const ACQUIRING: [&str; 3] = ["lock", "read", "write"];
 pub(super) fn show_guard_givers(generics: &Generics, members: &mut [Item]) {
     for member in members {
         if let ItemKind::Fn(def) = &mut member.kind
-            && def.self_param.as_ref().is_some_and(|receiver| !receiver.mutable)
+            && def
+                .self_param
+                .as_ref()
+                .is_some_and(|receiver| !receiver.mutable)
             && may_be_guard(generics, member.name, &def.ret)
             && let Some(body) = &mut Arc::make_mut(def).body
         {
@@ -22,13 +25,21 @@ pub(super) fn show_guard_givers(generics: &Generics, members: &mut [Item]) {
 }
 
 fn may_be_guard(generics: &Generics, method: Name, ty: &TypeRef) -> bool {
-    let Some(last) = last_segment(ty) else { return false };
-    let is_param =
-        |arg: &TypeRef| last_segment(arg).is_some_and(|arg| generics.params.iter().any(|own| own.name == arg.name));
-    let is_named = || last.name.contains("Guard") || ACQUIRING.iter().any(|word| method.contains(word));
+    let Some(last) = last_segment(ty) else {
+        return false;
+    };
+    let is_param = |arg: &TypeRef| {
+        last_segment(arg).is_some_and(|arg| generics.params.iter().any(|own| own.name == arg.name))
+    };
+    let is_named =
+        || last.name.contains("Guard") || ACQUIRING.iter().any(|word| method.contains(word));
     let is_around = last.name == "Option" || last.name.ends_with("Result");
     (!is_around && last.args.iter().any(is_param) && is_named())
-        || (is_around && last.args.first().is_some_and(|arg| may_be_guard(generics, method, arg)))
+        || (is_around
+            && last
+                .args
+                .first()
+                .is_some_and(|arg| may_be_guard(generics, method, arg)))
 }
 
 fn last_segment(ty: &TypeRef) -> Option<&Segment> {

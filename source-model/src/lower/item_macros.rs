@@ -16,21 +16,35 @@ use crate::lower::{Lowerer, attrs, cfg_if};
 use crate::span::TextRange;
 
 impl Lowerer {
-    pub(crate) fn item_macro(&mut self, call: &syn::Macro, written: &[syn::Attribute], into: &mut Vec<Item>) {
+    pub(crate) fn item_macro(
+        &mut self,
+        call: &syn::Macro,
+        written: &[syn::Attribute],
+        into: &mut Vec<Item>,
+    ) {
         match macro_name(call).as_str() {
             // A declaration; what its uses expand to is read at the uses, as far as it is code.
             "macro_rules" => {}
             "cfg_if" => self.items_under_cfg(cfg_if::branches(call.tokens.clone()), written, into),
-            "cfg_select" => self.items_under_cfg(cfg_if::selected(call.tokens.clone()), written, into),
+            "cfg_select" => {
+                self.items_under_cfg(cfg_if::selected(call.tokens.clone()), written, into)
+            }
             "lazy_static" => self.statics(call, &["lazy_static", "LazyStatic"], into),
             // Also macros of the project that wrap it.
-            name if name.ends_with("thread_local") => self.statics(call, &["std", "thread", "LocalKey"], into),
+            name if name.ends_with("thread_local") => {
+                self.statics(call, &["std", "thread", "LocalKey"], into)
+            }
             _ => self.other_item_macro(call, written, into),
         }
     }
 
     /// A macro of the workspace is what it expands to; any other is read for items among its arguments.
-    fn other_item_macro(&mut self, call: &syn::Macro, written: &[syn::Attribute], into: &mut Vec<Item>) {
+    fn other_item_macro(
+        &mut self,
+        call: &syn::Macro,
+        written: &[syn::Attribute],
+        into: &mut Vec<Item>,
+    ) {
         let expanded = self.expanded(call, Position::Items, |lowerer, tokens| {
             let file = syn::parse2::<syn::File>(tokens).ok()?;
             Some(lowerer.items(&file.items))
@@ -49,7 +63,12 @@ impl Lowerer {
     }
 
     /// A macro within an impl whose arguments are members: `cfg_io! { fn f(&self) {} }`.
-    pub(crate) fn impl_macro(&mut self, call: &syn::Macro, written: &[syn::Attribute], into: &mut Vec<Item>) {
+    pub(crate) fn impl_macro(
+        &mut self,
+        call: &syn::Macro,
+        written: &[syn::Attribute],
+        into: &mut Vec<Item>,
+    ) {
         let expanded = self.expanded(call, Position::Items, |lowerer, tokens| {
             let members = all_of::<syn::ImplItem>.parse2(tokens).ok()?;
             let mut items = Vec::new();
@@ -71,7 +90,12 @@ impl Lowerer {
     }
 
     /// A macro within a trait whose arguments are members.
-    pub(crate) fn trait_macro(&mut self, call: &syn::Macro, written: &[syn::Attribute], into: &mut Vec<Item>) {
+    pub(crate) fn trait_macro(
+        &mut self,
+        call: &syn::Macro,
+        written: &[syn::Attribute],
+        into: &mut Vec<Item>,
+    ) {
         let expanded = self.expanded(call, Position::Items, |lowerer, tokens| {
             let members = all_of::<syn::TraitItem>.parse2(tokens).ok()?;
             let mut items = Vec::new();
@@ -99,7 +123,12 @@ impl Lowerer {
         self.scopes = scopes;
     }
 
-    fn items_under_cfg(&mut self, branches: Vec<cfg_if::Branch>, written: &[syn::Attribute], into: &mut Vec<Item>) {
+    fn items_under_cfg(
+        &mut self,
+        branches: Vec<cfg_if::Branch>,
+        written: &[syn::Attribute],
+        into: &mut Vec<Item>,
+    ) {
         let outer = attrs::predicate(written);
         for branch in branches {
             let Ok(file) = syn::parse2::<syn::File>(branch.tokens) else {
@@ -107,7 +136,11 @@ impl Lowerer {
                 continue;
             };
             let items = self.items(&file.items);
-            add_under(attrs::both(outer.clone(), Some(branch.predicate)), items, into);
+            add_under(
+                attrs::both(outer.clone(), Some(branch.predicate)),
+                items,
+                into,
+            );
         }
     }
 
@@ -120,8 +153,19 @@ impl Lowerer {
         for declaration in declarations {
             let init = Some(Code::of(&self.expr(&declaration.init)));
             let ty = wrapped(wrapper, types::lower(&declaration.ty));
-            let kind = ItemKind::Static(Arc::new(StaticDef { ty, is_const: false, init }));
-            into.push(Head::at(name_of(&declaration.name), &declaration.attrs, declaration.range).item(kind));
+            let kind = ItemKind::Static(Arc::new(StaticDef {
+                ty,
+                is_const: false,
+                init,
+            }));
+            into.push(
+                Head::at(
+                    name_of(&declaration.name),
+                    &declaration.attrs,
+                    declaration.range,
+                )
+                .item(kind),
+            );
         }
     }
 }
@@ -143,7 +187,10 @@ fn add_under(outer: Option<CfgExpr>, items: Vec<Item>, into: &mut Vec<Item>) {
 
 /// The predicate of the attributes, and the one that a name like `cfg_not_loom!` stands for.
 fn outer_predicate(call: &syn::Macro, written: &[syn::Attribute]) -> Option<CfgExpr> {
-    attrs::both(attrs::predicate(written), named_predicate(&macro_name(call)))
+    attrs::both(
+        attrs::predicate(written),
+        named_predicate(&macro_name(call)),
+    )
 }
 
 /// Options that nobody turns on by accident: macros named after them are off.
@@ -151,13 +198,16 @@ const OFF_OPTIONS: &[&str] = &["loom", "miri", "fuzzing", "unstable"];
 
 /// What a macro named after it means, where that is known: systems, and options that are off unless asked for.
 fn named_option(name: &str) -> Option<CfgExpr> {
-    let key_value = |key: &str, value: &str| Some(CfgExpr::KeyValue(key.to_owned(), value.to_owned()));
+    let key_value =
+        |key: &str, value: &str| Some(CfgExpr::KeyValue(key.to_owned(), value.to_owned()));
     match name {
         "test" | "unix" | "windows" => Some(CfgExpr::Flag(name.to_owned())),
         "linux" | "macos" | "android" | "ios" | "freebsd" => key_value("target_os", name),
         _ if name.starts_with("wasi") => key_value("target_os", "wasi"),
         _ if name.starts_with("wasm") => key_value("target_family", "wasm"),
-        _ if OFF_OPTIONS.iter().any(|option| name.starts_with(option)) => Some(CfgExpr::Flag(name.to_owned())),
+        _ if OFF_OPTIONS.iter().any(|option| name.starts_with(option)) => {
+            Some(CfgExpr::Flag(name.to_owned()))
+        }
         _ => None,
     }
 }
@@ -165,7 +215,9 @@ fn named_option(name: &str) -> Option<CfgExpr> {
 /// `cfg_x!` is on and `cfg_not_x!` its off twin, save where `x` is an option whose state is known.
 fn named_predicate(name: &str) -> Option<CfgExpr> {
     let option = name.strip_prefix("cfg_")?;
-    let (option, negated) = option.strip_prefix("not_").map_or((option, false), |option| (option, true));
+    let (option, negated) = option
+        .strip_prefix("not_")
+        .map_or((option, false), |option| (option, true));
     match (named_option(option), negated) {
         (known, false) => known,
         (Some(known), true) => Some(CfgExpr::Not(Box::new(known))),
@@ -194,11 +246,19 @@ impl Parse for MacroStatic {
         let _: syn::Token![=] = input.parse()?;
         let init: syn::Expr = input.parse()?;
         let semi: Option<syn::Token![;]> = input.parse()?;
-        let first = attributes_start(&attrs).or(visibility_start(&visibility)).unwrap_or(keyword.span);
+        let first = attributes_start(&attrs)
+            .or(visibility_start(&visibility))
+            .unwrap_or(keyword.span);
         // The last declaration may do without a semicolon.
         let end = semi.map_or_else(|| end_of(init.span()), |semi| end_of(semi.span));
         let range = TextRange::from_to(start_of(first), end);
-        Ok(MacroStatic { attrs, name, ty, init, range })
+        Ok(MacroStatic {
+            attrs,
+            name,
+            ty,
+            init,
+            range,
+        })
     }
 }
 
@@ -209,7 +269,11 @@ fn wrapped(path: &[&str], inner: TypeRef) -> TypeRef {
         last.args.push(inner);
     }
     // From the crate's name: `use lazy_static::lazy_static;` imports a macro, not a crate.
-    TypeRef::Path(PathRef { segments, qself: None, absolute: true })
+    TypeRef::Path(PathRef {
+        segments,
+        qself: None,
+        absolute: true,
+    })
 }
 
 #[cfg(test)]
@@ -222,20 +286,35 @@ mod tests {
     fn check(text: &str, expected: &[&str]) {
         let ir = parse_file(text);
         let host = CfgSet::host();
-        let is_on = |item: &&Item| item.cfg.as_ref().is_none_or(|predicate| host.matches(predicate));
-        let names: Vec<_> = ir.items.iter().filter(is_on).map(|item| item.name.as_str()).collect();
+        let is_on = |item: &&Item| {
+            item.cfg
+                .as_ref()
+                .is_none_or(|predicate| host.matches(predicate))
+        };
+        let names: Vec<_> = ir
+            .items
+            .iter()
+            .filter(is_on)
+            .map(|item| item.name.as_str())
+            .collect();
         assert_eq!((names.as_slice(), ir.n_macros_unread), (expected, 0));
     }
 
     #[test]
     fn items_in_a_macro_are_items() {
-        check("cfg_rt! { fn a() {} mod b; } pin_project! { struct C { #[pin] d: u8 } }", &["a", "b", "C"]);
+        check(
+            "cfg_rt! { fn a() {} mod b; } pin_project! { struct C { #[pin] d: u8 } }",
+            &["a", "b", "C"],
+        );
     }
 
     #[test]
     fn only_one_of_two_twins_is_on() {
         check("cfg_rt! { fn a() {} } cfg_not_rt! { fn a() {} }", &["a"]);
-        check("cfg_loom! { fn a() {} } cfg_not_loom! { fn b() {} }", &["b"]);
+        check(
+            "cfg_loom! { fn a() {} } cfg_not_loom! { fn b() {} }",
+            &["b"],
+        );
     }
 
     #[test]
@@ -248,10 +327,16 @@ mod tests {
 
     #[test]
     fn members_in_a_macro_are_members() {
-        let ir = parse_file("impl A { cfg_io! { fn a(&self) {} } } trait B { cfg_io! { fn b(&self); } }");
-        let ItemKind::Impl(def) = &ir.items[0].kind else { panic!() };
+        let ir = parse_file(
+            "impl A { cfg_io! { fn a(&self) {} } } trait B { cfg_io! { fn b(&self); } }",
+        );
+        let ItemKind::Impl(def) = &ir.items[0].kind else {
+            panic!()
+        };
         assert_eq!(def.items[0].name, "a");
-        let ItemKind::Trait(def) = &ir.items[1].kind else { panic!() };
+        let ItemKind::Trait(def) = &ir.items[1].kind else {
+            panic!()
+        };
         assert_eq!(def.items[0].name, "b");
     }
 
@@ -262,7 +347,9 @@ mod tests {
             &["A"],
         );
         let ir = parse_file("thread_local! { static A: RefCell<u8> = const { RefCell::new(1) } }");
-        let ItemKind::Static(def) = &ir.items[0].kind else { panic!() };
+        let ItemKind::Static(def) = &ir.items[0].kind else {
+            panic!()
+        };
         assert!(format!("{:?}", def.ty).contains("LocalKey"), "{:?}", def.ty);
         assert!(def.init.is_some());
     }

@@ -7,11 +7,13 @@ use syn::spanned::Spanned;
 
 use crate::cfg::CfgExpr;
 use crate::ir::{
-    AliasDef, Attr, Code, EnumDef, Field, FnDef, Gap, ImplDef, Item, ItemKind, Name, Param, SelfParam, StaticDef,
-    StructDef, TraitDef, TypeRef, UseLeaf, Variant,
+    AliasDef, Attr, Code, EnumDef, Field, FnDef, Gap, ImplDef, Item, ItemKind, Name, Param,
+    SelfParam, StaticDef, StructDef, TraitDef, TypeRef, UseLeaf, Variant,
 };
 use crate::lower::lists::exact;
-use crate::lower::ranges::{attributes_start, between, range_of, signature_start, tokens_range, visibility_start};
+use crate::lower::ranges::{
+    attributes_start, between, range_of, signature_start, tokens_range, visibility_start,
+};
 use crate::lower::types::{self, name_of};
 use crate::lower::{Lowerer, attrs};
 use crate::span::TextRange;
@@ -27,18 +29,38 @@ pub(crate) struct Head {
 
 impl Head {
     /// The item from its attributes, else from the first of its optional words that stands there, to its last token.
-    fn new(name: Name, written: &[syn::Attribute], words: &[Option<Span>], keyword: Span, last: Span) -> Head {
-        let first = attributes_start(written).or(words.iter().copied().flatten().next()).unwrap_or(keyword);
+    fn new(
+        name: Name,
+        written: &[syn::Attribute],
+        words: &[Option<Span>],
+        keyword: Span,
+        last: Span,
+    ) -> Head {
+        let first = attributes_start(written)
+            .or(words.iter().copied().flatten().next())
+            .unwrap_or(keyword);
         let range = between(first, last);
         Head::at(name, written, range)
     }
 
     pub(crate) fn at(name: Name, written: &[syn::Attribute], range: TextRange) -> Head {
-        Head { name, range, cfg: attrs::predicate(written), attrs: attrs::kept(written) }
+        Head {
+            name,
+            range,
+            cfg: attrs::predicate(written),
+            attrs: attrs::kept(written),
+        }
     }
 
     pub(crate) fn item(self, kind: ItemKind) -> Item {
-        Item { name: self.name, range: self.range, cfg: self.cfg, is_public: false, attrs: self.attrs, kind }
+        Item {
+            name: self.name,
+            range: self.range,
+            cfg: self.cfg,
+            is_public: false,
+            attrs: self.attrs,
+            kind,
+        }
     }
 }
 
@@ -51,8 +73,12 @@ impl Lowerer {
     pub(crate) fn item(&mut self, item: &syn::Item, into: &mut Vec<Item>) {
         let n_before = into.len();
         self.lowered(item, into);
-        let is_public = visibility_of(item).is_some_and(|visibility| matches!(visibility, syn::Visibility::Public(_)));
-        into[n_before..].iter_mut().filter(|_| is_public).for_each(|item| item.is_public = true);
+        let is_public = visibility_of(item)
+            .is_some_and(|visibility| matches!(visibility, syn::Visibility::Public(_)));
+        into[n_before..]
+            .iter_mut()
+            .filter(|_| is_public)
+            .for_each(|item| item.is_public = true);
     }
 
     fn lowered(&mut self, item: &syn::Item, into: &mut Vec<Item>) {
@@ -68,19 +94,32 @@ impl Lowerer {
             syn::Item::TraitAlias(def) => into.push(trait_alias(def)),
             syn::Item::Impl(def) => into.push(self.impl_item(def)),
             syn::Item::Fn(def) => {
-                let words = [visibility_start(&def.vis), default_start(def.modifiers.defaultness)];
+                let words = [
+                    visibility_start(&def.vis),
+                    default_start(def.modifiers.defaultness),
+                ];
                 into.push(self.function(&def.attrs, &words, &def.sig, Body::Block(&def.block)));
             }
             syn::Item::Static(def) => {
                 let words = [visibility_start(&def.vis)];
-                let head =
-                    Head::new(name_of(&def.ident), &def.attrs, &words, def.static_token.span, def.semi_token.span);
+                let head = Head::new(
+                    name_of(&def.ident),
+                    &def.attrs,
+                    &words,
+                    def.static_token.span,
+                    def.semi_token.span,
+                );
                 into.push(head.item(self.static_kind(&def.ty, Some(&def.expr), false)));
             }
             syn::Item::Const(def) => {
                 let words = [visibility_start(&def.vis)];
-                let head =
-                    Head::new(name_of(&def.ident), &def.attrs, &words, def.const_token.span, def.semi_token.span);
+                let head = Head::new(
+                    name_of(&def.ident),
+                    &def.attrs,
+                    &words,
+                    def.const_token.span,
+                    def.semi_token.span,
+                );
                 into.push(head.item(self.static_kind(&def.ty, Some(&def.expr), true)));
             }
             syn::Item::ForeignMod(block) => self.foreign_items(block, into),
@@ -92,12 +131,14 @@ impl Lowerer {
 
     /// An item that the grammar knows and the syntax tree does not. A `macro` declaration is like `macro_rules!`.
     fn verbatim(&mut self, tokens: &proc_macro2::TokenStream) {
-        let is_macro = |token| matches!(&token, proc_macro2::TokenTree::Ident(ident) if ident == "macro");
+        let is_macro =
+            |token| matches!(&token, proc_macro2::TokenTree::Ident(ident) if ident == "macro");
         if tokens.clone().into_iter().any(is_macro) {
             return;
         }
         let reason = "an item form that is not modelled".to_owned();
-        self.gaps.extend(tokens_range(tokens).map(|range| Gap { range, reason }));
+        self.gaps
+            .extend(tokens_range(tokens).map(|range| Gap { range, reason }));
     }
 
     fn module(&mut self, module: &syn::ItemMod, into: &mut Vec<Item>) {
@@ -107,8 +148,17 @@ impl Lowerer {
             (None, Some(semi)) => semi.span,
             (None, None) => module.ident.span(),
         };
-        let words = [visibility_start(&module.vis), module.unsafety.map(|word| word.span)];
-        let mut head = Head::new(name_of(&module.ident), &module.attrs, &words, module.mod_token.span, last);
+        let words = [
+            visibility_start(&module.vis),
+            module.unsafety.map(|word| word.span),
+        ];
+        let mut head = Head::new(
+            name_of(&module.ident),
+            &module.attrs,
+            &words,
+            module.mod_token.span,
+            last,
+        );
         // A file is found by the place of its `mod`: those of one macro differ in their names.
         if items.is_none() && self.expander.within.is_some() {
             head.range = range_of(module.ident.span());
@@ -129,9 +179,18 @@ impl Lowerer {
         into.push(conditional_module(&head, earlier, path));
     }
 
-    pub(crate) fn static_kind(&mut self, ty: &syn::Type, init: Option<&syn::Expr>, is_const: bool) -> ItemKind {
+    pub(crate) fn static_kind(
+        &mut self,
+        ty: &syn::Type,
+        init: Option<&syn::Expr>,
+        is_const: bool,
+    ) -> ItemKind {
         let init = init.map(|init| Code::of(&self.expr(init)));
-        ItemKind::Static(Arc::new(StaticDef { ty: types::lower(ty), is_const, init }))
+        ItemKind::Static(Arc::new(StaticDef {
+            ty: types::lower(ty),
+            is_const,
+            init,
+        }))
     }
 
     fn function(
@@ -145,7 +204,13 @@ impl Lowerer {
             Body::Block(block) => block.brace_token.span.close(),
             Body::Semicolon(semi) => semi,
         };
-        let head = Head::new(name_of(&sig.ident), written, words, signature_start(sig), last);
+        let head = Head::new(
+            name_of(&sig.ident),
+            written,
+            words,
+            signature_start(sig),
+            last,
+        );
         let mut def = FnDef {
             generics: types::generics(&sig.generics),
             self_param: None,
@@ -160,7 +225,10 @@ impl Lowerer {
                 syn::FnArg::Receiver(receiver) => def.self_param = Some(self_param(receiver)),
                 syn::FnArg::Typed(typed) => {
                     let pat = self.pat(&typed.pat);
-                    def.params.push(Param { pat, ty: types::lower(&typed.ty) });
+                    def.params.push(Param {
+                        pat,
+                        ty: types::lower(&typed.ty),
+                    });
                 }
             }
         }
@@ -176,12 +244,23 @@ impl Lowerer {
             let mut lowered = match item {
                 syn::ForeignItem::Fn(def) => {
                     let words = [visibility_start(&def.vis)];
-                    self.function(&def.attrs, &words, &def.sig, Body::Semicolon(def.semi_token.span))
+                    self.function(
+                        &def.attrs,
+                        &words,
+                        &def.sig,
+                        Body::Semicolon(def.semi_token.span),
+                    )
                 }
                 syn::ForeignItem::Static(def) => {
                     let words = [visibility_start(&def.vis)];
                     let name = name_of(&def.ident);
-                    let head = Head::new(name, &def.attrs, &words, def.static_token.span, def.semi_token.span);
+                    let head = Head::new(
+                        name,
+                        &def.attrs,
+                        &words,
+                        def.static_token.span,
+                        def.semi_token.span,
+                    );
                     head.item(self.static_kind(&def.ty, None, false))
                 }
                 _ => continue,
@@ -198,32 +277,69 @@ impl Lowerer {
             def.modifiers.auto_token.map(|word| word.span),
         ];
         let last = def.brace_token.span.close();
-        let head = Head::new(name_of(&def.ident), &def.attrs, &words, def.trait_token.span, last);
+        let head = Head::new(
+            name_of(&def.ident),
+            &def.attrs,
+            &words,
+            def.trait_token.span,
+            last,
+        );
         let mut items = Vec::with_capacity(def.items.len());
         self.trait_members(&def.items, &mut items);
         let supers = types::bounds(def.supertraits.iter());
-        head.item(ItemKind::Trait(Arc::new(TraitDef { generics: types::generics(&def.generics), supers, items })))
+        head.item(ItemKind::Trait(Arc::new(TraitDef {
+            generics: types::generics(&def.generics),
+            supers,
+            items,
+        })))
     }
 
     pub(crate) fn trait_members(&mut self, members: &[syn::TraitItem], items: &mut Vec<Item>) {
         for member in members {
             match member {
                 syn::TraitItem::Fn(def) => {
-                    let end = def.semi_token.map_or_else(|| def.sig.ident.span(), |semi| semi.span);
-                    let body = def.default.as_ref().map_or(Body::Semicolon(end), Body::Block);
-                    items.push(self.function(&def.attrs, &[default_start(def.modifiers.defaultness)], &def.sig, body));
+                    let end = def
+                        .semi_token
+                        .map_or_else(|| def.sig.ident.span(), |semi| semi.span);
+                    let body = def
+                        .default
+                        .as_ref()
+                        .map_or(Body::Semicolon(end), Body::Block);
+                    items.push(self.function(
+                        &def.attrs,
+                        &[default_start(def.modifiers.defaultness)],
+                        &def.sig,
+                        body,
+                    ));
                 }
                 syn::TraitItem::Type(def) => {
                     let bounds = types::bounds(def.bounds.iter());
-                    let bounded = if bounds.is_empty() { TypeRef::Infer } else { TypeRef::ImplTrait(bounds) };
-                    let default = def.default.as_ref().map_or(bounded, |(_, ty)| types::lower(ty));
-                    let head =
-                        Head::new(name_of(&def.ident), &def.attrs, &[], def.type_token.span, def.semi_token.span);
+                    let bounded = if bounds.is_empty() {
+                        TypeRef::Infer
+                    } else {
+                        TypeRef::ImplTrait(bounds)
+                    };
+                    let default = def
+                        .default
+                        .as_ref()
+                        .map_or(bounded, |(_, ty)| types::lower(ty));
+                    let head = Head::new(
+                        name_of(&def.ident),
+                        &def.attrs,
+                        &[],
+                        def.type_token.span,
+                        def.semi_token.span,
+                    );
                     items.push(head.item(alias_kind(&def.generics, default)));
                 }
                 syn::TraitItem::Const(def) => {
-                    let head =
-                        Head::new(name_of(&def.ident), &def.attrs, &[], def.const_token.span, def.semi_token.span);
+                    let head = Head::new(
+                        name_of(&def.ident),
+                        &def.attrs,
+                        &[],
+                        def.const_token.span,
+                        def.semi_token.span,
+                    );
                     items.push(head.item(self.static_kind(
                         &def.ty,
                         def.default.as_ref().map(|(_, value)| value),
@@ -238,8 +354,17 @@ impl Lowerer {
     }
 
     fn impl_item(&mut self, def: &syn::ItemImpl) -> Item {
-        let words = [default_start(def.modifiers.defaultness), def.unsafety.map(|word| word.span)];
-        let head = Head::new("".into(), &def.attrs, &words, def.impl_token.span, def.brace_token.span.close());
+        let words = [
+            default_start(def.modifiers.defaultness),
+            def.unsafety.map(|word| word.span),
+        ];
+        let head = Head::new(
+            "".into(),
+            &def.attrs,
+            &words,
+            def.impl_token.span,
+            def.brace_token.span.close(),
+        );
         let mut items = Vec::with_capacity(def.items.len());
         self.impl_members(&def.items, &mut items);
         let generics = types::generics(&def.generics);
@@ -258,20 +383,44 @@ impl Lowerer {
         for member in members {
             match member {
                 syn::ImplItem::Fn(def) => {
-                    let words = [visibility_start(&def.vis), default_start(def.modifiers.defaultness)];
+                    let words = [
+                        visibility_start(&def.vis),
+                        default_start(def.modifiers.defaultness),
+                    ];
                     let item = self.function(&def.attrs, &words, &def.sig, Body::Block(&def.block));
-                    items.push(Item { is_public: matches!(def.vis, syn::Visibility::Public(_)), ..item });
+                    items.push(Item {
+                        is_public: matches!(def.vis, syn::Visibility::Public(_)),
+                        ..item
+                    });
                 }
                 syn::ImplItem::Type(def) => {
-                    let words = [visibility_start(&def.vis), default_start(def.modifiers.defaultness)];
+                    let words = [
+                        visibility_start(&def.vis),
+                        default_start(def.modifiers.defaultness),
+                    ];
                     let name = name_of(&def.ident);
-                    let head = Head::new(name, &def.attrs, &words, def.type_token.span, def.semi_token.span);
+                    let head = Head::new(
+                        name,
+                        &def.attrs,
+                        &words,
+                        def.type_token.span,
+                        def.semi_token.span,
+                    );
                     items.push(head.item(alias_kind(&def.generics, types::lower(&def.ty))));
                 }
                 syn::ImplItem::Const(def) => {
-                    let words = [visibility_start(&def.vis), default_start(def.modifiers.defaultness)];
+                    let words = [
+                        visibility_start(&def.vis),
+                        default_start(def.modifiers.defaultness),
+                    ];
                     let name = name_of(&def.ident);
-                    let head = Head::new(name, &def.attrs, &words, def.const_token.span, def.semi_token.span);
+                    let head = Head::new(
+                        name,
+                        &def.attrs,
+                        &words,
+                        def.const_token.span,
+                        def.semi_token.span,
+                    );
                     items.push(head.item(self.static_kind(&def.ty, Some(&def.expr), true)));
                 }
                 syn::ImplItem::Macro(call) => self.impl_macro(&call.mac, &call.attrs, items),
@@ -310,15 +459,27 @@ fn conditional_module(head: &Head, predicates: Vec<CfgExpr>, path: Option<String
 
 fn self_param(receiver: &syn::Receiver) -> SelfParam {
     match &receiver.kind {
-        syn::ReceiverKind::Reference(_, _, mutable) => SelfParam { by_ref: true, mutable: mutable.is_some(), ty: None },
+        syn::ReceiverKind::Reference(_, _, mutable) => SelfParam {
+            by_ref: true,
+            mutable: mutable.is_some(),
+            ty: None,
+        },
         syn::ReceiverKind::Typed(_, ty) => {
             let (by_ref, mutable) = match &**ty {
                 syn::Type::Reference(reference) => (true, reference.mutability.is_some()),
                 _ => (false, false),
             };
-            SelfParam { by_ref, mutable, ty: Some(types::lower(ty)) }
+            SelfParam {
+                by_ref,
+                mutable,
+                ty: Some(types::lower(ty)),
+            }
         }
-        _ => SelfParam { by_ref: false, mutable: false, ty: None },
+        _ => SelfParam {
+            by_ref: false,
+            mutable: false,
+            ty: None,
+        },
     }
 }
 
@@ -329,19 +490,34 @@ fn struct_item(def: &syn::ItemStruct) -> Item {
         (None, _) => def.ident.span(),
     };
     let words = [visibility_start(&def.vis)];
-    let head = Head::new(name_of(&def.ident), &def.attrs, &words, def.struct_token.span, last);
+    let head = Head::new(
+        name_of(&def.ident),
+        &def.attrs,
+        &words,
+        def.struct_token.span,
+        last,
+    );
     head.item(struct_kind(&def.generics, fields(def.fields.iter())))
 }
 
 fn union_item(def: &syn::ItemUnion) -> Item {
     let words = [visibility_start(&def.vis)];
     let last = def.fields.brace_token.span.close();
-    let head = Head::new(name_of(&def.ident), &def.attrs, &words, def.union_token.span, last);
+    let head = Head::new(
+        name_of(&def.ident),
+        &def.attrs,
+        &words,
+        def.union_token.span,
+        last,
+    );
     head.item(struct_kind(&def.generics, fields(def.fields.named.iter())))
 }
 
 fn struct_kind(generics: &syn::Generics, fields: Vec<Field>) -> ItemKind {
-    ItemKind::Struct(Arc::new(StructDef { generics: types::generics(generics), fields }))
+    ItemKind::Struct(Arc::new(StructDef {
+        generics: types::generics(generics),
+        fields,
+    }))
 }
 
 fn fields<'a>(fields: impl ExactSizeIterator<Item = &'a syn::Field>) -> Vec<Field> {
@@ -350,7 +526,10 @@ fn fields<'a>(fields: impl ExactSizeIterator<Item = &'a syn::Field>) -> Vec<Fiel
 
 fn field(at: usize, field: &syn::Field) -> Field {
     Field {
-        name: field.ident.as_ref().map_or_else(|| at.to_string().into(), name_of),
+        name: field
+            .ident
+            .as_ref()
+            .map_or_else(|| at.to_string().into(), name_of),
         ty: types::lower(&field.ty),
         cfg: attrs::predicate(&field.attrs),
         range: range_of(field.span()),
@@ -360,36 +539,75 @@ fn field(at: usize, field: &syn::Field) -> Field {
 fn enum_item(def: &syn::ItemEnum) -> Item {
     let words = [visibility_start(&def.vis)];
     let last = def.brace_token.span.close();
-    let head = Head::new(name_of(&def.ident), &def.attrs, &words, def.enum_token.span, last);
-    let variant =
-        |variant: &syn::Variant| Variant { name: name_of(&variant.ident), fields: fields(variant.fields.iter()) };
+    let head = Head::new(
+        name_of(&def.ident),
+        &def.attrs,
+        &words,
+        def.enum_token.span,
+        last,
+    );
+    let variant = |variant: &syn::Variant| Variant {
+        name: name_of(&variant.ident),
+        fields: fields(variant.fields.iter()),
+    };
     let variants = exact(def.variants.iter().map(variant));
-    head.item(ItemKind::Enum(Arc::new(EnumDef { generics: types::generics(&def.generics), variants })))
+    head.item(ItemKind::Enum(Arc::new(EnumDef {
+        generics: types::generics(&def.generics),
+        variants,
+    })))
 }
 
 fn alias_item(def: &syn::ItemType) -> Item {
     let words = [visibility_start(&def.vis)];
-    let head = Head::new(name_of(&def.ident), &def.attrs, &words, def.type_token.span, def.semi_token.span);
+    let head = Head::new(
+        name_of(&def.ident),
+        &def.attrs,
+        &words,
+        def.type_token.span,
+        def.semi_token.span,
+    );
     head.item(alias_kind(&def.generics, types::lower(&def.ty)))
 }
 
 fn alias_kind(generics: &syn::Generics, ty: TypeRef) -> ItemKind {
-    ItemKind::Alias(Arc::new(AliasDef { generics: types::generics(generics), ty }))
+    ItemKind::Alias(Arc::new(AliasDef {
+        generics: types::generics(generics),
+        ty,
+    }))
 }
 
 /// `trait A = B + C;` is a trait with the bounds as supertraits.
 fn trait_alias(def: &syn::ItemTraitAlias) -> Item {
     let words = [visibility_start(&def.vis)];
-    let head = Head::new(name_of(&def.ident), &def.attrs, &words, def.trait_token.span, def.semi_token.span);
+    let head = Head::new(
+        name_of(&def.ident),
+        &def.attrs,
+        &words,
+        def.trait_token.span,
+        def.semi_token.span,
+    );
     let supers = types::bounds(def.bounds.iter());
     let generics = types::generics(&def.generics);
-    head.item(ItemKind::Trait(Arc::new(TraitDef { generics, supers, items: Vec::new() })))
+    head.item(ItemKind::Trait(Arc::new(TraitDef {
+        generics,
+        supers,
+        items: Vec::new(),
+    })))
 }
 
 fn extern_crate(import: &syn::ItemExternCrate) -> Item {
-    let name = import.rename.as_ref().map_or(&import.ident, |(_, rename)| rename);
+    let name = import
+        .rename
+        .as_ref()
+        .map_or(&import.ident, |(_, rename)| rename);
     let words = [visibility_start(&import.vis)];
-    let head = Head::new(name_of(name), &import.attrs, &words, import.extern_token.span, import.semi_token.span);
+    let head = Head::new(
+        name_of(name),
+        &import.attrs,
+        &words,
+        import.extern_token.span,
+        import.semi_token.span,
+    );
     head.item(ItemKind::ExternCrate(name_of(&import.ident)))
 }
 
@@ -399,9 +617,17 @@ pub(crate) fn imports(items: &[syn::Item]) -> Vec<UseLeaf> {
     for item in items {
         match item {
             syn::Item::Use(import) => {
-                use_leaves(&import.tree, &mut Vec::new(), import.leading_colon.is_some(), &mut leaves);
+                use_leaves(
+                    &import.tree,
+                    &mut Vec::new(),
+                    import.leading_colon.is_some(),
+                    &mut leaves,
+                );
             }
-            syn::Item::Mod(syn::ItemMod { content: Some((_, items)), .. }) => leaves.extend(imports(items)),
+            syn::Item::Mod(syn::ItemMod {
+                content: Some((_, items)),
+                ..
+            }) => leaves.extend(imports(items)),
             _ => {}
         }
     }
@@ -410,18 +636,39 @@ pub(crate) fn imports(items: &[syn::Item]) -> Vec<UseLeaf> {
 
 fn use_item(import: &syn::ItemUse) -> Item {
     let mut leaves = Vec::new();
-    use_leaves(&import.tree, &mut Vec::new(), import.leading_colon.is_some(), &mut leaves);
+    use_leaves(
+        &import.tree,
+        &mut Vec::new(),
+        import.leading_colon.is_some(),
+        &mut leaves,
+    );
     let words = [visibility_start(&import.vis)];
-    let head = Head::new("".into(), &import.attrs, &words, import.use_token.span, import.semi_token.span);
+    let head = Head::new(
+        "".into(),
+        &import.attrs,
+        &words,
+        import.use_token.span,
+        import.semi_token.span,
+    );
     head.item(ItemKind::Use(leaves))
 }
 
-fn use_leaves(tree: &syn::UseTree, prefix: &mut Vec<Name>, absolute: bool, leaves: &mut Vec<UseLeaf>) {
+fn use_leaves(
+    tree: &syn::UseTree,
+    prefix: &mut Vec<Name>,
+    absolute: bool,
+    leaves: &mut Vec<UseLeaf>,
+) {
     let mut leaf = |prefix: &[Name], last: Option<Name>, alias: Name, glob: bool| {
         let last = last.filter(|last| last != "self");
         let mut path = Vec::with_capacity(prefix.len() + usize::from(last.is_some()));
         path.extend(prefix.iter().cloned().chain(last));
-        leaves.push(UseLeaf { path, alias, glob, absolute });
+        leaves.push(UseLeaf {
+            path,
+            alias,
+            glob,
+            absolute,
+        });
     };
     match tree {
         syn::UseTree::Path(path) => {
@@ -431,11 +678,20 @@ fn use_leaves(tree: &syn::UseTree, prefix: &mut Vec<Name>, absolute: bool, leave
         }
         syn::UseTree::Name(name) => {
             let name = name_of(&name.ident);
-            let alias = if name == "self" { prefix.last().cloned().unwrap_or_default() } else { name.clone() };
+            let alias = if name == "self" {
+                prefix.last().cloned().unwrap_or_default()
+            } else {
+                name.clone()
+            };
             leaf(prefix, Some(name), alias, false);
         }
         syn::UseTree::Rename(rename) => {
-            leaf(prefix, Some(name_of(&rename.ident)), name_of(&rename.rename), false);
+            leaf(
+                prefix,
+                Some(name_of(&rename.ident)),
+                name_of(&rename.rename),
+                false,
+            );
         }
         syn::UseTree::Glob(_) => leaf(prefix, None, Name::default(), true),
         syn::UseTree::Group(group) => {

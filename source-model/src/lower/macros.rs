@@ -41,23 +41,40 @@ const MAX_PIECE_DEPTH: u32 = 16;
 
 impl Lowerer {
     pub(crate) fn macro_expr(&mut self, call: &syn::Macro, range: TextRange) -> Expr {
-        if let Some(expr) = self.expanded(call, Position::Code, |lowerer, tokens| lowerer.expansion(tokens, range)) {
+        if let Some(expr) = self.expanded(call, Position::Code, |lowerer, tokens| {
+            lowerer.expansion(tokens, range)
+        }) {
             return expr;
         }
-        let path = exact(call.path.segments.iter().map(|segment| name_of(&segment.ident)));
+        let path = exact(
+            call.path
+                .segments
+                .iter()
+                .map(|segment| name_of(&segment.ident)),
+        );
         let name = path.last().cloned().unwrap_or_default();
         if name == "vec"
             && let Some(repeat) = self.repeat(&call.tokens)
         {
-            return Expr { range, kind: repeat };
+            return Expr {
+                range,
+                kind: repeat,
+            };
         }
         if name == "cfg_select" {
             return self.selected(call, range);
         }
         let depth = self.generators.enter(&name);
         let args = self.macro_args(&name, call);
-        let call = Expr { range, kind: ExprKind::Macro(MacroCall { path, args }) };
-        if self.generators.leave(depth) { deferred(call) } else { call }
+        let call = Expr {
+            range,
+            kind: ExprKind::Macro(MacroCall { path, args }),
+        };
+        if self.generators.leave(depth) {
+            deferred(call)
+        } else {
+            call
+        }
     }
 
     /// `cfg_select!` in the place of a value: a choice among its arms, each under its predicate.
@@ -69,11 +86,25 @@ impl Lowerer {
                 continue;
             };
             let block = self.statements(&stmts, branch.range);
-            let body = Expr { range: branch.range, kind: ExprKind::Block { label: None, block } };
-            arms.push(Arm { pat: Pat::Wild, guard: None, body, cfg: Some(branch.predicate) });
+            let body = Expr {
+                range: branch.range,
+                kind: ExprKind::Block { label: None, block },
+            };
+            arms.push(Arm {
+                pat: Pat::Wild,
+                guard: None,
+                body,
+                cfg: Some(branch.predicate),
+            });
         }
-        let scrutinee = Box::new(Expr { range, kind: ExprKind::Tuple(Vec::new()) });
-        Expr { range, kind: ExprKind::Match { scrutinee, arms } }
+        let scrutinee = Box::new(Expr {
+            range,
+            kind: ExprKind::Tuple(Vec::new()),
+        });
+        Expr {
+            range,
+            kind: ExprKind::Match { scrutinee, arms },
+        }
     }
 
     /// What a macro in the place of an expression makes: one expression, or statements in braces that stand for one.
@@ -88,7 +119,10 @@ impl Lowerer {
         }
         let stmts = syn::Block::parse_within.parse2(tokens).ok()?;
         let block = self.statements(&stmts, range);
-        Some(Expr { range, kind: ExprKind::Block { label: None, block } })
+        Some(Expr {
+            range,
+            kind: ExprKind::Block { label: None, block },
+        })
     }
 
     fn macro_args(&mut self, name: &str, call: &syn::Macro) -> MacroArgs {
@@ -107,7 +141,9 @@ impl Lowerer {
 
     /// `a, b, c`: `format!`, `assert!`, `vec!`, `join!`.
     fn expressions(&mut self, name: &str, tokens: &TokenStream) -> Option<MacroArgs> {
-        let parsed = Punctuated::<syn::Expr, syn::Token![,]>::parse_terminated.parse2(tokens.clone()).ok()?;
+        let parsed = Punctuated::<syn::Expr, syn::Token![,]>::parse_terminated
+            .parse2(tokens.clone())
+            .ok()?;
         // `name = value` arguments of `format!` are assignments to the grammar.
         let values = parsed.iter().map(|expr| match expr {
             syn::Expr::Assign(assign) => &*assign.right,
@@ -136,7 +172,10 @@ impl Lowerer {
             Ok((value, count))
         };
         let (value, count) = parse.parse2(tokens.clone()).ok()?;
-        Some(ExprKind::Repeat { value: Box::new(self.expr(&value)), count: Box::new(self.expr(&count)) })
+        Some(ExprKind::Repeat {
+            value: Box::new(self.expr(&value)),
+            count: Box::new(self.expr(&count)),
+        })
     }
 
     fn matches(&mut self, tokens: &TokenStream) -> Option<MacroArgs> {
@@ -155,9 +194,17 @@ impl Lowerer {
         };
         let (scrutinee, pat, guard) = parse.parse2(tokens.clone()).ok()?;
         let scrutinee = Box::new(self.expr(&scrutinee));
-        let body = Expr { range: scrutinee.range, kind: ExprKind::Literal(crate::ir::Literal::Bool(true)) };
+        let body = Expr {
+            range: scrutinee.range,
+            kind: ExprKind::Literal(crate::ir::Literal::Bool(true)),
+        };
         let guard = guard.map(|guard| self.expr(&guard));
-        let arm = crate::ir::Arm { pat: self.pat(&pat), guard, body, cfg: None };
+        let arm = crate::ir::Arm {
+            pat: self.pat(&pat),
+            guard,
+            body,
+            cfg: None,
+        };
         Some(MacroArgs::Matches(Box::new(arm), scrutinee))
     }
 
@@ -186,14 +233,24 @@ impl Lowerer {
             return MacroArgs::Exprs(exprs);
         }
         self.n_macros_unread += 1;
-        if exprs.is_empty() { MacroArgs::Unread } else { MacroArgs::Exprs(exprs) }
+        if exprs.is_empty() {
+            MacroArgs::Unread
+        } else {
+            MacroArgs::Exprs(exprs)
+        }
     }
 
     fn pieces_in(&mut self, tokens: TokenStream, depth: u32, exprs: &mut Vec<Expr>) -> bool {
         let mut pieces = split(tokens.clone());
         // slog's pairs, `"text"; "key" => value, ..`, are evaluated from the last to the first.
-        if tokens.into_iter().any(|token| matches!(token, TokenTree::Punct(punct) if punct.as_char() == ';')) {
-            let first = pieces.iter().position(|piece| arrow_in(piece).is_some()).unwrap_or(pieces.len());
+        if tokens
+            .into_iter()
+            .any(|token| matches!(token, TokenTree::Punct(punct) if punct.as_char() == ';'))
+        {
+            let first = pieces
+                .iter()
+                .position(|piece| arrow_in(piece).is_some())
+                .unwrap_or(pieces.len());
             pieces[first..].reverse();
         }
         let sides = pieces.into_iter().flat_map(split_arrow);
@@ -207,11 +264,16 @@ impl Lowerer {
             return true;
         }
         if let Ok(expr) = syn::parse2::<syn::Expr>(value.iter().cloned().collect()) {
-            exprs.push(shown_by_sigil(&tokens[..tokens.len() - value.len()], self.expr(&expr)));
+            exprs.push(shown_by_sigil(
+                &tokens[..tokens.len() - value.len()],
+                self.expr(&expr),
+            ));
             return true;
         }
         match value {
-            [TokenTree::Group(group)] if depth < MAX_PIECE_DEPTH => self.pieces_in(group.stream(), depth + 1, exprs),
+            [TokenTree::Group(group)] if depth < MAX_PIECE_DEPTH => {
+                self.pieces_in(group.stream(), depth + 1, exprs)
+            }
             // A type has no code to read.
             _ => syn::parse2::<syn::Type>(value.iter().cloned().collect()).is_ok(),
         }
@@ -220,17 +282,29 @@ impl Lowerer {
 
 /// `"label"; future` is a list of arguments with another separator, not code.
 fn separated_arguments(stmts: &[syn::Stmt]) -> Option<Vec<&syn::Expr>> {
-    let exprs: Option<Vec<&syn::Expr>> =
-        stmts.iter().map(|stmt| if let syn::Stmt::Expr(expr, _) = stmt { Some(expr) } else { None }).collect();
+    let exprs: Option<Vec<&syn::Expr>> = stmts
+        .iter()
+        .map(|stmt| {
+            if let syn::Stmt::Expr(expr, _) = stmt {
+                Some(expr)
+            } else {
+                None
+            }
+        })
+        .collect();
     let exprs = exprs?;
-    exprs.iter().any(|expr| matches!(expr, syn::Expr::Lit(_) | syn::Expr::Path(_))).then_some(exprs)
+    exprs
+        .iter()
+        .any(|expr| matches!(expr, syn::Expr::Lit(_) | syn::Expr::Path(_)))
+        .then_some(exprs)
 }
 
 /// Splits at the commas and semicolons that no bracket encloses.
 fn split(tokens: TokenStream) -> Vec<Vec<TokenTree>> {
     let mut pieces = vec![Vec::new()];
     for token in tokens {
-        let is_separator = matches!(&token, TokenTree::Punct(punct) if matches!(punct.as_char(), ',' | ';'));
+        let is_separator =
+            matches!(&token, TokenTree::Punct(punct) if matches!(punct.as_char(), ',' | ';'));
         match pieces.last_mut() {
             Some(piece) if !is_separator => piece.push(token),
             _ => pieces.push(Vec::new()),
@@ -289,11 +363,25 @@ mod tests {
 
     #[test]
     fn well_known_shapes_are_read() {
-        assert_eq!(unread("info!(target: \"x\", key = %value, other = ?a.lock(), \"text {}\", b);"), 0);
-        assert_eq!(unread("slog!(log, \"text\"; \"key\" => a.lock(), \"other\" => %b);"), 0);
+        assert_eq!(
+            unread("info!(target: \"x\", key = %value, other = ?a.lock(), \"text {}\", b);"),
+            0
+        );
+        assert_eq!(
+            unread("slog!(log, \"text\"; \"key\" => a.lock(), \"other\" => %b);"),
+            0
+        );
         assert_eq!(unread("json!({\"a\": m.lock(), \"b\": [1, 2]});"), 0);
-        assert_eq!(unread("tokio::select! { biased; x = f(), if c => {} Some(y) = g() => y.run(), else => {} }"), 0);
-        assert_eq!(unread("assert!(matches!(m.lock().x, Some(y) if y > 1));"), 0);
+        assert_eq!(
+            unread(
+                "tokio::select! { biased; x = f(), if c => {} Some(y) = g() => y.run(), else => {} }"
+            ),
+            0
+        );
+        assert_eq!(
+            unread("assert!(matches!(m.lock().x, Some(y) if y > 1));"),
+            0
+        );
         assert_eq!(unread("unknown! { let a = 1; a.lock(); }"), 0);
     }
 

@@ -5,7 +5,9 @@
 
 use std::collections::BTreeMap;
 
-use proc_macro2::{Delimiter, Group, Ident, LineColumn, Punct, Spacing, Span, TokenStream, TokenTree};
+use proc_macro2::{
+    Delimiter, Group, Ident, LineColumn, Punct, Spacing, Span, TokenStream, TokenTree,
+};
 use syn::parse::Parse;
 
 use crate::ir::Gap;
@@ -18,8 +20,13 @@ const MAX_MENDS: usize = 16;
 const MAX_NAMES: usize = 32;
 
 /// The piece as far as it parses, and what was taken out. `None` when that does not help.
-pub(crate) fn mended<T: Parse>(piece: &[TokenTree], attempts_left: &mut u32) -> Option<(T, Vec<Gap>)> {
-    let (TokenTree::Group(body), header) = piece.split_last()? else { return None };
+pub(crate) fn mended<T: Parse>(
+    piece: &[TokenTree],
+    attempts_left: &mut u32,
+) -> Option<(T, Vec<Gap>)> {
+    let (TokenTree::Group(body), header) = piece.split_last()? else {
+        return None;
+    };
     parse::<T>(header, body, TokenStream::new()).ok()?;
     let mut stream = body.stream();
     let mut gaps = Vec::new();
@@ -29,11 +36,17 @@ pub(crate) fn mended<T: Parse>(piece: &[TokenTree], attempts_left: &mut u32) -> 
         let next = candidates(&stream, place).into_iter().find_map(|cut| {
             *attempts_left = attempts_left.checked_sub(1)?;
             let result = parse::<T>(header, body, cut.stream.clone());
-            let helps = result.as_ref().err().is_none_or(|error| error.span().start() > cut.end);
+            let helps = result
+                .as_ref()
+                .err()
+                .is_none_or(|error| error.span().start() > cut.end);
             helps.then_some((cut, result))
         });
         let (cut, result) = next?;
-        gaps.push(Gap { range: cut.range, reason: error.to_string() });
+        gaps.push(Gap {
+            range: cut.range,
+            reason: error.to_string(),
+        });
         stream = cut.stream;
         match result {
             Ok(item) => return Some((item, gaps)),
@@ -65,14 +78,19 @@ struct Cut {
 fn candidates(stream: &TokenStream, place: LineColumn) -> Vec<Cut> {
     let tokens: Vec<TokenTree> = stream.clone().into_iter().collect();
     let mut cuts = Vec::new();
-    let enclosing = tokens.iter().position(|token| matches!(token, TokenTree::Group(group) if encloses(group, place)));
+    let enclosing = tokens
+        .iter()
+        .position(|token| matches!(token, TokenTree::Group(group) if encloses(group, place)));
     if let Some(at) = enclosing
         && let TokenTree::Group(group) = &tokens[at]
     {
         for inner in candidates(&group.stream(), place) {
             let mut outer = tokens.clone();
             outer[at] = TokenTree::Group(regrouped(group, inner.stream));
-            cuts.push(Cut { stream: outer.into_iter().collect(), ..inner });
+            cuts.push(Cut {
+                stream: outer.into_iter().collect(),
+                ..inner
+            });
         }
     }
     cuts.extend(cut(&tokens, place));
@@ -86,15 +104,30 @@ fn encloses(group: &Group, place: LineColumn) -> bool {
 /// Takes out the statement or arm at a place.
 fn cut(tokens: &[TokenTree], place: LineColumn) -> Option<Cut> {
     let has_arms = (0..tokens.len()).any(|at| is_fat_arrow(tokens, at));
-    let ends = if has_arms { arm_ends(tokens) } else { statement_ends(tokens) };
+    let ends = if has_arms {
+        arm_ends(tokens)
+    } else {
+        statement_ends(tokens)
+    };
     let mut start = 0;
     for end in ends {
         if tokens[end - 1].span().end() > place || end == tokens.len() {
             let piece = &tokens[start..end];
-            let instead = if has_arms { arm_instead(piece) } else { statement_instead(piece) };
-            let stream = [&tokens[..start], &instead, &tokens[end..]].concat().into_iter().collect();
+            let instead = if has_arms {
+                arm_instead(piece)
+            } else {
+                statement_instead(piece)
+            };
+            let stream = [&tokens[..start], &instead, &tokens[end..]]
+                .concat()
+                .into_iter()
+                .collect();
             let (first, last) = (piece.first()?.span(), piece.last()?.span());
-            return Some(Cut { stream, range: between(first, last), end: last.end() });
+            return Some(Cut {
+                stream,
+                range: between(first, last),
+                end: last.end(),
+            });
         }
         start = end;
     }
@@ -123,8 +156,12 @@ fn statement_ends(tokens: &[TokenTree]) -> Vec<usize> {
     let mut ends = Vec::new();
     let mut start = 0;
     for (at, token) in tokens.iter().enumerate() {
-        let goes_on = |next: &TokenTree| is_word(Some(next), &["else"]) || is_punct(next, '.') || is_punct(next, '?');
-        let ends_here = is_braces(token) && begins_block(&tokens[start..]) && !tokens.get(at + 1).is_some_and(goes_on);
+        let goes_on = |next: &TokenTree| {
+            is_word(Some(next), &["else"]) || is_punct(next, '.') || is_punct(next, '?')
+        };
+        let ends_here = is_braces(token)
+            && begins_block(&tokens[start..])
+            && !tokens.get(at + 1).is_some_and(goes_on);
         if is_punct(token, ';') || ends_here || at + 1 == tokens.len() {
             ends.push(at + 1);
             start = at + 1;
@@ -135,13 +172,16 @@ fn statement_ends(tokens: &[TokenTree]) -> Vec<usize> {
 
 /// Words that begin a statement which ends with a block.
 const BLOCK_WORDS: [&str; 15] = [
-    "if", "match", "while", "for", "loop", "unsafe", "fn", "struct", "enum", "impl", "trait", "mod", "async", "pub",
-    "try",
+    "if", "match", "while", "for", "loop", "unsafe", "fn", "struct", "enum", "impl", "trait",
+    "mod", "async", "pub", "try",
 ];
 
 fn begins_block(piece: &[TokenTree]) -> bool {
     let is_label = |token: &TokenTree| is_punct(token, '\'');
-    is_word(piece.first(), &BLOCK_WORDS) || piece.first().is_some_and(|token| is_braces(token) || is_label(token))
+    is_word(piece.first(), &BLOCK_WORDS)
+        || piece
+            .first()
+            .is_some_and(|token| is_braces(token) || is_label(token))
 }
 
 /// Arms end at `,`, or at the `{..}` that is their whole body.
@@ -150,7 +190,10 @@ fn arm_ends(tokens: &[TokenTree]) -> Vec<usize> {
     for (at, token) in tokens.iter().enumerate() {
         let after_arrow = at >= 2 && is_fat_arrow(tokens, at - 2);
         let comma_follows = tokens.get(at + 1).is_some_and(|next| is_punct(next, ','));
-        if is_punct(token, ',') || is_braces(token) && after_arrow && !comma_follows || at + 1 == tokens.len() {
+        if is_punct(token, ',')
+            || is_braces(token) && after_arrow && !comma_follows
+            || at + 1 == tokens.len()
+        {
             ends.push(at + 1);
         }
     }
@@ -160,7 +203,12 @@ fn arm_ends(tokens: &[TokenTree]) -> Vec<usize> {
 /// What a statement leaves behind: its jump or its pattern, and a use of its variables.
 fn statement_instead(piece: &[TokenTree]) -> Vec<TokenTree> {
     let place = piece[0].span();
-    if is_word(piece.first(), &["use", "fn", "struct", "enum", "impl", "trait", "mod", "static", "pub"]) {
+    if is_word(
+        piece.first(),
+        &[
+            "use", "fn", "struct", "enum", "impl", "trait", "mod", "static", "pub",
+        ],
+    ) {
         return Vec::new();
     }
     let mut instead = Vec::new();
@@ -177,7 +225,10 @@ fn statement_instead(piece: &[TokenTree]) -> Vec<TokenTree> {
 fn arm_instead(piece: &[TokenTree]) -> Vec<TokenTree> {
     let place = piece[0].span();
     let wildcard = TokenTree::Ident(Ident::new("_", place));
-    let arrow = [punct('=', Spacing::Joint, place), punct('>', Spacing::Alone, place)];
+    let arrow = [
+        punct('=', Spacing::Joint, place),
+        punct('>', Spacing::Alone, place),
+    ];
     let mut arm = vec![wildcard];
     arm.extend(arrow);
     arm.push(uses(piece, place));
@@ -221,7 +272,12 @@ fn unread(place: Span) -> [TokenTree; 4] {
     let mut arguments = Group::new(Delimiter::Parenthesis, TokenStream::new());
     arguments.set_span(place);
     let name = TokenTree::Ident(Ident::new("unread", place));
-    [name, punct('!', Spacing::Alone, place), TokenTree::Group(arguments), punct(',', Spacing::Alone, place)]
+    [
+        name,
+        punct('!', Spacing::Alone, place),
+        TokenTree::Group(arguments),
+        punct(',', Spacing::Alone, place),
+    ]
 }
 
 fn variables(stream: TokenStream, names: &mut BTreeMap<String, Ident>) {
@@ -236,7 +292,9 @@ fn variables(stream: TokenStream, names: &mut BTreeMap<String, Ident>) {
                     && !follows('.')
                     && !follows(':')
                     && !follows('\'')
-                    && !tokens.get(at + 1).is_some_and(|next| is_called(next) || is_punct(next, ':'))
+                    && !tokens
+                        .get(at + 1)
+                        .is_some_and(|next| is_called(next) || is_punct(next, ':'))
                     && name != "_"
                     && name != "self"
                     && syn::parse_str::<Ident>(&name).is_ok();
@@ -250,5 +308,6 @@ fn variables(stream: TokenStream, names: &mut BTreeMap<String, Ident>) {
 }
 
 fn is_called(next: &TokenTree) -> bool {
-    is_punct(next, '!') || matches!(next, TokenTree::Group(group) if group.delimiter() == Delimiter::Parenthesis)
+    is_punct(next, '!')
+        || matches!(next, TokenTree::Group(group) if group.delimiter() == Delimiter::Parenthesis)
 }

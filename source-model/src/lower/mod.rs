@@ -73,7 +73,9 @@ pub(crate) fn syntax_error(text: &str) -> Option<(usize, String)> {
     if let Some(reason) = nesting::too_deep(&text) {
         return Some((1, reason));
     }
-    let error = syn::parse_file(&text).err().map(|error| (error.span().start().line, error.to_string()));
+    let error = syn::parse_file(&text)
+        .err()
+        .map(|error| (error.span().start().line, error.to_string()));
     proc_macro2::extra::invalidate_current_thread_spans();
     error
 }
@@ -88,9 +90,15 @@ fn lower_text(text: &str, macros: FileMacros) -> FileIr {
     {
         return ir;
     }
-    let mut lowerer = Lowerer { expander: Expander::of(macros), ..Lowerer::default() };
+    let mut lowerer = Lowerer {
+        expander: Expander::of(macros),
+        ..Lowerer::default()
+    };
     let (items, cfg) = match syn::parse_file(text) {
-        Ok(file) => (lowerer.items_of_file(&file.items), attrs::predicate(&file.attrs)),
+        Ok(file) => (
+            lowerer.items_of_file(&file.items),
+            attrs::predicate(&file.attrs),
+        ),
         Err(error) => match retry::items(text, &mut lowerer) {
             Some(retried) => (retried.items, retried.cfg),
             None => {
@@ -105,7 +113,10 @@ fn lower_text(text: &str, macros: FileMacros) -> FileIr {
 /// Lowers a file with one item's tree in memory at a time. Macros of the workspace would need all imports first.
 fn item_by_item(input: syn::parse::ParseStream<'_>) -> syn::Result<FileIr> {
     let cfg = attrs::predicate(&input.call(syn::Attribute::parse_inner)?);
-    let mut lowerer = Lowerer { expander: Expander::of(FileMacros::default()), ..Lowerer::default() };
+    let mut lowerer = Lowerer {
+        expander: Expander::of(FileMacros::default()),
+        ..Lowerer::default()
+    };
     let mut items = Vec::new();
     while !input.is_empty() {
         lowerer.item(&input.parse()?, &mut items);
@@ -117,7 +128,9 @@ fn item_by_item(input: syn::parse::ParseStream<'_>) -> syn::Result<FileIr> {
 /// The text without its byte order mark, and with blanks for its shebang so that places stay.
 fn without_preamble(text: &str) -> Cow<'_, str> {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-    let is_shebang = text.strip_prefix("#!").is_some_and(|rest| !rest.trim_start().starts_with('['));
+    let is_shebang = text
+        .strip_prefix("#!")
+        .is_some_and(|rest| !rest.trim_start().starts_with('['));
     if !is_shebang {
         return Cow::Borrowed(text);
     }
@@ -131,14 +144,28 @@ fn n_lines(text: &str) -> u32 {
 
 /// A file of which nothing is read, for a reason at a line.
 fn whole_gap(text: &str, line: u32, reason: String) -> FileIr {
-    let end = LineCol { line: n_lines(text).saturating_add(1), column: 1 };
-    let range = TextRange { start: LineCol { line, column: 1 }, end };
-    FileIr { gaps: vec![Gap { range, reason }], ..FileIr::default() }
+    let end = LineCol {
+        line: n_lines(text).saturating_add(1),
+        column: 1,
+    };
+    let range = TextRange {
+        start: LineCol { line, column: 1 },
+        end,
+    };
+    FileIr {
+        gaps: vec![Gap { range, reason }],
+        ..FileIr::default()
+    }
 }
 
 impl Lowerer {
     fn finish(self, items: Vec<Item>, cfg: Option<CfgExpr>) -> FileIr {
-        let Lowerer { gaps, n_macros_unread, expander, .. } = self;
+        let Lowerer {
+            gaps,
+            n_macros_unread,
+            expander,
+            ..
+        } = self;
         FileIr {
             items,
             cfg,

@@ -20,12 +20,17 @@ pub(crate) fn too_deep(text: &str) -> Option<String> {
         let written = &text[token.bytes()];
         let run = runs.last_mut()?;
         // `}` ends an item or statement unless the expression goes on.
-        let is_separator = matches!(written, "," | ";") || closed_brace && !matches!(written, "else" | "." | "?");
+        let is_separator =
+            matches!(written, "," | ";") || closed_brace && !matches!(written, "else" | "." | "?");
         *run = if is_separator { 0 } else { *run + 1 };
         if *run > MAX_RUN {
             return Some(format!("more than {MAX_RUN} tokens in one expression"));
         }
-        n_prefixes = if matches!(written, "&" | "*" | "!" | "-") { n_prefixes + 1 } else { 0 };
+        n_prefixes = if matches!(written, "&" | "*" | "!" | "-") {
+            n_prefixes + 1
+        } else {
+            0
+        };
         if n_prefixes > MAX_PREFIXES {
             return Some(format!("more than {MAX_PREFIXES} operators in a row"));
         }

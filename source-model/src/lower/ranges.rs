@@ -31,7 +31,8 @@ pub(crate) fn forget_origins() {
 
 /// The origin of a span; 0 for the file being read.
 fn origin_of(span: Span) -> u32 {
-    let position = ORIGINS.with_borrow(|origins| origins.iter().position(|whole| whole.join(span).is_some()));
+    let position =
+        ORIGINS.with_borrow(|origins| origins.iter().position(|whole| whole.join(span).is_some()));
     position.map_or(0, |position| u32::try_from(position + 1).unwrap_or(0))
 }
 
@@ -55,7 +56,10 @@ pub(crate) fn end_of(span: Span) -> LineCol {
 
 fn place(at: LineColumn, span: Span) -> LineCol {
     let column = u32::try_from(at.column + 1).unwrap_or(u32::MAX);
-    let place = LineCol { line: u32::try_from(at.line).unwrap_or(u32::MAX), column };
+    let place = LineCol {
+        line: u32::try_from(at.line).unwrap_or(u32::MAX),
+        column,
+    };
     match origin_of(span) {
         0 => place.of_origin(0),
         origin => place.of_call(CALL.get()).of_origin(origin),
@@ -64,7 +68,10 @@ fn place(at: LineColumn, span: Span) -> LineCol {
 
 /// The first outer attribute, doc comments included.
 pub(crate) fn attributes_start(attrs: &[Attribute]) -> Option<Span> {
-    attrs.iter().find(|attr| matches!(attr.style, AttrStyle::Outer)).map(|attr| attr.pound_token.span)
+    attrs
+        .iter()
+        .find(|attr| matches!(attr.style, AttrStyle::Outer))
+        .map(|attr| attr.pound_token.span)
 }
 
 pub(crate) fn visibility_start(visibility: &Visibility) -> Option<Span> {
@@ -88,7 +95,11 @@ pub(crate) fn signature_start(sig: &syn::Signature) -> Span {
         safety,
         sig.abi.as_ref().map(|abi| abi.extern_token.span),
     ];
-    words.into_iter().flatten().next().unwrap_or(sig.fn_token.span)
+    words
+        .into_iter()
+        .flatten()
+        .next()
+        .unwrap_or(sig.fn_token.span)
 }
 
 pub(crate) fn path_range(qself: Option<&syn::QSelf>, path: &syn::Path) -> TextRange {
@@ -96,7 +107,11 @@ pub(crate) fn path_range(qself: Option<&syn::QSelf>, path: &syn::Path) -> TextRa
 }
 
 pub(crate) fn path_start(qself: Option<&syn::QSelf>, path: &syn::Path) -> Span {
-    let first = || path.segments.first().map_or_else(Span::call_site, |first| first.ident.span());
+    let first = || {
+        path.segments
+            .first()
+            .map_or_else(Span::call_site, |first| first.ident.span())
+    };
     match (qself, &path.leading_colon) {
         (Some(qself), _) => qself.lt_token.span,
         (None, Some(colons)) => colons.spans[0],
@@ -105,7 +120,9 @@ pub(crate) fn path_start(qself: Option<&syn::QSelf>, path: &syn::Path) -> Span {
 }
 
 fn path_end(path: &syn::Path) -> Span {
-    let Some(last) = path.segments.last() else { return Span::call_site() };
+    let Some(last) = path.segments.last() else {
+        return Span::call_site();
+    };
     match &last.arguments {
         PathArguments::AngleBracketed(args) => args.gt_token.span,
         PathArguments::Parenthesized(args) => args.paren_token.span.close(),

@@ -24,7 +24,10 @@ pub(crate) struct Retried {
 /// The items that parse; the others become gaps. `None` when the file is not even a token stream.
 pub(crate) fn items(text: &str, lowerer: &mut Lowerer) -> Option<Retried> {
     let tokens: TokenStream = text.parse().ok()?;
-    let mut retry = Retry { lowerer, attempts_left: MAX_ATTEMPTS };
+    let mut retry = Retry {
+        lowerer,
+        attempts_left: MAX_ATTEMPTS,
+    };
     let mut attributes = Vec::new();
     let mut found = Vec::new();
     for piece in pieces(tokens) {
@@ -33,7 +36,10 @@ pub(crate) fn items(text: &str, lowerer: &mut Lowerer) -> Option<Retried> {
             found.extend(file.items);
         }
     }
-    Some(Retried { items: lowerer.items_of_file(&found), cfg: attrs::predicate(&attributes) })
+    Some(Retried {
+        items: lowerer.items_of_file(&found),
+        cfg: attrs::predicate(&attributes),
+    })
 }
 
 /// One file's second try.
@@ -51,7 +57,12 @@ trait Piece: Parse {
 impl Piece for syn::File {
     fn container(piece: &[TokenTree], retry: &mut Retry<'_>) -> Option<syn::File> {
         let item = retry.members(piece)?;
-        Some(syn::File { shebang: None, frontmatter: None, attrs: Vec::new(), items: vec![item] })
+        Some(syn::File {
+            shebang: None,
+            frontmatter: None,
+            attrs: Vec::new(),
+            items: vec![item],
+        })
     }
 }
 
@@ -97,22 +108,34 @@ impl Retry<'_> {
 
     /// An `impl`, `trait` or `mod` without those of its members that do not parse.
     fn members(&mut self, piece: &[TokenTree]) -> Option<syn::Item> {
-        let (TokenTree::Group(body), header) = piece.split_last()? else { return None };
+        let (TokenTree::Group(body), header) = piece.split_last()? else {
+            return None;
+        };
         let mut empty = Group::new(Delimiter::Brace, TokenStream::new());
         empty.set_span(body.span());
-        let hollow: Vec<TokenTree> = header.iter().cloned().chain([TokenTree::Group(empty)]).collect();
+        let hollow: Vec<TokenTree> = header
+            .iter()
+            .cloned()
+            .chain([TokenTree::Group(empty)])
+            .collect();
         let mut item = parse::<syn::Item>(&hollow).ok()?;
         match &mut item {
             syn::Item::Impl(def) => def.items.extend(self.all(body)),
             syn::Item::Trait(def) => def.items.extend(self.all(body)),
-            syn::Item::Mod(syn::ItemMod { content: Some((_, items)), .. }) => items.extend(self.all(body)),
+            syn::Item::Mod(syn::ItemMod {
+                content: Some((_, items)),
+                ..
+            }) => items.extend(self.all(body)),
             _ => return None,
         }
         Some(item)
     }
 
     fn all<T: Piece>(&mut self, body: &Group) -> Vec<T> {
-        pieces(body.stream()).into_iter().filter_map(|piece| self.item(piece)).collect()
+        pieces(body.stream())
+            .into_iter()
+            .filter_map(|piece| self.item(piece))
+            .collect()
     }
 }
 
@@ -122,7 +145,10 @@ fn parse<T: Parse>(piece: &[TokenTree]) -> syn::Result<T> {
 
 fn gap(piece: &[TokenTree], error: &syn::Error) -> Option<Gap> {
     let range = between(piece.first()?.span(), piece.last()?.span());
-    Some(Gap { range, reason: error.to_string() })
+    Some(Gap {
+        range,
+        reason: error.to_string(),
+    })
 }
 
 /// Cuts tokens into items: each ends at its `;`, or at its `{..}` when its keyword is one that takes a body.
@@ -159,10 +185,19 @@ fn is_inner_attribute(piece: &[TokenTree]) -> bool {
 pub(crate) fn ends_at_semicolon(piece: &[TokenTree]) -> bool {
     let words: Vec<String> = piece
         .iter()
-        .filter_map(|token| if let TokenTree::Ident(ident) = token { Some(ident.to_string()) } else { None })
+        .filter_map(|token| {
+            if let TokenTree::Ident(ident) = token {
+                Some(ident.to_string())
+            } else {
+                None
+            }
+        })
         .take(4)
         .collect();
-    let mut words = words.iter().map(String::as_str).skip_while(|word| matches!(*word, "pub" | "default"));
+    let mut words = words
+        .iter()
+        .map(String::as_str)
+        .skip_while(|word| matches!(*word, "pub" | "default"));
     match words.next() {
         Some("use" | "static" | "type" | "let") => true,
         Some("const") => !matches!(words.next(), Some("fn" | "unsafe" | "async" | "extern")),
@@ -200,17 +235,37 @@ mod tests {
 
     #[test]
     fn only_the_broken_statement_is_lost() {
-        check("fn a() {\n b.lock();\n let c = d +;\n e();\n}", &["a"], &[3]);
-        check("impl A {\n fn a() {\n  match b {\n   C => d.use,\n   E => f(),\n  }\n }\n}", &[""], &[4]);
-        check("fn a() {\n if b {\n  c(\n   d use);\n  return e use;\n }\n f()\n}", &["a"], &[3, 5]);
+        check(
+            "fn a() {\n b.lock();\n let c = d +;\n e();\n}",
+            &["a"],
+            &[3],
+        );
+        check(
+            "impl A {\n fn a() {\n  match b {\n   C => d.use,\n   E => f(),\n  }\n }\n}",
+            &[""],
+            &[4],
+        );
+        check(
+            "fn a() {\n if b {\n  c(\n   d use);\n  return e use;\n }\n f()\n}",
+            &["a"],
+            &[3, 5],
+        );
     }
 
     #[test]
     fn broken_statements_leave_a_use_of_their_variables() {
         let ir = parse_file("fn a() { let c = d.x(e, F) +; g() }");
-        let ItemKind::Fn(def) = &ir.items[0].kind else { panic!("{:?}", ir.items) };
+        let ItemKind::Fn(def) = &ir.items[0].kind else {
+            panic!("{:?}", ir.items)
+        };
         let body = def.body.clone().unwrap().decode();
-        let StmtKind::Expr(Expr { kind: ExprKind::Tuple(used), .. }) = &body.stmts[0].kind else { panic!("{body:?}") };
+        let StmtKind::Expr(Expr {
+            kind: ExprKind::Tuple(used),
+            ..
+        }) = &body.stmts[0].kind
+        else {
+            panic!("{body:?}")
+        };
         assert_eq!((used.len(), body.tail.is_some()), (3, true));
     }
 
@@ -228,7 +283,11 @@ mod tests {
             &["async", "A", "c"],
             &[],
         );
-        check("type A = Box<FnBox(B) -> C + Send>;\nimpl const D for E {\n fn f() {}\n}", &["A", ""], &[]);
+        check(
+            "type A = Box<FnBox(B) -> C + Send>;\nimpl const D for E {\n fn f() {}\n}",
+            &["A", ""],
+            &[],
+        );
     }
 
     #[test]

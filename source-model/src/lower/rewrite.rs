@@ -24,12 +24,20 @@ fn level(tokens: Vec<TokenTree>, depth: usize) -> Vec<TokenTree> {
             TokenTree::Ident(ident) => word(ident, &tokens[at..], &mut out),
             TokenTree::Group(group) => {
                 let within: Vec<TokenTree> = group.stream().into_iter().collect();
-                let within = if declares_parameters(&out, group) { with_names(within) } else { within };
+                let within = if declares_parameters(&out, group) {
+                    with_names(within)
+                } else {
+                    within
+                };
                 out.push(TokenTree::Group(regrouped(group, level(within, depth + 1))));
                 1
             }
             // `~const Bound`.
-            TokenTree::Punct(punct) if punct.as_char() == '~' && is_word(tokens.get(at + 1), "const") => 2,
+            TokenTree::Punct(punct)
+                if punct.as_char() == '~' && is_word(tokens.get(at + 1), "const") =>
+            {
+                2
+            }
             other => {
                 out.push(other.clone());
                 1
@@ -52,7 +60,11 @@ fn word(ident: &Ident, rest: &[TokenTree], out: &mut Vec<TokenTree>) -> usize {
             2
         }
         // `crate fn f()`, a field `crate name: T`.
-        "crate" if matches!(next, Some(TokenTree::Ident(_))) && !is_word(before, "extern") && !is_word(next, "as") => {
+        "crate"
+            if matches!(next, Some(TokenTree::Ident(_)))
+                && !is_word(before, "extern")
+                && !is_word(next, "as") =>
+        {
             out.push(TokenTree::Ident(Ident::new("pub", ident.span())));
             1
         }
@@ -63,7 +75,11 @@ fn word(ident: &Ident, rest: &[TokenTree], out: &mut Vec<TokenTree>) -> usize {
         "async" if !begins_async(next) => raw(ident, out),
         "await" if !is_punct(before, '.') || is_parens(next) => raw(ident, out),
         "try" if !is_braces(next) && !is_punct(next, '!') => raw(ident, out),
-        name if FN_TRAITS.contains(&name) && is_parens(next) && !path_follows && begins_bare_type(out) => {
+        name if FN_TRAITS.contains(&name)
+            && is_parens(next)
+            && !path_follows
+            && begins_bare_type(out) =>
+        {
             out.push(TokenTree::Ident(Ident::new("dyn", ident.span())));
             out.push(rest[0].clone());
             1
@@ -80,7 +96,10 @@ const FN_TRAITS: [&str; 4] = ["Fn", "FnMut", "FnOnce", "FnBox"];
 
 /// A name that later became a keyword.
 fn raw(ident: &Ident, out: &mut Vec<TokenTree>) -> usize {
-    out.push(TokenTree::Ident(Ident::new_raw(&ident.to_string(), ident.span())));
+    out.push(TokenTree::Ident(Ident::new_raw(
+        &ident.to_string(),
+        ident.span(),
+    )));
     1
 }
 
@@ -112,9 +131,9 @@ fn begins_operand(next: Option<&TokenTree>) -> bool {
 
 fn begins_async(next: Option<&TokenTree>) -> bool {
     match next {
-        Some(TokenTree::Ident(word)) => {
-            ["fn", "move", "unsafe", "extern", "use", "gen"].iter().any(|known| word == known)
-        }
+        Some(TokenTree::Ident(word)) => ["fn", "move", "unsafe", "extern", "use", "gen"]
+            .iter()
+            .any(|known| word == known),
         Some(TokenTree::Punct(punct)) => punct.as_char() == '|',
         other => is_braces(other),
     }
@@ -127,7 +146,9 @@ fn begins_bare_type(before: &[TokenTree]) -> bool {
         Some(TokenTree::Punct(punct)) => matches!(punct.as_char(), '<' | ',' | '=' | '&'),
         Some(TokenTree::Ident(word)) => {
             // `&'a Fn()`: a lifetime is a quote and a word.
-            word == "mut" || word == "const" || is_punct(before.len().checked_sub(2).map(|at| &before[at]), '\'')
+            word == "mut"
+                || word == "const"
+                || is_punct(before.len().checked_sub(2).map(|at| &before[at]), '\'')
         }
         _ => false,
     }
@@ -149,13 +170,17 @@ fn declares_parameters(before: &[TokenTree], group: &Group) -> bool {
     while at > 0 {
         at -= 1;
         match &before[at] {
-            TokenTree::Punct(punct) if punct.as_char() == '>' && !is_arrow(before, at) => depth += 1,
+            TokenTree::Punct(punct) if punct.as_char() == '>' && !is_arrow(before, at) => {
+                depth += 1
+            }
             TokenTree::Punct(punct) if punct.as_char() == '<' => match depth.checked_sub(1) {
                 Some(outer) => depth = outer,
                 None => return false,
             },
             TokenTree::Ident(_) if depth == 0 => {
-                return at.checked_sub(1).is_some_and(|before_name| is_word(before.get(before_name), "fn"));
+                return at
+                    .checked_sub(1)
+                    .is_some_and(|before_name| is_word(before.get(before_name), "fn"));
             }
             _ if depth == 0 => return false,
             _ => {}
@@ -165,7 +190,8 @@ fn declares_parameters(before: &[TokenTree], group: &Group) -> bool {
 }
 
 fn is_arrow(tokens: &[TokenTree], at: usize) -> bool {
-    at.checked_sub(1).is_some_and(|before| is_punct(tokens.get(before), '-'))
+    at.checked_sub(1)
+        .is_some_and(|before| is_punct(tokens.get(before), '-'))
 }
 
 /// Parameters of traits before 2018 may be types alone: `fn f(u8, &str)`.
@@ -216,7 +242,9 @@ fn is_type_alone(piece: &[TokenTree]) -> bool {
             && !(at > 0 && is_punct(piece.get(at - 1), ':'))
     };
     let is_self = piece.iter().any(|token| is_word(Some(token), "self"));
-    let is_nothing = piece.iter().all(|token| is_punct(Some(token), ',') || is_punct(Some(token), '.'));
+    let is_nothing = piece
+        .iter()
+        .all(|token| is_punct(Some(token), ',') || is_punct(Some(token), '.'));
     !is_self && !is_nothing && !is_punct(piece.first(), '#') && !(0..piece.len()).any(names)
 }
 
@@ -226,13 +254,25 @@ mod tests {
 
     fn check(text: &str, expected: &str) {
         let tokens = rewritten(text.parse().unwrap());
-        assert_eq!(tokens.to_string(), expected.parse::<proc_macro2::TokenStream>().unwrap().to_string());
+        assert_eq!(
+            tokens.to_string(),
+            expected
+                .parse::<proc_macro2::TokenStream>()
+                .unwrap()
+                .to_string()
+        );
     }
 
     #[test]
     fn names_that_became_keywords_are_raw() {
-        check("use a::async::b; mod async; let async = 1;", "use a::r#async::b; mod r#async; let r#async = 1;");
-        check("fn try(&self) { self.try(); self.await() }", "fn r#try(&self) { self.r#try(); self.r#await() }");
+        check(
+            "use a::async::b; mod async; let async = 1;",
+            "use a::r#async::b; mod r#async; let r#async = 1;",
+        );
+        check(
+            "fn try(&self) { self.try(); self.await() }",
+            "fn r#try(&self) { self.r#try(); self.r#await() }",
+        );
         check(
             "async fn a() { async move { try { b.await } }; try!(c) }",
             "async fn a() { async move { try { b.await } }; try!(c) }",
@@ -241,29 +281,47 @@ mod tests {
 
     #[test]
     fn box_is_left_out() {
-        check("let a = box move |b| { c }; let box d = box E(f);", "let a = move |b| { c }; let d = E(f);");
+        check(
+            "let a = box move |b| { c }; let box d = box E(f);",
+            "let a = move |b| { c }; let d = E(f);",
+        );
         check("box.len() + box", "box.len() + box");
     }
 
     #[test]
     fn bare_trait_objects_of_functions_get_their_word() {
         check("Box<Fn(A) -> B + Send>", "Box<dyn Fn(A) -> B + Send>");
-        check("type A = Fn(B); x: &'a FnMut(A) + Send", "type A = dyn Fn(B); x: &'a dyn FnMut(A) + Send");
-        check("fn f<F: Fn(A), G>() where G: Send + Fn(B)", "fn f<F: Fn(A), G>() where G: Send + Fn(B)");
+        check(
+            "type A = Fn(B); x: &'a FnMut(A) + Send",
+            "type A = dyn Fn(B); x: &'a dyn FnMut(A) + Send",
+        );
+        check(
+            "fn f<F: Fn(A), G>() where G: Send + Fn(B)",
+            "fn f<F: Fn(A), G>() where G: Send + Fn(B)",
+        );
         check("Box<dyn Fn(A)>, impl Fn(A)", "Box<dyn Fn(A)>, impl Fn(A)");
     }
 
     #[test]
     fn parameters_without_names_get_one() {
-        check("fn f<T>(&self, A<B, C>, d: E, &str);", "fn f<T>(&self, _: A<B, C>, d: E, _: &str);");
+        check(
+            "fn f<T>(&self, A<B, C>, d: E, &str);",
+            "fn f<T>(&self, _: A<B, C>, d: E, _: &str);",
+        );
         check("fn f(a::B) -> fn(C);", "fn f(_: a::B) -> fn(C);");
         check("fn f(self, ...); f(a, b)", "fn f(self, ...); f(a, b)");
     }
 
     #[test]
     fn nightly_words_are_left_out() {
-        check("const trait A {} impl const A for B {} fn f<C: ~const D>()", "trait A {} impl A for B {} fn f<C: D>()");
-        check("crate fn a(); extern crate b; use crate::c;", "pub fn a(); extern crate b; use crate::c;");
+        check(
+            "const trait A {} impl const A for B {} fn f<C: ~const D>()",
+            "trait A {} impl A for B {} fn f<C: D>()",
+        );
+        check(
+            "crate fn a(); extern crate b; use crate::c;",
+            "pub fn a(); extern crate b; use crate::c;",
+        );
         check("do yeet a; static || { b }", "return a; || { b }");
     }
 }

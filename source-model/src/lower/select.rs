@@ -32,7 +32,12 @@ impl Parse for Branches {
 
 fn branch(input: ParseStream<'_>) -> syn::Result<Branch> {
     let mut branch = if is_fallback(input)? {
-        Branch { pat: None, future: None, cond: None, body: unit() }
+        Branch {
+            pat: None,
+            future: None,
+            cond: None,
+            body: unit(),
+        }
     } else if is_channel_operation(input) {
         channel_operation(input)?
     } else {
@@ -50,7 +55,9 @@ fn is_fallback(input: ParseStream<'_>) -> syn::Result<bool> {
         return Ok(true);
     }
     let ahead = input.fork();
-    let Ok(word) = ahead.parse::<syn::Ident>() else { return Ok(false) };
+    let Ok(word) = ahead.parse::<syn::Ident>() else {
+        return Ok(false);
+    };
     let has_timeout = word == "default" && ahead.peek(syn::token::Paren);
     let is_alone = (word == "complete" || word == "default") && ahead.peek(syn::Token![=>]);
     if is_alone || has_timeout {
@@ -65,7 +72,9 @@ fn is_fallback(input: ParseStream<'_>) -> syn::Result<bool> {
 /// `recv(channel) -> pat` and `send(channel, value) -> pat`.
 fn is_channel_operation(input: ParseStream<'_>) -> bool {
     let ahead = input.fork();
-    let is_word = ahead.parse::<syn::Ident>().is_ok_and(|word| word == "recv" || word == "send");
+    let is_word = ahead
+        .parse::<syn::Ident>()
+        .is_ok_and(|word| word == "recv" || word == "send");
     is_word
         && ahead.parse::<proc_macro2::Group>().is_ok()
         && (ahead.peek(syn::Token![->]) || ahead.peek(syn::Token![=>]))
@@ -74,7 +83,10 @@ fn is_channel_operation(input: ParseStream<'_>) -> bool {
 fn channel_operation(input: ParseStream<'_>) -> syn::Result<Branch> {
     let operation: proc_macro2::Ident = input.parse()?;
     let arguments: proc_macro2::Group = input.parse()?;
-    let call = [proc_macro2::TokenTree::Ident(operation), proc_macro2::TokenTree::Group(arguments)];
+    let call = [
+        proc_macro2::TokenTree::Ident(operation),
+        proc_macro2::TokenTree::Group(arguments),
+    ];
     let future = syn::parse2(call.into_iter().collect())?;
     let pat = if input.peek(syn::Token![->]) {
         let _: syn::Token![->] = input.parse()?;
@@ -82,7 +94,12 @@ fn channel_operation(input: ParseStream<'_>) -> syn::Result<Branch> {
     } else {
         wildcard()
     };
-    Ok(Branch { pat: Some(pat), future: Some(future), cond: None, body: unit() })
+    Ok(Branch {
+        pat: Some(pat),
+        future: Some(future),
+        cond: None,
+        body: unit(),
+    })
 }
 
 /// `pat = future, if cond`.
@@ -96,7 +113,12 @@ fn future(input: ParseStream<'_>) -> syn::Result<Branch> {
         let _: syn::Token![if] = input.parse()?;
         cond = Some(input.parse()?);
     }
-    Ok(Branch { pat: Some(pat), future: Some(future), cond, body: unit() })
+    Ok(Branch {
+        pat: Some(pat),
+        future: Some(future),
+        cond,
+        body: unit(),
+    })
 }
 
 /// A block ends the branch without a comma, where an expression would go on.
@@ -105,14 +127,25 @@ fn body(input: ParseStream<'_>) -> syn::Result<syn::Expr> {
         return input.parse();
     }
     let block: syn::Block = input.parse()?;
-    Ok(syn::Expr::Block(syn::ExprBlock { attrs: Vec::new(), label: None, block }))
+    Ok(syn::Expr::Block(syn::ExprBlock {
+        attrs: Vec::new(),
+        label: None,
+        block,
+    }))
 }
 
 fn unit() -> syn::Expr {
     let paren_token = syn::token::Paren::default();
-    syn::Expr::Tuple(syn::ExprTuple { attrs: Vec::new(), paren_token, elems: Punctuated::new() })
+    syn::Expr::Tuple(syn::ExprTuple {
+        attrs: Vec::new(),
+        paren_token,
+        elems: Punctuated::new(),
+    })
 }
 
 fn wildcard() -> syn::Pat {
-    syn::Pat::Wild(syn::PatWild { attrs: Vec::new(), underscore_token: syn::Token![_](proc_macro2::Span::call_site()) })
+    syn::Pat::Wild(syn::PatWild {
+        attrs: Vec::new(),
+        underscore_token: syn::Token![_](proc_macro2::Span::call_site()),
+    })
 }

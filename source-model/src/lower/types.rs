@@ -1,6 +1,9 @@
 //! Types, paths and generics.
 
-use syn::{GenericArgument, GenericParam as SynParam, PathArguments, ReturnType, TypeParamBound, WherePredicate};
+use syn::{
+    GenericArgument, GenericParam as SynParam, PathArguments, ReturnType, TypeParamBound,
+    WherePredicate,
+};
 
 use crate::ir::{GenericParam, Generics, Name, PathRef, Segment, TypeRef};
 use crate::lower::lists::{exact, trimmed};
@@ -32,17 +35,40 @@ pub(crate) fn lower(ty: &syn::Type) -> TypeRef {
 }
 
 fn lower_type_path(path: &syn::TypePath) -> TypeRef {
-    let Some(qself) = &path.qself else { return TypeRef::Path(lower_path(&path.path)) };
+    let Some(qself) = &path.qself else {
+        return TypeRef::Path(lower_path(&path.path));
+    };
     let of_trait = (qself.position > 0).then(|| PathRef {
-        segments: path.path.segments.iter().take(qself.position).map(segment).collect(),
+        segments: path
+            .path
+            .segments
+            .iter()
+            .take(qself.position)
+            .map(segment)
+            .collect(),
         qself: None,
         absolute: path.path.leading_colon.is_some(),
     });
-    let mut names = path.path.segments.iter().skip(qself.position).map(|segment| name_of(&segment.ident));
-    let Some(name) = names.next() else { return TypeRef::Infer };
-    let first = TypeRef::Projection { base: Box::new(lower(&qself.ty)), of_trait: of_trait.map(Box::new), name };
+    let mut names = path
+        .path
+        .segments
+        .iter()
+        .skip(qself.position)
+        .map(|segment| name_of(&segment.ident));
+    let Some(name) = names.next() else {
+        return TypeRef::Infer;
+    };
+    let first = TypeRef::Projection {
+        base: Box::new(lower(&qself.ty)),
+        of_trait: of_trait.map(Box::new),
+        name,
+    };
     // `<T as A>::B::C`: each further name is projected from what stands before it.
-    names.fold(first, |base, name| TypeRef::Projection { base: Box::new(base), of_trait: None, name })
+    names.fold(first, |base, name| TypeRef::Projection {
+        base: Box::new(base),
+        of_trait: None,
+        name,
+    })
 }
 
 pub(crate) fn return_type(output: &ReturnType) -> TypeRef {
@@ -58,13 +84,18 @@ pub(crate) fn bounds<'a>(bounds: impl Iterator<Item = &'a TypeParamBound>) -> Ve
 
 fn bound(bound: &TypeParamBound) -> Option<TypeRef> {
     match bound {
-        TypeParamBound::Trait(of_trait) => Some(match of_trait.path.segments.last().map(|last| &last.arguments) {
-            Some(PathArguments::Parenthesized(args)) => call_bound(&of_trait.path, args),
-            _ => TypeRef::Path(lower_path(&of_trait.path)),
-        }),
+        TypeParamBound::Trait(of_trait) => Some(
+            match of_trait.path.segments.last().map(|last| &last.arguments) {
+                Some(PathArguments::Parenthesized(args)) => call_bound(&of_trait.path, args),
+                _ => TypeRef::Path(lower_path(&of_trait.path)),
+            },
+        ),
         TypeParamBound::Lifetime(lifetime) if lifetime.ident == "static" => {
             let segment = Segment::plain("'static".into());
-            Some(TypeRef::Path(PathRef { segments: vec![segment], ..PathRef::default() }))
+            Some(TypeRef::Path(PathRef {
+                segments: vec![segment],
+                ..PathRef::default()
+            }))
         }
         _ => None,
     }
@@ -73,19 +104,33 @@ fn bound(bound: &TypeParamBound) -> Option<TypeRef> {
 /// `FnOnce(A) -> B`; an `AsyncFn` bound returns a future of `B`.
 fn call_bound(path: &syn::Path, args: &syn::ParenthesizedGenericArguments) -> TypeRef {
     let ret = return_type(&args.output);
-    let is_async = path.segments.last().is_some_and(|last| last.ident.to_string().starts_with("Async"));
+    let is_async = path
+        .segments
+        .last()
+        .is_some_and(|last| last.ident.to_string().starts_with("Async"));
     let ret = if is_async { future_of(ret) } else { ret };
-    TypeRef::Fn { params: exact(args.inputs.iter().map(|arg| lower(&arg.ty))), ret: Box::new(ret) }
+    TypeRef::Fn {
+        params: exact(args.inputs.iter().map(|arg| lower(&arg.ty))),
+        ret: Box::new(ret),
+    }
 }
 
 fn future_of(output: TypeRef) -> TypeRef {
-    let mut segments = Vec::from(["std", "future", "Future"].map(|name| Segment::plain(name.into())));
+    let mut segments =
+        Vec::from(["std", "future", "Future"].map(|name| Segment::plain(name.into())));
     segments[2].bindings.push(("Output".into(), output));
-    TypeRef::ImplTrait(vec![TypeRef::Path(PathRef { segments, ..PathRef::default() })])
+    TypeRef::ImplTrait(vec![TypeRef::Path(PathRef {
+        segments,
+        ..PathRef::default()
+    })])
 }
 
 pub(crate) fn lower_path(path: &syn::Path) -> PathRef {
-    PathRef { segments: exact(path.segments.iter().map(segment)), qself: None, absolute: path.leading_colon.is_some() }
+    PathRef {
+        segments: exact(path.segments.iter().map(segment)),
+        qself: None,
+        absolute: path.leading_colon.is_some(),
+    }
 }
 
 /// A path in an expression or pattern, where `<T>::f` keeps `T`.
@@ -93,7 +138,9 @@ pub(crate) fn lower_qualified(qself: Option<&syn::QSelf>, path: &syn::Path) -> P
     let mut lowered = lower_path(path);
     if let Some(qself) = qself {
         // `<T as Trait>::f`: the segments of the trait are dropped, `T` decides.
-        lowered.segments.drain(..qself.position.min(lowered.segments.len()));
+        lowered
+            .segments
+            .drain(..qself.position.min(lowered.segments.len()));
         lowered.qself = Some(Box::new(lower(&qself.ty)));
     }
     lowered
@@ -105,7 +152,9 @@ fn segment(segment: &syn::PathSegment) -> Segment {
         PathArguments::AngleBracketed(args) => fill_arguments(&mut lowered, args),
         PathArguments::Parenthesized(args) => {
             lowered.args = args.inputs.iter().map(|arg| lower(&arg.ty)).collect();
-            lowered.bindings.push(("Output".into(), return_type(&args.output)));
+            lowered
+                .bindings
+                .push(("Output".into(), return_type(&args.output)));
         }
         PathArguments::None => {}
     }
@@ -116,9 +165,14 @@ fn fill_arguments(segment: &mut Segment, args: &syn::AngleBracketedGenericArgume
     for arg in &args.args {
         match arg {
             GenericArgument::Type(ty) => segment.args.push(lower(ty)),
-            GenericArgument::AssocType(assoc) => segment.bindings.push((name_of(&assoc.ident), lower(&assoc.ty))),
+            GenericArgument::AssocType(assoc) => segment
+                .bindings
+                .push((name_of(&assoc.ident), lower(&assoc.ty))),
             GenericArgument::Constraint(bounded) => {
-                segment.bindings.push((name_of(&bounded.ident), TypeRef::ImplTrait(bounds(bounded.bounds.iter()))));
+                segment.bindings.push((
+                    name_of(&bounded.ident),
+                    TypeRef::ImplTrait(bounds(bounded.bounds.iter())),
+                ));
             }
             _ => {}
         }
@@ -130,12 +184,25 @@ fn fill_arguments(segment: &mut Segment, args: &syn::AngleBracketedGenericArgume
 /// The types that a call names, and after them its constants that are `true` or `false`, by that name.
 pub(crate) fn turbofish(args: Option<&syn::AngleBracketedGenericArguments>) -> Vec<TypeRef> {
     let all = || args.into_iter().flat_map(|args| &args.args);
-    let types = all().filter_map(|arg| if let GenericArgument::Type(ty) = arg { Some(lower(ty)) } else { None });
+    let types = all().filter_map(|arg| {
+        if let GenericArgument::Type(ty) = arg {
+            Some(lower(ty))
+        } else {
+            None
+        }
+    });
     let consts = all().filter_map(|arg| match arg {
-        GenericArgument::Const(syn::Expr::Lit(syn::ExprLit { lit: syn::Lit::Bool(value), .. })) => {
+        GenericArgument::Const(syn::Expr::Lit(syn::ExprLit {
+            lit: syn::Lit::Bool(value),
+            ..
+        })) => {
             let name = if value.value { "true" } else { "false" };
             let segments = vec![Segment::plain(name.into())];
-            Some(TypeRef::Path(PathRef { segments, qself: None, absolute: false }))
+            Some(TypeRef::Path(PathRef {
+                segments,
+                qself: None,
+                absolute: false,
+            }))
         }
         GenericArgument::Const(_) => Some(TypeRef::Infer),
         _ => None,
@@ -157,9 +224,17 @@ pub(crate) fn generics(generics: &syn::Generics) -> Generics {
             });
         }
     }
-    for predicate in generics.where_clause.iter().flat_map(|clause| &clause.predicates) {
+    for predicate in generics
+        .where_clause
+        .iter()
+        .flat_map(|clause| &clause.predicates)
+    {
         if let WherePredicate::Type(predicate) = predicate {
-            add_predicate(&mut lowered, lower(&predicate.bounded_ty), bounds(predicate.bounds.iter()));
+            add_predicate(
+                &mut lowered,
+                lower(&predicate.bounded_ty),
+                bounds(predicate.bounds.iter()),
+            );
         }
     }
     lowered
@@ -168,7 +243,10 @@ pub(crate) fn generics(generics: &syn::Generics) -> Generics {
 fn add_predicate(generics: &mut Generics, ty: TypeRef, bounds: Vec<TypeRef>) {
     if let TypeRef::Path(path) = &ty
         && let [only] = path.segments.as_slice()
-        && let Some(param) = generics.params.iter_mut().find(|param| param.name == only.name)
+        && let Some(param) = generics
+            .params
+            .iter_mut()
+            .find(|param| param.name == only.name)
     {
         param.bounds.extend(bounds);
         return;

@@ -36,20 +36,31 @@ pub(crate) fn definitions(text: &str, file: &Path) -> Vec<Arc<Definition>> {
     if !text.contains(KEYWORD) {
         return Vec::new();
     }
-    let mut scan = Scan { text, file, open: Vec::new(), attributes: Vec::new(), found: Vec::new() };
+    let mut scan = Scan {
+        text,
+        file,
+        open: Vec::new(),
+        attributes: Vec::new(),
+        found: Vec::new(),
+    };
     let tokens: Vec<Token> = code_tokens(text).collect();
     let mut at = 0;
     while at < tokens.len() {
         at = scan.step(&tokens, at);
     }
     let end = place_of(text, text.len());
-    let reexported: Vec<bool> = scan.found.iter().map(|(one, _)| is_in_use(text, &tokens, one.name.as_str())).collect();
+    let reexported: Vec<bool> = scan
+        .found
+        .iter()
+        .map(|(one, _)| is_in_use(text, &tokens, one.name.as_str()))
+        .collect();
     let found = scan.found.into_iter().zip(reexported);
-    let finish = |((mut definition, closed), is_reexported): ((Definition, Option<usize>), bool)| {
-        definition.scope.end = closed.map_or(end, |byte| place_of(text, byte));
-        definition.is_reexported = is_reexported;
-        Arc::new(definition)
-    };
+    let finish =
+        |((mut definition, closed), is_reexported): ((Definition, Option<usize>), bool)| {
+            definition.scope.end = closed.map_or(end, |byte| place_of(text, byte));
+            definition.is_reexported = is_reexported;
+            Arc::new(definition)
+        };
     found.map(finish).collect()
 }
 
@@ -88,11 +99,14 @@ impl<'a> Scan<'a> {
                 let after = at + 1 + usize::from(self.is(tokens, at + 1, "!"));
                 if self.is(tokens, after, "[") {
                     let close = closing(tokens, after);
-                    self.attributes.push(&self.text[tokens[after].end..tokens[close].start]);
+                    self.attributes
+                        .push(&self.text[tokens[after].end..tokens[close].start]);
                     return close + 1;
                 }
             }
-            TokenKind::Open => self.open.push((Vec::new(), !self.is_macro_use_module(tokens, at))),
+            TokenKind::Open => self
+                .open
+                .push((Vec::new(), !self.is_macro_use_module(tokens, at))),
             TokenKind::Close => self.close(token.start),
             TokenKind::Word if written == KEYWORD && self.is(tokens, at + 1, "!") => {
                 if let Some(next) = self.definition(tokens, at) {
@@ -103,8 +117,8 @@ impl<'a> Scan<'a> {
             _ => {}
         }
         // A visibility and `mod name` may stand between attributes and the bracket of a module.
-        let is_head =
-            matches!(written, "pub" | "mod" | "(" | ")" | "crate") || self.is(tokens, at.wrapping_sub(1), "mod");
+        let is_head = matches!(written, "pub" | "mod" | "(" | ")" | "crate")
+            || self.is(tokens, at.wrapping_sub(1), "mod");
         if !is_head {
             self.attributes.clear();
         }
@@ -112,17 +126,25 @@ impl<'a> Scan<'a> {
     }
 
     fn is(&self, tokens: &[Token], at: usize, expected: &str) -> bool {
-        tokens.get(at).is_some_and(|token| &self.text[token.bytes()] == expected)
+        tokens
+            .get(at)
+            .is_some_and(|token| &self.text[token.bytes()] == expected)
     }
 
     /// `#[macro_use] mod name {`: what it defines is in scope after it.
     fn is_macro_use_module(&self, tokens: &[Token], at: usize) -> bool {
         let is_module = self.is(tokens, at, "{") && self.is(tokens, at.wrapping_sub(2), "mod");
-        is_module && self.attributes.iter().any(|attribute| attribute.trim().starts_with("macro_use"))
+        is_module
+            && self
+                .attributes
+                .iter()
+                .any(|attribute| attribute.trim().starts_with("macro_use"))
     }
 
     fn close(&mut self, byte: usize) {
-        let Some((inner, ends_scope)) = self.open.pop() else { return };
+        let Some((inner, ends_scope)) = self.open.pop() else {
+            return;
+        };
         if !ends_scope && let Some((outer, _)) = self.open.last_mut() {
             outer.extend(inner);
         } else if ends_scope {
@@ -134,13 +156,24 @@ impl<'a> Scan<'a> {
 
     /// `macro_rules! name { .. }`. The position behind it.
     fn definition(&mut self, tokens: &[Token], at: usize) -> Option<usize> {
-        let name = tokens.get(at + 2).filter(|name| name.kind == TokenKind::Word)?;
+        let name = tokens
+            .get(at + 2)
+            .filter(|name| name.kind == TokenKind::Word)?;
         let open = at + 3;
-        tokens.get(open).filter(|open| open.kind == TokenKind::Open)?;
+        tokens
+            .get(open)
+            .filter(|open| open.kind == TokenKind::Open)?;
         let close = closing(tokens, open);
         let bytes = tokens[open].start..tokens[close].end;
-        let has = |word: &str| self.attributes.iter().any(|attribute| attribute.contains(word));
-        let scope = TextRange { start: place_of(self.text, bytes.end), end: LineCol::default() };
+        let has = |word: &str| {
+            self.attributes
+                .iter()
+                .any(|attribute| attribute.contains(word))
+        };
+        let scope = TextRange {
+            start: place_of(self.text, bytes.end),
+            end: LineCol::default(),
+        };
         let definition = Definition {
             name: self.text[name.bytes()].trim_start_matches("r#").into(),
             file: self.file.to_owned(),
@@ -150,7 +183,10 @@ impl<'a> Scan<'a> {
             is_exported: has("macro_export"),
             is_reexported: false,
             is_free: self.open.iter().all(|(_, ends_scope)| !ends_scope),
-            is_conditional: self.attributes.iter().any(|attribute| attribute.trim().starts_with("cfg(")),
+            is_conditional: self
+                .attributes
+                .iter()
+                .any(|attribute| attribute.trim().starts_with("cfg(")),
         };
         let position = self.found.len();
         self.found.push((definition, None));
@@ -179,7 +215,12 @@ fn closing(tokens: &[Token], open: usize) -> usize {
 pub(crate) fn called_names(text: &str) -> impl Iterator<Item = &str> {
     text.match_indices('!').filter_map(|(at, _)| {
         let before = &text[..at];
-        let start = before.char_indices().rev().take_while(|(_, c)| is_word(*c)).last()?.0;
+        let start = before
+            .char_indices()
+            .rev()
+            .take_while(|(_, c)| is_word(*c))
+            .last()?
+            .0;
         Some(&before[start..])
     })
 }
@@ -199,15 +240,23 @@ impl Mentions {
             return mentions;
         }
         for (at, _) in text.match_indices("#[macro_use") {
-            let Some((_, after)) = text[at..].split_once(']') else { continue };
+            let Some((_, after)) = text[at..].split_once(']') else {
+                continue;
+            };
             let mut words = code_tokens(after)
                 .take(12)
                 .map(|token| &after[token.bytes()])
                 .skip_while(|word| !matches!(*word, "mod" | "crate" | ";" | "{"));
             match (words.next(), words.next()) {
-                (Some("mod"), Some(name)) => mentions.modules.push(name.trim_start_matches("r#").to_owned()),
+                (Some("mod"), Some(name)) => mentions
+                    .modules
+                    .push(name.trim_start_matches("r#").to_owned()),
                 (Some("crate"), Some(name)) => {
-                    let alias = if words.next() == Some("as") { words.next() } else { None };
+                    let alias = if words.next() == Some("as") {
+                        words.next()
+                    } else {
+                        None
+                    };
                     mentions.crates.push(alias.unwrap_or(name).to_owned());
                 }
                 _ => {}

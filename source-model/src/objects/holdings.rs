@@ -31,10 +31,20 @@ impl Holdings {
         let mut makers: HashMap<Name, BTreeSet<u32>> = HashMap::default();
         let mut sources: HashMap<LockClass, BTreeSet<Source>> = HashMap::default();
         for literal in &made.literals {
-            makers.entry(literal.owner).or_default().insert(literal.function);
+            makers
+                .entry(literal.owner)
+                .or_default()
+                .insert(literal.function);
             for field in literal.fields.iter().filter(|field| !field.is_lock) {
-                let class = LockClass::Field { owner: literal.owner, field: field.name };
-                made.sources(literal.function, &field.place, sources.entry(class).or_default());
+                let class = LockClass::Field {
+                    owner: literal.owner,
+                    field: field.name,
+                };
+                made.sources(
+                    literal.function,
+                    &field.place,
+                    sources.entry(class).or_default(),
+                );
             }
         }
         for (function, field, place) in &made.assigned {
@@ -42,12 +52,22 @@ impl Holdings {
                 made.sources(*function, place, known);
             }
         }
-        let assigned: HashSet<&LockClass> = made.assigned.iter().map(|(_, field, _)| *field).collect();
-        let own = made.own.iter().filter(|field| !made.shared.contains(*field) && !assigned.contains(*field));
+        let assigned: HashSet<&LockClass> =
+            made.assigned.iter().map(|(_, field, _)| *field).collect();
+        let own = made
+            .own
+            .iter()
+            .filter(|field| !made.shared.contains(*field) && !assigned.contains(*field));
         let objects = made.objects.keys().chain(made.calls.keys()).copied();
         Holdings {
-            n_makers: makers.into_iter().map(|(owner, functions)| (owner, functions.len())).collect(),
-            sources: sources.into_iter().map(|(field, sources)| (field, sources.into_iter().collect())).collect(),
+            n_makers: makers
+                .into_iter()
+                .map(|(owner, functions)| (owner, functions.len()))
+                .collect(),
+            sources: sources
+                .into_iter()
+                .map(|(field, sources)| (field, sources.into_iter().collect()))
+                .collect(),
             own: own.map(|field| (*field).clone()).collect(),
             made: objects.filter(|object| made.is_new(*object, 0)).collect(),
         }
@@ -73,7 +93,12 @@ impl Workspace {
     /// How many functions make a value of a type, outside tests.
     #[must_use]
     pub fn n_makers(&self, owner: &Name) -> usize {
-        self.objects.holdings.n_makers.get(owner).copied().unwrap_or_default()
+        self.objects
+            .holdings
+            .n_makers
+            .get(owner)
+            .copied()
+            .unwrap_or_default()
     }
 
     /// Whether a variable stands for an object that its function makes for it.
@@ -85,7 +110,8 @@ impl Workspace {
     /// Whether a field points to a lock that is made for it wherever its type is, and no clone has it, either.
     #[must_use]
     pub fn has_own_lock(&self, field: &LockClass) -> bool {
-        let is_cloned = || matches!(field, LockClass::Field { owner, .. } if self.can_be_cloned(*owner));
+        let is_cloned =
+            || matches!(field, LockClass::Field { owner, .. } if self.can_be_cloned(*owner));
         self.objects.holdings.own.contains(field) && !is_cloned()
     }
 
@@ -98,13 +124,18 @@ impl Workspace {
     #[must_use]
     pub fn share_object(&self, first: &LockClass, second: &LockClass) -> bool {
         let holdings = &self.objects.holdings;
-        first == second || !holdings.origins(first).is_disjoint(&holdings.origins(second))
+        first == second
+            || !holdings
+                .origins(first)
+                .is_disjoint(&holdings.origins(second))
     }
 
     /// What a body hands over at one of its points, as it names that itself.
     #[must_use]
     pub fn handed(&self, body: &Body, point: usize, param: u32) -> Option<&AccessPath> {
-        let places = self.summaries.handed_over(body.id, crate::index::position(point));
+        let places = self
+            .summaries
+            .handed_over(body.id, crate::index::position(point));
         places.get(param as usize)?.path.as_ref()
     }
 }

@@ -42,7 +42,10 @@ impl Names {
         let mut next: HashMap<LockClass, LockClass> = HashMap::default();
         for (field, sources) in sources.iter().chain(&params) {
             // A copy of the whole struct brings nothing new.
-            let mut others = sources.iter().filter(|source| **source != Source::Class(field.clone())).map(class_of);
+            let mut others = sources
+                .iter()
+                .filter(|source| **source != Source::Class(field.clone()))
+                .map(class_of);
             if let Some(Some(first)) = others.next()
                 && first != *field
                 && others.all(|other| other.as_ref() == Some(&first))
@@ -50,7 +53,10 @@ impl Names {
                 next.insert(field.clone(), first);
             }
         }
-        Names { canonical: followed(&next), groups: groups(&sources, &receivers) }
+        Names {
+            canonical: followed(&next),
+            groups: groups(&sources, &receivers),
+        }
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -67,8 +73,14 @@ impl Names {
     }
 
     /// The fields that go by the name of a class.
-    pub(super) fn others<'a>(&'a self, class: &'a LockClass) -> impl Iterator<Item = &'a LockClass> {
-        self.canonical.iter().filter(move |(_, name)| *name == class).map(|(other, _)| other)
+    pub(super) fn others<'a>(
+        &'a self,
+        class: &'a LockClass,
+    ) -> impl Iterator<Item = &'a LockClass> {
+        self.canonical
+            .iter()
+            .filter(move |(_, name)| *name == class)
+            .map(|(other, _)| other)
     }
 
     pub(super) fn may_be_one(&self, first: &LockClass, second: &LockClass) -> bool {
@@ -81,8 +93,15 @@ fn sources_of_fields(made: &Made<'_>) -> Sources {
     let mut all = Sources::new();
     for literal in &made.literals {
         for field in literal.fields.iter().filter(|field| field.is_lock) {
-            let class = LockClass::Field { owner: literal.owner, field: field.name };
-            made.sources(literal.function, &field.place, all.entry(class).or_default());
+            let class = LockClass::Field {
+                owner: literal.owner,
+                field: field.name,
+            };
+            made.sources(
+                literal.function,
+                &field.place,
+                all.entry(class).or_default(),
+            );
         }
     }
     for (function, field, place) in &made.assigned {
@@ -99,9 +118,17 @@ fn sources_of_params(made: &Made<'_>, index: &Index) -> Sources {
     for (function, index_of_param, sources) in made.params() {
         let data = &index.fns[function as usize];
         let at = (index_of_param as usize).checked_sub(usize::from(data.def.self_param.is_some()));
-        let name = at.and_then(|at| data.def.params.get(at)).and_then(|param| first_name(&param.pat));
+        let name = at
+            .and_then(|at| data.def.params.get(at))
+            .and_then(|param| first_name(&param.pat));
         if let Some(name) = name {
-            all.insert(LockClass::Param { function: data.path, name }, sources);
+            all.insert(
+                LockClass::Param {
+                    function: data.path,
+                    name,
+                },
+                sources,
+            );
         }
     }
     all
@@ -109,11 +136,24 @@ fn sources_of_params(made: &Made<'_>, index: &Index) -> Sources {
 
 /// The field that a lock was made for: one of the type whose function makes it, else the one that gets locks in the
 /// most functions, else the first by name.
-fn made_for(made: &Made<'_>, object: ObjectId, receivers: &[&LockClass], sources: &Sources) -> Option<LockClass> {
-    let maker = made.items.get(&object.0).and_then(|item| item.rsplit_once("::")).map(|(owner, _)| owner);
+fn made_for(
+    made: &Made<'_>,
+    object: ObjectId,
+    receivers: &[&LockClass],
+    sources: &Sources,
+) -> Option<LockClass> {
+    let maker = made
+        .items
+        .get(&object.0)
+        .and_then(|item| item.rsplit_once("::"))
+        .map(|(owner, _)| owner);
     let is_own = |class: &&&LockClass| matches!(class, LockClass::Field { owner, .. } if Some(owner.as_str()) == maker);
     let own = receivers.iter().filter(is_own).min();
-    let widest = || receivers.iter().min_by_key(|class| (Reverse(sources.get(**class).map_or(0, n_makers)), **class));
+    let widest = || {
+        receivers
+            .iter()
+            .min_by_key(|class| (Reverse(sources.get(**class).map_or(0, n_makers)), **class))
+    };
     own.or_else(widest).map(|class| (*class).clone())
 }
 
@@ -124,13 +164,19 @@ fn n_makers(sources: &BTreeSet<Source>) -> usize {
         _ => None,
     });
     let different: BTreeSet<_> = makers.clone().collect();
-    if different.len() == makers.count() { different.len() } else { 0 }
+    if different.len() == makers.count() {
+        different.len()
+    } else {
+        0
+    }
 }
 
 /// The end of each chain of names; in a ring the first name of all.
 fn followed(next: &HashMap<LockClass, LockClass>) -> HashMap<LockClass, LockClass> {
     let ends = next.keys().map(|class| (class, end_of(next, class)));
-    ends.filter(|(class, end)| class != end).map(|(class, end)| (class.clone(), end.clone())).collect()
+    ends.filter(|(class, end)| class != end)
+        .map(|(class, end)| (class.clone(), end.clone()))
+        .collect()
 }
 
 fn end_of<'a>(next: &'a HashMap<LockClass, LockClass>, class: &'a LockClass) -> &'a LockClass {
@@ -146,22 +192,35 @@ fn end_of<'a>(next: &'a HashMap<LockClass, LockClass>, class: &'a LockClass) -> 
     end
 }
 
-fn groups(sources: &Sources, receivers: &HashMap<ObjectId, Vec<&LockClass>>) -> HashMap<LockClass, u32> {
+fn groups(
+    sources: &Sources,
+    receivers: &HashMap<ObjectId, Vec<&LockClass>>,
+) -> HashMap<LockClass, u32> {
     let mut groups = Groups::default();
     for (field, sources) in sources {
         for source in sources {
             match source {
                 Source::Class(class) => groups.join(field, class),
                 Source::Object(object) => {
-                    let first = receivers.get(object).and_then(|receivers| receivers.first());
-                    first.into_iter().for_each(|first| groups.join(field, first));
+                    let first = receivers
+                        .get(object)
+                        .and_then(|receivers| receivers.first());
+                    first
+                        .into_iter()
+                        .for_each(|first| groups.join(field, first));
                 }
                 Source::Unknown => {}
             }
         }
     }
-    let ids: Vec<(LockClass, u32)> = groups.ids.iter().map(|(class, id)| ((*class).clone(), *id)).collect();
-    ids.into_iter().map(|(class, id)| (class, groups.root(id))).collect()
+    let ids: Vec<(LockClass, u32)> = groups
+        .ids
+        .iter()
+        .map(|(class, id)| ((*class).clone(), *id))
+        .collect();
+    ids.into_iter()
+        .map(|(class, id)| (class, groups.root(id)))
+        .collect()
 }
 
 /// Classes by number, and for each number the one that it was joined to.

@@ -62,7 +62,10 @@ pub(super) struct Made<'a> {
 impl<'a> Made<'a> {
     pub(super) fn of(bodies: &'a [BuiltBody]) -> Made<'a> {
         let mut made = Made::default();
-        for body in bodies.iter().filter(|body| !body.made.is_empty() && !body.is_test) {
+        for body in bodies
+            .iter()
+            .filter(|body| !body.made.is_empty() && !body.is_test)
+        {
             made.items.insert(body.id.function, body.item);
             for construction in &body.made {
                 made.add(body.id.function, construction);
@@ -73,24 +76,51 @@ impl<'a> Made<'a> {
 
     fn add(&mut self, function: u32, construction: &'a Construction) {
         match construction {
-            Construction::Object { owner, object, fields } => {
+            Construction::Object {
+                owner,
+                object,
+                fields,
+            } => {
                 match object {
-                    Some(object) => drop(self.objects.insert((function, *object), self.literals.len())),
+                    Some(object) => drop(
+                        self.objects
+                            .insert((function, *object), self.literals.len()),
+                    ),
                     None => drop(self.unnamed.insert(function)),
                 }
-                self.literals.push(Literal { function, owner: *owner, object: *object, fields });
+                self.literals.push(Literal {
+                    function,
+                    owner: *owner,
+                    object: *object,
+                    fields,
+                });
             }
-            Construction::Call { function: callee, object, args } => {
-                self.callers.entry(*callee).or_default().push((function, args));
+            Construction::Call {
+                function: callee,
+                object,
+                args,
+            } => {
+                self.callers
+                    .entry(*callee)
+                    .or_default()
+                    .push((function, args));
                 if let Some(object) = object {
                     self.calls.insert((function, *object), (*callee, args));
                 }
             }
             Construction::Assigned { field, place } => self.assigned.push((function, field, place)),
             Construction::Permits { .. } => {}
-            Construction::Pointer { field, is_new: true } => drop(self.own.insert(field)),
-            Construction::Pointer { field, is_new: false } => drop(self.shared.insert(field)),
-            Construction::Put { owner, into, given } => self.put.push((function, *owner, into, given)),
+            Construction::Pointer {
+                field,
+                is_new: true,
+            } => drop(self.own.insert(field)),
+            Construction::Pointer {
+                field,
+                is_new: false,
+            } => drop(self.shared.insert(field)),
+            Construction::Put { owner, into, given } => {
+                self.put.push((function, *owner, into, given))
+            }
             Construction::Returned(path) => {
                 let known = self.returned.entry(function).or_insert(Some(path));
                 *known = known.filter(|known| *known == path);
@@ -107,13 +137,23 @@ impl<'a> Made<'a> {
                 found.push((*owner, (*into).clone()));
             }
             // A setter: its callers know what both are.
-            let (Root::Param { index: at, .. }, Root::Param { index: by, .. }) = (&into.root, &given.root) else {
+            let (Root::Param { index: at, .. }, Root::Param { index: by, .. }) =
+                (&into.root, &given.root)
+            else {
                 continue;
             };
             for (_, args) in self.callers.get(function).into_iter().flatten() {
-                let path = |index: &u32| args.get(*index as usize).and_then(|place| place.path.as_ref());
-                let (Some(holder), Some(object)) = (path(at), path(by)) else { continue };
-                if object.projections.is_empty() && holder.root == object.root && !holder.projections.is_empty() {
+                let path = |index: &u32| {
+                    args.get(*index as usize)
+                        .and_then(|place| place.path.as_ref())
+                };
+                let (Some(holder), Some(object)) = (path(at), path(by)) else {
+                    continue;
+                };
+                if object.projections.is_empty()
+                    && holder.root == object.root
+                    && !holder.projections.is_empty()
+                {
                     let mut way = holder.clone();
                     way.projections.extend(into.projections.iter().cloned());
                     found.push((*owner, way));
@@ -126,9 +166,17 @@ impl<'a> Made<'a> {
     /// The parameters of functions that get shared objects, each with where those come from.
     pub(super) fn params(&self) -> impl Iterator<Item = (u32, u32, BTreeSet<Source>)> {
         self.callers.iter().flat_map(move |(function, callers)| {
-            let n_params = callers.iter().map(|(_, args)| args.len()).max().unwrap_or(0);
+            let n_params = callers
+                .iter()
+                .map(|(_, args)| args.len())
+                .max()
+                .unwrap_or(0);
             (0..crate::index::position(n_params)).map(move |at| {
-                let mut search = Search { made: self, found: BTreeSet::new(), asked: BTreeSet::new() };
+                let mut search = Search {
+                    made: self,
+                    found: BTreeSet::new(),
+                    asked: BTreeSet::new(),
+                };
                 search.param(*function, at, 0);
                 (*function, at, search.found)
             })
@@ -141,19 +189,28 @@ impl<'a> Made<'a> {
             Some(Some(AccessPath { projections, .. })) if !projections.is_empty() => {
                 matches!(projections.last(), Some(Projection::Holder(_)))
             }
-            Some(Some(AccessPath { root: Root::Local { binding, .. }, .. })) => {
-                self.is_new((*callee, *binding), depth + 1)
-            }
+            Some(Some(AccessPath {
+                root: Root::Local { binding, .. },
+                ..
+            })) => self.is_new((*callee, *binding), depth + 1),
             None => self.unnamed.contains(callee),
             _ => false,
         };
         self.objects.contains_key(&object)
-            || (depth < MAX_DEPTH && self.calls.get(&object).is_some_and(|(callee, _)| yields_new(callee)))
+            || (depth < MAX_DEPTH
+                && self
+                    .calls
+                    .get(&object)
+                    .is_some_and(|(callee, _)| yields_new(callee)))
     }
 
     /// Where a lock at a place may come from.
     pub(super) fn sources(&self, function: u32, place: &Place, into: &mut BTreeSet<Source>) {
-        let mut search = Search { made: self, found: std::mem::take(into), asked: BTreeSet::new() };
+        let mut search = Search {
+            made: self,
+            found: std::mem::take(into),
+            asked: BTreeSet::new(),
+        };
         search.place(function, place, 0);
         *into = search.found;
     }
@@ -169,7 +226,11 @@ struct Search<'a> {
 
 impl Search<'_> {
     fn param(&mut self, function: u32, at: u32, depth: u32) {
-        let callers = self.made.callers.get(&function).filter(|_| depth < MAX_DEPTH);
+        let callers = self
+            .made
+            .callers
+            .get(&function)
+            .filter(|_| depth < MAX_DEPTH);
         let Some(callers) = callers.filter(|_| self.found.len() < MAX_SOURCES) else {
             self.found.insert(Source::Unknown);
             return;
@@ -185,11 +246,19 @@ impl Search<'_> {
     }
 
     fn place(&mut self, function: u32, place: &Place, depth: u32) {
-        let whole = place.path.as_ref().filter(|path| path.projections.is_empty()).map(|path| &path.root);
+        let whole = place
+            .path
+            .as_ref()
+            .filter(|path| path.projections.is_empty())
+            .map(|path| &path.root);
         let source = match (whole, &place.class) {
             (Some(Root::Local { binding, .. }), _) => Source::Object((function, *binding)),
-            (Some(Root::Param { body, index, .. }), _) if body.part == 0 => return self.param(function, *index, depth),
-            (_, Some(class @ (LockClass::Field { .. } | LockClass::Static(_)))) => Source::Class(class.clone()),
+            (Some(Root::Param { body, index, .. }), _) if body.part == 0 => {
+                return self.param(function, *index, depth);
+            }
+            (_, Some(class @ (LockClass::Field { .. } | LockClass::Static(_)))) => {
+                Source::Class(class.clone())
+            }
             _ => Source::Unknown,
         };
         self.found.insert(source);

@@ -48,17 +48,26 @@ impl End {
             Root::Local { binding, .. } => EndRoot::Local(*binding),
             Root::Static(name) => EndRoot::Static(*name),
         };
-        End { root, projections: path.projections.clone() }
+        End {
+            root,
+            projections: path.projections.clone(),
+        }
     }
 }
 
 impl Ways {
     pub(super) fn of(made: &Made<'_>) -> Ways {
-        let assigned: BTreeSet<(Name, Name)> = made.assigned.iter().filter_map(|(_, class, _)| owned(class)).collect();
+        let assigned: BTreeSet<(Name, Name)> = made
+            .assigned
+            .iter()
+            .filter_map(|(_, class, _)| owned(class))
+            .collect();
         let mut by_type: BTreeMap<Name, BTreeSet<(Steps, Steps)>> = BTreeMap::new();
         for literal in &made.literals {
             let pairs = pairs(made, literal, &assigned);
-            let known = by_type.entry(literal.owner).or_insert_with(|| pairs.clone());
+            let known = by_type
+                .entry(literal.owner)
+                .or_insert_with(|| pairs.clone());
             known.retain(|pair| pairs.contains(pair));
         }
         let mut same: HashMap<(Steps, Steps), Vec<Name>> = HashMap::default();
@@ -68,7 +77,9 @@ impl Ways {
             }
         }
         for (owner, way) in made.back_references() {
-            if let Some(steps) = steps_of(&way).filter(|steps| !steps.is_empty() && steps.len() <= MAX_STEPS) {
+            if let Some(steps) =
+                steps_of(&way).filter(|steps| !steps.is_empty() && steps.len() <= MAX_STEPS)
+            {
                 let owners = same.entry((Steps::new(), steps)).or_default();
                 if !owners.contains(&owner) {
                     owners.push(owner);
@@ -77,23 +88,44 @@ impl Ways {
         }
         let mut objects = HashMap::default();
         for literal in &made.literals {
-            let Some(object) = literal.object else { continue };
-            let fields = literal.fields.iter().filter(|field| !assigned.contains(&(literal.owner, field.name)));
+            let Some(object) = literal.object else {
+                continue;
+            };
+            let fields = literal
+                .fields
+                .iter()
+                .filter(|field| !assigned.contains(&(literal.owner, field.name)));
             let known = fields.filter_map(|field| Some((field.name, field.place.path.clone()?)));
             objects.insert((literal.function, object), known.collect());
         }
-        Ways { same, made: objects }
+        Ways {
+            same,
+            made: objects,
+        }
     }
 
     /// A path that begins at what an object was made of, where it began at the object.
     fn resolved(&self, path: &AccessPath) -> AccessPath {
         let mut path = path.clone();
         for _ in 0..MAX_STEPS {
-            let Root::Local { body, binding, .. } = &path.root else { break };
-            let Some(Projection::Field(first)) = path.projections.first() else { break };
-            let mut fields = self.made.get(&(body.function, *binding)).into_iter().flatten();
-            let Some((_, given)) = fields.find(|(name, _)| name == first) else { break };
-            let is_plain = !given.projections.iter().any(|step| matches!(step, Projection::Holder(_)));
+            let Root::Local { body, binding, .. } = &path.root else {
+                break;
+            };
+            let Some(Projection::Field(first)) = path.projections.first() else {
+                break;
+            };
+            let mut fields = self
+                .made
+                .get(&(body.function, *binding))
+                .into_iter()
+                .flatten();
+            let Some((_, given)) = fields.find(|(name, _)| name == first) else {
+                break;
+            };
+            let is_plain = !given
+                .projections
+                .iter()
+                .any(|step| matches!(step, Projection::Holder(_)));
             if !is_plain {
                 break;
             }
@@ -105,7 +137,12 @@ impl Ways {
     }
 
     /// How two paths lead to one object.
-    pub(super) fn meeting(&self, first: &AccessPath, second: &AccessPath, class: &LockClass) -> Option<Meeting> {
+    pub(super) fn meeting(
+        &self,
+        first: &AccessPath,
+        second: &AccessPath,
+        class: &LockClass,
+    ) -> Option<Meeting> {
         let (first, second) = (self.resolved(first), self.resolved(second));
         if first == second {
             return Some(Meeting::Certain);
@@ -114,21 +151,41 @@ impl Ways {
             return None;
         }
         let (first, second) = (steps_of(&first)?, steps_of(&second)?);
-        let (short, long) =
-            if (first.len(), &first) < (second.len(), &second) { (first, second) } else { (second, first) };
+        let (short, long) = if (first.len(), &first) < (second.len(), &second) {
+            (first, second)
+        } else {
+            (second, first)
+        };
         let n_before = short.iter().zip(&long).take_while(|(a, b)| a == b).count();
-        let n_behind = short.iter().rev().zip(long.iter().rev()).take_while(|(a, b)| a == b).count();
+        let n_behind = short
+            .iter()
+            .rev()
+            .zip(long.iter().rev())
+            .take_while(|(a, b)| a == b)
+            .count();
         for before in 0..=n_before {
             for behind in 0..=n_behind.min(short.len() - before) {
                 let middle = |steps: &Steps| steps[before..steps.len() - behind].to_vec();
                 let pair = (middle(&short), middle(&long));
-                let Some(owners) = self.same.get(&pair) else { continue };
+                let Some(owners) = self.same.get(&pair) else {
+                    continue;
+                };
                 if !pair.0.is_empty() {
                     return Some(Meeting::Certain);
                 }
-                if let Some(owner) = owners.iter().find(|owner| declares(owner, &short, behind, class)) {
-                    let way = pair.1.iter().map(Name::as_str).collect::<Vec<_>>().join(".");
-                    return Some(Meeting::Assumed(format!("`{way}` of a `{owner}` leads back to that same `{owner}`")));
+                if let Some(owner) = owners
+                    .iter()
+                    .find(|owner| declares(owner, &short, behind, class))
+                {
+                    let way = pair
+                        .1
+                        .iter()
+                        .map(Name::as_str)
+                        .collect::<Vec<_>>()
+                        .join(".");
+                    return Some(Meeting::Assumed(format!(
+                        "`{way}` of a `{owner}` leads back to that same `{owner}`"
+                    )));
                 }
             }
         }
@@ -139,7 +196,9 @@ impl Ways {
 /// Whether the object that a way leads back to may be one of that type, as far as the lock's class tells.
 fn declares(owner: &Name, steps: &Steps, behind: usize, class: &LockClass) -> bool {
     match class {
-        LockClass::Field { owner: own, field } if behind == 1 && steps.last() == Some(field) => own == owner,
+        LockClass::Field { owner: own, field } if behind == 1 && steps.last() == Some(field) => {
+            own == owner
+        }
         _ => true,
     }
 }
@@ -166,19 +225,39 @@ fn steps_of(path: &AccessPath) -> Option<Steps> {
 }
 
 /// Pairs of ways out of a new object that meet.
-fn pairs(made: &Made<'_>, literal: &Literal<'_>, assigned: &BTreeSet<(Name, Name)>) -> BTreeSet<(Steps, Steps)> {
-    let mut walk = Walk { made, assigned, found: Vec::new(), n_calls: 0 };
+fn pairs(
+    made: &Made<'_>,
+    literal: &Literal<'_>,
+    assigned: &BTreeSet<(Name, Name)>,
+) -> BTreeSet<(Steps, Steps)> {
+    let mut walk = Walk {
+        made,
+        assigned,
+        found: Vec::new(),
+        n_calls: 0,
+    };
     walk.fields(literal, &Steps::new());
     if let Some(object) = literal.object {
-        walk.found.push((Steps::new(), End { root: EndRoot::Local(object), projections: Vec::new() }));
+        walk.found.push((
+            Steps::new(),
+            End {
+                root: EndRoot::Local(object),
+                projections: Vec::new(),
+            },
+        ));
     }
-    walk.found.sort_by(|a, b| (&a.1, a.0.len(), &a.0).cmp(&(&b.1, b.0.len(), &b.0)));
+    walk.found
+        .sort_by(|a, b| (&a.1, a.0.len(), &a.0).cmp(&(&b.1, b.0.len(), &b.0)));
     let mut pairs = BTreeSet::new();
     for one in walk.found.chunk_by(|a, b| a.1 == b.1) {
         for (at, (short, _)) in one.iter().enumerate() {
             let others = one[at + 1..].iter().map(|(long, _)| long);
             // What both reach through one field is said of that field's type.
-            pairs.extend(others.filter(|long| long.first() != short.first()).map(|long| (short.clone(), long.clone())));
+            pairs.extend(
+                others
+                    .filter(|long| long.first() != short.first())
+                    .map(|long| (short.clone(), long.clone())),
+            );
         }
     }
     pairs
@@ -194,9 +273,17 @@ struct Walk<'a> {
 
 impl Walk<'_> {
     fn fields(&mut self, literal: &Literal<'_>, steps: &Steps) {
-        for field in literal.fields.iter().filter(|field| !self.assigned.contains(&(literal.owner, field.name))) {
+        for field in literal
+            .fields
+            .iter()
+            .filter(|field| !self.assigned.contains(&(literal.owner, field.name)))
+        {
             if let Some(path) = &field.place.path {
-                self.follow(literal.function, path, &[steps.as_slice(), &[field.name]].concat());
+                self.follow(
+                    literal.function,
+                    path,
+                    &[steps.as_slice(), &[field.name]].concat(),
+                );
             }
         }
     }
@@ -213,7 +300,9 @@ impl Walk<'_> {
             return;
         }
         self.found.push((steps.clone(), End::of(path)));
-        let Root::Local { binding, .. } = &path.root else { return };
+        let Root::Local { binding, .. } = &path.root else {
+            return;
+        };
         if !path.projections.is_empty() {
             return;
         }
@@ -226,17 +315,37 @@ impl Walk<'_> {
     }
 
     /// What a called function puts into the object that it yields, as its caller names it.
-    fn through_call(&mut self, function: u32, callee: u32, args: &[crate::flow::graph::Place], steps: &Steps) {
-        let Some(Some(returned)) = self.made.returned.get(&callee) else { return };
+    fn through_call(
+        &mut self,
+        function: u32,
+        callee: u32,
+        args: &[crate::flow::graph::Place],
+        steps: &Steps,
+    ) {
+        let Some(Some(returned)) = self.made.returned.get(&callee) else {
+            return;
+        };
         if self.n_calls >= MAX_CALLS {
             return;
         }
         self.n_calls += 1;
-        let mut inner = Walk { made: self.made, assigned: self.assigned, found: Vec::new(), n_calls: self.n_calls };
+        let mut inner = Walk {
+            made: self.made,
+            assigned: self.assigned,
+            found: Vec::new(),
+            n_calls: self.n_calls,
+        };
         inner.follow(callee, returned, steps);
         for (steps, end) in inner.found {
-            let EndRoot::Param(0, index) = end.root else { continue };
-            let Some(path) = args.get(index as usize).and_then(|place| place.path.as_ref()) else { continue };
+            let EndRoot::Param(0, index) = end.root else {
+                continue;
+            };
+            let Some(path) = args
+                .get(index as usize)
+                .and_then(|place| place.path.as_ref())
+            else {
+                continue;
+            };
             let mut path = path.clone();
             path.projections.extend(end.projections);
             self.follow(function, &path, &steps);

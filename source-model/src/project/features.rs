@@ -6,7 +6,10 @@ use std::collections::BTreeSet;
 use super::{LoadError, LoadOptions, PackageDraft, TargetKind};
 
 /// Turns features on until nothing changes, over all members at once as a build of the workspace would.
-pub(super) fn turn_on(packages: &mut [PackageDraft], options: &LoadOptions) -> Result<(), LoadError> {
+pub(super) fn turn_on(
+    packages: &mut [PackageDraft],
+    options: &LoadOptions,
+) -> Result<(), LoadError> {
     for request in requests(options) {
         turn_on_request(packages, request)?;
     }
@@ -32,15 +35,24 @@ pub(super) fn defaults(package: &mut PackageDraft) -> BTreeSet<String> {
 
 /// Turns on what the binaries of a package require: they are what it is built for, and so is the code behind these features.
 fn turn_on_required(package: &mut PackageDraft) {
-    let binaries = package.targets.iter().filter(|(target, _)| target.kind == TargetKind::Bin);
-    let required: Vec<String> = binaries.flat_map(|(_, required)| required.iter().cloned()).collect();
+    let binaries = package
+        .targets
+        .iter()
+        .filter(|(target, _)| target.kind == TargetKind::Bin);
+    let required: Vec<String> = binaries
+        .flat_map(|(_, required)| required.iter().cloned())
+        .collect();
     for feature in required {
         turn_on_in(package, &feature);
     }
 }
 
 fn requests(options: &LoadOptions) -> impl Iterator<Item = &str> {
-    options.features.iter().flat_map(|list| list.split([',', ' '])).filter(|request| !request.is_empty())
+    options
+        .features
+        .iter()
+        .flat_map(|list| list.split([',', ' ']))
+        .filter(|request| !request.is_empty())
 }
 
 fn turn_on_request(packages: &mut [PackageDraft], request: &str) -> Result<(), LoadError> {
@@ -49,16 +61,25 @@ fn turn_on_request(packages: &mut [PackageDraft], request: &str) -> Result<(), L
         None => (None, request),
     };
     let mut known = false;
-    for package in packages.iter_mut().filter(|package| only.is_none_or(|only| only == package.name)) {
+    for package in packages
+        .iter_mut()
+        .filter(|package| only.is_none_or(|only| only == package.name))
+    {
         known |= package.features.contains_key(feature);
         turn_on_in(package, feature);
     }
-    if known { Ok(()) } else { Err(LoadError::UnknownFeature(request.to_owned())) }
+    if known {
+        Ok(())
+    } else {
+        Err(LoadError::UnknownFeature(request.to_owned()))
+    }
 }
 
 /// Turns a feature of a package on, and what it names within the package. Whether anything changed.
 fn turn_on_in(package: &mut PackageDraft, feature: &str) -> bool {
-    let Some(parts) = package.features.get(feature).cloned() else { return false };
+    let Some(parts) = package.features.get(feature).cloned() else {
+        return false;
+    };
     if !package.features_on.insert(feature.to_owned()) {
         return false;
     }
@@ -79,7 +100,10 @@ fn turn_on_in(package: &mut PackageDraft, feature: &str) -> bool {
 
 /// Passes on what members ask of the members they depend on. Whether anything changed.
 fn spread(packages: &mut [PackageDraft], options: &LoadOptions) -> bool {
-    let asked: Vec<(String, String)> = packages.iter().flat_map(|package| asks(package, options)).collect();
+    let asked: Vec<(String, String)> = packages
+        .iter()
+        .flat_map(|package| asks(package, options))
+        .collect();
     let mut changed = false;
     for (name, feature) in asked {
         for package in packages.iter_mut().filter(|package| package.name == name) {
@@ -99,14 +123,19 @@ fn asks(package: &PackageDraft, options: &LoadOptions) -> Vec<(String, String)> 
         }
         let written = dependency.features.iter().cloned();
         let default = dependency.default_features.then(|| "default".to_owned());
-        let features = written.chain(default).chain(asked_by_features(package, dependency.key()));
+        let features = written
+            .chain(default)
+            .chain(asked_by_features(package, dependency.key()));
         asked.extend(features.map(|feature| (dependency.package.clone(), feature)));
     }
     asked
 }
 
 /// `dep/x` and `dep?/x` among the parts of the features that are on.
-fn asked_by_features<'a>(package: &'a PackageDraft, key: &'a str) -> impl Iterator<Item = String> + 'a {
+fn asked_by_features<'a>(
+    package: &'a PackageDraft,
+    key: &'a str,
+) -> impl Iterator<Item = String> + 'a {
     parts_on(package)
         .filter_map(|part| part.split_once('/'))
         .filter(move |(dependency, _)| dependency.trim_end_matches('?') == key)
@@ -118,10 +147,17 @@ fn is_active(package: &PackageDraft, key: &str) -> bool {
     package.features_on.contains(key)
         || parts_on(package).any(|part| {
             part.strip_prefix("dep:") == Some(key)
-                || part.split_once('/').is_some_and(|(dependency, _)| dependency == key)
+                || part
+                    .split_once('/')
+                    .is_some_and(|(dependency, _)| dependency == key)
         })
 }
 
 fn parts_on(package: &PackageDraft) -> impl Iterator<Item = &str> {
-    package.features_on.iter().filter_map(|feature| package.features.get(feature)).flatten().map(String::as_str)
+    package
+        .features_on
+        .iter()
+        .filter_map(|feature| package.features.get(feature))
+        .flatten()
+        .map(String::as_str)
 }

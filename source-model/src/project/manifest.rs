@@ -11,15 +11,27 @@ use super::{DependencyDraft, Draft, Edition, PackageDraft, Target, TargetKind, c
 pub(super) fn read(path: &Path, table: &Table, reason: String) -> Draft {
     let folder = path.parent().unwrap_or(Path::new("/"));
     let workspace = table.get("workspace").and_then(Value::as_table);
-    let inherited = workspace.cloned().or_else(|| workspace_above(folder)).unwrap_or_default();
-    let first_line = reason.lines().find(|line| !line.trim().is_empty()).unwrap_or("no reason given").trim();
+    let inherited = workspace
+        .cloned()
+        .or_else(|| workspace_above(folder))
+        .unwrap_or_default();
+    let first_line = reason
+        .lines()
+        .find(|line| !line.trim().is_empty())
+        .unwrap_or("no reason given")
+        .trim();
     let mut draft = Draft {
         root: folder.to_owned(),
         target_directory: None,
         packages: package(path, table, &inherited).into_iter().collect(),
-        notes: vec![format!("`cargo metadata` failed, so the manifests were read directly: {first_line}")],
+        notes: vec![format!(
+            "`cargo metadata` failed, so the manifests were read directly: {first_line}"
+        )],
     };
-    for member in workspace.map(|workspace| members(folder, workspace)).unwrap_or_default() {
+    for member in workspace
+        .map(|workspace| members(folder, workspace))
+        .unwrap_or_default()
+    {
         if member != folder {
             add_member(&mut draft, &member.join("Cargo.toml"), &inherited);
         }
@@ -33,7 +45,11 @@ fn add_member(draft: &mut Draft, path: &Path, inherited: &Table) {
         .and_then(|text| text.parse::<Table>().map_err(|error| error.to_string()));
     match table {
         Ok(table) => draft.packages.extend(package(path, &table, inherited)),
-        Err(error) => draft.notes.push(format!("member `{}` is not read: {}", path.display(), error.trim())),
+        Err(error) => draft.notes.push(format!(
+            "member `{}` is not read: {}",
+            path.display(),
+            error.trim()
+        )),
     }
 }
 
@@ -41,13 +57,19 @@ fn add_member(draft: &mut Draft, path: &Path, inherited: &Table) {
 fn workspace_above(folder: &Path) -> Option<Table> {
     folder.ancestors().skip(1).find_map(|above| {
         let text = std::fs::read_to_string(above.join("Cargo.toml")).ok()?;
-        text.parse::<Table>().ok()?.get("workspace")?.as_table().cloned()
+        text.parse::<Table>()
+            .ok()?
+            .get("workspace")?
+            .as_table()
+            .cloned()
     })
 }
 
 /// The folders that `members` names, without those of `exclude`.
 fn members(root: &Path, workspace: &Table) -> BTreeSet<PathBuf> {
-    let excluded: Vec<PathBuf> = strings(workspace.get("exclude")).map(|path| root.join(path)).collect();
+    let excluded: Vec<PathBuf> = strings(workspace.get("exclude"))
+        .map(|path| root.join(path))
+        .collect();
     strings(workspace.get("members"))
         .flat_map(|pattern| expand(root, pattern))
         .filter(|path| !excluded.iter().any(|excluded| path.starts_with(excluded)))
@@ -60,9 +82,17 @@ fn expand(root: &Path, pattern: &str) -> Vec<PathBuf> {
     for part in pattern.split('/').filter(|part| !matches!(*part, "" | ".")) {
         found = if part.contains(['*', '?']) {
             let folders = found.iter().flat_map(|folder| folders(folder));
-            folders.filter(|path| path.file_name().is_some_and(|name| fits(part, &name.to_string_lossy()))).collect()
+            folders
+                .filter(|path| {
+                    path.file_name()
+                        .is_some_and(|name| fits(part, &name.to_string_lossy()))
+                })
+                .collect()
         } else if part == ".." {
-            found.iter().map(|folder| folder.parent().unwrap_or(folder).to_owned()).collect()
+            found
+                .iter()
+                .map(|folder| folder.parent().unwrap_or(folder).to_owned())
+                .collect()
         } else {
             found.iter().map(|folder| folder.join(part)).collect()
         };
@@ -75,21 +105,31 @@ fn expand(root: &Path, pattern: &str) -> Vec<PathBuf> {
 
 /// Whether a name fits a pattern in which `*` stands for anything and `?` for one character.
 fn fits(pattern: &str, name: &str) -> bool {
-    let Some(first) = pattern.chars().next() else { return name.is_empty() };
+    let Some(first) = pattern.chars().next() else {
+        return name.is_empty();
+    };
     let rest = &pattern[first.len_utf8()..];
     match first {
         '*' => (0..=name.len()).any(|at| name.is_char_boundary(at) && fits(rest, &name[at..])),
-        _ => name.chars().next().is_some_and(|c| (first == '?' || c == first) && fits(rest, &name[c.len_utf8()..])),
+        _ => name
+            .chars()
+            .next()
+            .is_some_and(|c| (first == '?' || c == first) && fits(rest, &name[c.len_utf8()..])),
     }
 }
 
 fn folders(folder: &Path) -> Vec<PathBuf> {
-    entries(folder).into_iter().filter(|path| path.is_dir()).collect()
+    entries(folder)
+        .into_iter()
+        .filter(|path| path.is_dir())
+        .collect()
 }
 
 fn entries(folder: &Path) -> Vec<PathBuf> {
     let listed = std::fs::read_dir(folder).into_iter().flatten();
-    let mut paths: Vec<PathBuf> = listed.filter_map(|entry| Some(entry.ok()?.path())).collect();
+    let mut paths: Vec<PathBuf> = listed
+        .filter_map(|entry| Some(entry.ok()?.path()))
+        .collect();
     paths.sort();
     paths
 }
@@ -99,7 +139,12 @@ fn package(path: &Path, table: &Table, workspace: &Table) -> Option<PackageDraft
     let name = header.get("name")?.as_str()?.to_owned();
     let folder = path.parent()?;
     let dependencies = dependencies(table, workspace);
-    let found = Targets { folder, table, package: &name, edition: edition(header, workspace) };
+    let found = Targets {
+        folder,
+        table,
+        package: &name,
+        edition: edition(header, workspace),
+    };
     Some(PackageDraft {
         id: None,
         features: features(table, &dependencies),
@@ -144,27 +189,47 @@ fn features(table: &Table, dependencies: &[DependencyDraft]) -> BTreeMap<String,
     let mut features: BTreeMap<String, Vec<String>> = written
         .into_iter()
         .flatten()
-        .map(|(name, parts)| (name.clone(), strings(Some(parts)).map(str::to_owned).collect()))
+        .map(|(name, parts)| {
+            (
+                name.clone(),
+                strings(Some(parts)).map(str::to_owned).collect(),
+            )
+        })
         .collect();
-    let named: BTreeSet<String> =
-        features.values().flatten().filter_map(|part| part.strip_prefix("dep:")).map(str::to_owned).collect();
+    let named: BTreeSet<String> = features
+        .values()
+        .flatten()
+        .filter_map(|part| part.strip_prefix("dep:"))
+        .map(str::to_owned)
+        .collect();
     for dependency in dependencies.iter().filter(|dependency| dependency.optional) {
         let key = dependency.key();
         if !named.contains(key) {
-            features.entry(key.to_owned()).or_insert_with(|| vec![format!("dep:{key}")]);
+            features
+                .entry(key.to_owned())
+                .or_insert_with(|| vec![format!("dep:{key}")]);
         }
     }
     features
 }
 
 fn dependencies(table: &Table, workspace: &Table) -> Vec<DependencyDraft> {
-    let platforms = table.get("target").and_then(Value::as_table).into_iter().flatten();
-    let tables = std::iter::once(table).chain(platforms.filter_map(|(_, platform)| platform.as_table()));
+    let platforms = table
+        .get("target")
+        .and_then(Value::as_table)
+        .into_iter()
+        .flatten();
+    let tables =
+        std::iter::once(table).chain(platforms.filter_map(|(_, platform)| platform.as_table()));
     let shared = workspace.get("dependencies").and_then(Value::as_table);
     let mut all = Vec::new();
     for table in tables {
         for (section, is_dev) in [("dependencies", false), ("dev-dependencies", true)] {
-            let entries = table.get(section).and_then(Value::as_table).into_iter().flatten();
+            let entries = table
+                .get(section)
+                .and_then(Value::as_table)
+                .into_iter()
+                .flatten();
             all.extend(entries.map(|(key, entry)| dependency(key, entry, shared, is_dev)));
         }
     }
@@ -173,8 +238,15 @@ fn dependencies(table: &Table, workspace: &Table) -> Vec<DependencyDraft> {
 
 fn dependency(key: &str, entry: &Value, shared: Option<&Table>, is_dev: bool) -> DependencyDraft {
     let flag = |value: &Value, name: &str| value.get(name).and_then(Value::as_bool);
-    let base = flag(entry, "workspace").unwrap_or(false).then(|| shared?.get(key)).flatten();
-    let package = base.unwrap_or(entry).get("package").and_then(Value::as_str).unwrap_or(key);
+    let base = flag(entry, "workspace")
+        .unwrap_or(false)
+        .then(|| shared?.get(key))
+        .flatten();
+    let package = base
+        .unwrap_or(entry)
+        .get("package")
+        .and_then(Value::as_str)
+        .unwrap_or(key);
     let sources = base.into_iter().chain([entry]);
     DependencyDraft {
         package: package.to_owned(),
@@ -182,12 +254,19 @@ fn dependency(key: &str, entry: &Value, shared: Option<&Table>, is_dev: bool) ->
         is_dev,
         optional: flag(entry, "optional").unwrap_or(false),
         default_features: flag(base.unwrap_or(entry), "default-features").unwrap_or(true),
-        features: sources.flat_map(|source| strings(source.get("features"))).map(str::to_owned).collect(),
+        features: sources
+            .flat_map(|source| strings(source.get("features")))
+            .map(str::to_owned)
+            .collect(),
     }
 }
 
 fn strings(value: Option<&Value>) -> impl Iterator<Item = &str> {
-    value.and_then(Value::as_array).into_iter().flatten().filter_map(Value::as_str)
+    value
+        .and_then(Value::as_array)
+        .into_iter()
+        .flatten()
+        .filter_map(Value::as_str)
 }
 
 /// What the targets of one package are found from.
@@ -210,7 +289,10 @@ impl Targets<'_> {
         for (section, folder, switch, kind) in kinds {
             // In the first edition a list of targets is complete.
             let default = self.edition > Edition::E2015 || !self.table.contains_key(section);
-            let discovered = header.get(switch).and_then(Value::as_bool).unwrap_or(default);
+            let discovered = header
+                .get(switch)
+                .and_then(Value::as_bool)
+                .unwrap_or(default);
             self.of_kind(section, folder, discovered, kind, &mut all);
         }
         all
@@ -219,16 +301,33 @@ impl Targets<'_> {
     fn library(&self) -> Option<(Target, Vec<String>)> {
         let lib = self.table.get("lib").and_then(Value::as_table);
         let field = |name: &str| lib.and_then(|lib| lib.get(name));
-        let root = self.folder.join(field("path").and_then(Value::as_str).unwrap_or("src/lib.rs"));
-        let is_macro =
-            ["proc-macro", "proc_macro"].iter().any(|name| field(name).and_then(Value::as_bool) == Some(true));
-        let kind = if is_macro { TargetKind::ProcMacro } else { TargetKind::Lib };
-        let name = field("name").and_then(Value::as_str).unwrap_or(self.package);
-        root.is_file().then(|| (self.target(name, kind, root), Vec::new()))
+        let root = self.folder.join(
+            field("path")
+                .and_then(Value::as_str)
+                .unwrap_or("src/lib.rs"),
+        );
+        let is_macro = ["proc-macro", "proc_macro"]
+            .iter()
+            .any(|name| field(name).and_then(Value::as_bool) == Some(true));
+        let kind = if is_macro {
+            TargetKind::ProcMacro
+        } else {
+            TargetKind::Lib
+        };
+        let name = field("name")
+            .and_then(Value::as_str)
+            .unwrap_or(self.package);
+        root.is_file()
+            .then(|| (self.target(name, kind, root), Vec::new()))
     }
 
     fn target(&self, name: &str, kind: TargetKind, root: PathBuf) -> Target {
-        Target { crate_name: crate_name(name), kind, root, edition: self.edition }
+        Target {
+            crate_name: crate_name(name),
+            kind,
+            root,
+            edition: self.edition,
+        }
     }
 
     /// The targets that the manifest lists, then those found in the kind's folder.
@@ -240,13 +339,23 @@ impl Targets<'_> {
         kind: TargetKind,
         all: &mut Vec<(Target, Vec<String>)>,
     ) {
-        for entry in self.table.get(section).and_then(Value::as_array).into_iter().flatten() {
-            let Some(name) = entry.get("name").and_then(Value::as_str) else { continue };
+        for entry in self
+            .table
+            .get(section)
+            .and_then(Value::as_array)
+            .into_iter()
+            .flatten()
+        {
+            let Some(name) = entry.get("name").and_then(Value::as_str) else {
+                continue;
+            };
             let root = match entry.get("path").and_then(Value::as_str) {
                 Some(path) => Some(self.folder.join(path)),
                 None => self.default_root(name, folder, kind),
             };
-            let required = strings(entry.get("required-features")).map(str::to_owned).collect();
+            let required = strings(entry.get("required-features"))
+                .map(str::to_owned)
+                .collect();
             all.extend(root.map(|root| (self.target(name, kind, root), required)));
         }
         if discovered {
@@ -260,8 +369,12 @@ impl Targets<'_> {
 
     fn default_root(&self, name: &str, folder: &str, kind: TargetKind) -> Option<PathBuf> {
         let folder = self.folder.join(folder);
-        let own = (kind == TargetKind::Bin && name == self.package).then(|| self.folder.join("src/main.rs"));
-        let usual = [folder.join(format!("{name}.rs")), folder.join(name).join("main.rs")];
+        let own = (kind == TargetKind::Bin && name == self.package)
+            .then(|| self.folder.join("src/main.rs"));
+        let usual = [
+            folder.join(format!("{name}.rs")),
+            folder.join(name).join("main.rs"),
+        ];
         usual.into_iter().chain(own).find(|path| path.is_file())
     }
 
@@ -272,7 +385,11 @@ impl Targets<'_> {
             found.push((self.package.to_owned(), main));
         }
         for path in entries(&self.folder.join(folder)) {
-            let root = if path.is_dir() { path.join("main.rs") } else { path.clone() };
+            let root = if path.is_dir() {
+                path.join("main.rs")
+            } else {
+                path.clone()
+            };
             let is_rust = root.extension().is_some_and(|extension| extension == "rs");
             if let Some(name) = path.file_stem().filter(|_| is_rust && root.is_file()) {
                 found.push((name.to_string_lossy().into_owned(), root));

@@ -2,28 +2,48 @@
 
 use std::path::Path;
 
-use cargo_metadata::{CargoOpt, DependencyKind, Metadata, MetadataCommand, TargetKind as MetadataKind};
+use cargo_metadata::{
+    CargoOpt, DependencyKind, Metadata, MetadataCommand, TargetKind as MetadataKind,
+};
 
-use super::{DependencyDraft, Draft, Edition, LoadOptions, PackageDraft, Target, TargetKind, crate_name};
+use super::{
+    DependencyDraft, Draft, Edition, LoadOptions, PackageDraft, Target, TargetKind, crate_name,
+};
 
 /// Asks cargo; the error says why it could not answer.
 pub(super) fn read(manifest: &Path, options: &LoadOptions) -> Result<Draft, String> {
-    let metadata = command(manifest, options).exec().map_err(|error| reason(&error))?;
+    let metadata = command(manifest, options)
+        .exec()
+        .map_err(|error| reason(&error))?;
     let members = metadata.workspace_packages();
     let packages = members.into_iter().map(package).collect();
     let target_directory = Some(metadata.target_directory.clone().into_std_path_buf());
-    Ok(Draft { root: root(&metadata), target_directory, packages, notes: Vec::new() })
+    Ok(Draft {
+        root: root(&metadata),
+        target_directory,
+        packages,
+        notes: Vec::new(),
+    })
 }
 
 fn command(manifest: &Path, options: &LoadOptions) -> MetadataCommand {
     let mut command = MetadataCommand::new();
     // Outside the target: neither its toolchain file nor its cargo configuration is obeyed.
-    command.manifest_path(manifest).current_dir(std::env::temp_dir()).no_deps();
+    command
+        .manifest_path(manifest)
+        .current_dir(std::env::temp_dir())
+        .no_deps();
     if options.all_features {
         command.features(CargoOpt::AllFeatures);
     }
     let flags = [(options.locked, "--locked"), (options.offline, "--offline")];
-    command.other_options(flags.iter().filter(|flag| flag.0).map(|flag| flag.1.to_owned()).collect::<Vec<_>>());
+    command.other_options(
+        flags
+            .iter()
+            .filter(|flag| flag.0)
+            .map(|flag| flag.1.to_owned())
+            .collect::<Vec<_>>(),
+    );
     command
 }
 
@@ -40,16 +60,26 @@ fn root(metadata: &Metadata) -> std::path::PathBuf {
 }
 
 fn package(package: &cargo_metadata::Package) -> PackageDraft {
-    let is_build = |target: &cargo_metadata::Target| target.kind.contains(&MetadataKind::CustomBuild);
+    let is_build =
+        |target: &cargo_metadata::Target| target.kind.contains(&MetadataKind::CustomBuild);
     PackageDraft {
         name: package.name.to_string(),
         id: Some(package.id.repr.clone()),
         manifest: package.manifest_path.clone().into_std_path_buf(),
         dependencies: package.dependencies.iter().filter_map(dependency).collect(),
-        features: package.features.iter().map(|(name, parts)| (name.clone(), parts.clone())).collect(),
+        features: package
+            .features
+            .iter()
+            .map(|(name, parts)| (name.clone(), parts.clone()))
+            .collect(),
         targets: package.targets.iter().filter_map(target).collect(),
-        n_build_scripts: package.targets.iter().filter(|target| is_build(target)).count(),
-        is_internal: package.publish.as_ref().is_some_and(Vec::is_empty) || package.description.is_none(),
+        n_build_scripts: package
+            .targets
+            .iter()
+            .filter(|target| is_build(target))
+            .count(),
+        is_internal: package.publish.as_ref().is_some_and(Vec::is_empty)
+            || package.description.is_none(),
         ..PackageDraft::default()
     }
 }

@@ -11,8 +11,14 @@ impl Tree {
     pub(crate) fn new(drawn: &str) -> Tree {
         static N_TREES: AtomicUsize = AtomicUsize::new(0);
         // Relaxed: only the number has to be unique, nothing else is published by it.
-        let unique = format!("interlock-{}-{}", std::process::id(), N_TREES.fetch_add(1, Ordering::Relaxed));
-        let root = std::fs::canonicalize(std::env::temp_dir()).unwrap().join(unique);
+        let unique = format!(
+            "interlock-{}-{}",
+            std::process::id(),
+            N_TREES.fetch_add(1, Ordering::Relaxed)
+        );
+        let root = std::fs::canonicalize(std::env::temp_dir())
+            .unwrap()
+            .join(unique);
         for file in drawn.split("//- ").skip(1) {
             let (path, text) = file.split_once('\n').unwrap();
             let path = root.join(path.trim());
@@ -23,7 +29,11 @@ impl Tree {
     }
 
     pub(crate) fn options(&self) -> LoadOptions {
-        LoadOptions { dir: self.0.clone(), offline: true, ..LoadOptions::default() }
+        LoadOptions {
+            dir: self.0.clone(),
+            offline: true,
+            ..LoadOptions::default()
+        }
     }
 }
 
@@ -41,7 +51,10 @@ fn summary(project: &Project) -> String {
         lines += &format!("{} [{}]", package.name, features.join(" "));
         for target in &package.targets {
             let root = target.root.strip_prefix(&project.root).unwrap().display();
-            lines += &format!(" {:?} {} {:?} {root}", target.kind, target.crate_name, target.edition);
+            lines += &format!(
+                " {:?} {} {:?} {root}",
+                target.kind, target.crate_name, target.edition
+            );
         }
         for dependency in &package.dependencies {
             lines += &format!(" {}={}", dependency.extern_name, dependency.crate_name);
@@ -63,7 +76,12 @@ fn check_with(drawn: &str, change: impl FnOnce(&mut LoadOptions), expected: &str
 fn check_error(drawn: &str, manifest: Option<&str>, expected: &str) {
     let tree = Tree::new(drawn);
     let manifest_path = manifest.map(|path| tree.0.join(path));
-    let error = discover(&LoadOptions { manifest_path, ..tree.options() }).unwrap_err().to_string();
+    let error = discover(&LoadOptions {
+        manifest_path,
+        ..tree.options()
+    })
+    .unwrap_err()
+    .to_string();
     let error = error.replace(&tree.0.display().to_string(), "ROOT");
     assert!(error.contains(expected), "{error}");
 }
@@ -137,11 +155,18 @@ fn cargo_names_targets_features_and_renames() {
 
 #[test]
 fn manifests_alone_say_the_same() {
-    let broken = WORKSPACE.replace("[workspace]\n", "cargo-features = [\"no-such-feature\"]\n[workspace]\n");
+    let broken = WORKSPACE.replace(
+        "[workspace]\n",
+        "cargo-features = [\"no-such-feature\"]\n[workspace]\n",
+    );
     let project = check_with(&broken, |_| {}, WORKSPACE_READ);
     assert_eq!(project.n_build_scripts, 1);
     assert_eq!(project.notes.len(), 1);
-    assert!(project.notes[0].contains("manifests were read directly"), "{:?}", project.notes);
+    assert!(
+        project.notes[0].contains("manifests were read directly"),
+        "{:?}",
+        project.notes
+    );
 }
 
 #[test]
@@ -150,7 +175,10 @@ fn the_first_edition_finds_no_more_than_is_listed() {
                  [[bin]]\nname = \"b\"\npath = \"src/b.rs\"\n//- src/main.rs\n//- src/b.rs\n";
     let expected = "a [] Bin b E2015 src/b.rs\n";
     check_with(drawn, |_| {}, expected);
-    let broken = drawn.replace("[package]", "cargo-features = [\"no-such-feature\"]\n[package]");
+    let broken = drawn.replace(
+        "[package]",
+        "cargo-features = [\"no-such-feature\"]\n[package]",
+    );
     check_with(&broken, |_| {}, expected);
 }
 
@@ -158,7 +186,14 @@ fn the_first_edition_finds_no_more_than_is_listed() {
 fn a_missing_member_costs_only_itself() {
     let broken = WORKSPACE.replace("\"tool\"]", "\"tool\", \"gone\"]");
     let project = check_with(&broken, |_| {}, WORKSPACE_READ);
-    assert!(project.notes.iter().any(|note| note.contains("gone/Cargo.toml")), "{:?}", project.notes);
+    assert!(
+        project
+            .notes
+            .iter()
+            .any(|note| note.contains("gone/Cargo.toml")),
+        "{:?}",
+        project.notes
+    );
 }
 
 const FEATURES: &str = r#"
@@ -182,10 +217,26 @@ fn main() {}
 fn features_follow_the_options() {
     let expected = |features: &str| format!("a-b [{features}] Lib a_b E2024 src/lib.rs\n");
     check_with(FEATURES, |_| {}, &expected("default one"));
-    check_with(FEATURES, |options| options.no_default_features = true, &expected(""));
-    check_with(FEATURES, |options| options.all_features = true, &expected("default one two"));
-    check_with(FEATURES, |options| options.features = vec!["two".into()], &expected("default one two"));
-    check_with(FEATURES, |options| options.features = vec!["a-b/two".into()], &expected("default one two"));
+    check_with(
+        FEATURES,
+        |options| options.no_default_features = true,
+        &expected(""),
+    );
+    check_with(
+        FEATURES,
+        |options| options.all_features = true,
+        &expected("default one two"),
+    );
+    check_with(
+        FEATURES,
+        |options| options.features = vec!["two".into()],
+        &expected("default one two"),
+    );
+    check_with(
+        FEATURES,
+        |options| options.features = vec!["a-b/two".into()],
+        &expected("default one two"),
+    );
 }
 
 #[test]
@@ -193,15 +244,30 @@ fn what_a_binary_requires_is_on_unless_defaults_are_off() {
     let serve = "[[bin]]\nname = \"serve\"\npath = \"src/serve.rs\"\nrequired-features = [\"two\"]\n[features]";
     let drawn = FEATURES.replace("[features]", serve) + "//- src/serve.rs\nfn main() {}\n";
     let library = "Lib a_b E2024 src/lib.rs";
-    check_with(&drawn, |_| {}, &format!("a-b [default one two] {library} Bin serve E2024 src/serve.rs\n"));
-    let project = check_with(&drawn, |options| options.no_default_features = true, &format!("a-b [] {library}\n"));
-    assert_eq!(project.notes, ["target `serve` of package `a-b` is not read: it requires the feature `two`"]);
+    check_with(
+        &drawn,
+        |_| {},
+        &format!("a-b [default one two] {library} Bin serve E2024 src/serve.rs\n"),
+    );
+    let project = check_with(
+        &drawn,
+        |options| options.no_default_features = true,
+        &format!("a-b [] {library}\n"),
+    );
+    assert_eq!(
+        project.notes,
+        ["target `serve` of package `a-b` is not read: it requires the feature `two`"]
+    );
 }
 
 #[test]
 fn a_feature_that_no_package_has_is_an_error() {
     let tree = Tree::new(FEATURES);
-    let error = discover(&LoadOptions { features: vec!["three".into()], ..tree.options() }).unwrap_err();
+    let error = discover(&LoadOptions {
+        features: vec!["three".into()],
+        ..tree.options()
+    })
+    .unwrap_err();
     assert!(matches!(error, LoadError::UnknownFeature(feature) if feature == "three"));
 }
 
@@ -219,24 +285,57 @@ fn tests_benches_and_examples_are_read_on_request() {
 
 #[test]
 fn the_nearest_manifest_above_the_folder_is_read() {
-    check_with(FEATURES, |options| options.dir.push("src"), "a-b [default one] Lib a_b E2024 src/lib.rs\n");
+    check_with(
+        FEATURES,
+        |options| options.dir.push("src"),
+        "a-b [default one] Lib a_b E2024 src/lib.rs\n",
+    );
 }
 
 #[test]
 fn a_toolchain_file_of_the_target_is_not_obeyed() {
-    let drawn = format!("{FEATURES}//- rust-toolchain.toml\n[toolchain]\nchannel = \"no-such-channel\"\n");
-    let project = check_with(&drawn, |_| {}, "a-b [default one] Lib a_b E2024 src/lib.rs\n");
+    let drawn =
+        format!("{FEATURES}//- rust-toolchain.toml\n[toolchain]\nchannel = \"no-such-channel\"\n");
+    let project = check_with(
+        &drawn,
+        |_| {},
+        "a-b [default one] Lib a_b E2024 src/lib.rs\n",
+    );
     assert_eq!(project.notes, [""; 0]);
 }
 
 #[test]
 fn errors_name_the_file_and_what_to_do() {
-    check_error("//- readme\n", None, "no Cargo.toml in `ROOT` or any folder above it; give one with --manifest-path");
-    check_error(FEATURES, Some("none.toml"), "the manifest `ROOT/none.toml` does not exist");
-    check_error(FEATURES, Some(""), "is a folder; --manifest-path takes a file, such as `ROOT/Cargo.toml`");
-    check_error("//- Cargo.toml\n[package\n", None, "the manifest `ROOT/Cargo.toml` is not valid TOML");
-    check_error("//- Cargo.toml\n[workspace]\n", None, "the workspace of `ROOT/Cargo.toml` has no packages");
-    check_error("//- Cargo.toml\n# nothing\n", None, "the workspace of `ROOT/Cargo.toml` has no packages");
+    check_error(
+        "//- readme\n",
+        None,
+        "no Cargo.toml in `ROOT` or any folder above it; give one with --manifest-path",
+    );
+    check_error(
+        FEATURES,
+        Some("none.toml"),
+        "the manifest `ROOT/none.toml` does not exist",
+    );
+    check_error(
+        FEATURES,
+        Some(""),
+        "is a folder; --manifest-path takes a file, such as `ROOT/Cargo.toml`",
+    );
+    check_error(
+        "//- Cargo.toml\n[package\n",
+        None,
+        "the manifest `ROOT/Cargo.toml` is not valid TOML",
+    );
+    check_error(
+        "//- Cargo.toml\n[workspace]\n",
+        None,
+        "the workspace of `ROOT/Cargo.toml` has no packages",
+    );
+    check_error(
+        "//- Cargo.toml\n# nothing\n",
+        None,
+        "the workspace of `ROOT/Cargo.toml` has no packages",
+    );
 }
 
 #[test]
@@ -252,5 +351,9 @@ cargo-features = [\"no-such-feature\"]
 name = \"inner\"
 //- inner/src/lib.rs
 ";
-    check_with(drawn, |options| options.dir.push("inner"), "inner [] Lib inner E2015 src/lib.rs\n");
+    check_with(
+        drawn,
+        |options| options.dir.push("inner"),
+        "inner [] Lib inner E2015 src/lib.rs\n",
+    );
 }

@@ -13,25 +13,52 @@ use crate::prover::values::{Origin, Walk, contains, is_opaque};
 use crate::types::{FnId, Ty};
 
 /// Methods that drop what was in their receiver although they share it.
-const REPLACING: [&str; 8] = ["alter", "alter_all", "clear", "insert", "retain", "send", "set", "store"];
+const REPLACING: [&str; 8] = [
+    "alter",
+    "alter_all",
+    "clear",
+    "insert",
+    "retain",
+    "send",
+    "set",
+    "store",
+];
 
 impl Cursor<'_> {
     /// The functions of the workspace that it is resolved to.
     pub(super) fn targets(self) -> Vec<FnId> {
-        let Some(Called::Function { function, through_trait, self_ty }) = &self.callee else { return Vec::new() };
+        let Some(Called::Function {
+            function,
+            through_trait,
+            self_ty,
+        }) = &self.callee
+        else {
+            return Vec::new();
+        };
         let (index, data) = (self.index(), self.index().fn_data(*function));
         match (through_trait, data.owner) {
             _ if data.is_model => Vec::new(),
-            (Some(of_trait), _) => index.implementations(*of_trait, *function, self_ty.as_ref().map(Ty::peeled)),
+            (Some(of_trait), _) => {
+                index.implementations(*of_trait, *function, self_ty.as_ref().map(Ty::peeled))
+            }
             (None, Owner::Module) => vec![*function],
             // Inference chooses among the methods of one name by less than the compiler knows.
             (None, _) => {
-                let receiver = self.receiver().map(|receiver| receiver.value.ty.clone()).or(self_ty.clone());
+                let receiver = self
+                    .receiver()
+                    .map(|receiver| receiver.value.ty.clone())
+                    .or(self_ty.clone());
                 let types: Vec<Ty> = receiver.iter().flat_map(|ty| index.derefs(ty)).collect();
-                let impls = types.iter().filter_map(Ty::head).flat_map(|ty| index.impls_of_type(ty));
+                let impls = types
+                    .iter()
+                    .filter_map(Ty::head)
+                    .flat_map(|ty| index.impls_of_type(ty));
                 let others = impls.filter_map(|own| own.fns.get(&data.name).copied());
-                let others = others.filter(|other| other != function && *other != self.lowered.function);
-                std::iter::once(*function).chain(others.filter(|other| !index.fn_data(*other).is_model)).collect()
+                let others =
+                    others.filter(|other| other != function && *other != self.lowered.function);
+                std::iter::once(*function)
+                    .chain(others.filter(|other| !index.fn_data(*other).is_model))
+                    .collect()
             }
         }
     }
@@ -47,7 +74,8 @@ impl Cursor<'_> {
                 if let Some(value) = operands.next() {
                     value.used(Use::Run, leads);
                     leads.extend(
-                        (!contains(&value.value.ty, &|ty| matches!(ty, Ty::Callable(_)))).then_some(Lead::Stored),
+                        (!contains(&value.value.ty, &|ty| matches!(ty, Ty::Callable(_))))
+                            .then_some(Lead::Stored),
                     );
                 }
             }
@@ -61,7 +89,10 @@ impl Cursor<'_> {
 
     fn own_call(self, data: &FnData, leads: &mut Vec<Lead>) {
         let (index, targets) = (self.index(), self.targets());
-        if !targets.iter().any(|target| index.fn_data(*target).def.body.is_some()) {
+        if !targets
+            .iter()
+            .any(|target| index.fn_data(*target).def.body.is_some())
+        {
             leads.push(Lead::Unread("has no code in the workspace".into()));
         }
         // The future that a task is started with runs in that task.
@@ -72,7 +103,9 @@ impl Cursor<'_> {
         if !index.all_generics(data).params.is_empty() || matches!(data.owner, Owner::Trait(_)) {
             for operand in self.operands() {
                 let lock = index.derefs(&operand.value.ty).find(|ty| index.is_lock(ty));
-                let is_guarded = index.derefs(&operand.value.ty).any(|ty| index.is_guard(&ty));
+                let is_guarded = index
+                    .derefs(&operand.value.ty)
+                    .any(|ty| index.is_guard(&ty));
                 let class = operand.value.place.class.clone().filter(|_| !is_guarded);
                 leads.push(Lead::Passes(class, lock.unwrap_or(Ty::Never)));
             }
@@ -81,31 +114,46 @@ impl Cursor<'_> {
 
     /// True if it is the closure or future of a task that nobody waits for by starting it.
     pub(super) fn is_detached(self) -> bool {
-        let wraps =
-            |outer: &Cursor<'_>| !outer.is_spawn() && (outer.form == Form::Block || outer.value.pending.is_some());
-        let spawn = self.around().find(|outer| !wraps(outer)).filter(|outer| outer.is_spawn());
-        spawn.and_then(Cursor::path).is_some_and(|path| !path.contains("Scope"))
+        let wraps = |outer: &Cursor<'_>| {
+            !outer.is_spawn() && (outer.form == Form::Block || outer.value.pending.is_some())
+        };
+        let spawn = self
+            .around()
+            .find(|outer| !wraps(outer))
+            .filter(|outer| outer.is_spawn());
+        spawn
+            .and_then(Cursor::path)
+            .is_some_and(|path| !path.contains("Scope"))
     }
 
     fn modelled_call(self, data: &FnData, leads: &mut Vec<Lead>) {
         let index = self.index();
         if index.is_of_user_model(data) && data.model.acquire.is_none() {
             leads.extend(self.prover.named(data.name).map(Lead::may_call));
-            self.operands().for_each(|operand| operand.used(Use::Any, leads));
+            self.operands()
+                .for_each(|operand| operand.used(Use::Any, leads));
         }
         if data.model.spawn && !data.path.contains("Scope") {
             return;
         }
         let scope = index.fn_scope(data, None);
         let n_receivers = usize::from(data.def.self_param.is_some());
-        for (at, operand) in self.operands().enumerate().filter(|(at, _)| *at == 0 || self.form != Form::For) {
+        for (at, operand) in self
+            .operands()
+            .enumerate()
+            .filter(|(at, _)| *at == 0 || self.form != Form::For)
+        {
             operand.used(use_by_name(&data.name).unwrap_or(Use::Operate), leads);
-            let is_run = match at.checked_sub(n_receivers).map(|at| data.def.params.get(at)) {
+            let is_run = match at
+                .checked_sub(n_receivers)
+                .map(|at| data.def.params.get(at))
+            {
                 None => matches!(data.owner, Owner::Trait(_)) && use_by_name(&data.name).is_none(),
                 Some(param) => param.is_none_or(|param| match index.lower(&param.ty, &scope) {
                     // A parameter of the function itself may have more bounds than its model says.
                     Ty::Param(name, _) => {
-                        !data.model.drops && data.def.generics.params.iter().any(|own| own.name == name)
+                        !data.model.drops
+                            && data.def.generics.params.iter().any(|own| own.name == name)
                     }
                     other => is_opaque(&other),
                 }),
@@ -114,14 +162,26 @@ impl Cursor<'_> {
                 operand.used(Use::Run, leads);
             }
         }
-        let changes =
-            data.def.self_param.as_ref().is_some_and(|own| own.mutable && !data.model.same && !data.model.element);
-        if (changes && !data.name.starts_with("push")) || data.model.clear || REPLACING.contains(&data.name.as_str()) {
+        let changes = data
+            .def
+            .self_param
+            .as_ref()
+            .is_some_and(|own| own.mutable && !data.model.same && !data.model.element);
+        if (changes && !data.name.starts_with("push"))
+            || data.model.clear
+            || REPLACING.contains(&data.name.as_str())
+        {
             self.drop_content(leads);
         }
         // A failed `unwrap` shows its error.
         if let (Some(result), "unwrap" | "expect") = (self.receiver(), data.name.as_str()) {
-            result.value.ty.args().iter().skip(1).for_each(|error| result.used_as(error, Use::Format, leads));
+            result
+                .value
+                .ty
+                .args()
+                .iter()
+                .skip(1)
+                .for_each(|error| result.used_as(error, Use::Format, leads));
         }
         self.by_result(leads);
     }
@@ -129,23 +189,40 @@ impl Cursor<'_> {
     /// A function without a declaration.
     fn foreign_call(self, leads: &mut Vec<Lead>) {
         // `serde_json::to_string` is no method of a trait.
-        let is_free = |path: Name| path.rsplit("::").nth(1).is_some_and(|owner| owner.starts_with(char::is_lowercase));
-        let used = use_by_name(&self.name()).filter(|_| self.receiver().is_some() || !self.path().is_some_and(is_free));
-        self.operands().for_each(|operand| operand.used(used.unwrap_or(Use::Any), leads));
+        let is_free = |path: Name| {
+            path.rsplit("::")
+                .nth(1)
+                .is_some_and(|owner| owner.starts_with(char::is_lowercase))
+        };
+        let used = use_by_name(&self.name())
+            .filter(|_| self.receiver().is_some() || !self.path().is_some_and(is_free));
+        self.operands()
+            .for_each(|operand| operand.used(used.unwrap_or(Use::Any), leads));
         if used.is_none() {
             self.drop_content(leads);
         }
         if self.is_missing() {
-            let is_stored = self.index().statics.iter().any(|data| data.path.ends_with(&format!("::{}", self.name())));
+            let is_stored = self
+                .index()
+                .statics
+                .iter()
+                .any(|data| data.path.ends_with(&format!("::{}", self.name())));
             leads.push(if is_stored {
                 Lead::Stored
             } else {
                 Lead::Unread("is declared nowhere in the code that was read".into())
             });
         }
-        let krate = self.path().filter(|path| path.contains("::")).map(|path| Name::new(first_segment(&path)));
+        let krate = self
+            .path()
+            .filter(|path| path.contains("::"))
+            .map(|path| Name::new(first_segment(&path)));
         let is_unmodelled = |krate: &Name| self.index().crates_named(krate).next().is_none();
-        leads.extend(krate.filter(is_unmodelled).map(|krate| Lead::May(Node::KeptBy(krate))));
+        leads.extend(
+            krate
+                .filter(is_unmodelled)
+                .map(|krate| Lead::May(Node::KeptBy(krate))),
+        );
         self.by_result(leads);
         self.by_name(leads);
     }
@@ -159,70 +236,117 @@ impl Cursor<'_> {
         let owner = match (&self.callee, self.receiver()) {
             // A function of a type parameter is found by its name, and so is one behind a path that is not resolved.
             (Some(Called::Unknown), None) => {
-                let is_free =
-                    |function| index.fn_data(function).owner == Owner::Module && !index.fn_data(function).is_model;
+                let is_free = |function| {
+                    index.fn_data(function).owner == Owner::Module
+                        && !index.fn_data(function).is_model
+                };
                 return !self.is_of_type_parameter() && !self.prover.named(name).any(is_free);
             }
-            (Some(Called::Outside(_)), Some(receiver)) => {
-                index.derefs(&receiver.value.ty).last().and_then(|ty| ty.head())
-            }
+            (Some(Called::Outside(_)), Some(receiver)) => index
+                .derefs(&receiver.value.ty)
+                .last()
+                .and_then(|ty| ty.head()),
             (Some(Called::Outside(path)), None) => {
-                let owner = path.strip_suffix(name.as_str()).and_then(|rest| rest.strip_suffix("::")).unwrap_or(path);
-                let found = Name::find(owner).and_then(|owner| index.types.iter().position(|data| data.path == owner));
+                let owner = path
+                    .strip_suffix(name.as_str())
+                    .and_then(|rest| rest.strip_suffix("::"))
+                    .unwrap_or(path);
+                let found = Name::find(owner)
+                    .and_then(|owner| index.types.iter().position(|data| data.path == owner));
                 let mut crates = index.crates_named(first_segment(path)).peekable();
-                if found.is_none() && crates.peek().is_some() && crates.all(|krate| !krate.is_model) {
+                if found.is_none() && crates.peek().is_some() && crates.all(|krate| !krate.is_model)
+                {
                     return true;
                 }
                 found.map(|at| crate::types::TypeId(crate::index::position(at)))
             }
             _ => None,
         };
-        owner.filter(|ty| !index.is_model_type(*ty)).is_some_and(|ty| {
-            let has_more =
-                |name: Name| !matches!(name.as_str(), "Drop" | "Debug" | "Display" | "Default" | "Clone" | "From");
-            let foreign =
-                index.impls_of_type(ty).filter(|data| data.of_trait.is_none_or(|own| !index.is_own_trait(own)));
-            !has_foreign_derive(index.type_data(ty)) && !foreign.filter_map(|data| data.trait_name()).any(has_more)
-        })
+        owner
+            .filter(|ty| !index.is_model_type(*ty))
+            .is_some_and(|ty| {
+                let has_more = |name: Name| {
+                    !matches!(
+                        name.as_str(),
+                        "Drop" | "Debug" | "Display" | "Default" | "Clone" | "From"
+                    )
+                };
+                let foreign = index
+                    .impls_of_type(ty)
+                    .filter(|data| data.of_trait.is_none_or(|own| !index.is_own_trait(own)));
+                !has_foreign_derive(index.type_data(ty))
+                    && !foreign.filter_map(|data| data.trait_name()).any(has_more)
+            })
     }
 
     /// The old content of a library's container goes.
     fn drop_content(self, leads: &mut Vec<Lead>) {
-        let Some(first) = self.operands().next() else { return };
+        let Some(first) = self.operands().next() else {
+            return;
+        };
         let index = self.index();
-        let is_container = |ty: &Ty| !matches!(ty, Ty::Ref(_)) && ty.head().is_none_or(|id| index.is_model_type(id));
+        let is_container = |ty: &Ty| {
+            !matches!(ty, Ty::Ref(_)) && ty.head().is_none_or(|id| index.is_model_type(id))
+        };
         let innermost = index.derefs(&first.value.ty).last().filter(is_container);
         let Some(innermost) = innermost else { return };
         first.used_as(&innermost, Use::Drop, leads);
         // Anybody may have filled a container that is reached through a guard or a reference.
-        if index.derefs(&first.value.ty).any(|ty| index.is_guard(&ty) || matches!(ty, Ty::Ref(_))) {
+        if index
+            .derefs(&first.value.ty)
+            .any(|ty| index.is_guard(&ty) || matches!(ty, Ty::Ref(_)))
+        {
             let function = Some(self.lowered.function);
-            Walk { index, used: Use::Drop, origin: Origin::Stored, function, class: None }.through(&innermost, leads);
+            Walk {
+                index,
+                used: Use::Drop,
+                origin: Origin::Stored,
+                function,
+                class: None,
+            }
+            .through(&innermost, leads);
         }
     }
 
     /// Adds a use of the operands that the callee's signature says too little of.
     pub(super) fn arguments_used(self, used: Use, leads: &mut Vec<Lead>) {
-        let (index, Some(data)) = (self.index(), self.declaration()) else { return };
+        let (index, Some(data)) = (self.index(), self.declaration()) else {
+            return;
+        };
         let scope = index.fn_scope(data, None);
         let own = data.def.self_param.as_ref().and(scope.self_ty.clone());
-        let declared = own.into_iter().chain(data.def.params.iter().map(|param| index.lower(&param.ty, &scope)));
+        let declared = own.into_iter().chain(
+            data.def
+                .params
+                .iter()
+                .map(|param| index.lower(&param.ty, &scope)),
+        );
         for (declared, operand) in declared.zip(self.operands()) {
             if !is_opaque(&declared) {
                 continue;
             }
-            match declared
-                .peeled()
-                .head()
-                .and_then(|head| index.derefs(&operand.value.ty).find(|ty| ty.head() == Some(head)))
-            {
-                Some(generic) => generic.args().iter().for_each(|arg| operand.used_as(arg, used, leads)),
+            match declared.peeled().head().and_then(|head| {
+                index
+                    .derefs(&operand.value.ty)
+                    .find(|ty| ty.head() == Some(head))
+            }) {
+                Some(generic) => generic
+                    .args()
+                    .iter()
+                    .for_each(|arg| operand.used_as(arg, used, leads)),
                 None => operand.used(used, leads),
             }
         }
         let function = Some(self.lowered.function);
         if !data.def.generics.params.is_empty() && !data.is_async {
-            Walk { index, used, origin: Origin::Operands, function, class: None }.through(&self.value.ty, leads);
+            Walk {
+                index,
+                used,
+                origin: Origin::Operands,
+                function,
+                class: None,
+            }
+            .through(&self.value.ty, leads);
         }
     }
 }
@@ -232,8 +356,10 @@ fn use_by_name(name: &str) -> Option<Use> {
     match name {
         "clone" | "to_owned" | "clone_from" | "downgrade" => Some(Use::Clone),
         "to_string" | "fmt" => Some(Use::Format),
-        "eq" | "ne" | "cmp" | "partial_cmp" | "lt" | "le" | "gt" | "ge" | "hash" | "into" | "try_into" | "as_ref"
-        | "as_mut" | "deref" | "deref_mut" | "type_id" => Some(Use::Operate),
+        "eq" | "ne" | "cmp" | "partial_cmp" | "lt" | "le" | "gt" | "ge" | "hash" | "into"
+        | "try_into" | "as_ref" | "as_mut" | "deref" | "deref_mut" | "type_id" => {
+            Some(Use::Operate)
+        }
         _ => None,
     }
 }

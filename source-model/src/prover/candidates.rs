@@ -11,17 +11,35 @@ use crate::types::Ty;
 
 /// Functions of the standard library that run an implementation for the type of their result, with its traits.
 const BY_RESULT: [(&[&str], &[&str]); 6] = [
-    (&["into", "from", "try_into", "try_from"], &["From", "Into", "TryFrom", "TryInto"]),
-    (&["default", "or_default", "unwrap_or_default", "get_or_insert_default", "take"], &["Default"]),
+    (
+        &["into", "from", "try_into", "try_from"],
+        &["From", "Into", "TryFrom", "TryInto"],
+    ),
+    (
+        &[
+            "default",
+            "or_default",
+            "unwrap_or_default",
+            "get_or_insert_default",
+            "take",
+        ],
+        &["Default"],
+    ),
     (&["parse", "from_str"], &["FromStr"]),
-    (&["collect", "from_iter", "unzip", "partition"], &["FromIterator", "Extend"]),
+    (
+        &["collect", "from_iter", "unzip", "partition"],
+        &["FromIterator", "Extend"],
+    ),
     (&["sum", "product"], &["Sum", "Product"]),
     // A waker has forgotten its type.
     (&["wake", "wake_by_ref"], &["Wake", "ArcWake"]),
 ];
 
 pub(super) fn traits_by_result(name: &str) -> &'static [&'static str] {
-    BY_RESULT.iter().find(|(names, _)| names.contains(&name)).map_or(&[], |(_, traits)| traits)
+    BY_RESULT
+        .iter()
+        .find(|(names, _)| names.contains(&name))
+        .map_or(&[], |(_, traits)| traits)
 }
 
 impl Cursor<'_> {
@@ -29,22 +47,34 @@ impl Cursor<'_> {
     pub(super) fn by_result(self, leads: &mut Vec<Lead>) {
         let (index, name) = (self.index(), self.name());
         let (first, traits) = (self.operands().next(), traits_by_result(&name));
-        let is_of_option = self
-            .receiver()
-            .is_some_and(|own| index.derefs(&own.value.ty).any(|ty| ty.head() == Some(index.well_known.option)));
+        let is_of_option = self.receiver().is_some_and(|own| {
+            index
+                .derefs(&own.value.ty)
+                .any(|ty| ty.head() == Some(index.well_known.option))
+        });
         if name == "take" && (is_of_option || self.operands().count() > 1) {
             return;
         }
         let is_conversion = traits.contains(&"From");
         // A derived `Default` makes the fields, too.
-        let is_own =
-            |ty: &Ty| ty.head().is_some_and(|id| !index.is_model_type(id) && !index.type_data(id).derives.is_empty());
+        let is_own = |ty: &Ty| {
+            ty.head().is_some_and(|id| {
+                !index.is_model_type(id) && !index.type_data(id).derives.is_empty()
+            })
+        };
         let is_open = is_conversion
             || self.value.ty.is_unit()
             || matches!(self.form, Form::Item(_))
             || (traits == ["Default"] && contains(&self.value.ty, &is_own));
-        let source = first.filter(|_| is_conversion).map(|first| first.value.ty.clone());
-        self.implementations(traits, source.as_ref(), (!is_open).then_some(&self.value.ty), leads);
+        let source = first
+            .filter(|_| is_conversion)
+            .map(|first| first.value.ty.clone());
+        self.implementations(
+            traits,
+            source.as_ref(),
+            (!is_open).then_some(&self.value.ty),
+            leads,
+        );
     }
 
     /// Adds the methods of the implementations of some traits, for a type within `target` and an argument like `source`.
@@ -60,22 +90,30 @@ impl Cursor<'_> {
             .impls
             .iter()
             .take_while(|_| !traits.is_empty())
-            .filter(|data| data.trait_name().is_some_and(|own| traits.contains(&own.as_str())));
+            .filter(|data| {
+                data.trait_name()
+                    .is_some_and(|own| traits.contains(&own.as_str()))
+            });
         let mut found = Vec::new();
-        for data in
-            named.filter(|data| target.is_none_or(|target| contains(target, &|ty| may_be_equal(ty, &data.header))))
-        {
+        for data in named.filter(|data| {
+            target.is_none_or(|target| contains(target, &|ty| may_be_equal(ty, &data.header)))
+        }) {
             let takes = |function: &FnData| match (source, function.def.params.first()) {
                 (Some(source), Some(param)) => {
                     let declared = index.lower(&param.ty, &index.fn_scope(function, None));
                     let is_foreign = |ty: &Ty| matches!(ty, Ty::Outside(..));
-                    index
-                        .derefs(source)
-                        .any(|ty| may_be_equal(&ty, declared.peeled()) || (is_foreign(&ty) && is_foreign(&declared)))
+                    index.derefs(source).any(|ty| {
+                        may_be_equal(&ty, declared.peeled())
+                            || (is_foreign(&ty) && is_foreign(&declared))
+                    })
                 }
                 _ => true,
             };
-            found.extend(data.fns.values().filter(|function| takes(index.fn_data(**function))));
+            found.extend(
+                data.fns
+                    .values()
+                    .filter(|function| takes(index.fn_data(**function))),
+            );
         }
         found.sort_unstable();
         leads.extend(found.into_iter().map(Lead::may_call));
@@ -84,55 +122,90 @@ impl Cursor<'_> {
     /// True for a call by a path that begins with a type parameter.
     pub(super) fn is_of_type_parameter(self) -> bool {
         let data = self.index().fn_data(self.lowered.function);
-        let text = self.prover.workspace.text(self.span).trim_start_matches('<');
+        let text = self
+            .prover
+            .workspace
+            .text(self.span)
+            .trim_start_matches('<');
         let first = text.split([':', ' ', '>']).next().unwrap_or_default();
         let is_scalar = crate::infer::primitive(first).is_some();
-        is_scalar || first == "Self" || self.index().all_generics(data).params.iter().any(|param| param.name == first)
+        is_scalar
+            || first == "Self"
+            || self
+                .index()
+                .all_generics(data)
+                .params
+                .iter()
+                .any(|param| param.name == first)
     }
 
     /// True if libraries make its value out of their own: a receiver has its type from somewhere, so it has none of the
     /// workspace, and no lock of it.
     fn is_foreign(self) -> bool {
         let index = self.index();
-        let is_own = |ty: &Ty| index.is_lock(ty) || ty.head().is_some_and(|id| !index.is_model_type(id));
+        let is_own =
+            |ty: &Ty| index.is_lock(ty) || ty.head().is_some_and(|id| !index.is_model_type(id));
         if !is_opaque(&self.value.ty) {
             return !contains(&self.value.ty, &is_own) && !matches!(self.form, Form::Item(_));
         }
         let is_of_library = match (&self.form, &self.callee) {
             (Form::Await | Form::Try | Form::Borrow, _) => true,
-            (Form::Method(_), Some(Called::Outside(_) | Called::Unknown)) | (_, Some(Called::Outside(_))) => {
-                let is_extension =
-                    |function| index.trait_impl_of(function).is_some_and(|data| data.self_type.is_none());
+            (Form::Method(_), Some(Called::Outside(_) | Called::Unknown))
+            | (_, Some(Called::Outside(_))) => {
+                let is_extension = |function| {
+                    index
+                        .trait_impl_of(function)
+                        .is_some_and(|data| data.self_type.is_none())
+                };
                 !self.is_missing() && !self.prover.named(self.name()).any(is_extension)
             }
             _ => self.declaration().is_some_and(|data| data.is_model),
         };
-        is_of_library && !self.prover.workspace.text(self.span).contains('<') && self.operands().all(Cursor::is_foreign)
+        is_of_library
+            && !self.prover.workspace.text(self.span).contains('<')
+            && self.operands().all(Cursor::is_foreign)
     }
 
     /// Adds the functions of the workspace that have its name, and the operations of locks.
     pub(super) fn by_name(self, leads: &mut Vec<Lead>) {
         let (index, name) = (self.index(), self.name());
         let n_operands = self.operands().count();
-        let types: Vec<Ty> =
-            self.operands().take(1).flat_map(|first| index.derefs(&first.value.ty).collect::<Vec<_>>()).collect();
+        let types: Vec<Ty> = self
+            .operands()
+            .take(1)
+            .flat_map(|first| index.derefs(&first.value.ty).collect::<Vec<_>>())
+            .collect();
         let is_unknown = self.receiver().is_some_and(|own| !own.is_foreign())
-            && matches!(types.last(), Some(Ty::Unknown(_) | Ty::Param(..) | Ty::Dyn(_)));
+            && matches!(
+                types.last(),
+                Some(Ty::Unknown(_) | Ty::Param(..) | Ty::Dyn(_))
+            );
         for function in self.prover.named(name) {
             let data = index.fn_data(function);
             if data.def.params.len() + usize::from(data.def.self_param.is_some()) != n_operands {
                 continue;
             }
-            let owner = if let Owner::Impl(id) = data.owner { index.impls[id as usize].self_type } else { None };
+            let owner = if let Owner::Impl(id) = data.owner {
+                index.impls[id as usize].self_type
+            } else {
+                None
+            };
             // A generic type of another crate may be a pointer to its argument.
             let is_behind = |ty: &Ty| {
                 matches!(ty, Ty::Outside(..))
-                    && contains(ty, &|inner| inner.is_unknown() || (owner.is_some() && inner.head() == owner))
+                    && contains(ty, &|inner| {
+                        inner.is_unknown() || (owner.is_some() && inner.head() == owner)
+                    })
             };
-            let may_be_owner =
-                is_unknown || types.iter().any(|ty| is_behind(ty) || (!data.is_model && ty.head() == owner));
+            let may_be_owner = is_unknown
+                || types
+                    .iter()
+                    .any(|ty| is_behind(ty) || (!data.is_model && ty.head() == owner));
             let is_meant = match (&self.callee, self.receiver()) {
-                (_, Some(_)) => data.def.self_param.is_some() && (may_be_owner || (owner.is_none() && !data.is_model)),
+                (_, Some(_)) => {
+                    data.def.self_param.is_some()
+                        && (may_be_owner || (owner.is_none() && !data.is_model))
+                }
                 (Some(Called::Unknown), None) => true,
                 _ => index.trait_impl_of(function).is_some() && may_be_owner,
             };
@@ -141,9 +214,13 @@ impl Cursor<'_> {
                 (false, _) => leads.push(Lead::may_call(function)),
                 // Every collection has the names of a map's operations.
                 (true, Some(_))
-                    if owner.is_some_and(|ty| index.type_data(ty).model.family == Some(LockFamily::Map)) =>
+                    if owner.is_some_and(|ty| {
+                        index.type_data(ty).model.family == Some(LockFamily::Map)
+                    }) =>
                 {
-                    self.operands().take(1).for_each(|first| first.used(Use::Reach, leads));
+                    self.operands()
+                        .take(1)
+                        .for_each(|first| first.used(Use::Reach, leads));
                 }
                 (true, Some(_)) => leads.push(Lead::Operation(name)),
                 (true, None) => {}

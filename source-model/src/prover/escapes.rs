@@ -13,37 +13,63 @@ use crate::types::Ty;
 impl Cursor<'_> {
     /// Adds the guards of its operands that may live on unseen.
     pub(super) fn escapes(self, leads: &mut Vec<Lead>) {
-        if self.around().next().is_none_or(|outer| outer.form == Form::Exit) {
+        if self
+            .around()
+            .next()
+            .is_none_or(|outer| outer.form == Form::Exit)
+        {
             // The flow does not take a guard over from a call that the compiler or a library makes.
-            let of_trait = self.index().trait_impl_of(self.lowered.function).map(|data| data.of_trait);
-            let is_implicit =
-                self.body.part > 0 || of_trait.is_some_and(|id| id.is_none_or(|id| !self.index().is_own_trait(id)));
+            let of_trait = self
+                .index()
+                .trait_impl_of(self.lowered.function)
+                .map(|data| data.of_trait);
+            let is_implicit = self.body.part > 0
+                || of_trait.is_some_and(|id| id.is_none_or(|id| !self.index().is_own_trait(id)));
             let owned = self.guards().owned.iter().cloned();
-            leads.extend(owned.map(
-                |guard| {
-                    if is_implicit { Lead::Escapes(Escaped::Of(guard)) } else { Lead::Returns(guard) }
-                },
-            ));
+            leads.extend(owned.map(|guard| {
+                if is_implicit {
+                    Lead::Escapes(Escaped::Of(guard))
+                } else {
+                    Lead::Returns(guard)
+                }
+            }));
         }
         let is_call = matches!(self.form, Form::Method(_) | Form::Call(_));
-        if !is_call && !matches!(self.form, Form::Aggregate | Form::Assign | Form::Let | Form::Exit) {
+        if !is_call
+            && !matches!(
+                self.form,
+                Form::Aggregate | Form::Assign | Form::Let | Form::Exit
+            )
+        {
             return;
         }
-        let n_operands = if is_call || self.form == Form::Aggregate { usize::MAX } else { 1 };
+        let n_operands = if is_call || self.form == Form::Aggregate {
+            usize::MAX
+        } else {
+            1
+        };
         let is_leaked = self.declaration().is_some_and(|data| data.model.forget)
-            || self.path().is_some_and(|path| path.contains("ManuallyDrop"));
+            || self
+                .path()
+                .is_some_and(|path| path.contains("ManuallyDrop"));
         for operand in self.operands().take(n_operands) {
             let index = self.index();
             // A channel keeps what it is sent, though its error could give that back.
-            let is_sent = self.declaration().is_some_and(|data| data.is_model && data.name.contains("send"));
-            let sent = self.guard_in(&operand.value.ty).filter(|_| is_sent && operand.is_moved());
+            let is_sent = self
+                .declaration()
+                .is_some_and(|data| data.is_model && data.name.contains("send"));
+            let sent = self
+                .guard_in(&operand.value.ty)
+                .filter(|_| is_sent && operand.is_moved());
             leads.extend(sent.map(|ty| Lead::Escapes(Escaped::Typed(ty))));
             // A method that is not known may take an iterator by value.
             let is_taken = self.callee.is_some()
                 && self.declaration().is_none()
                 && !self.value.may_own()
                 && index.deref_step(&operand.value.ty).is_none();
-            if !is_leaked && (!(operand.is_moved() || is_taken) || (is_call && self.ends_guards_of(operand))) {
+            if !is_leaked
+                && (!(operand.is_moved() || is_taken) || (is_call && self.ends_guards_of(operand)))
+            {
                 continue;
             }
             let owned = &operand.guards().owned;
@@ -52,12 +78,22 @@ impl Cursor<'_> {
                     || is_taken
                     || (self.form != Form::Exit
                         && !self.guards().after.contains(guard)
-                        && self.declaration().is_none_or(|data| data.model.becomes.is_none()))
+                        && self
+                            .declaration()
+                            .is_none_or(|data| data.model.becomes.is_none()))
             };
-            leads.extend(owned.iter().filter(is_lost).map(|guard| Lead::Escapes(Escaped::Of(Arc::clone(guard)))));
+            leads.extend(
+                owned
+                    .iter()
+                    .filter(is_lost)
+                    .map(|guard| Lead::Escapes(Escaped::Of(Arc::clone(guard)))),
+            );
             let is_handed_on = is_call && !is_leaked && self.guard_in(&self.value.ty).is_some();
             if owned.is_empty() && !is_handed_on {
-                leads.extend(self.guard_in(&operand.value.ty).map(|ty| Lead::Escapes(Escaped::Typed(ty))));
+                leads.extend(
+                    self.guard_in(&operand.value.ty)
+                        .map(|ty| Lead::Escapes(Escaped::Typed(ty))),
+                );
             }
         }
     }
@@ -69,24 +105,43 @@ impl Cursor<'_> {
             let holds = |ty: &Ty| match ty {
                 Ty::Adt(id, _) => index.is_guard(ty) || index.holds_guard(*id),
                 Ty::Outside(_, args) => !args.is_empty(),
-                _ => matches!(ty, Ty::Param(..) | Ty::Unknown(_) | Ty::Dyn(_) | Ty::Future(_) | Ty::Callable(_)),
+                _ => matches!(
+                    ty,
+                    Ty::Param(..) | Ty::Unknown(_) | Ty::Dyn(_) | Ty::Future(_) | Ty::Callable(_)
+                ),
             };
             contains(ty, &holds)
         };
-        let result = self.around().next().filter(|outer| outer.form == Form::Await).unwrap_or(self);
-        let is_dropped = result.around().next().is_some_and(|outer| matches!(outer.form, Form::Statement(_)));
-        let mut others = self
-            .operands()
-            .filter(|other| other.at != operand.at && !matches!(other.form, Form::Closure | Form::Item(_)));
+        let result = self
+            .around()
+            .next()
+            .filter(|outer| outer.form == Form::Await)
+            .unwrap_or(self);
+        let is_dropped = result
+            .around()
+            .next()
+            .is_some_and(|outer| matches!(outer.form, Form::Statement(_)));
+        let mut others = self.operands().filter(|other| {
+            other.at != operand.at && !matches!(other.form, Form::Closure | Form::Item(_))
+        });
         // A callee that knows the guard by another type is not seen to keep it.
         let is_generic = self.declaration().is_some_and(|data| {
             let scope = index.fn_scope(data, None);
             let is_open = |ty: Ty| is_opaque(&ty) && !matches!(ty, Ty::Ref(_));
-            !data.is_model && data.def.params.iter().any(|param| is_open(index.lower(&param.ty, &scope)))
+            !data.is_model
+                && data
+                    .def
+                    .params
+                    .iter()
+                    .any(|param| is_open(index.lower(&param.ty, &scope)))
         });
         let item = index.iterated(&operand.value.ty);
         let is_drained = self.declaration().is_some_and(|data| {
-            data.is_model && matches!(data.name.as_str(), "collect" | "extend" | "unzip" | "partition")
+            data.is_model
+                && matches!(
+                    data.name.as_str(),
+                    "collect" | "extend" | "unzip" | "partition"
+                )
         }) && !has_room(&item);
         is_drained
             || (!self.is_spawn()
@@ -111,7 +166,8 @@ impl Cursor<'_> {
     pub(super) fn loses_future(self) -> bool {
         let index = self.index();
         let is_future = |ty: &Ty| index.derefs(ty).any(|at| matches!(at, Ty::Future(_)));
-        let is_async = |function| index.fn_data(function).is_async && !index.fn_data(function).is_model;
+        let is_async =
+            |function| index.fn_data(function).is_async && !index.fn_data(function).is_model;
         let makes = match self.form {
             Form::Method(name) if self.declaration().is_none() && self.path().is_none() => {
                 self.prover.named(name).any(is_async)
@@ -145,13 +201,17 @@ impl Cursor<'_> {
             // An earlier branch that is always ready keeps it from its first poll.
             Form::Macro { name, .. } if name.contains("select") => {
                 let text = self.prover.workspace.digest_text(outer.span);
-                outer.children[0] == self.at || !(name.contains("biased") || text.contains(" biased ;"))
+                outer.children[0] == self.at
+                    || !(name.contains("biased") || text.contains(" biased ;"))
             }
             Form::Branch | Form::While { .. } if outer.children[0] == self.at => false,
             Form::Statement(_) | Form::Assign | Form::Aggregate => false,
             Form::Let => self.prover.exprs(self.lowered).any(|other| {
                 let is_same = other.value.ty == self.value.ty && other.value.pending.is_some();
-                matches!(other.form, Form::Variable(_)) && is_same && self.surely_leads_to(other) && other.is_polled()
+                matches!(other.form, Form::Variable(_))
+                    && is_same
+                    && self.surely_leads_to(other)
+                    && other.is_polled()
             }),
             _ if outer.is_spawn() || outer.name() == "block_on" => true,
             _ => {
@@ -173,24 +233,38 @@ impl Cursor<'_> {
             }
             _ => false,
         };
-        end <= later.at && !(end..later.at).map(|at| Cursor { at, ..self }).any(is_skipping)
+        end <= later.at
+            && !(end..later.at)
+                .map(|at| Cursor { at, ..self })
+                .any(is_skipping)
     }
 
     /// True if it acquires a guard under which nothing runs that uses it, and no later statement either.
     pub(super) fn loses_guard(self) -> bool {
         let guards = self.guards();
         let is_new = |guard: &&Arc<_>| {
-            !guards.before.contains(guard) && !self.operands().any(|own| own.guards().after.contains(guard))
+            !guards.before.contains(guard)
+                && !self
+                    .operands()
+                    .any(|own| own.guards().after.contains(guard))
         };
         guards.after.iter().filter(is_new).any(|guard| {
             !self.prover.exprs(self.lowered).any(|other| {
-                let is_dropped = other.operands().any(|call| call.declaration().is_some_and(|data| data.model.drops));
-                let is_statement = matches!(other.form, Form::Let | Form::Statement(_)) || other.parent.is_none();
+                let is_dropped = other
+                    .operands()
+                    .any(|call| call.declaration().is_some_and(|data| data.model.drops));
+                let is_statement =
+                    matches!(other.form, Form::Let | Form::Statement(_)) || other.parent.is_none();
                 let is_used = other.guards().owned.contains(guard)
-                    && (other.parent.is_none() || (self.index().is_guard(&other.value.ty) && !other.is_moved()));
-                let outlasts =
-                    other.parent.is_none() && other.form != Form::Let || other.guards().after.contains(guard);
-                is_used || (is_statement && !is_dropped && outlasts && other.guards().before.contains(guard))
+                    && (other.parent.is_none()
+                        || (self.index().is_guard(&other.value.ty) && !other.is_moved()));
+                let outlasts = other.parent.is_none() && other.form != Form::Let
+                    || other.guards().after.contains(guard);
+                is_used
+                    || (is_statement
+                        && !is_dropped
+                        && outlasts
+                        && other.guards().before.contains(guard))
             })
         })
     }

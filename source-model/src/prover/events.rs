@@ -16,7 +16,13 @@ use crate::prover::{DoubtStep, Prover, Subject};
 use crate::types::{FnId, Ty};
 
 /// Crates whose macros hand a text to whatever was installed to take it.
-const LOGGING: [&str; 5] = ["log", "slog", "tracing", "tracing_core", "tracing_subscriber"];
+const LOGGING: [&str; 5] = [
+    "log",
+    "slog",
+    "tracing",
+    "tracing_core",
+    "tracing_subscriber",
+];
 
 /// Macros that run nothing.
 const INERT: [&str; 13] = [
@@ -42,11 +48,29 @@ impl Prover<'_> {
             return Vec::new();
         }
         let lowered = self.lowered(function);
-        let Some(points) = lowered.points.get(body.part as usize) else { return Vec::new() };
-        let mut events: Vec<Event> = self.exprs(&lowered).filter(|expr| expr.body == body).map(Cursor::event).collect();
-        events.extend(self.exprs(&lowered).filter(|expr| expr.body == body).filter_map(Cursor::event_within));
-        events.extend(self.exprs(&lowered).filter(|expr| expr.body == body).flat_map(Cursor::late_drops));
-        events.extend(points.iter().filter_map(|point| point_event(&lowered, point)));
+        let Some(points) = lowered.points.get(body.part as usize) else {
+            return Vec::new();
+        };
+        let mut events: Vec<Event> = self
+            .exprs(&lowered)
+            .filter(|expr| expr.body == body)
+            .map(Cursor::event)
+            .collect();
+        events.extend(
+            self.exprs(&lowered)
+                .filter(|expr| expr.body == body)
+                .filter_map(Cursor::event_within),
+        );
+        events.extend(
+            self.exprs(&lowered)
+                .filter(|expr| expr.body == body)
+                .flat_map(Cursor::late_drops),
+        );
+        events.extend(
+            points
+                .iter()
+                .filter_map(|point| point_event(&lowered, point)),
+        );
         events.retain(|event| !event.leads.is_empty());
         if body.part == 0 {
             events.extend(self.unread_of_function(&lowered));
@@ -60,16 +84,37 @@ impl Prover<'_> {
         let (index, data) = (&self.index, self.index.fn_data(function));
         let mut leads = vec![Lead::Callee];
         let text = self.workspace.digest_text(data.span);
-        let attributes = text.split(" fn ").next().filter(|head| head.starts_with('#')).unwrap_or_default();
+        let attributes = text
+            .split(" fn ")
+            .next()
+            .filter(|head| head.starts_with('#'))
+            .unwrap_or_default();
         if attributes.contains("instrument") {
             let scope = index.fn_scope(data, None);
-            let walk = Walk { index, used: Use::Format, origin: Origin::Given, function: Some(function), class: None };
-            let types = data.def.params.iter().map(|param| index.lower(&param.ty, &scope)).chain(scope.self_ty.clone());
+            let walk = Walk {
+                index,
+                used: Use::Format,
+                origin: Origin::Given,
+                function: Some(function),
+                class: None,
+            };
+            let types = data
+                .def
+                .params
+                .iter()
+                .map(|param| index.lower(&param.ty, &scope))
+                .chain(scope.self_ty.clone());
             types.for_each(|ty| walk.through(&ty, &mut leads));
-            let called = attributes.split(" (").filter_map(|before| Name::find(before.rsplit(' ').next()?));
+            let called = attributes
+                .split(" (")
+                .filter_map(|before| Name::find(before.rsplit(' ').next()?));
             leads.extend(called.flat_map(|name| self.named(name)).map(Lead::may_call));
         }
-        Event { step: Some(self.function_step(function)), leads, ..Event::default() }
+        Event {
+            step: Some(self.function_step(function)),
+            leads,
+            ..Event::default()
+        }
     }
 
     pub(super) fn function_step(&self, function: FnId) -> DoubtStep {
@@ -77,7 +122,10 @@ impl Prover<'_> {
         DoubtStep {
             span: data.span,
             item: data.path,
-            subject: Subject::Call { name: data.name, path: Some(data.path) },
+            subject: Subject::Call {
+                name: data.name,
+                path: Some(data.path),
+            },
         }
     }
 }
@@ -87,18 +135,39 @@ fn point_event(lowered: &Lowered, point: &Point) -> Option<Event> {
     let (name, path, leads) = match &point.kind {
         PointKind::Call(call) => {
             let targets = call.targets.iter().map(|target| Lead::Calls(*target));
-            (call.name, call.path, targets.chain([Lead::Callee]).collect())
+            (
+                call.name,
+                call.path,
+                targets.chain([Lead::Callee]).collect(),
+            )
         }
         PointKind::Acquire(acquisition) => {
             let path = format!("{}::{}", acquisition.lock_type, acquisition.operation).into();
-            (acquisition.operation, Some(path), vec![Lead::Acquires(Arc::clone(acquisition))])
+            (
+                acquisition.operation,
+                Some(path),
+                vec![Lead::Acquires(Arc::clone(acquisition))],
+            )
         }
         PointKind::Await { .. } => ("await".into(), None, vec![Lead::Suspends]),
         _ => return None,
     };
-    let step = Some(DoubtStep { span: point.span, item: lowered.item, subject: Subject::Call { name, path } });
-    let held = point.held.iter().map(|held| Arc::clone(&held.acquisition)).collect();
-    Some(Event { step, held, in_loop: None, leads })
+    let step = Some(DoubtStep {
+        span: point.span,
+        item: lowered.item,
+        subject: Subject::Call { name, path },
+    });
+    let held = point
+        .held
+        .iter()
+        .map(|held| Arc::clone(&held.acquisition))
+        .collect();
+    Some(Event {
+        step,
+        held,
+        in_loop: None,
+        leads,
+    })
 }
 
 impl Cursor<'_> {
@@ -107,13 +176,23 @@ impl Cursor<'_> {
         let krate = first_segment(&self.lowered.item).into();
         match &self.form {
             Form::Off(predicate) => {
-                step.subject = Subject::Cfg { krate, predicate: predicate.clone() };
+                step.subject = Subject::Cfg {
+                    krate,
+                    predicate: predicate.clone(),
+                };
                 leads.push(Lead::Unread("has code here that was not read".into()));
             }
             // Other builds lack this statement, and keep the guards that it drops.
             Form::Statement(Some(predicate)) => {
-                step.subject = Subject::Cfg { krate, predicate: CfgExpr::Not(Box::new(predicate.clone())) };
-                let dropped = self.guards().before.iter().filter(|guard| !self.guards().after.contains(guard));
+                step.subject = Subject::Cfg {
+                    krate,
+                    predicate: CfgExpr::Not(Box::new(predicate.clone())),
+                };
+                let dropped = self
+                    .guards()
+                    .before
+                    .iter()
+                    .filter(|guard| !self.guards().after.contains(guard));
                 leads.extend(dropped.map(|guard| Lead::Escapes(Escaped::Of(Arc::clone(guard)))));
             }
             _ => self.leads(&mut leads),
@@ -124,28 +203,51 @@ impl Cursor<'_> {
             Form::For => 1,
             _ => usize::MAX,
         };
-        held.extend(self.operands().take(n_operands).flat_map(|operand| operand.guards().after.iter().cloned()));
-        let in_loop = self.innermost_loop().map(|outer| outer.guards().before.clone());
-        Event { step: Some(step), held, in_loop, leads }
+        held.extend(
+            self.operands()
+                .take(n_operands)
+                .flat_map(|operand| operand.guards().after.iter().cloned()),
+        );
+        let in_loop = self
+            .innermost_loop()
+            .map(|outer| outer.guards().before.clone());
+        Event {
+            step: Some(step),
+            held,
+            in_loop,
+            leads,
+        }
     }
 
     /// The event of what a map does under the lock of a shard: it compares keys, drops values, and calls closures.
     pub(super) fn event_within(self) -> Option<Event> {
-        let (acquisition, _) =
-            self.acquires.as_ref().filter(|(own, _)| own.family == LockFamily::Map || own.momentary)?;
+        let (acquisition, _) = self
+            .acquires
+            .as_ref()
+            .filter(|(own, _)| own.family == LockFamily::Map || own.momentary)?;
         let mut leads = Vec::new();
         self.call_leads(&mut leads);
         leads.retain(|lead| !matches!(lead, Lead::Acquires(_) | Lead::Callee | Lead::Waits));
-        Some(Event { step: Some(self.step()), held: vec![Arc::new(acquisition.clone())], in_loop: None, leads })
+        Some(Event {
+            step: Some(self.step()),
+            held: vec![Arc::new(acquisition.clone())],
+            in_loop: None,
+            leads,
+        })
     }
 
     /// The drops of earlier variables under a guard that outlives them: one that is assigned or returned, or a temporary
     /// of a block's last expression.
     fn late_drops(self) -> Vec<Event> {
         let outer = self.around().next().map(|outer| outer.form.clone());
-        let is_last = matches!(outer, None | Some(Form::Block)) && !matches!(self.form, Form::Let | Form::Statement(_));
+        let is_last = matches!(outer, None | Some(Form::Block))
+            && !matches!(self.form, Form::Let | Form::Statement(_));
         let guards = self.guards();
-        let outliving = if is_last { &guards.after } else { &guards.owned };
+        let outliving = if is_last {
+            &guards.after
+        } else {
+            &guards.owned
+        };
         let held: Vec<_> = outliving
             .iter()
             .filter(|guard| !guards.before.contains(guard) || guards.owned.contains(guard))
@@ -155,48 +257,78 @@ impl Cursor<'_> {
             return Vec::new();
         }
         let goes_first = |other: &Cursor<'_>| {
-            let is_in_scope =
-                other.parent == self.parent || (!is_last && other.around().all(|block| self.is_within(block)));
+            let is_in_scope = other.parent == self.parent
+                || (!is_last && other.around().all(|block| self.is_within(block)));
             other.form == Form::Let && other.at < self.at && other.body == self.body && is_in_scope
         };
         let dropped = |value: Cursor<'_>| {
             let mut leads = Vec::new();
             value.used(Use::Drop, &mut leads);
-            Event { step: Some(value.step()), held: held.clone(), in_loop: None, leads }
+            Event {
+                step: Some(value.step()),
+                held: held.clone(),
+                in_loop: None,
+                leads,
+            }
         };
-        let values = self.prover.exprs(self.lowered).filter(goes_first).filter_map(|other| other.operands().next());
-        values.filter(|value| value.may_be_dropped()).map(dropped).collect()
+        let values = self
+            .prover
+            .exprs(self.lowered)
+            .filter(goes_first)
+            .filter_map(|other| other.operands().next());
+        values
+            .filter(|value| value.may_be_dropped())
+            .map(dropped)
+            .collect()
     }
 
     fn leads(self, leads: &mut Vec<Lead>) {
-        let on_operands =
-            |used: Use, leads: &mut Vec<Lead>| self.operands().for_each(|operand| operand.used(used, leads));
+        let on_operands = |used: Use, leads: &mut Vec<Lead>| {
+            self.operands()
+                .for_each(|operand| operand.used(used, leads))
+        };
         self.call_leads(leads);
         match self.form {
             Form::Static(id) => leads.push(Lead::May(Node::Static(id, self.lowered.function))),
             Form::Item(name) => self.item_leads(name, leads),
             Form::Closure if !self.is_detached() => {
                 leads.extend(
-                    self.children.first().map(|code| Lead::May(Node::Body(self.lowered.trace.exprs[*code].body))),
+                    self.children
+                        .first()
+                        .map(|code| Lead::May(Node::Body(self.lowered.trace.exprs[*code].body))),
                 );
             }
             Form::Macro { name, is_read } => self.macro_leads(name, is_read, leads),
             Form::Await => self.operands().for_each(|future| future.polled(leads)),
-            Form::Method(name) if name == "join" || name == "block_on" => {
-                self.operands().next_back().into_iter().for_each(|future| future.polled(leads))
-            }
+            Form::Method(name) if name == "join" || name == "block_on" => self
+                .operands()
+                .next_back()
+                .into_iter()
+                .for_each(|future| future.polled(leads)),
             Form::Method(name) if is_initialiser(&name) => {
-                leads.extend(self.receiver().map(|cell| Lead::May(Node::Initialisers(cell.name()))));
+                leads.extend(
+                    self.receiver()
+                        .map(|cell| Lead::May(Node::Initialisers(cell.name()))),
+                );
             }
-            Form::For if self.acquires.is_none() => self.operands().take(1).for_each(|head| head.used(Use::Run, leads)),
+            Form::For if self.acquires.is_none() => self
+                .operands()
+                .take(1)
+                .for_each(|head| head.used(Use::Run, leads)),
             Form::Try => {
-                let results = self.operands().filter(|own| own.value.ty.head() != Some(self.index().well_known.option));
-                results.for_each(|result| self.implementations(&["From"], Some(&result.value.ty.arg(1)), None, leads));
+                let results = self
+                    .operands()
+                    .filter(|own| own.value.ty.head() != Some(self.index().well_known.option));
+                results.for_each(|result| {
+                    self.implementations(&["From"], Some(&result.value.ty.arg(1)), None, leads)
+                });
             }
             Form::Operator | Form::Not => {
                 on_operands(Use::Operate, leads);
                 // The operators of a map insert, get and remove.
-                let maps = self.operands().filter(|own| self.index().is_lock(own.value.ty.peeled()));
+                let maps = self
+                    .operands()
+                    .filter(|own| self.index().is_lock(own.value.ty.peeled()));
                 maps.for_each(|map| map.used(Use::Reach, leads));
             }
             Form::Shown => on_operands(Use::Format, leads),
@@ -214,7 +346,10 @@ impl Cursor<'_> {
         }
         self.escapes(leads);
         leads.extend(self.polling());
-        leads.extend((self.callee.is_some() && self.name().starts_with("block_on")).then_some(Lead::Suspends));
+        leads.extend(
+            (self.callee.is_some() && self.name().starts_with("block_on"))
+                .then_some(Lead::Suspends),
+        );
         leads.extend(self.loses_future().then_some(Lead::LosesFuture));
         leads.extend(self.loses_guard().then_some(Lead::LosesGuard));
     }
@@ -225,11 +360,20 @@ impl Cursor<'_> {
             return;
         }
         self.used(Use::Run, leads);
-        let is_taken_out = matches!(self.name().as_str(), "unwrap" | "expect" | "clone" | "as_mut");
-        let is_unknown =
-            matches!(self.value.ty.peeled(), Ty::Unknown(_) | Ty::Outside(..)) && self.value.within.is_empty();
-        let is_awaited = self.around().next().is_some_and(|outer| outer.name() != "join");
-        leads.extend((is_unknown && is_awaited && (self.callee.is_none() || is_taken_out)).then_some(Lead::Waits));
+        let is_taken_out = matches!(
+            self.name().as_str(),
+            "unwrap" | "expect" | "clone" | "as_mut"
+        );
+        let is_unknown = matches!(self.value.ty.peeled(), Ty::Unknown(_) | Ty::Outside(..))
+            && self.value.within.is_empty();
+        let is_awaited = self
+            .around()
+            .next()
+            .is_some_and(|outer| outer.name() != "join");
+        leads.extend(
+            (is_unknown && is_awaited && (self.callee.is_none() || is_taken_out))
+                .then_some(Lead::Waits),
+        );
     }
 
     /// A function by its name may be called by whoever gets it.
@@ -241,12 +385,19 @@ impl Cursor<'_> {
         if let Ty::Callable(callable) = &self.value.ty {
             self.used(Use::Run, leads);
             // A function of a library may acquire what it takes.
-            let locks = callable.params.iter().filter(|ty| callable.body.is_none() && index.is_lock(ty.peeled()));
+            let locks = callable
+                .params
+                .iter()
+                .filter(|ty| callable.body.is_none() && index.is_lock(ty.peeled()));
             leads.extend(locks.map(|lock| Lead::Exposes(None, lock.peeled().clone())));
         } else if name.starts_with(char::is_lowercase) {
             leads.extend(self.prover.named(name).map(Lead::may_call));
         }
-        leads.extend(self.prover.is_function_constant(name).then_some(Lead::Stored));
+        leads.extend(
+            self.prover
+                .is_function_constant(name)
+                .then_some(Lead::Stored),
+        );
         if name == "to_string" {
             self.implementations(&["Display"], None, None, leads);
         }
@@ -266,12 +417,14 @@ impl Cursor<'_> {
         let uses: &[Use] = match name.as_str() {
             "vec" | "smallvec" => &[Use::Clone],
             "join" | "try_join" | "select" | "select_biased" => {
-                let futures: Vec<_> =
-                    self.operands().filter(|own| !matches!(own.form, Form::Block | Form::Exit)).collect();
+                let futures: Vec<_> = self
+                    .operands()
+                    .filter(|own| !matches!(own.form, Form::Block | Form::Exit))
+                    .collect();
                 return futures.into_iter().for_each(|future| future.polled(leads));
             }
-            "write" | "writeln" | "panic" | "unreachable" | "todo" | "unimplemented" | "dbg" | "bail" | "anyhow"
-            | "ensure" => &[Use::Format, Use::Operate],
+            "write" | "writeln" | "panic" | "unreachable" | "todo" | "unimplemented" | "dbg"
+            | "bail" | "anyhow" | "ensure" => &[Use::Format, Use::Operate],
             _ if name.contains("assert") => &[Use::Format, Use::Operate],
             _ if name.contains("print") || name.starts_with("format") => &[Use::Format],
             _ if is_named_as_text(&name) || name.ends_with("span") => {
@@ -280,14 +433,18 @@ impl Cursor<'_> {
             }
             _ => &[Use::Any],
         };
-        self.operands().for_each(|operand| uses.iter().for_each(|used| operand.used(*used, leads)));
+        self.operands()
+            .for_each(|operand| uses.iter().for_each(|used| operand.used(*used, leads)));
     }
 
     /// The compiler may dereference any value, and the first use of a lazy cell runs its initialiser.
     fn dereferences(self, leads: &mut Vec<Lead>) {
         let index = self.index();
         let has_field = |outer: Cursor<'_>| match (&outer.form, self.value.ty.peeled().head()) {
-            (Form::Field(name), Some(ty)) => index.type_data(ty).fields().any(|field| field.name == *name),
+            (Form::Field(name), Some(ty)) => index
+                .type_data(ty)
+                .fields()
+                .any(|field| field.name == *name),
             _ => false,
         };
         if self.around().next().is_some_and(has_field) {
@@ -297,35 +454,52 @@ impl Cursor<'_> {
             if index.is_model_type(ty) {
                 let is_lazy = last_segment(&index.type_data(ty).path).starts_with("Lazy");
                 leads.extend(
-                    (is_lazy && matches!(self.form, Form::Field(_) | Form::Variable(_))).then_some(Lead::Stored),
+                    (is_lazy && matches!(self.form, Form::Field(_) | Form::Variable(_)))
+                        .then_some(Lead::Stored),
                 );
                 continue;
             }
-            let impls = index.impls_of_type(ty).filter(|data| data.of_trait.is_some_and(|own| index.is_deref(own)));
-            leads.extend(impls.flat_map(|data| data.fns.values().copied()).map(Lead::may_call));
+            let impls = index
+                .impls_of_type(ty)
+                .filter(|data| data.of_trait.is_some_and(|own| index.is_deref(own)));
+            leads.extend(
+                impls
+                    .flat_map(|data| data.fns.values().copied())
+                    .map(Lead::may_call),
+            );
         }
         if matches!(self.form, Form::Deref | Form::Field(_))
-            && self
-                .operands()
-                .any(|own| matches!(own.value.ty.peeled(), Ty::Unknown(_) | Ty::Param(..) | Ty::Outside(..)))
+            && self.operands().any(|own| {
+                matches!(
+                    own.value.ty.peeled(),
+                    Ty::Unknown(_) | Ty::Param(..) | Ty::Outside(..)
+                )
+            })
         {
-            self.operands().for_each(|operand| operand.used(Use::Operate, leads));
+            self.operands()
+                .for_each(|operand| operand.used(Use::Operate, leads));
         }
     }
 
     /// True if a value is made or moved here: it may go before the guards around it do.
     fn may_be_dropped(self) -> bool {
-        let is_overwritten = self.around().next().is_some_and(|outer| outer.form == Form::Assign);
-        let is_shown = self
+        let is_overwritten = self
             .around()
             .next()
-            .is_some_and(|outer| matches!(outer.form, Form::Macro { name, .. } if is_named_as_text(&name)));
+            .is_some_and(|outer| outer.form == Form::Assign);
+        let is_shown = self.around().next().is_some_and(
+            |outer| matches!(outer.form, Form::Macro { name, .. } if is_named_as_text(&name)),
+        );
         match self.form {
             // The clone of an `Arc` leaves the original where it is.
-            Form::Method(name) | Form::Call(name) if name == "clone" => {
-                !self.value.ty.head().is_some_and(|ty| self.index().well_known.shares(ty))
+            Form::Method(name) | Form::Call(name) if name == "clone" => !self
+                .value
+                .ty
+                .head()
+                .is_some_and(|ty| self.index().well_known.shares(ty)),
+            Form::Method(_) | Form::Call(_) => {
+                !self.declaration().is_some_and(|data| data.is_async)
             }
-            Form::Method(_) | Form::Call(_) => !self.declaration().is_some_and(|data| data.is_async),
             Form::Aggregate | Form::Item(_) | Form::Await | Form::Macro { .. } => true,
             Form::Variable(_) | Form::Field(_) | Form::Static(_) => self.is_moved() && !is_shown,
             _ => is_overwritten,

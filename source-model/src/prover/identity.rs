@@ -18,33 +18,53 @@ pub(super) struct Lock<'a> {
 impl Prover<'_> {
     /// The type of the lock, where it is acquired.
     fn lock_type(&self, acquisition: &Acquisition) -> Ty {
-        let found = self.acquired_in.get(&acquisition.span).and_then(|function| {
-            let lowered = self.lowered(*function);
-            let all = lowered.trace.exprs.iter().filter_map(|expr| expr.acquires.as_ref());
-            let mut here = all.filter(|(own, _)| (own.span, own.in_macro) == (acquisition.span, acquisition.in_macro));
-            here.next().map(|(_, ty)| ty.clone())
-        });
+        let found = self
+            .acquired_in
+            .get(&acquisition.span)
+            .and_then(|function| {
+                let lowered = self.lowered(*function);
+                let all = lowered
+                    .trace
+                    .exprs
+                    .iter()
+                    .filter_map(|expr| expr.acquires.as_ref());
+                let mut here = all.filter(|(own, _)| {
+                    (own.span, own.in_macro) == (acquisition.span, acquisition.in_macro)
+                });
+                here.next().map(|(_, ty)| ty.clone())
+            });
         found.unwrap_or(Ty::Unknown("lock"))
     }
 
     /// True for the acquisition of a parameter whose type the callers choose.
     pub(super) fn is_generic(&self, acquisition: &Acquisition) -> bool {
-        let is_whole = acquisition.lock.path.as_ref().is_some_and(|path| path.projections.is_empty());
+        let is_whole = acquisition
+            .lock
+            .path
+            .as_ref()
+            .is_some_and(|path| path.projections.is_empty());
         matches!(acquisition.lock.class, LockClass::Param { .. })
             && is_whole
-            && contains(&self.lock_type(acquisition), &|ty| matches!(ty, Ty::Param(..)))
+            && contains(&self.lock_type(acquisition), &|ty| {
+                matches!(ty, Ty::Param(..))
+            })
     }
 }
 
 impl<'a> Lock<'a> {
     pub(super) fn of(prover: &'a Prover<'a>, acquisition: &'a Acquisition) -> Lock<'a> {
-        Lock { prover, acquisition, ty: prover.lock_type(acquisition) }
+        Lock {
+            prover,
+            acquisition,
+            ty: prover.lock_type(acquisition),
+        }
     }
 
     pub(super) fn may_be(&self, other: &Acquisition) -> bool {
         let own = self.acquisition;
         other.lock.class == own.lock.class
-            || (other.family == own.family && self.may_be_at(Some(&other.lock.class), &self.prover.lock_type(other)))
+            || (other.family == own.family
+                && self.may_be_at(Some(&other.lock.class), &self.prover.lock_type(other)))
     }
 
     /// True if a value of that declaration and type may be this lock.
@@ -53,7 +73,9 @@ impl<'a> Lock<'a> {
         let is_static = |class: &LockClass| matches!(class, LockClass::Static(_));
         let are_two = class.is_some_and(|other| {
             // A static may hold a clone of what a field points to.
-            let is_shared = |one: &LockClass, other: &LockClass| is_static(one) && workspace.is_pointed_to(other);
+            let is_shared = |one: &LockClass, other: &LockClass| {
+                is_static(one) && workspace.is_pointed_to(other)
+            };
             workspace.declares_lock(own)
                 && workspace.declares_lock(other)
                 && !is_shared(own, other)
@@ -86,9 +108,12 @@ impl<'a> Lock<'a> {
 /// False only for two types that are known to differ.
 pub(super) fn may_be_equal(one: &Ty, other: &Ty) -> bool {
     match (one, other) {
-        (Ty::Unknown(_) | Ty::Param(..) | Ty::Dyn(_), _) | (_, Ty::Unknown(_) | Ty::Param(..) | Ty::Dyn(_)) => true,
+        (Ty::Unknown(_) | Ty::Param(..) | Ty::Dyn(_), _)
+        | (_, Ty::Unknown(_) | Ty::Param(..) | Ty::Dyn(_)) => true,
         (Ty::Adt(a, these), Ty::Adt(b, those)) => a == b && all_may_be_equal(these, those),
-        (Ty::Tuple(these), Ty::Tuple(those)) => these.len() == those.len() && all_may_be_equal(these, those),
+        (Ty::Tuple(these), Ty::Tuple(those)) => {
+            these.len() == those.len() && all_may_be_equal(these, those)
+        }
         (Ty::Outside(a, _), Ty::Outside(b, _)) => a.rsplit("::").next() == b.rsplit("::").next(),
         (Ty::Ref(a), Ty::Ref(b)) | (Ty::Slice(a), Ty::Slice(b)) => may_be_equal(a, b),
         _ => std::mem::discriminant(one) == std::mem::discriminant(other),
@@ -96,5 +121,8 @@ pub(super) fn may_be_equal(one: &Ty, other: &Ty) -> bool {
 }
 
 fn all_may_be_equal(these: &[Ty], those: &[Ty]) -> bool {
-    these.iter().zip(those).all(|(one, other)| may_be_equal(one, other))
+    these
+        .iter()
+        .zip(those)
+        .all(|(one, other)| may_be_equal(one, other))
 }

@@ -114,5 +114,8 @@ impl Lead {
 }
 
 pub(super) fn own_body(function: FnId) -> BodyId {
-    BodyId { function: function.0, part: 0 }
+    BodyId {
+        function: function.0,
+        part: 0,
+    }
 }

@@ -33,39 +33,69 @@ impl Prover<'_> {
     /// The points that running a function can come to, those of its own bodies first. `is_assumed` is asked for `return`
     /// and `if`: somebody may vouch that a condition comes out either way.
     #[must_use]
-    pub fn live_calls(&self, function: &Function, is_assumed: &dyn Fn(&str) -> bool) -> Vec<LiveCall> {
-        let Some(&root) = function.bodies.first() else { return Vec::new() };
-        let returned = self.workspace.summaries.run_by(crate::locks::BodyId::returned_by(root.function));
-        let mut open: VecDeque<_> =
-            [root].into_iter().chain(returned).map(|body| (body, Vec::new(), None, Vec::new())).collect();
+    pub fn live_calls(
+        &self,
+        function: &Function,
+        is_assumed: &dyn Fn(&str) -> bool,
+    ) -> Vec<LiveCall> {
+        let Some(&root) = function.bodies.first() else {
+            return Vec::new();
+        };
+        let returned = self
+            .workspace
+            .summaries
+            .run_by(crate::locks::BodyId::returned_by(root.function));
+        let mut open: VecDeque<_> = [root]
+            .into_iter()
+            .chain(returned)
+            .map(|body| (body, Vec::new(), None, Vec::new()))
+            .collect();
         let (mut seen, mut calls) = (BTreeSet::from([(root, false, Vec::new())]), Vec::new());
         while let Some((body, chain, outer, fixed)) = open.pop_front() {
             let lowered = self.lowered(FnId(body.function));
             for point in lowered.points.get(body.part as usize).into_iter().flatten() {
-                let exprs =
-                    self.exprs(&lowered).filter(|expr| expr.body == body && expr.span.range.contains(point.span.range));
+                let exprs = self
+                    .exprs(&lowered)
+                    .filter(|expr| expr.body == body && expr.span.range.contains(point.span.range));
                 let expr = exprs.last();
                 let doubt = outer.or(expr.and_then(|expr| expr.idle_reason(&fixed, is_assumed)));
                 let (targets, is_one_of_many) = match &point.kind {
-                    PointKind::Call(call) => (call.targets.as_slice(), call.dispatch != Dispatch::Direct),
+                    PointKind::Call(call) => {
+                        (call.targets.as_slice(), call.dispatch != Dispatch::Direct)
+                    }
                     PointKind::Spawn(spawn) => (spawn.body.as_slice(), false),
                     _ => (&[][..], false),
                 };
                 let inner = doubt.or(is_one_of_many.then_some("another implementation may run"));
                 for target in targets {
-                    let given =
-                        expr.map(|call| call.fixed_parameters(FnId(target.function), &fixed)).unwrap_or_default();
+                    let given = expr
+                        .map(|call| call.fixed_parameters(FnId(target.function), &fixed))
+                        .unwrap_or_default();
                     if !seen.insert((*target, inner.is_some(), given.clone())) {
                         continue;
                     }
                     let callee = self.index.fn_data(FnId(target.function)).path;
-                    let step =
-                        (callee != lowered.item).then_some(ChainStep { span: point.span, item: lowered.item, callee });
-                    open.push_back((*target, chain.iter().cloned().chain(step).collect(), inner, given));
+                    let step = (callee != lowered.item).then_some(ChainStep {
+                        span: point.span,
+                        item: lowered.item,
+                        callee,
+                    });
+                    open.push_back((
+                        *target,
+                        chain.iter().cloned().chain(step).collect(),
+                        inner,
+                        given,
+                    ));
                 }
-                let receiver = expr.and_then(|expr| self.index.derefs(&expr.operands().next()?.value.ty).last());
-                let doubt = doubt.or_else(|| self.other_channel(FnId(root.function), expr?, receiver.as_ref()?));
-                let receiver_args = receiver.iter().flat_map(Ty::args).map(|arg| self.index.show(arg)).collect();
+                let receiver = expr
+                    .and_then(|expr| self.index.derefs(&expr.operands().next()?.value.ty).last());
+                let doubt = doubt
+                    .or_else(|| self.other_channel(FnId(root.function), expr?, receiver.as_ref()?));
+                let receiver_args = receiver
+                    .iter()
+                    .flat_map(Ty::args)
+                    .map(|arg| self.index.show(arg))
+                    .collect();
                 calls.push(LiveCall {
                     point: point.clone(),
                     item: lowered.item,
@@ -81,22 +111,28 @@ impl Prover<'_> {
     /// Every channel has `send`: one that is made on the way, or is not the one that the function is given, proves nothing.
     fn other_channel(&self, root: FnId, call: Cursor<'_>, receiver: &Ty) -> Option<&'static str> {
         let (index, data) = (&self.index, self.index.fn_data(root));
-        if !receiver.head().is_some_and(|ty| index.is_model_type(ty) && index.type_data(ty).path.ends_with("Sender")) {
+        if !receiver.head().is_some_and(|ty| {
+            index.is_model_type(ty) && index.type_data(ty).path.ends_with("Sender")
+        }) {
             return None;
         }
         let scope = index.fn_scope(data, None);
-        let params = data.def.params.iter().filter_map(|param| index.derefs(&index.lower(&param.ty, &scope)).last());
+        let params = data
+            .def
+            .params
+            .iter()
+            .filter_map(|param| index.derefs(&index.lower(&param.ty, &scope)).last());
         let given: Vec<Ty> = params.filter(|ty| ty.head() == receiver.head()).collect();
         let own = self.lowered(root);
         let is_param = |expr: &Cursor<'_>| {
-            expr.value
-                .place
-                .path
-                .as_ref()
-                .is_some_and(|path| matches!(path.root, Root::Param { .. }) && path.projections.is_empty())
+            expr.value.place.path.as_ref().is_some_and(|path| {
+                matches!(path.root, Root::Param { .. }) && path.projections.is_empty()
+            })
         };
         let is_used = self.exprs(&own).filter(is_param).any(|expr| {
-            index.derefs(&expr.value.ty).any(|ty| ty.head() == receiver.head())
+            index
+                .derefs(&expr.value.ty)
+                .any(|ty| ty.head() == receiver.head())
                 && expr.around().any(|outer| outer.callee.is_some())
         });
         if !given.is_empty() && (!is_used || !given.iter().any(|ty| may_be_equal(ty, receiver))) {
@@ -113,35 +149,50 @@ impl Prover<'_> {
     /// The callees in a function that would have to be the workspace's own, and are not declared.
     #[must_use]
     pub fn missing_callees(&self, function: &Function) -> BTreeSet<Name> {
-        let Some(root) = function.bodies.first() else { return BTreeSet::new() };
+        let Some(root) = function.bodies.first() else {
+            return BTreeSet::new();
+        };
         let lowered = self.lowered(FnId(root.function));
-        self.exprs(&lowered).filter(|expr| expr.callee.is_some() && expr.is_missing()).map(Cursor::name).collect()
+        self.exprs(&lowered)
+            .filter(|expr| expr.callee.is_some() && expr.is_missing())
+            .map(Cursor::name)
+            .collect()
     }
 
     /// The statements and closure bodies of a function that begin under a guard, in order.
     #[must_use]
     pub fn guarded_code(&self, function: &Function) -> Vec<Span> {
-        let Some(root) = function.bodies.first() else { return Vec::new() };
+        let Some(root) = function.bodies.first() else {
+            return Vec::new();
+        };
         let lowered = self.lowered(FnId(root.function));
         let guarded = self.exprs(&lowered).filter(|expr| {
-            !expr.guards().before.is_empty() || expr.around().next().is_some_and(|outer| outer.acquires.is_some())
+            !expr.guards().before.is_empty()
+                || expr
+                    .around()
+                    .next()
+                    .is_some_and(|outer| outer.acquires.is_some())
         });
-        let whole = guarded
-            .filter(|expr| matches!(expr.form, Form::Statement(None) | Form::Closure) && expr.children.len() == 1);
-        whole.map(|expr| lowered.trace.exprs[expr.children[0]].span).collect()
+        let whole = guarded.filter(|expr| {
+            matches!(expr.form, Form::Statement(None) | Form::Closure) && expr.children.len() == 1
+        });
+        whole
+            .map(|expr| lowered.trace.exprs[expr.children[0]].span)
+            .collect()
     }
 }
 
 impl Cursor<'_> {
     /// True if a part of it may have another value in another run. `fixed` are the parameters that cannot.
     fn varies(self, fixed: &[Name]) -> bool {
-        let is_constant =
-            |callee: &FnId| matches!(&self.prover.lowered(*callee).trace.exprs[..], [only] if only.constant.is_some());
+        let is_constant = |callee: &FnId| matches!(&self.prover.lowered(*callee).trace.exprs[..], [only] if only.constant.is_some());
         self.parts().any(|part| match part.form {
             Form::Static(id) => !self.index().statics[id as usize].def.is_const,
             Form::Variable(name) => !fixed.contains(&name) && !part.is_bound_to_variant(name),
             Form::Field(_) | Form::Closure => true,
-            _ => part.callee.is_some() && !is_empty(&part) && !part.targets().iter().any(is_constant),
+            _ => {
+                part.callee.is_some() && !is_empty(&part) && !part.targets().iter().any(is_constant)
+            }
         })
     }
 
@@ -150,49 +201,94 @@ impl Cursor<'_> {
         let binds = |other: &Cursor<'_>| {
             other.form == Form::Let
                 && other.at < self.at
-                && self.prover.workspace.digest_text(other.span).starts_with(&format!("let {name} "))
+                && self
+                    .prover
+                    .workspace
+                    .digest_text(other.span)
+                    .starts_with(&format!("let {name} "))
         };
         let last = self.prover.exprs(self.lowered).filter(binds).last();
         last.and_then(|own| own.operands().next())
-            .is_some_and(|value| matches!(value.form, Form::Item(_)) && value.value.ty.head().is_some())
+            .is_some_and(|value| {
+                matches!(value.form, Form::Item(_)) && value.value.ty.head().is_some()
+            })
     }
 
     /// The parameters of a callee that this call gives constants for.
     fn fixed_parameters(self, callee: FnId, fixed: &[Name]) -> Vec<Name> {
-        let call = if self.form == Form::Await { self.operands().next().unwrap_or(self) } else { self };
-        let given = self.index().fn_data(callee).def.params.iter().rev().zip(call.operands().rev());
-        let constants = given.filter(|(_, given)| call.targets().contains(&callee) && !given.varies(fixed));
+        let call = if self.form == Form::Await {
+            self.operands().next().unwrap_or(self)
+        } else {
+            self
+        };
+        let given = self
+            .index()
+            .fn_data(callee)
+            .def
+            .params
+            .iter()
+            .rev()
+            .zip(call.operands().rev());
+        let constants =
+            given.filter(|(_, given)| call.targets().contains(&callee) && !given.varies(fixed));
         constants
-            .filter_map(|(param, _)| if let Pat::Bind { name, .. } = &param.pat { Some(*name) } else { None })
+            .filter_map(|(param, _)| {
+                if let Pat::Bind { name, .. } = &param.pat {
+                    Some(*name)
+                } else {
+                    None
+                }
+            })
             .collect()
     }
 
     /// True for a branch or loop whose head has no variable in it, or compares with what nothing is beyond, or with itself.
     fn is_fixed(self, fixed: &[Name]) -> bool {
-        let is_branch = matches!(self.form, Form::Branch | Form::While { .. } | Form::For | Form::And | Form::Or);
-        let Some(head) = self.operands().next().filter(|head| is_branch && head.constant.is_none()) else {
+        let is_branch = matches!(
+            self.form,
+            Form::Branch | Form::While { .. } | Form::For | Form::And | Form::Or
+        );
+        let Some(head) = self
+            .operands()
+            .next()
+            .filter(|head| is_branch && head.constant.is_none())
+        else {
             return false;
         };
         let text = format!("{} ", self.prover.workspace.digest_text(head.span));
-        let sides: Vec<String> = head.operands().map(|side| self.prover.workspace.digest_text(side.span)).collect();
+        let sides: Vec<String> = head
+            .operands()
+            .map(|side| self.prover.workspace.digest_text(side.span))
+            .collect();
         if let (Form::For, [start, end]) = (&self.form, sides.as_slice())
             && let (Ok(start), Ok(end)) = (start.parse::<u64>(), end.parse::<u64>())
         {
             return start >= end;
         }
-        let is_extreme =
-            ["ZERO ", "MIN ", "MAX ", "< 0 ", "> = 0 ", ">= 0 "].iter().any(|end| text.ends_with(&format!(" {end}")));
+        let is_extreme = ["ZERO ", "MIN ", "MAX ", "< 0 ", "> = 0 ", ">= 0 "]
+            .iter()
+            .any(|end| text.ends_with(&format!(" {end}")));
         let is_plain = head.form == Form::Operator && (is_extreme || sides.first() == sides.last());
         let all = self.lowered.trace.within(head.at);
         let has_constant_closure = |own: &Traced| {
             own.form == Form::Closure
-                && own.children.iter().any(|code| self.lowered.trace.exprs[*code].constant.is_some())
+                && own
+                    .children
+                    .iter()
+                    .any(|code| self.lowered.trace.exprs[*code].constant.is_some())
         };
-        is_plain || !head.varies(fixed) || all.iter().any(has_constant_closure) || text.contains(". take ( 0 )")
+        is_plain
+            || !head.varies(fixed)
+            || all.iter().any(has_constant_closure)
+            || text.contains(". take ( 0 )")
     }
 
     /// The reason why it may never run although the graph has a path to it.
-    fn idle_reason(self, fixed: &[Name], is_assumed: &dyn Fn(&str) -> bool) -> Option<&'static str> {
+    fn idle_reason(
+        self,
+        fixed: &[Name],
+        is_assumed: &dyn Fn(&str) -> bool,
+    ) -> Option<&'static str> {
         let (trace, workspace) = (&self.lowered.trace, self.prover.workspace);
         let is_around = |other: &Cursor<'_>| self.around().any(|outer| outer.at == other.at);
         let earlier = || {
@@ -201,46 +297,84 @@ impl Cursor<'_> {
                 .filter(|other| other.at < self.at && other.body == self.body && !is_around(other))
         };
         let exits = |branch: &Cursor<'_>| {
-            branch.form == Form::Branch && trace.within(branch.at).iter().any(|own| own.form == Form::Exit)
+            branch.form == Form::Branch
+                && trace
+                    .within(branch.at)
+                    .iter()
+                    .any(|own| own.form == Form::Exit)
         };
-        if !is_assumed("if") && self.around().chain(earlier().filter(exits)).any(|branch| branch.is_fixed(fixed)) {
-            return Some("a condition on the way may be the same in every run (if it is not, assume `call = \"if\"`)");
+        if !is_assumed("if")
+            && self
+                .around()
+                .chain(earlier().filter(exits))
+                .any(|branch| branch.is_fixed(fixed))
+        {
+            return Some(
+                "a condition on the way may be the same in every run (if it is not, assume `call = \"if\"`)",
+            );
         }
-        let returns = |own: &Traced| own.form == Form::Exit && workspace.text(own.span).starts_with("return");
-        let compares = |branch: &Cursor<'_>| branch.operands().next().is_some_and(|head| head.form == Form::Operator);
+        let returns =
+            |own: &Traced| own.form == Form::Exit && workspace.text(own.span).starts_with("return");
+        let compares = |branch: &Cursor<'_>| {
+            branch
+                .operands()
+                .next()
+                .is_some_and(|head| head.form == Form::Operator)
+        };
         if !is_assumed("return")
-            && earlier().filter(exits).filter(compares).any(|branch| trace.within(branch.at).iter().any(returns))
+            && earlier()
+                .filter(exits)
+                .filter(compares)
+                .any(|branch| trace.within(branch.at).iter().any(returns))
         {
             return Some(
                 "it stands behind a `return` whose comparison is not evaluated (if that can fail, assume `call = \"return\"`)",
             );
         }
         let is_on_way = |call: &Cursor<'_>| {
-            call.around().filter(|outer| outer.form == Form::Branch || outer.is_spawn()).all(|outer| is_around(&outer))
+            call.around()
+                .filter(|outer| outer.form == Form::Branch || outer.is_spawn())
+                .all(|outer| is_around(&outer))
         };
         let never_returns = |call: Cursor<'_>| {
-            call.targets().first().is_some_and(|target| workspace.summaries.never_returns(own_body(*target)))
+            call.targets()
+                .first()
+                .is_some_and(|target| workspace.summaries.never_returns(own_body(*target)))
         };
         if earlier().filter(is_on_way).any(never_returns) {
             return Some("a call before it never returns");
         }
         let is_of_library = self.declaration().is_some_and(|data| data.is_model);
-        let is_variant =
-            |own: Cursor<'_>| own.value.ty.head() == Some(self.index().well_known.option) && !own.varies(fixed);
+        let is_variant = |own: Cursor<'_>| {
+            own.value.ty.head() == Some(self.index().well_known.option) && !own.varies(fixed)
+        };
         if is_of_library && self.receiver().is_some_and(is_variant) && !is_assumed("if") {
-            return Some("it runs on an option that may be `None` in every run (if it is not, assume `call = \"if\"`)");
+            return Some(
+                "it runs on an option that may be `None` in every run (if it is not, assume `call = \"if\"`)",
+            );
         }
-        if self.is_spawn() && self.prover.exprs(self.lowered).any(|other| other.name() == "abort") {
+        if self.is_spawn()
+            && self
+                .prover
+                .exprs(self.lowered)
+                .any(|other| other.name() == "abort")
+        {
             return Some("its task may be aborted");
         }
-        if self.loses_future() || self.operands().any(|given| given.is_async_closure() && given.loses_future()) {
+        if self.loses_future()
+            || self
+                .operands()
+                .any(|given| given.is_async_closure() && given.loses_future())
+        {
             return Some("its future may never be polled");
         }
         self.around().find_map(|outer| match &outer.form {
             Form::Statement(Some(_)) => Some("other builds lack it"),
             Form::Macro { name, .. } if name.starts_with("assert") || name == "ensure" => {
                 let mut message = outer.operands().skip(1 + usize::from(name.contains('_')));
-                message.any(|part| self.is_within(part)).then_some("only a failed assertion evaluates its message")
+                message
+                    .any(|part| self.is_within(part))
+                    .then_some("only a failed assertion evaluates its message")
             }
             Form::Macro { name, .. } if !EVALUATING.contains(&name.as_str()) => {
                 Some("the macro around it may not evaluate it")
@@ -257,5 +391,6 @@ fn is_empty(call: &Traced) -> bool {
 }
 
 /// Macros that evaluate their arguments in every build and at every level of logging.
-const EVALUATING: [&str; 10] =
-    ["dbg", "eprintln", "format", "join", "matches", "pin", "println", "select", "try_join", "vec"];
+const EVALUATING: [&str; 10] = [
+    "dbg", "eprintln", "format", "join", "matches", "pin", "println", "select", "try_join", "vec",
+];

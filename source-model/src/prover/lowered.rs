@@ -49,8 +49,18 @@ impl Prover<'_> {
         let (index, workspace) = (&self.index, self.workspace);
         let lower = || {
             let (trace, bodies) = trace_function(index, function);
-            let (item, guards) = (index.fn_data(function).path, vec![Guards::default(); trace.exprs.len()]);
-            let mut lowered = Lowered { function, item, trace, guards, points: Vec::new(), is_cut_off: false };
+            let (item, guards) = (
+                index.fn_data(function).path,
+                vec![Guards::default(); trace.exprs.len()],
+            );
+            let mut lowered = Lowered {
+                function,
+                item,
+                trace,
+                guards,
+                points: Vec::new(),
+                is_cut_off: false,
+            };
             for body in bodies {
                 let solved = solve(&workspace.objects.named(body), &workspace.summaries);
                 for mark in solved.marks {
@@ -65,7 +75,12 @@ impl Prover<'_> {
             }
             lowered
         };
-        Rc::clone(self.lowered.borrow_mut().entry(function).or_insert_with(|| Rc::new(in_pool(lower))))
+        Rc::clone(
+            self.lowered
+                .borrow_mut()
+                .entry(function)
+                .or_insert_with(|| Rc::new(in_pool(lower))),
+        )
     }
 
     pub(super) fn lowered_static(&self, id: u32, function: FnId) -> Lowered {
@@ -79,8 +94,16 @@ impl Prover<'_> {
             .filter_map(|(at, expr)| Some((at, Arc::new(expr.acquires.as_ref()?.0.clone()))));
         let acquired: Vec<(usize, Arc<Acquisition>)> = acquired.collect();
         let around = |at: usize| {
-            let before = acquired.iter().filter(|(own, _)| *own != at).map(|(_, guard)| Arc::clone(guard)).collect();
-            Guards { is_live: true, before, ..Guards::default() }
+            let before = acquired
+                .iter()
+                .filter(|(own, _)| *own != at)
+                .map(|(_, guard)| Arc::clone(guard))
+                .collect();
+            Guards {
+                is_live: true,
+                before,
+                ..Guards::default()
+            }
         };
         let guards = (0..trace.exprs.len()).map(around).collect();
         Lowered {
@@ -96,7 +119,11 @@ impl Prover<'_> {
     /// The expressions that some path reaches.
     pub(super) fn exprs<'a>(&'a self, lowered: &'a Lowered) -> impl Iterator<Item = Cursor<'a>> {
         let live = (0..lowered.guards.len()).filter(|at| lowered.guards[*at].is_live);
-        live.map(move |at| Cursor { prover: self, lowered, at })
+        live.map(move |at| Cursor {
+            prover: self,
+            lowered,
+            at,
+        })
     }
 }
 
@@ -119,19 +146,27 @@ impl<'a> Cursor<'a> {
 
     /// The expressions directly within it; the code of a closure is a body of its own.
     pub(super) fn operands(self) -> impl DoubleEndedIterator<Item = Cursor<'a>> {
-        let children = self.lowered.trace.exprs[self.at].children.iter().map(move |at| Cursor { at: *at, ..self });
+        let children = self.lowered.trace.exprs[self.at]
+            .children
+            .iter()
+            .map(move |at| Cursor { at: *at, ..self });
         children.filter(move |child| child.body == self.body)
     }
 
     /// The expressions around it within its body, from the inside out.
     pub(super) fn around(self) -> impl Iterator<Item = Cursor<'a>> {
-        let ancestors = self.lowered.trace.ancestors(self.at).map(move |at| Cursor { at, ..self });
+        let ancestors = self
+            .lowered
+            .trace
+            .ancestors(self.at)
+            .map(move |at| Cursor { at, ..self });
         ancestors.take_while(move |outer| outer.body == self.body)
     }
 
     /// It and all expressions within it.
     pub(super) fn parts(self) -> impl Iterator<Item = Cursor<'a>> {
-        (self.at..self.at + self.lowered.trace.within(self.at).len()).map(move |at| Cursor { at, ..self })
+        (self.at..self.at + self.lowered.trace.within(self.at).len())
+            .map(move |at| Cursor { at, ..self })
     }
 
     /// True if it is that expression, or a part of it.
@@ -140,7 +175,9 @@ impl<'a> Cursor<'a> {
     }
 
     pub(super) fn receiver(self) -> Option<Cursor<'a>> {
-        self.operands().next().filter(|_| matches!(self.form, Form::Method(_)))
+        self.operands()
+            .next()
+            .filter(|_| matches!(self.form, Form::Method(_)))
     }
 
     /// The declaration of the function that it calls.
@@ -157,12 +194,15 @@ impl<'a> Cursor<'a> {
 
     /// True if its value moves into the expression around it, or is dropped there.
     pub(super) fn is_moved(self) -> bool {
-        let Some(outer) = self.around().next() else { return true };
+        let Some(outer) = self.around().next() else {
+            return true;
+        };
         match outer.form {
             Form::Field(_) | Form::Borrow | Form::Deref | Form::Shown | Form::Operator => false,
-            Form::Method(_) if outer.children[0] == self.at => {
-                outer.declaration().and_then(|data| data.def.self_param.as_ref()).is_some_and(|own| !own.by_ref)
-            }
+            Form::Method(_) if outer.children[0] == self.at => outer
+                .declaration()
+                .and_then(|data| data.def.self_param.as_ref())
+                .is_some_and(|own| !own.by_ref),
             _ => true,
         }
     }
@@ -173,12 +213,17 @@ impl<'a> Cursor<'a> {
             Form::Variable(name) => name.as_written(),
             Form::Item(name) | Form::Field(name) | Form::Method(name) => name,
             Form::Call(name) if !name.is_empty() => name,
-            Form::Static(id) => last_segment(self.index().statics[id as usize].path.as_str()).into(),
+            Form::Static(id) => {
+                last_segment(self.index().statics[id as usize].path.as_str()).into()
+            }
             Form::Macro { name, .. } => format!("{name}!").into(),
             Form::Loop => "loop".into(),
             Form::While { .. } => "while".into(),
             Form::Closure => "closure".into(),
-            _ => self.operands().next().map_or_else(|| "expression".into(), Cursor::name),
+            _ => self
+                .operands()
+                .next()
+                .map_or_else(|| "expression".into(), Cursor::name),
         }
     }
 
@@ -191,8 +236,15 @@ impl<'a> Cursor<'a> {
     }
 
     pub(super) fn step(self) -> DoubtStep {
-        let subject = Subject::Call { name: self.name(), path: self.path() };
-        DoubtStep { span: self.span, item: self.lowered.item, subject }
+        let subject = Subject::Call {
+            name: self.name(),
+            path: self.path(),
+        };
+        DoubtStep {
+            span: self.span,
+            item: self.lowered.item,
+            subject,
+        }
     }
 }
 

@@ -16,15 +16,34 @@ use crate::resolve::Namespace;
 use crate::span::Span;
 use crate::types::{FnId, Ty, TypeId};
 
-const STANDARD_DERIVES: [&str; 9] =
-    ["Clone", "Copy", "Debug", "Default", "Eq", "Hash", "Ord", "PartialEq", "PartialOrd"];
-const FORMATS: [&str; 9] =
-    ["Binary", "Debug", "Display", "Error", "LowerExp", "LowerHex", "Octal", "Pointer", "UpperHex"];
-const RUNS: [&str; 6] = ["DoubleEndedIterator", "Future", "IntoFuture", "IntoIterator", "Iterator", "Stream"];
+const STANDARD_DERIVES: [&str; 9] = [
+    "Clone",
+    "Copy",
+    "Debug",
+    "Default",
+    "Eq",
+    "Hash",
+    "Ord",
+    "PartialEq",
+    "PartialOrd",
+];
+const FORMATS: [&str; 9] = [
+    "Binary", "Debug", "Display", "Error", "LowerExp", "LowerHex", "Octal", "Pointer", "UpperHex",
+];
+const RUNS: [&str; 6] = [
+    "DoubleEndedIterator",
+    "Future",
+    "IntoFuture",
+    "IntoIterator",
+    "Iterator",
+    "Stream",
+];
 
 /// True if a macro of another crate writes code for the type, which sees its fields.
 pub(super) fn has_foreign_derive(data: &TypeData) -> bool {
-    data.derives.iter().any(|name| !STANDARD_DERIVES.contains(&name.as_str()))
+    data.derives
+        .iter()
+        .any(|name| !STANDARD_DERIVES.contains(&name.as_str()))
 }
 
 impl Use {
@@ -36,7 +55,8 @@ impl Use {
             Use::Format => FORMATS.contains(&name),
             Use::Run => RUNS.contains(&name),
             Use::Operate => {
-                !matches!(name, "Drop" | "Default" | "From" | "TryFrom" | "FromStr") && !FORMATS.contains(&name)
+                !matches!(name, "Drop" | "Default" | "From" | "TryFrom" | "FromStr")
+                    && !FORMATS.contains(&name)
             }
             Use::Any => name != "Drop",
             Use::Reach => false,
@@ -64,21 +84,29 @@ impl Prover<'_> {
                 return events.chain(self.unread_of_name(lowered.item)).collect();
             }
             Node::Type(ty, used) => {
-                let own = Event { leads: self.type_leads(ty, used), ..Event::default() };
-                return self.unread_of_type(ty, used).into_iter().chain([own]).collect();
+                let own = Event {
+                    leads: self.type_leads(ty, used),
+                    ..Event::default()
+                };
+                return self
+                    .unread_of_type(ty, used)
+                    .into_iter()
+                    .chain([own])
+                    .collect();
             }
             Node::Variables(function, used) => return self.variable_events(function, used),
             Node::AnyType(used) => {
-                let types = (0..position(index.types.len())).map(TypeId).filter(|ty| !index.is_model_type(*ty));
+                let types = (0..position(index.types.len()))
+                    .map(TypeId)
+                    .filter(|ty| !index.is_model_type(*ty));
                 types.map(|ty| Lead::May(Node::Type(ty, used))).collect()
             }
             Node::Wrapped(function, ty) => self.wrapped_in(function, ty),
             Node::Object(own, used) => {
-                let is_object =
-                    |ty: &Ty| matches!(ty, Ty::Dyn(bounds) if bounds.iter().any(|bound| bound.of_trait == Some(own)));
-                self.methods(
-                    index.impls.iter().filter(|data| contains(&data.header, &is_object) && self.is_called(data, used)),
-                )
+                let is_object = |ty: &Ty| matches!(ty, Ty::Dyn(bounds) if bounds.iter().any(|bound| bound.of_trait == Some(own)));
+                self.methods(index.impls.iter().filter(|data| {
+                    contains(&data.header, &is_object) && self.is_called(data, used)
+                }))
             }
             Node::MapsNamed(name) => self.maps_named(name),
             Node::Initialisers(cell) => self.initialisers(cell),
@@ -87,7 +115,10 @@ impl Prover<'_> {
             // These depend on the callers that a search has met.
             Node::Arguments(..) => Vec::new(),
         };
-        vec![Event { leads, ..Event::default() }]
+        vec![Event {
+            leads,
+            ..Event::default()
+        }]
     }
 
     fn variable_events(&self, function: FnId, used: Use) -> Vec<Event> {
@@ -95,20 +126,35 @@ impl Prover<'_> {
         let event = |expr: Cursor<'_>| {
             let mut leads = Vec::new();
             expr.used(used, &mut leads);
-            Event { step: Some(expr.step()), leads, ..Event::default() }
+            Event {
+                step: Some(expr.step()),
+                leads,
+                ..Event::default()
+            }
         };
-        self.exprs(&lowered).filter(|expr| expr.is_kept()).map(event).collect()
+        self.exprs(&lowered)
+            .filter(|expr| expr.is_kept())
+            .map(event)
+            .collect()
     }
 
     fn initialisers(&self, cell: Name) -> Vec<Lead> {
         let fills = |point: &Point| matches!(&point.kind, PointKind::Call(call) if is_initialiser(&call.name));
         let mut leads = Vec::new();
-        for body in self.workspace.bodies().iter().filter(|body| body.points.iter().any(fills)) {
+        for body in self
+            .workspace
+            .bodies()
+            .iter()
+            .filter(|body| body.points.iter().any(fills))
+        {
             let lowered = self.lowered(FnId(body.id.function));
-            let calls = self
-                .exprs(&lowered)
-                .filter(|call| is_initialiser(&call.name()) && call.receiver().is_some_and(|own| own.name() == cell));
-            calls.flat_map(|call| call.operands().skip(1)).for_each(|code| code.used(Use::Run, &mut leads));
+            let calls = self.exprs(&lowered).filter(|call| {
+                is_initialiser(&call.name())
+                    && call.receiver().is_some_and(|own| own.name() == cell)
+            });
+            calls
+                .flat_map(|call| call.operands().skip(1))
+                .for_each(|code| code.used(Use::Run, &mut leads));
         }
         leads
     }
@@ -117,10 +163,21 @@ impl Prover<'_> {
         let (index, mut leads) = (&self.index, Vec::new());
         for data in &index.types {
             for field in data.fields().filter(|field| field.name == name) {
-                let class = LockClass::Field { owner: data.path, field: name };
-                let walk =
-                    Walk { index, used: Use::Reach, origin: Origin::Stored, function: None, class: Some(&class) };
-                walk.through(&index.lower(&field.ty, &TypeScope::of_module(data.module)), &mut leads);
+                let class = LockClass::Field {
+                    owner: data.path,
+                    field: name,
+                };
+                let walk = Walk {
+                    index,
+                    used: Use::Reach,
+                    origin: Origin::Stored,
+                    function: None,
+                    class: Some(&class),
+                };
+                walk.through(
+                    &index.lower(&field.ty, &TypeScope::of_module(data.module)),
+                    &mut leads,
+                );
             }
         }
         leads.retain(|lead| matches!(lead, Lead::Exposes(..)));
@@ -129,10 +186,18 @@ impl Prover<'_> {
 
     /// True if a use may call the methods of an implementation, under whichever name its trait is imported.
     fn is_called(&self, data: &ImplData, used: Use) -> bool {
-        let Some((path, written)) = data.def.of_trait.as_ref().zip(data.trait_name()) else { return false };
-        let declared = match self.index.resolve_path(data.module, path, Namespace::Types).map(|found| found.def) {
+        let Some((path, written)) = data.def.of_trait.as_ref().zip(data.trait_name()) else {
+            return false;
+        };
+        let declared = match self
+            .index
+            .resolve_path(data.module, path, Namespace::Types)
+            .map(|found| found.def)
+        {
             Some(Def::Outside(path)) => path,
-            _ => data.of_trait.map_or(written, |own| self.index.trait_data(own).path),
+            _ => data
+                .of_trait
+                .map_or(written, |own| self.index.trait_data(own).path),
         };
         (used.calls(&written) || used.calls(last_segment(&declared)))
             && (used != Use::Operate || self.crate_of_trait(data).is_none())
@@ -143,13 +208,17 @@ impl Prover<'_> {
         let index = &self.index;
         let takes = move |function: &FnId| {
             let data = index.fn_data(*function);
-            data.def
-                .params
-                .iter()
-                .any(|param| index.lower(&param.ty, &index.fn_scope(data, None)).peeled().head() == Some(ty))
+            data.def.params.iter().any(|param| {
+                index
+                    .lower(&param.ty, &index.fn_scope(data, None))
+                    .peeled()
+                    .head()
+                    == Some(ty)
+            })
         };
         let foreign = index.impls.iter().filter(|data| {
-            !index.crate_of(data.module).is_model && data.self_type.is_none_or(|own| index.is_model_type(own))
+            !index.crate_of(data.module).is_model
+                && data.self_type.is_none_or(|own| index.is_model_type(own))
         });
         foreign.filter(move |data| data.fns.values().any(takes))
     }
@@ -159,11 +228,20 @@ impl Prover<'_> {
         let is_value = |body: &&Body| match body.kind {
             BodyKind::Closure => true,
             BodyKind::AsyncBlock => false,
-            BodyKind::Function | BodyKind::AsyncFunction => self.workspace.usage.named.contains(&body.id.function),
+            BodyKind::Function | BodyKind::AsyncFunction => {
+                self.workspace.usage.named.contains(&body.id.function)
+            }
         };
-        let values = bodies.iter().filter(|body| !body.is_test).filter(is_value).map(|body| Node::Body(body.id));
-        let statics = (0..).zip(&index.statics).filter(|(_, data)| !index.crate_of(data.module).is_model);
-        let statics = statics.filter_map(|(id, _)| Some(Node::Static(id, FnId(bodies.first()?.id.function))));
+        let values = bodies
+            .iter()
+            .filter(|body| !body.is_test)
+            .filter(is_value)
+            .map(|body| Node::Body(body.id));
+        let statics = (0..)
+            .zip(&index.statics)
+            .filter(|(_, data)| !index.crate_of(data.module).is_model);
+        let statics =
+            statics.filter_map(|(id, _)| Some(Node::Static(id, FnId(bodies.first()?.id.function))));
         values.chain(statics).map(Lead::May).collect()
     }
 
@@ -183,44 +261,81 @@ impl Prover<'_> {
 
     /// The methods of those implementations whose traits other crates can name.
     fn methods<'a>(&self, impls: impl Iterator<Item = &'a ImplData>) -> Vec<Lead> {
-        let foreign = impls.filter(|data| data.of_trait.is_none_or(|own| !self.index.is_own_trait(own)));
-        let mut functions: Vec<FnId> = foreign.flat_map(|data| data.fns.values().copied()).collect();
+        let foreign = impls.filter(|data| {
+            data.of_trait
+                .is_none_or(|own| !self.index.is_own_trait(own))
+        });
+        let mut functions: Vec<FnId> = foreign
+            .flat_map(|data| data.fns.values().copied())
+            .collect();
         functions.sort_unstable();
         functions.into_iter().map(Lead::may_call).collect()
     }
 
     fn type_leads(&self, ty: TypeId, used: Use) -> Vec<Lead> {
         let (index, data) = (&self.index, self.index.type_data(ty));
-        let taking = (used == Use::Operate).then(|| self.impls_taking(ty)).into_iter().flatten();
-        let impls: Vec<&ImplData> =
-            index.impls_of_type(ty).chain(taking).filter(|own| self.is_called(own, used)).collect();
+        let taking = (used == Use::Operate)
+            .then(|| self.impls_taking(ty))
+            .into_iter()
+            .flatten();
+        let impls: Vec<&ImplData> = index
+            .impls_of_type(ty)
+            .chain(taking)
+            .filter(|own| self.is_called(own, used))
+            .collect();
         let mut leads = self.methods(impls.iter().copied());
         for own in impls {
-            let made = ["IntoIter", "IntoFuture"].into_iter().filter_map(|name| own.assoc.get(&Name::new(name)));
-            let made = made.filter_map(|ty| index.lower(ty, &TypeScope::of_module(own.module)).head());
-            leads.extend(made.filter(|ty| !index.is_model_type(*ty)).map(|ty| Lead::May(Node::Type(ty, used))));
+            let made = ["IntoIter", "IntoFuture"]
+                .into_iter()
+                .filter_map(|name| own.assoc.get(&Name::new(name)));
+            let made =
+                made.filter_map(|ty| index.lower(ty, &TypeScope::of_module(own.module)).head());
+            leads.extend(
+                made.filter(|ty| !index.is_model_type(*ty))
+                    .map(|ty| Lead::May(Node::Type(ty, used))),
+            );
         }
         if matches!(used, Use::Any | Use::Format) {
             leads.extend(self.named_in_attributes(data));
         }
         // Fields are private to the workspace: only the compiler's glue and derives come to them.
-        let derives =
-            |used: &Use| data.derives.iter().any(|name| used.calls(name) && (*used == Use::Clone || name != "Clone"));
+        let derives = |used: &Use| {
+            data.derives
+                .iter()
+                .any(|name| used.calls(name) && (*used == Use::Clone || name != "Clone"))
+        };
         let of_fields: Vec<Use> = match used {
             Use::Drop | Use::Reach => vec![used],
             Use::Any if has_foreign_derive(data) => vec![used],
-            Use::Any => [Use::Clone, Use::Format, Use::Operate].into_iter().filter(derives).collect(),
-            Use::Operate => [Use::Clone, Use::Operate].into_iter().filter(derives).collect(),
+            Use::Any => [Use::Clone, Use::Format, Use::Operate]
+                .into_iter()
+                .filter(derives)
+                .collect(),
+            Use::Operate => [Use::Clone, Use::Operate]
+                .into_iter()
+                .filter(derives)
+                .collect(),
             Use::Clone | Use::Format | Use::Run => [used].into_iter().filter(derives).collect(),
         };
         let mut scope = TypeScope::of_module(data.module);
         index.declare_params(data.generics(), &mut scope);
         for field in data.fields().filter(|_| !of_fields.is_empty()) {
-            let (class, ty) =
-                (LockClass::Field { owner: data.path, field: field.name }, index.lower(&field.ty, &scope));
+            let (class, ty) = (
+                LockClass::Field {
+                    owner: data.path,
+                    field: field.name,
+                },
+                index.lower(&field.ty, &scope),
+            );
             for used in of_fields.iter().copied() {
-                Walk { index, used, origin: Origin::Stored, function: None, class: Some(&class) }
-                    .through(&ty, &mut leads);
+                Walk {
+                    index,
+                    used,
+                    origin: Origin::Stored,
+                    function: None,
+                    class: Some(&class),
+                }
+                .through(&ty, &mut leads);
             }
         }
         leads
@@ -231,22 +346,47 @@ impl Prover<'_> {
         if !has_foreign_derive(data) || self.index.crate_of(data.module).is_model {
             return Vec::new();
         }
-        let text =
-            self.workspace.digest_text(Span { file: self.index.module(data.module).file, range: data.range.plain() });
-        let attributes = text.split("# [").skip(1).filter_map(|rest| rest.split(" ]").next());
+        let text = self.workspace.digest_text(Span {
+            file: self.index.module(data.module).file,
+            range: data.range.plain(),
+        });
+        let attributes = text
+            .split("# [")
+            .skip(1)
+            .filter_map(|rest| rest.split(" ]").next());
         let values = attributes
             .flat_map(|attribute| attribute.split(['=', ',']).skip(1))
             .map(|value| value.replace([' ', '"'], ""));
         let mut leads = Vec::new();
         for value in values {
-            let path = value.split(['(', ')']).next().unwrap_or_default().rsplit('.').next().unwrap_or_default();
+            let path = value
+                .split(['(', ')'])
+                .next()
+                .unwrap_or_default()
+                .rsplit('.')
+                .next()
+                .unwrap_or_default();
             let mut segments = path.rsplit("::");
             let (last, owner) = (segments.next().unwrap_or_default(), segments.next());
-            let owner = owner.filter(|owner| owner.starts_with(char::is_uppercase) && *owner != "Self");
-            let wanted = [(last, owner.unwrap_or_default()), ("serialize", last), ("deserialize", last)];
-            for (name, within) in wanted.into_iter().filter(|_| last.starts_with(char::is_lowercase)) {
-                let named = Name::find(name).into_iter().flat_map(|name| self.named(name));
-                leads.extend(named.filter(|own| self.index.fn_data(*own).path.contains(within)).map(Lead::may_call));
+            let owner =
+                owner.filter(|owner| owner.starts_with(char::is_uppercase) && *owner != "Self");
+            let wanted = [
+                (last, owner.unwrap_or_default()),
+                ("serialize", last),
+                ("deserialize", last),
+            ];
+            for (name, within) in wanted
+                .into_iter()
+                .filter(|_| last.starts_with(char::is_lowercase))
+            {
+                let named = Name::find(name)
+                    .into_iter()
+                    .flat_map(|name| self.named(name));
+                leads.extend(
+                    named
+                        .filter(|own| self.index.fn_data(*own).path.contains(within))
+                        .map(Lead::may_call),
+                );
             }
         }
         leads
@@ -254,9 +394,19 @@ impl Prover<'_> {
 
     /// The crate without a model that declares the trait of an implementation.
     fn crate_of_trait(&self, data: &ImplData) -> Option<&'static str> {
-        let found = self.index.resolve_path(data.module, data.def.of_trait.as_ref()?, Namespace::Types)?;
-        let Def::Outside(path) = found.def else { return None };
-        let is_dependency = |krate: &&str| self.index.crate_of(data.module).externs.values().any(|own| own == krate);
+        let found =
+            self.index
+                .resolve_path(data.module, data.def.of_trait.as_ref()?, Namespace::Types)?;
+        let Def::Outside(path) = found.def else {
+            return None;
+        };
+        let is_dependency = |krate: &&str| {
+            self.index
+                .crate_of(data.module)
+                .externs
+                .values()
+                .any(|own| own == krate)
+        };
         Some(first_segment(path.as_str()))
             .filter(is_dependency)
             .filter(|krate| self.index.crates_named(krate).next().is_none())
@@ -266,29 +416,58 @@ impl Prover<'_> {
     fn kept_by(&self, krate: Name) -> Vec<Lead> {
         // `serde_json` calls the traits of `serde`.
         let is_related = |own: &str| own.split('_').next() == krate.split('_').next();
-        let mut leads =
-            self.methods(self.index.impls.iter().filter(|data| self.crate_of_trait(data).is_some_and(is_related)));
-        // A function that makes a value by its derive is given none.
-        let is_made = |data: &&TypeData| is_related("serde") && data.derives.iter().any(|name| name == "Deserialize");
-        leads.extend(self.index.types.iter().filter(is_made).flat_map(|data| self.named_in_attributes(data)));
-        for body in self.workspace.bodies() {
-            let mut calls = body
-                .points
+        let mut leads = self.methods(
+            self.index
+                .impls
                 .iter()
-                .filter_map(|point| if let PointKind::Call(call) = &point.kind { call.path } else { None });
+                .filter(|data| self.crate_of_trait(data).is_some_and(is_related)),
+        );
+        // A function that makes a value by its derive is given none.
+        let is_made = |data: &&TypeData| {
+            is_related("serde") && data.derives.iter().any(|name| name == "Deserialize")
+        };
+        leads.extend(
+            self.index
+                .types
+                .iter()
+                .filter(is_made)
+                .flat_map(|data| self.named_in_attributes(data)),
+        );
+        for body in self.workspace.bodies() {
+            let mut calls = body.points.iter().filter_map(|point| {
+                if let PointKind::Call(call) = &point.kind {
+                    call.path
+                } else {
+                    None
+                }
+            });
             if !calls.any(|path| first_segment(&path) == krate) {
                 continue;
             }
             let lowered = self.lowered(FnId(body.id.function));
             let is_of_crate = |call: Cursor<'_>| {
-                let chain = std::iter::successors(Some(call), |call| call.receiver().filter(|_| call.path().is_none()));
-                chain.filter_map(Cursor::path).any(|path| first_segment(&path) == krate)
+                let chain = std::iter::successors(Some(call), |call| {
+                    call.receiver().filter(|_| call.path().is_none())
+                });
+                chain
+                    .filter_map(Cursor::path)
+                    .any(|path| first_segment(&path) == krate)
             };
-            for call in self.exprs(&lowered).filter(|call| is_of_crate(*call) && !self.index.runs_at_once(&call.name()))
+            for call in self
+                .exprs(&lowered)
+                .filter(|call| is_of_crate(*call) && !self.index.runs_at_once(&call.name()))
             {
-                for given in call.operands().filter(|given| !matches!(given.value.ty, Ty::Ref(_))) {
-                    let lock = self.index.derefs(&given.value.ty).find(|ty| self.index.is_lock(ty));
-                    leads.extend(lock.map(|lock| Lead::Exposes(given.value.place.class.clone(), lock)));
+                for given in call
+                    .operands()
+                    .filter(|given| !matches!(given.value.ty, Ty::Ref(_)))
+                {
+                    let lock = self
+                        .index
+                        .derefs(&given.value.ty)
+                        .find(|ty| self.index.is_lock(ty));
+                    leads.extend(
+                        lock.map(|lock| Lead::Exposes(given.value.place.class.clone(), lock)),
+                    );
                     if contains(&given.value.ty, &|ty| matches!(ty, Ty::Callable(_))) {
                         given.used(Use::Run, &mut leads);
                     }

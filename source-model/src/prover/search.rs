@@ -73,16 +73,27 @@ pub(super) fn answer(prover: &Prover<'_>, question: Question<'_>) -> Answer {
 }
 
 pub(super) fn guards_within(prover: &Prover<'_>, functions: &[&Function]) -> Vec<Arc<Acquisition>> {
-    let question = Question { functions, under: None, goal: Goal::Unread, is_assumed: &|_| false };
+    let question = Question {
+        functions,
+        under: None,
+        goal: Goal::Unread,
+        is_assumed: &|_| false,
+    };
     let guards = Search::run(prover, question).guards.into_iter();
-    let by_class: BTreeMap<_, _> =
-        guards.map(|guard| ((guard.lock.class.clone(), guard.blocking_guard), guard)).collect();
+    let by_class: BTreeMap<_, _> = guards
+        .map(|guard| ((guard.lock.class.clone(), guard.blocking_guard), guard))
+        .collect();
     by_class.into_values().collect()
 }
 
 impl<'a> Search<'a> {
     fn run(prover: &'a Prover<'a>, question: Question<'a>) -> Search<'a> {
-        let bodies = || question.functions.iter().flat_map(|function| function.bodies.iter().copied());
+        let bodies = || {
+            question
+                .functions
+                .iter()
+                .flat_map(|function| function.bodies.iter().copied())
+        };
         let wanted = match question.goal {
             Goal::Lock(lock) | Goal::Reentry(lock) => Some(Lock::of(prover, lock)),
             _ => None,
@@ -104,11 +115,21 @@ impl<'a> Search<'a> {
             answer: Answer::default(),
         };
         // Where all that they run counts, the tasks that they start do not. Elsewhere these may hold the lock, too.
-        let counts_all =
-            question.under.is_none() && matches!(question.goal, Goal::Lock(_) | Goal::Call(_) | Goal::CallInAnyTask(_));
-        let context = Context { guard: counts_all.then_some(Mode::Exclusive), ..Context::default() };
+        let counts_all = question.under.is_none()
+            && matches!(
+                question.goal,
+                Goal::Lock(_) | Goal::Call(_) | Goal::CallInAnyTask(_)
+            );
+        let context = Context {
+            guard: counts_all.then_some(Mode::Exclusive),
+            ..Context::default()
+        };
         for body in bodies().filter(|body| !counts_all || body.part == 0) {
-            search.reach(Visit { node: Node::Body(body), context, way: None });
+            search.reach(Visit {
+                node: Node::Body(body),
+                context,
+                way: None,
+            });
         }
         while !search.open.is_empty() {
             while let Some(visit) = search.open.pop_front() {
@@ -132,14 +153,19 @@ impl<'a> Search<'a> {
             Node::Arguments(..) => self.arguments.push((visit, BTreeSet::new())),
             Node::Body(body) if !prover.index.fn_data(FnId(body.function)).is_model => {
                 let step = prover.function_step(FnId(body.function));
-                if !self.roots.contains(&FnId(body.function)) && (self.question.is_assumed)(&step.subject) {
+                if !self.roots.contains(&FnId(body.function))
+                    && (self.question.is_assumed)(&step.subject)
+                {
                     return;
                 }
                 self.answer.followed.insert(step.item);
             }
             _ => {}
         }
-        prover.events(visit.node).iter().for_each(|event| self.event(visit, event));
+        prover
+            .events(visit.node)
+            .iter()
+            .for_each(|event| self.event(visit, event));
     }
 
     /// Uses all that anybody may give to a function.
@@ -158,14 +184,24 @@ impl<'a> Search<'a> {
                 .map(|param| index.lower(&param.ty, &scope))
                 .chain(scope.self_ty.clone())
                 .any(|ty| is_opaque(&ty));
-        let takes_code = data.def.params.iter().any(|param| contains(&index.lower(&param.ty, &scope), &is_code));
+        let takes_code = data
+            .def
+            .params
+            .iter()
+            .any(|param| contains(&index.lower(&param.ty, &scope), &is_code));
         let lead = if takes_code && matches!(used, Use::Run | Use::Any) {
             Lead::Stored
         } else {
             Lead::May(Node::AnyType(used))
         };
         if takes_code || is_open {
-            self.event(visit, &Event { leads: vec![lead], ..Event::default() });
+            self.event(
+                visit,
+                &Event {
+                    leads: vec![lead],
+                    ..Event::default()
+                },
+            );
         }
     }
 
@@ -174,7 +210,9 @@ impl<'a> Search<'a> {
         let prover = self.prover;
         for at in 0..self.arguments.len() {
             let visit = self.arguments[at].0;
-            let Node::Arguments(function, used) = visit.node else { continue };
+            let Node::Arguments(function, used) = visit.node else {
+                continue;
+            };
             if self.open_to_all.contains(&function) && self.arguments[at].1.insert(None) {
                 self.use_any_arguments(visit, function, used);
             }
@@ -183,10 +221,20 @@ impl<'a> Search<'a> {
                     continue;
                 }
                 let lowered = prover.lowered(caller);
-                for call in prover.exprs(&lowered).filter(|call| call.targets().contains(&function)) {
+                for call in prover
+                    .exprs(&lowered)
+                    .filter(|call| call.targets().contains(&function))
+                {
                     let mut leads = Vec::new();
                     call.arguments_used(used, &mut leads);
-                    self.event(visit, &Event { step: Some(call.step()), leads, ..Event::default() });
+                    self.event(
+                        visit,
+                        &Event {
+                            step: Some(call.step()),
+                            leads,
+                            ..Event::default()
+                        },
+                    );
                 }
             }
         }
@@ -195,30 +243,60 @@ impl<'a> Search<'a> {
     /// The strongest of some guards that may be of the lock.
     fn strongest(&self, held: &[Arc<Acquisition>]) -> Option<Mode> {
         let lock = self.under.as_ref()?;
-        held.iter().filter(|guard| lock.may_be(guard)).map(|guard| guard.mode).max()
+        held.iter()
+            .filter(|guard| lock.may_be(guard))
+            .map(|guard| guard.mode)
+            .max()
     }
 
     fn event(&mut self, visit: Visit, event: &Event) {
         // To vouch for `Mutex::lock` would be to vouch for every way to the goal.
-        let is_goal = !self.is_root(visit) && event.leads.iter().any(|lead| matches!(lead, Lead::Acquires(_)));
-        if !is_goal && event.step.as_ref().is_some_and(|step| self.is_left_out(step)) {
+        let is_goal = !self.is_root(visit)
+            && event
+                .leads
+                .iter()
+                .any(|lead| matches!(lead, Lead::Acquires(_)));
+        if !is_goal
+            && event
+                .step
+                .as_ref()
+                .is_some_and(|step| self.is_left_out(step))
+        {
             return;
         }
-        let counts = self.is_root(visit) || !matches!(self.question.goal, Goal::CallUnderOwnGuard(_));
-        let is_named =
-            |guard: &Arc<Acquisition>| self.question.under.is_some_and(|own| own.lock.class == guard.lock.class);
+        let counts =
+            self.is_root(visit) || !matches!(self.question.goal, Goal::CallUnderOwnGuard(_));
+        let is_named = |guard: &Arc<Acquisition>| {
+            self.question
+                .under
+                .is_some_and(|own| own.lock.class == guard.lock.class)
+        };
         let own = self
             .strongest(&event.held)
             .filter(|_| counts && (!visit.context.is_remote || event.held.iter().any(is_named)));
-        if let (Node::Body(body), Context { guard: None, is_inferred: true, is_remote: false, .. }) =
-            (visit.node, visit.context)
+        if let (
+            Node::Body(body),
+            Context {
+                guard: None,
+                is_inferred: true,
+                is_remote: false,
+                ..
+            },
+        ) = (visit.node, visit.context)
         {
             self.open_to_all.extend(own.map(|_| FnId(body.function)));
         }
         let is_in_loop = |held: &Vec<_>| visit.context.guard.or(self.strongest(held)).is_some();
-        let is_repeated = visit.context.is_repeated || event.in_loop.as_ref().is_some_and(is_in_loop);
-        let mut here =
-            Visit { context: Context { guard: visit.context.guard.max(own), is_repeated, ..visit.context }, ..visit };
+        let is_repeated =
+            visit.context.is_repeated || event.in_loop.as_ref().is_some_and(is_in_loop);
+        let mut here = Visit {
+            context: Context {
+                guard: visit.context.guard.max(own),
+                is_repeated,
+                ..visit.context
+            },
+            ..visit
+        };
         if let Some(step) = &event.step {
             here.way = Some(self.steps.len());
             self.steps.push((step.clone(), visit.way));
@@ -243,10 +321,17 @@ impl<'a> Search<'a> {
                         && self.is_resolved(visit)
                         && self.prover.is_generic(wanted) => {}
                 _ => {
-                    let guarded = here.context.guard.and_then(|guard| self.under_guard(here, guard, event, lead));
+                    let guarded = here
+                        .context
+                        .guard
+                        .and_then(|guard| self.under_guard(here, guard, event, lead));
                     if let Some(reason) = guarded.or_else(|| self.anywhere(here, lead)) {
                         self.answer.reaches_lock |= self.is_wanted(lead);
-                        self.doubt(here.way, reason, if is_goal { Vouch::First } else { Vouch::Last });
+                        self.doubt(
+                            here.way,
+                            reason,
+                            if is_goal { Vouch::First } else { Vouch::Last },
+                        );
                     }
                 }
             }
@@ -259,11 +344,18 @@ impl<'a> Search<'a> {
 
     /// True if the summary of a body has the lock of the goal.
     fn acquires_wanted(&self, body: BodyId) -> bool {
-        let (workspace, Some(lock)) = (self.prover.workspace, &self.wanted) else { return false };
-        let found =
-            workspace.starts.get(&body.function).and_then(|start| workspace.bodies().get(start + body.part as usize));
-        let mut effects =
-            found.iter().flat_map(|body| body.points.iter().flat_map(|point| workspace.effects(body, point)));
+        let (workspace, Some(lock)) = (self.prover.workspace, &self.wanted) else {
+            return false;
+        };
+        let found = workspace
+            .starts
+            .get(&body.function)
+            .and_then(|start| workspace.bodies().get(start + body.part as usize));
+        let mut effects = found.iter().flat_map(|body| {
+            body.points
+                .iter()
+                .flat_map(|point| workspace.effects(body, point))
+        });
         effects.any(|effect| effect.acquisition.lock.class == lock.acquisition.lock.class)
     }
 
@@ -277,13 +369,21 @@ impl<'a> Search<'a> {
     fn follow_call(&mut self, from: Visit, body: BodyId) {
         let mut context = from.context;
         if let Node::Body(caller) = from.node {
-            self.callers.entry(FnId(body.function)).or_default().insert(FnId(caller.function));
+            self.callers
+                .entry(FnId(body.function))
+                .or_default()
+                .insert(FnId(caller.function));
             let callee = self.prover.index.fn_data(FnId(body.function)).path;
             let mut way = std::iter::successors(from.way, |at| self.steps[*at].1);
-            context.is_repeated |=
-                context.guard.is_some() && body.part == 0 && way.any(|at| self.steps[at].0.item == callee);
+            context.is_repeated |= context.guard.is_some()
+                && body.part == 0
+                && way.any(|at| self.steps[at].0.item == callee);
         }
-        self.reach(Visit { node: Node::Body(body), context, ..from });
+        self.reach(Visit {
+            node: Node::Body(body),
+            context,
+            ..from
+        });
     }
 
     fn follow(&mut self, from: Visit, node: Node) {
@@ -295,7 +395,11 @@ impl<'a> Search<'a> {
         };
         // Code of another program does not run here.
         let meets = |item: Name| {
-            self.roots.iter().any(|root| processes.of_item(&index.fn_data(*root).path).meets(processes.of_item(&item)))
+            self.roots.iter().any(|root| {
+                processes
+                    .of_item(&index.fn_data(*root).path)
+                    .meets(processes.of_item(&item))
+            })
         };
         if !item.is_none_or(meets) {
             return;
@@ -306,13 +410,30 @@ impl<'a> Search<'a> {
         match from.context.guard {
             Some(_) if from.context.is_remote && is_any => {}
             Some(guard) => {
-                let context = Context { guard: Some(guard), is_repeated: true, is_inferred: true, ..from.context };
-                self.reach(Visit { node, context, ..from });
+                let context = Context {
+                    guard: Some(guard),
+                    is_repeated: true,
+                    is_inferred: true,
+                    ..from.context
+                };
+                self.reach(Visit {
+                    node,
+                    context,
+                    ..from
+                });
             }
             None if is_closure => self.reach(Visit { node, ..from }),
             // It may acquire the lock itself, and then come back to it.
             None if self.under.is_some() => {
-                self.reach(Visit { node, context: Context { is_inferred: true, is_remote, ..from.context }, ..from });
+                self.reach(Visit {
+                    node,
+                    context: Context {
+                        is_inferred: true,
+                        is_remote,
+                        ..from.context
+                    },
+                    ..from
+                });
             }
             None => {}
         }
@@ -332,18 +453,26 @@ impl<'a> Search<'a> {
         let is_own = self.is_root(here) || (lock.is_some() && !here.context.is_inferred);
         match (lead, self.question.goal) {
             (Lead::Unread(reason), _) if is_own => Some(reason.to_string()),
-            (Lead::LosesFuture, Goal::LostFuture) => Some("may make a future that nobody polls".to_owned()),
+            (Lead::LosesFuture, Goal::LostFuture) => {
+                Some("may make a future that nobody polls".to_owned())
+            }
             (Lead::LosesGuard, Goal::LostGuard) if is_own => {
                 Some("acquires a guard under which nothing runs".to_owned())
             }
             (Lead::Operation(_), Goal::LostGuard | Goal::Unread) if is_own => {
                 Some("is not known and may acquire a lock".to_owned())
             }
-            (Lead::Escapes(guard), _) if lock?.may_have(guard) => {
-                Some(format!("may keep a guard of `{}` for longer than is followed", lock?.acquisition.lock.class))
-            }
-            (Lead::Returns(guard), _) if lock?.may_be(guard) && !self.is_root(here) && !self.is_resolved(here) => {
-                Some(format!("gives a guard of `{}` to a caller that is not known", guard.lock.class))
+            (Lead::Escapes(guard), _) if lock?.may_have(guard) => Some(format!(
+                "may keep a guard of `{}` for longer than is followed",
+                lock?.acquisition.lock.class
+            )),
+            (Lead::Returns(guard), _)
+                if lock?.may_be(guard) && !self.is_root(here) && !self.is_resolved(here) =>
+            {
+                Some(format!(
+                    "gives a guard of `{}` to a caller that is not known",
+                    guard.lock.class
+                ))
             }
             (Lead::Operation(_) | Lead::Exposes(..), _) => may_acquire(lock?, lead),
             _ => None,
@@ -356,20 +485,29 @@ impl<'a> Search<'a> {
         let waits = |wanted: &Acquisition| wanted.wait != Wait::Never || here.context.is_repeated;
         let reason = match (lead, goal) {
             (Lead::Unread(reason), _) => reason.as_str(),
-            (Lead::Stored, _) => "runs a closure, function pointer or future that was made elsewhere",
+            (Lead::Stored, _) => {
+                "runs a closure, function pointer or future that was made elsewhere"
+            }
             // The outermost loop of a task that holds nothing is its life.
             (Lead::Polls(true), _) if self.under.is_none() && self.is_root(here) => return None,
-            (Lead::Waits | Lead::Polls(_), _) => "may wait for another task or thread, whose work is not followed",
-            (Lead::Suspends, Goal::Suspension) => "may park its task while a blocking guard is held",
-            (Lead::Callee, Goal::Call(fits) | Goal::CallInAnyTask(fits) | Goal::CallUnderOwnGuard(fits))
-                if fits(&event.step.as_ref()?.subject) =>
-            {
-                "has the name of the check's callee"
+            (Lead::Waits | Lead::Polls(_), _) => {
+                "may wait for another task or thread, whose work is not followed"
             }
-            (Lead::Acquires(wanted), Goal::HiddenOrder) if here.context.is_inferred && waits(wanted) => {
+            (Lead::Suspends, Goal::Suspension) => {
+                "may park its task while a blocking guard is held"
+            }
+            (
+                Lead::Callee,
+                Goal::Call(fits) | Goal::CallInAnyTask(fits) | Goal::CallUnderOwnGuard(fits),
+            ) if fits(&event.step.as_ref()?.subject) => "has the name of the check's callee",
+            (Lead::Acquires(wanted), Goal::HiddenOrder)
+                if here.context.is_inferred && waits(wanted) =>
+            {
                 "may wait for a lock in an order that the lock graph lacks"
             }
-            (Lead::Exposes(..) | Lead::Operation(_), Goal::HiddenOrder) => "may acquire a lock that is not known",
+            (Lead::Exposes(..) | Lead::Operation(_), Goal::HiddenOrder) => {
+                "may acquire a lock that is not known"
+            }
             (Lead::Acquires(wanted), _) => {
                 let is_read = guard == Mode::Shared && wanted.mode == Mode::Shared;
                 let passes = (is_read && (wanted.family == LockFamily::Map || wanted.reentrant))
@@ -387,7 +525,9 @@ impl<'a> Search<'a> {
         let mut steps: Vec<DoubtStep> = back.map(|at| self.steps[at].0.clone()).collect();
         steps.reverse();
         steps.dedup_by_key(|step| step.span);
-        let last = steps.last().expect("each event of a body has a step, and a search begins at bodies");
+        let last = steps
+            .last()
+            .expect("each event of a body has a step, and a search begins at bodies");
         if matches!(last.subject, Subject::Cfg { .. }) {
             self.answer.left_out.push(last.clone());
             if (self.question.is_assumed)(&last.subject) {
@@ -399,13 +539,23 @@ impl<'a> Search<'a> {
             Subject::Cfg { predicate, .. } => format!("a build with `cfg({predicate})` {reason}"),
         };
         // An expression and its point end at the same place.
-        let end = Span { range: crate::span::TextRange { start: last.span.range.end, ..last.span.range }, ..last.span };
+        let end = Span {
+            range: crate::span::TextRange {
+                start: last.span.range.end,
+                ..last.span.range
+            },
+            ..last.span
+        };
         if self.told.insert((end, reason)) {
             let to_vouch_for = match vouch {
                 Vouch::First => steps[0].subject.clone(),
                 Vouch::Last => last.subject.clone(),
             };
-            self.answer.doubts.push(Doubt { message, steps, to_vouch_for });
+            self.answer.doubts.push(Doubt {
+                message,
+                steps,
+                to_vouch_for,
+            });
         }
     }
 }
@@ -414,14 +564,19 @@ impl<'a> Search<'a> {
 fn may_acquire(lock: &Lock<'_>, lead: &Lead) -> Option<String> {
     let class = &lock.acquisition.lock.class;
     match lead {
-        Lead::Acquires(wanted) if wanted.lock.class == *class => Some(format!("may wait for `{class}`")),
-        Lead::Acquires(wanted) if lock.may_be(wanted) => {
-            Some(format!("acquires `{}`, which may be `{class}`", wanted.lock.class))
+        Lead::Acquires(wanted) if wanted.lock.class == *class => {
+            Some(format!("may wait for `{class}`"))
         }
-        Lead::Exposes(at, ty) | Lead::Passes(at, ty) if lock.may_be_at(at.as_ref(), ty) => {
-            Some(format!("is given what may be `{class}`, and may acquire it"))
+        Lead::Acquires(wanted) if lock.may_be(wanted) => Some(format!(
+            "acquires `{}`, which may be `{class}`",
+            wanted.lock.class
+        )),
+        Lead::Exposes(at, ty) | Lead::Passes(at, ty) if lock.may_be_at(at.as_ref(), ty) => Some(
+            format!("is given what may be `{class}`, and may acquire it"),
+        ),
+        Lead::Operation(name) if lock.has_operation(*name) => {
+            Some(format!("is not known and may acquire `{class}`"))
         }
-        Lead::Operation(name) if lock.has_operation(*name) => Some(format!("is not known and may acquire `{class}`")),
         _ => None,
     }
 }

@@ -53,12 +53,24 @@ impl Unread {
     pub(super) fn of(workspace: &Workspace) -> Unread {
         let mut unread = Unread::default();
         for source in &workspace.sources.crates {
-            let files: BTreeSet<FileId> = source.module_files.values().copied().chain([source.root]).collect();
+            let files: BTreeSet<FileId> = source
+                .module_files
+                .values()
+                .copied()
+                .chain([source.root])
+                .collect();
             for id in files {
                 let file = workspace.file(id);
                 let mut items = file.items();
-                if let Some(predicate) = file.outline.cfg.as_ref().filter(|own| !source.cfg.matches(own)) {
-                    items.iter_mut().for_each(|item| item.cfg = Some(predicate.clone()));
+                if let Some(predicate) = file
+                    .outline
+                    .cfg
+                    .as_ref()
+                    .filter(|own| !source.cfg.matches(own))
+                {
+                    items
+                        .iter_mut()
+                        .for_each(|item| item.cfg = Some(predicate.clone()));
                 }
                 unread.add_items((source, id, &file.absolute), &items, Owners::default());
                 unread.add_holes(workspace, source.name, id);
@@ -67,25 +79,56 @@ impl Unread {
         unread
     }
 
-    fn add_items(&mut self, (source, file, path): (&CrateSource, FileId, &Path), items: &[Item], owner: Owners) {
+    fn add_items(
+        &mut self,
+        (source, file, path): (&CrateSource, FileId, &Path),
+        items: &[Item],
+        owner: Owners,
+    ) {
         for item in items {
-            let (krate, span) = (source.name, Span { file, range: item.range.plain() });
-            match (item.cfg.as_ref().filter(|own| !source.cfg.matches(own)), &item.kind) {
+            let (krate, span) = (
+                source.name,
+                Span {
+                    file,
+                    range: item.range.plain(),
+                },
+            );
+            match (
+                item.cfg.as_ref().filter(|own| !source.cfg.matches(own)),
+                &item.kind,
+            ) {
                 (Some(predicate), _) if is_for_tests(predicate) => {}
                 (Some(predicate), _) => {
-                    let step =
-                        DoubtStep { span, item: krate, subject: Subject::Cfg { krate, predicate: predicate.clone() } };
+                    let step = DoubtStep {
+                        span,
+                        item: krate,
+                        subject: Subject::Cfg {
+                            krate,
+                            predicate: predicate.clone(),
+                        },
+                    };
                     self.declare(
                         path,
                         item,
-                        &Declared { step, name: item.name, owner, is_direct: true, is_alias: false },
+                        &Declared {
+                            step,
+                            name: item.name,
+                            owner,
+                            is_direct: true,
+                            is_alias: false,
+                        },
                         0,
                     );
                 }
                 (None, ItemKind::Module { items: None, .. })
                     if !source.module_files.contains_key(&(file, item.range)) =>
                 {
-                    self.add_hole(krate, span, &item.name, "is a module whose file could not be read");
+                    self.add_hole(
+                        krate,
+                        span,
+                        &item.name,
+                        "is a module whose file could not be read",
+                    );
                 }
                 (None, _) => self.add_items((source, file, path), item.members(), owners(item)),
             }
@@ -93,7 +136,11 @@ impl Unread {
     }
 
     fn declare(&mut self, file: &Path, item: &Item, outer: &Declared, depth: u32) {
-        let inner = Declared { owner: owners(item), is_direct: false, ..outer.clone() };
+        let inner = Declared {
+            owner: owners(item),
+            is_direct: false,
+            ..outer.clone()
+        };
         match &item.kind {
             ItemKind::Use(leaves) if outer.is_direct => {
                 self.declared.extend(leaves.iter().map(|leaf| Declared {
@@ -108,67 +155,120 @@ impl Unread {
                     |path| vec![path],
                 );
                 let folders = [file.with_extension(""), file.with_file_name("")];
-                let mut candidates = folders.iter().flat_map(|folder| names.iter().map(|name| folder.join(name)));
+                let mut candidates = folders
+                    .iter()
+                    .flat_map(|folder| names.iter().map(|name| folder.join(name)));
                 let found = candidates
                     .find(|path| path.is_file())
                     .and_then(|path| Some((std::fs::read_to_string(&path).ok()?, path)));
                 match found {
-                    Some((text, path)) => {
-                        parse_file(&text).items.iter().for_each(|item| self.declare(&path, item, &inner, depth + 1))
-                    }
+                    Some((text, path)) => parse_file(&text)
+                        .items
+                        .iter()
+                        .for_each(|item| self.declare(&path, item, &inner, depth + 1)),
                     // Such a build does not compile.
                     None if path.is_none() => {}
-                    None => self.holes.push((outer.step.clone(), "has a module whose file could not be read".into())),
+                    None => self.holes.push((
+                        outer.step.clone(),
+                        "has a module whose file could not be read".into(),
+                    )),
                 }
             }
-            _ => item.members().iter().for_each(|member| self.declare(file, member, &inner, depth)),
+            _ => item
+                .members()
+                .iter()
+                .for_each(|member| self.declare(file, member, &inner, depth)),
         }
-        self.declared.push(Declared { name: item.name, ..outer.clone() });
+        self.declared.push(Declared {
+            name: item.name,
+            ..outer.clone()
+        });
     }
 
     /// Adds the gaps and the `include!`s of a file that stand outside of its functions.
     fn add_holes(&mut self, workspace: &Workspace, krate: Name, id: FileId) {
         let file = workspace.file(id);
         let is_outside = |range: TextRange| {
-            !workspace.functions().iter().any(|own| own.span.file == id && own.span.range.contains(range))
+            !workspace
+                .functions()
+                .iter()
+                .any(|own| own.span.file == id && own.span.range.contains(range))
         };
         for gap in file.outline.gaps.iter().filter(|gap| is_outside(gap.range)) {
             self.add_hole(
                 krate,
-                Span { file: id, range: gap.range.plain() },
+                Span {
+                    file: id,
+                    range: gap.range.plain(),
+                },
                 "unparsed",
                 &format!("code stands here: {}", gap.reason),
             );
         }
         let text = file.text();
-        let constants = text.split("const ").skip(1).filter_map(|rest| rest.split(['=', ';']).next()?.split_once(':'));
+        let constants = text
+            .split("const ")
+            .skip(1)
+            .filter_map(|rest| rest.split(['=', ';']).next()?.split_once(':'));
         let functions = constants.filter(|(_, ty)| ty.contains("fn(") || ty.contains("Fn("));
-        self.function_constants.extend(functions.map(|(name, _)| Name::new(name.trim())));
-        let tokens = text.contains("include!").then(|| code_tokens(text)).into_iter().flatten();
+        self.function_constants
+            .extend(functions.map(|(name, _)| Name::new(name.trim())));
+        let tokens = text
+            .contains("include!")
+            .then(|| code_tokens(text))
+            .into_iter()
+            .flatten();
         for token in tokens.filter(|token| text[token.start..].starts_with("include!")) {
-            let range = TextRange { start: place_of(text, token.start), end: place_of(text, token.end) };
+            let range = TextRange {
+                start: place_of(text, token.start),
+                end: place_of(text, token.end),
+            };
             if is_outside(range) {
-                self.add_hole(krate, Span { file: id, range }, "include!", "brings in items that were not read");
+                self.add_hole(
+                    krate,
+                    Span { file: id, range },
+                    "include!",
+                    "brings in items that were not read",
+                );
             }
         }
     }
 
     fn add_hole(&mut self, krate: Name, span: Span, name: &str, reason: &str) {
-        let subject = Subject::Call { name: name.into(), path: None };
-        self.holes.push((DoubtStep { span, item: krate, subject }, reason.into()));
+        let subject = Subject::Call {
+            name: name.into(),
+            path: None,
+        };
+        self.holes.push((
+            DoubtStep {
+                span,
+                item: krate,
+                subject,
+            },
+            reason.into(),
+        ));
     }
 
     fn events(&self, concerns: impl Fn(&Declared) -> bool) -> Vec<Event> {
-        let event =
-            |found: &Declared| unread(found.step.clone(), &format!("has another `{}`, which was not read", found.name));
-        self.declared.iter().filter(|found| !found.name.is_empty() && concerns(found)).map(event).collect()
+        let event = |found: &Declared| {
+            unread(
+                found.step.clone(),
+                &format!("has another `{}`, which was not read", found.name),
+            )
+        };
+        self.declared
+            .iter()
+            .filter(|found| !found.name.is_empty() && concerns(found))
+            .map(event)
+            .collect()
     }
 }
 
 impl Prover<'_> {
     fn unread(&self) -> &Unread {
         let workspace = self.workspace;
-        self.unread.get_or_init(|| in_pool(|| Unread::of(workspace)))
+        self.unread
+            .get_or_init(|| in_pool(|| Unread::of(workspace)))
     }
 
     pub(super) fn is_function_constant(&self, name: Name) -> bool {
@@ -184,7 +284,10 @@ impl Prover<'_> {
                 ty: type_name(&index.impls[id as usize].def.self_ty),
                 of_trait: index.impls[id as usize].trait_name(),
             },
-            Owner::Trait(id) => Owners { ty: None, of_trait: Some(last_segment(&index.trait_data(id).path).into()) },
+            Owner::Trait(id) => Owners {
+                ty: None,
+                of_trait: Some(last_segment(&index.trait_data(id).path).into()),
+            },
         };
         let is_dispatched = matches!(data.owner, Owner::Trait(_))
             || index
@@ -197,19 +300,37 @@ impl Prover<'_> {
             let is_twin = (other.step.item == krate && other.owner.ty == own.ty)
                 || (is_dispatched && other.owner.of_trait == own.of_trait);
             let is_in_scope = other.is_alias
-                || (other.is_direct && other.owner == Owners::default() && other.step.span.file == data.span.file);
-            (other.name == data.name && is_twin) || (is_in_scope && text.split(' ').any(|word| other.name == word))
+                || (other.is_direct
+                    && other.owner == Owners::default()
+                    && other.step.span.file == data.span.file);
+            (other.name == data.name && is_twin)
+                || (is_in_scope && text.split(' ').any(|word| other.name == word))
         });
-        let holes = self.unread().holes.iter().filter(|(step, _)| step.item == krate);
+        let holes = self
+            .unread()
+            .holes
+            .iter()
+            .filter(|(step, _)| step.item == krate);
         events.extend(holes.map(|(step, reason)| unread(step.clone(), reason)));
         let gaps = &self.workspace.file(data.span.file).outline.gaps;
         let reasons = [
-            (gaps.iter().any(|gap| data.span.range.contains(gap.range)), "has a part that could not be parsed"),
-            (data.is_rewritten, "has an attribute macro, which may have changed its code"),
-            (lowered.is_cut_off, "holds more guards and values than are followed"),
+            (
+                gaps.iter().any(|gap| data.span.range.contains(gap.range)),
+                "has a part that could not be parsed",
+            ),
+            (
+                data.is_rewritten,
+                "has an attribute macro, which may have changed its code",
+            ),
+            (
+                lowered.is_cut_off,
+                "holds more guards and values than are followed",
+            ),
         ];
         let reasons = reasons.into_iter().filter(|(applies, _)| *applies);
-        events.extend(reasons.map(|(_, reason)| unread(self.function_step(lowered.function), reason)));
+        events.extend(
+            reasons.map(|(_, reason)| unread(self.function_step(lowered.function), reason)),
+        );
         events
     }
 
@@ -226,28 +347,39 @@ impl Prover<'_> {
 
     /// The twins that a static or constant has in other builds.
     pub(super) fn unread_of_name(&self, path: Name) -> Vec<Event> {
-        self.unread().events(|other| other.name == last_segment(&path) && other.step.item == first_segment(&path))
+        self.unread().events(|other| {
+            other.name == last_segment(&path) && other.step.item == first_segment(&path)
+        })
     }
 }
 
 /// True if only tests and documentation have the code: it is in no program.
 pub(super) fn is_for_tests(predicate: &CfgExpr) -> bool {
-    let is_test =
-        |part: &CfgExpr| matches!(part, CfgExpr::Flag(flag) if matches!(flag.as_str(), "test" | "doc" | "doctest"));
+    let is_test = |part: &CfgExpr| matches!(part, CfgExpr::Flag(flag) if matches!(flag.as_str(), "test" | "doc" | "doctest"));
     predicate.value_given(&is_test) == Some(false)
 }
 
 fn unread(step: DoubtStep, reason: &str) -> Event {
-    Event { step: Some(step), leads: vec![Lead::Unread(reason.into())], ..Event::default() }
+    Event {
+        step: Some(step),
+        leads: vec![Lead::Unread(reason.into())],
+        ..Event::default()
+    }
 }
 
 fn owners(item: &Item) -> Owners {
     match &item.kind {
         ItemKind::Impl(def) => Owners {
             ty: type_name(&def.self_ty),
-            of_trait: def.of_trait.as_ref().and_then(|path| Some(path.segments.last()?.name)),
+            of_trait: def
+                .of_trait
+                .as_ref()
+                .and_then(|path| Some(path.segments.last()?.name)),
         },
-        ItemKind::Trait(_) => Owners { ty: None, of_trait: Some(item.name) },
+        ItemKind::Trait(_) => Owners {
+            ty: None,
+            of_trait: Some(item.name),
+        },
         _ => Owners::default(),
     }
 }

@@ -40,13 +40,16 @@ impl Walk<'_> {
             Ty::Ref(_) if self.used == Use::Drop => {}
             // `format_args!` has forgotten the types of its arguments.
             Ty::Adt(..) | Ty::Outside(..)
-                if self.used.calls("Display") && self.index.show(ty).ends_with("fmt::Arguments") =>
+                if self.used.calls("Display")
+                    && self.index.show(ty).ends_with("fmt::Arguments") =>
             {
                 leads.push(Lead::May(Node::AnyType(Use::Format)));
             }
             // A library compares and hashes the keys that a function gives it.
             Ty::Callable(callable)
-                if self.used == Use::Operate && callable.body.is_some() && !is_opaque(&callable.ret) =>
+                if self.used == Use::Operate
+                    && callable.body.is_some()
+                    && !is_opaque(&callable.ret) =>
             {
                 self.through(&callable.ret, leads)
             }
@@ -58,16 +61,25 @@ impl Walk<'_> {
             }
             Ty::Tuple(parts) => parts.iter().for_each(|part| self.through(part, leads)),
             Ty::Outside(path, args) => {
-                leads.extend(self.function.map(|function| Lead::May(Node::Wrapped(function, *path))));
+                leads.extend(
+                    self.function
+                        .map(|function| Lead::May(Node::Wrapped(function, *path))),
+                );
                 // A writer flushes when it is dropped.
-                for used in [self.used].into_iter().chain((self.used == Use::Drop).then_some(Use::Any)) {
-                    args.iter().for_each(|arg| Walk { used, ..self }.through(arg, leads));
+                for used in [self.used]
+                    .into_iter()
+                    .chain((self.used == Use::Drop).then_some(Use::Any))
+                {
+                    args.iter()
+                        .for_each(|arg| Walk { used, ..self }.through(arg, leads));
                 }
             }
             Ty::Param(..) => self.to_callers(leads),
             Ty::Dyn(bounds) => self.through_object(bounds, leads),
             Ty::Callable(callable) => match (callable.body, &callable.ret) {
-                (None, Ty::Future(future)) if future.runs.is_some() => self.through(&callable.ret, leads),
+                (None, Ty::Future(future)) if future.runs.is_some() => {
+                    self.through(&callable.ret, leads)
+                }
                 (None, _) => self.to_unnamed(leads),
                 (Some(body), _) => leads.extend(self.runs().then_some(Lead::May(Node::Body(body)))),
             },
@@ -84,14 +96,19 @@ impl Walk<'_> {
     }
 
     fn to_callers(self, leads: &mut Vec<Lead>) {
-        leads.extend(self.function.map(|function| Lead::May(Node::Arguments(function, self.used))));
+        leads.extend(
+            self.function
+                .map(|function| Lead::May(Node::Arguments(function, self.used))),
+        );
     }
 
     /// A closure, future or iterator of any code, with any captures.
     fn to_unnamed(self, leads: &mut Vec<Lead>) {
         match self.origin {
             Origin::Stored if self.runs() => leads.push(Lead::Stored),
-            Origin::Stored if self.used == Use::Drop => leads.push(Lead::May(Node::AnyType(Use::Drop))),
+            Origin::Stored if self.used == Use::Drop => {
+                leads.push(Lead::May(Node::AnyType(Use::Drop)))
+            }
             Origin::Given => self.to_callers(leads),
             Origin::Stored | Origin::Operands => {}
         }
@@ -103,7 +120,9 @@ impl Walk<'_> {
         // `Debug` of a mutex tries it, that of a map waits for each shard.
         let is_locked = match self.used {
             Use::Any => data.model.family.is_some(),
-            Use::Clone | Use::Format | Use::Run | Use::Reach => data.model.family == Some(LockFamily::Map),
+            Use::Clone | Use::Format | Use::Run | Use::Reach => {
+                data.model.family == Some(LockFamily::Map)
+            }
             Use::Drop | Use::Operate => false,
         };
         leads.extend(is_locked.then(|| Lead::Exposes(self.class.cloned(), ty.clone())));
@@ -114,19 +133,37 @@ impl Walk<'_> {
             Use::Any | Use::Reach => false,
             Use::Format | Use::Operate | Use::Run => data.model.hollow,
         };
-        let inner = Walk { class: self.class.filter(|_| is_pointer), ..self };
-        ty.args().iter().filter(|_| !ends).for_each(|arg| inner.through(arg, leads));
+        let inner = Walk {
+            class: self.class.filter(|_| is_pointer),
+            ..self
+        };
+        ty.args()
+            .iter()
+            .filter(|_| !ends)
+            .for_each(|arg| inner.through(arg, leads));
     }
 
     /// A trait object or an `impl Trait`.
     fn through_object(self, bounds: &[Bound], leads: &mut Vec<Lead>) {
         let index = self.index;
-        let named = bounds.iter().flat_map(|bound| bound.args.iter().chain(bound.bindings.iter().map(|(_, ty)| ty)));
+        let named = bounds.iter().flat_map(|bound| {
+            bound
+                .args
+                .iter()
+                .chain(bound.bindings.iter().map(|(_, ty)| ty))
+        });
         // To drive an iterator is not to run its items.
-        named.filter(|_| self.used != Use::Run).for_each(|ty| self.through(ty, leads));
-        let own = bounds.iter().filter_map(|bound| bound.of_trait).find(|own| index.is_own_trait(*own));
+        named
+            .filter(|_| self.used != Use::Run)
+            .for_each(|ty| self.through(ty, leads));
+        let own = bounds
+            .iter()
+            .filter_map(|bound| bound.of_trait)
+            .find(|own| index.is_own_trait(*own));
         leads.extend(own.map(|own| Lead::May(Node::Object(own, self.used))));
-        let is_lazy = |bound: &Bound| bound.path.ends_with("Iterator") || last_segment(&bound.path) == "Stream";
+        let is_lazy = |bound: &Bound| {
+            bound.path.ends_with("Iterator") || last_segment(&bound.path) == "Stream"
+        };
         match own {
             Some(own) => leads.extend(index.impls_of_trait(own).map(|data| match data.self_type {
                 Some(ty) if !index.is_model_type(ty) && data.header.args().is_empty() => {
@@ -152,11 +189,20 @@ impl<'a> Cursor<'a> {
     pub(super) fn used_as(self, ty: &Ty, used: Use, leads: &mut Vec<Lead>) {
         if self.is_spawn() {
             // Whoever waits for this very handle waits for this task.
-            let task = self.operands().next_back().filter(|_| matches!(used, Use::Run | Use::Any));
+            let task = self
+                .operands()
+                .next_back()
+                .filter(|_| matches!(used, Use::Run | Use::Any));
             return task.into_iter().for_each(|task| task.used(Use::Run, leads));
         }
         let (function, class) = (self.lowered.function, self.value.place.class.as_ref());
-        let walk = Walk { index: self.index(), used, origin: self.origin(), function: Some(function), class };
+        let walk = Walk {
+            index: self.index(),
+            used,
+            origin: self.origin(),
+            function: Some(function),
+            class,
+        };
         walk.through(ty, leads);
         if walk.runs() {
             self.deferred(leads);
@@ -167,7 +213,9 @@ impl<'a> Cursor<'a> {
         match &self.form {
             Form::Variable(_) if self.origin() == Origin::Given => {}
             Form::Variable(_) => leads.push(Lead::May(Node::Variables(function, used))),
-            Form::Await => self.operands().for_each(|future| future.sources(used, leads)),
+            Form::Await => self
+                .operands()
+                .for_each(|future| future.sources(used, leads)),
             _ => self.sources(used, leads),
         }
     }
@@ -189,16 +237,33 @@ impl<'a> Cursor<'a> {
                     Some(&part.at) == self.children.last()
                         || (used == Use::Drop && matches!(part.form, Form::Variable(_)))
                 };
-                within.map(|(at, _)| Cursor { at, ..self }).filter(is_part).for_each(|part| part.used(used, leads));
+                within
+                    .map(|(at, _)| Cursor { at, ..self })
+                    .filter(is_part)
+                    .for_each(|part| part.used(used, leads));
             }
             _ => {
-                leads.extend(self.targets().into_iter().map(|callee| Lead::May(Node::Variables(callee, used))));
+                leads.extend(
+                    self.targets()
+                        .into_iter()
+                        .map(|callee| Lead::May(Node::Variables(callee, used))),
+                );
                 let is_foreign = matches!(self.callee, Some(Called::Outside(_) | Called::Unknown));
                 let is_own = self.declaration().is_some_and(|data| !data.is_model);
-                for operand in self.operands().filter(|operand| !is_own || is_opaque(&operand.value.ty)) {
+                for operand in self
+                    .operands()
+                    .filter(|operand| !is_own || is_opaque(&operand.value.ty))
+                {
                     // A type of another crate runs what it was given whenever it likes.
                     let is_code = matches!(operand.value.ty, Ty::Callable(_) | Ty::Future(_));
-                    operand.used(if is_foreign && is_code { Use::Run } else { used }, leads);
+                    operand.used(
+                        if is_foreign && is_code {
+                            Use::Run
+                        } else {
+                            used
+                        },
+                        leads,
+                    );
                 }
             }
         }
@@ -207,27 +272,48 @@ impl<'a> Cursor<'a> {
     /// Adds what lowering knows to run when its value is polled or driven.
     fn deferred(self, leads: &mut Vec<Lead>) {
         let mut calls: Vec<_> = self.value.chain.iter().collect();
-        for pending in self.value.pending.as_deref().into_iter().chain(&self.value.within) {
+        for pending in self
+            .value
+            .pending
+            .as_deref()
+            .into_iter()
+            .chain(&self.value.within)
+        {
             match pending {
                 Pending::Call(call) => calls.push(call),
-                Pending::Acquire { acquisition, .. } => leads.push(Lead::Acquires(Arc::new(acquisition.clone()))),
+                Pending::Acquire { acquisition, .. } => {
+                    leads.push(Lead::Acquires(Arc::new(acquisition.clone())))
+                }
             }
         }
         let targets = calls.into_iter().flat_map(|call| &call.targets);
         let bodies = targets.filter_map(|target| self.prover.workspace.summaries.run_by(*target));
         leads.extend(bodies.map(|body| Lead::May(Node::Body(body))));
-        leads.extend((self.value.pending.is_some() || self.value.ty.is_unknown()).then(|| self.wait()).flatten());
+        leads.extend(
+            (self.value.pending.is_some() || self.value.ty.is_unknown())
+                .then(|| self.wait())
+                .flatten(),
+        );
     }
 
     fn origin(self) -> Origin {
         let path = self.value.place.path.as_ref();
-        match (&self.form, path.map(|path| (&path.root, path.projections.is_empty()))) {
-            (Form::Variable(_), Some((Root::Param { body, .. }, true))) if body.part == 0 => Origin::Given,
-            (Form::Variable(_), _) if self.value.pending.is_some() || self.is_plain_iterator() => Origin::Operands,
+        match (
+            &self.form,
+            path.map(|path| (&path.root, path.projections.is_empty())),
+        ) {
+            (Form::Variable(_), Some((Root::Param { body, .. }, true))) if body.part == 0 => {
+                Origin::Given
+            }
+            (Form::Variable(_), _) if self.value.pending.is_some() || self.is_plain_iterator() => {
+                Origin::Operands
+            }
             (Form::Variable(_) | Form::Field(_) | Form::Static(_), _) => Origin::Stored,
             // A value out of a lock or a channel.
             _ if self.acquires.is_some() && self.value.pending.is_none() => Origin::Stored,
-            (Form::Await, _) if self.operands().any(|future| future.targets().is_empty()) => Origin::Stored,
+            (Form::Await, _) if self.operands().any(|future| future.targets().is_empty()) => {
+                Origin::Stored
+            }
             _ => Origin::Operands,
         }
     }
@@ -243,27 +329,40 @@ impl<'a> Cursor<'a> {
             return self.body.part == 0 && self.form != Form::Let && self.is_erased();
         };
         match outer.form {
-            Form::Let | Form::Branch | Form::For | Form::While { .. } | Form::Macro { .. } => is_opaque(&self.value.ty),
+            Form::Let | Form::Branch | Form::For | Form::While { .. } | Form::Macro { .. } => {
+                is_opaque(&self.value.ty)
+            }
             Form::Assign => true,
             Form::Exit => self.is_erased(),
-            Form::Method(_) | Form::Call(_) if outer.may_mix_operands() => outer.operands().any(|other| {
-                let is_filled = matches!(other.form, Form::Variable(_) | Form::Borrow) && has_unknown(&other.value.ty);
-                other.at != self.at && (is_filled || (other.form == Form::Closure && has_unknown(&self.value.ty)))
-            }),
+            Form::Method(_) | Form::Call(_) if outer.may_mix_operands() => {
+                outer.operands().any(|other| {
+                    let is_filled = matches!(other.form, Form::Variable(_) | Form::Borrow)
+                        && has_unknown(&other.value.ty);
+                    other.at != self.at
+                        && (is_filled
+                            || (other.form == Form::Closure && has_unknown(&self.value.ty)))
+                })
+            }
             _ => false,
         }
     }
 
     /// True for a call that may put one operand into another without a declared type that shows it.
     fn may_mix_operands(self) -> bool {
-        let is_plain = |data: &FnData| !data.is_model && self.index().all_generics(data).params.is_empty();
+        let is_plain =
+            |data: &FnData| !data.is_model && self.index().all_generics(data).params.is_empty();
         !self.is_spawn() && self.acquires.is_none() && !self.declaration().is_some_and(is_plain)
     }
 
     /// True if the declared result of its function does not say all of a value.
     fn is_erased(self) -> bool {
         let data = self.index().fn_data(self.lowered.function);
-        is_opaque(&self.value.ty) || is_opaque(&self.index().lower(&data.def.ret, &self.index().fn_scope(data, None)))
+        is_opaque(&self.value.ty)
+            || is_opaque(
+                &self
+                    .index()
+                    .lower(&data.def.ret, &self.index().fn_scope(data, None)),
+            )
     }
 }
 
@@ -281,7 +380,12 @@ pub(super) fn contains(ty: &Ty, is_it: &dyn Fn(&Ty) -> bool) -> bool {
 
 /// True if a value of the type may hold code or values that the type does not name.
 pub(super) fn is_opaque(ty: &Ty) -> bool {
-    contains(ty, &|ty| matches!(ty, Ty::Unknown(_) | Ty::Param(..) | Ty::Dyn(_) | Ty::Future(_) | Ty::Callable(_)))
+    contains(ty, &|ty| {
+        matches!(
+            ty,
+            Ty::Unknown(_) | Ty::Param(..) | Ty::Dyn(_) | Ty::Future(_) | Ty::Callable(_)
+        )
+    })
 }
 
 pub(super) fn has_unknown(ty: &Ty) -> bool {

@@ -28,24 +28,43 @@ const WAITING: [&str; 16] = [
 ];
 
 /// Functions by which a loop lets others go on, or asks whether they are done.
-const POLLING: [&str; 8] =
-    ["is_finished", "sleep", "sleep_until", "snooze", "spin_loop", "tick", "try_join_next", "yield_now"];
+const POLLING: [&str; 8] = [
+    "is_finished",
+    "sleep",
+    "sleep_until",
+    "snooze",
+    "spin_loop",
+    "tick",
+    "try_join_next",
+    "yield_now",
+];
 
 /// The depth to which the callees of a loop are searched for a pause or a flag.
 const N_CALLS_DEEP: u32 = 2;
 
 /// Senders that never wait for room.
-const UNBOUNDED: [&str; 5] = ["Unbounded", "oneshot", "broadcast", "watch", "std::sync::mpsc::<Sender>"];
+const UNBOUNDED: [&str; 5] = [
+    "Unbounded",
+    "oneshot",
+    "broadcast",
+    "watch",
+    "std::sync::mpsc::<Sender>",
+];
 
 /// True if to poll or iterate a value of the type is to wait for another task.
 pub(super) fn is_waited_for(data: &TypeData) -> bool {
     let name = last_segment(&data.path);
-    data.model.handle || name.ends_with("Receiver") || name.ends_with("JoinHandle") || name == "JoinSet"
+    data.model.handle
+        || name.ends_with("Receiver")
+        || name.ends_with("JoinHandle")
+        || name == "JoinSet"
 }
 
 /// True for the methods of a cell that wait while another thread fills it.
 pub(super) fn is_initialiser(method: &str) -> bool {
-    ["get_or_init", "get_or_try_init", "call_once"].iter().any(|name| method.ends_with(name))
+    ["get_or_init", "get_or_try_init", "call_once"]
+        .iter()
+        .any(|name| method.ends_with(name))
 }
 
 impl Cursor<'_> {
@@ -55,19 +74,27 @@ impl Cursor<'_> {
             return None;
         }
         let (name, path) = (self.name(), self.path().unwrap_or_default());
-        let is_awaited = self.around().next().is_some_and(|outer| outer.form == Form::Await);
-        let receiver = self.receiver().and_then(|own| self.index().derefs(&own.value.ty).last());
-        let is_of_party =
-            receiver.as_ref().and_then(Ty::head).is_some_and(|id| is_waited_for(self.index().type_data(id)));
+        let is_awaited = self
+            .around()
+            .next()
+            .is_some_and(|outer| outer.form == Form::Await);
+        let receiver = self
+            .receiver()
+            .and_then(|own| self.index().derefs(&own.value.ty).last());
+        let is_of_party = receiver
+            .as_ref()
+            .and_then(Ty::head)
+            .is_some_and(|id| is_waited_for(self.index().type_data(id)));
         let waits = match name.as_str() {
-            _ if self
-                .acquires
-                .as_ref()
-                .is_some_and(|(own, _)| own.family == LockFamily::Semaphore && own.wait != Wait::Never) =>
+            _ if self.acquires.as_ref().is_some_and(|(own, _)| {
+                own.family == LockFamily::Semaphore && own.wait != Wait::Never
+            }) =>
             {
                 true
             }
-            "join" => self.operands().count() == 1 && !self.receiver().is_some_and(Cursor::is_spawn),
+            "join" => {
+                self.operands().count() == 1 && !self.receiver().is_some_and(Cursor::is_spawn)
+            }
             "send" | "send_timeout" => !UNBOUNDED.iter().any(|kind| path.contains(kind)),
             "reserve" | "reserve_owned" | "reserve_many" => is_awaited || path.contains("Sender"),
             "iter" | "into_iter" | "shutdown" => is_of_party,
@@ -83,18 +110,27 @@ impl Cursor<'_> {
 
     /// The wait that a loop is which ends when somebody else has done something.
     pub(super) fn polling(self) -> Option<Lead> {
-        let calls = |names: &[&str]| self.calls_within(0, &|call| names.contains(&call.name().as_str()));
+        let calls =
+            |names: &[&str]| self.calls_within(0, &|call| names.contains(&call.name().as_str()));
         let pauses = || {
             self.calls_within(N_CALLS_DEEP, &|call| {
                 call.targets().is_empty() && POLLING.contains(&call.name().as_str())
             })
         };
         let asks = |condition: Cursor<'_>| {
-            condition.calls_within(N_CALLS_DEEP, &|call| call.targets().is_empty() && call.asks_shared_state())
+            condition.calls_within(N_CALLS_DEEP, &|call| {
+                call.targets().is_empty() && call.asks_shared_state()
+            })
         };
-        let exits =
-            |branch: &Cursor<'_>| branch.form == Form::Branch && branch.parts().any(|own| own.form == Form::Exit);
-        let ends_by_others = || self.parts().filter(exits).filter_map(|branch| branch.operands().next()).any(asks);
+        let exits = |branch: &Cursor<'_>| {
+            branch.form == Form::Branch && branch.parts().any(|own| own.form == Form::Exit)
+        };
+        let ends_by_others = || {
+            self.parts()
+                .filter(exits)
+                .filter_map(|branch| branch.operands().next())
+                .any(asks)
+        };
         let polls = match self.form {
             // A loop that drains a queue ends when that is empty.
             Form::While { is_let: true } => calls(&POLLING),
@@ -106,13 +142,18 @@ impl Cursor<'_> {
             }
             Form::Loop => {
                 let is_exchange = calls(&["compare_exchange", "compare_exchange_weak"]);
-                pauses() || ends_by_others() || calls(&["try_recv"]) || (calls(&["load", "swap"]) && !is_exchange)
+                pauses()
+                    || ends_by_others()
+                    || calls(&["try_recv"])
+                    || (calls(&["load", "swap"]) && !is_exchange)
             }
             _ => false,
         };
         let has_spawn = || {
-            let mut earlier =
-                self.prover.exprs(self.lowered).filter(|other| other.at < self.at && other.callee.is_some());
+            let mut earlier = self
+                .prover
+                .exprs(self.lowered)
+                .filter(|other| other.at < self.at && other.callee.is_some());
             earlier.any(|other| other.calls_within(N_CALLS_DEEP, &|call| call.is_spawn()))
         };
         polls.then(|| Lead::Polls(self.innermost_loop().is_none() && !has_spawn()))
@@ -120,10 +161,13 @@ impl Cursor<'_> {
 
     /// True for a call whose result another thread changes. To exchange what was just loaded waits for nobody.
     fn asks_shared_state(self) -> bool {
-        let expects_constant =
-            self.operands().nth(1).is_some_and(|old| matches!(old.form, Form::Literal(_) | Form::Static(_)));
+        let expects_constant = self
+            .operands()
+            .nth(1)
+            .is_some_and(|old| matches!(old.form, Form::Literal(_) | Form::Static(_)));
         self.acquires.is_some()
-            || ["borrow", "load", "lock", "strong_count", "swap", "try_recv"].contains(&self.name().as_str())
+            || ["borrow", "load", "lock", "strong_count", "swap", "try_recv"]
+                .contains(&self.name().as_str())
             || (self.name().starts_with("compare_exchange") && expects_constant)
     }
 
@@ -131,13 +175,19 @@ impl Cursor<'_> {
     fn calls_within(self, depth: u32, is_it: &dyn Fn(Cursor<'_>) -> bool) -> bool {
         let in_callee = |callee| {
             let lowered = self.prover.lowered(callee);
-            self.prover.exprs(&lowered).filter(|own| own.parent.is_none()).any(|own| own.calls_within(depth - 1, is_it))
+            self.prover
+                .exprs(&lowered)
+                .filter(|own| own.parent.is_none())
+                .any(|own| own.calls_within(depth - 1, is_it))
         };
-        let mut calls = self.parts().filter(|part| matches!(part.form, Form::Method(_) | Form::Call(_)));
+        let mut calls = self
+            .parts()
+            .filter(|part| matches!(part.form, Form::Method(_) | Form::Call(_)));
         calls.any(|call| is_it(call) || (depth > 0 && call.targets().into_iter().any(in_callee)))
     }
 
     pub(super) fn innermost_loop(self) -> Option<Self> {
-        self.around().find(|outer| matches!(outer.form, Form::For | Form::While { .. } | Form::Loop))
+        self.around()
+            .find(|outer| matches!(outer.form, Form::For | Form::While { .. } | Form::Loop))
     }
 }

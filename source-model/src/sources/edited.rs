@@ -12,7 +12,10 @@ impl Sources {
     /// These sources with another text for one file. Modules that only the new text names are not loaded.
     #[must_use]
     pub fn with_text(&self, file: FileId, text: String) -> Sources {
-        let mut edited = Sources { cache: Arc::default(), ..self.clone() };
+        let mut edited = Sources {
+            cache: Arc::default(),
+            ..self.clone()
+        };
         edited.read_again(file, text);
         let ids: HashMap<&Path, FileId> = self
             .files
@@ -22,11 +25,17 @@ impl Sources {
             .collect();
         let outline = edited.files[file.0 as usize].outline.clone();
         for source in &mut edited.crates {
-            source.module_files.retain(|(declared_in, _), _| *declared_in != file);
-            let Some(place) = source.places.get(&file) else { continue };
+            source
+                .module_files
+                .retain(|(declared_in, _), _| *declared_in != file);
+            let Some(place) = source.places.get(&file) else {
+                continue;
+            };
             for link in mount::links(&outline, place, &source.cfg).links {
-                let found =
-                    link.candidates.iter().find_map(|path| ids.get(std::fs::canonicalize(path).ok()?.as_path()));
+                let found = link
+                    .candidates
+                    .iter()
+                    .find_map(|path| ids.get(std::fs::canonicalize(path).ok()?.as_path()));
                 if let Some(id) = found {
                     source.module_files.insert((file, link.range), *id);
                 }
@@ -42,7 +51,11 @@ impl Sources {
         let macros = before.with_text(&path, &text);
         let has_macros = before.has_any_of(&path) || macros.has_any_of(&path);
         self.files[file.0 as usize].text = OnceLock::from(Arc::from(text));
-        for read in self.files.iter_mut().filter(|read| has_macros || read.absolute == path) {
+        for read in self
+            .files
+            .iter_mut()
+            .filter(|read| has_macros || read.absolute == path)
+        {
             let reachable = macros.of_file(&read.absolute, read.text());
             let earlier = || before.of_file(&read.absolute, read.text());
             if read.absolute != path && reachable.digest_input() == earlier().digest_input() {

@@ -60,7 +60,10 @@ fn project(name: &str, root: PathBuf) -> Project {
         id: None,
         manifest: root.join("Cargo.toml"),
         dependencies: modelled
-            .map(|krate| Dependency { extern_name: krate.into(), crate_name: krate.into() })
+            .map(|krate| Dependency {
+                extern_name: krate.into(),
+                crate_name: krate.into(),
+            })
             .collect(),
         features: BTreeSet::new(),
         default_features: BTreeSet::new(),

@@ -29,7 +29,11 @@ impl Place {
 
     /// The folder in which `mod x;` is looked for.
     fn modules(&self) -> PathBuf {
-        if self.owns_folder { self.folder().to_owned() } else { self.path.with_extension("") }
+        if self.owns_folder {
+            self.folder().to_owned()
+        } else {
+            self.path.with_extension("")
+        }
     }
 }
 
@@ -55,8 +59,15 @@ impl Mounted {
             if file == to {
                 return true;
             }
-            let mounted = self.links.iter().filter(|(declared_in, ..)| declared_in == file);
-            left.extend(mounted.map(|(.., mounted)| mounted.as_path()).filter(|mounted| reached.insert(mounted)));
+            let mounted = self
+                .links
+                .iter()
+                .filter(|(declared_in, ..)| declared_in == file);
+            left.extend(
+                mounted
+                    .map(|(.., mounted)| mounted.as_path())
+                    .filter(|mounted| reached.insert(mounted)),
+            );
         }
         false
     }
@@ -98,32 +109,73 @@ type Found = (Visit, std::io::Result<PathBuf>);
 pub(super) fn load(roots: Vec<(PathBuf, &CfgSet)>, cache: &Cache, macros: &Macros) -> Loaded {
     let mut crates: Vec<Mounted> = roots.iter().map(|_| Mounted::default()).collect();
     let mut files = Files::default();
-    let mut level: Vec<Found> = roots.iter().enumerate().map(|(krate, (root, _))| visit_root(krate, root)).collect();
+    let mut level: Vec<Found> = roots
+        .iter()
+        .enumerate()
+        .map(|(krate, (root, _))| visit_root(krate, root))
+        .collect();
     while !level.is_empty() {
         files.read_level(&level, cache, macros);
         let mut next = Vec::new();
         for (visit, real) in level {
             let krate = visit.krate;
-            next.extend(mount(&mut crates[krate], roots[krate].1, &mut files, visit, real));
+            next.extend(mount(
+                &mut crates[krate],
+                roots[krate].1,
+                &mut files,
+                visit,
+                real,
+            ));
         }
-        level = next.into_par_iter().map(|(krate, from, link)| visit_link(krate, from, link)).collect();
+        level = next
+            .into_par_iter()
+            .map(|(krate, from, link)| visit_link(krate, from, link))
+            .collect();
     }
-    let parsed = files.parsed.into_iter().filter_map(|(path, parsed)| Some((path, parsed?))).collect();
-    Loaded { files: parsed, crates, unread: files.unread }
+    let parsed = files
+        .parsed
+        .into_iter()
+        .filter_map(|(path, parsed)| Some((path, parsed?)))
+        .collect();
+    Loaded {
+        files: parsed,
+        crates,
+        unread: files.unread,
+    }
 }
 
 fn visit_root(krate: usize, root: &Path) -> Found {
-    let place = Place { path: root.to_owned(), owns_folder: true };
+    let place = Place {
+        path: root.to_owned(),
+        owns_folder: true,
+    };
     let real = std::fs::canonicalize(root);
-    (Visit { krate, declared: None, place }, real)
+    (
+        Visit {
+            krate,
+            declared: None,
+            place,
+        },
+        real,
+    )
 }
 
 fn visit_link(krate: usize, declared_in: PathBuf, link: Link) -> Found {
-    let found = link.candidates.iter().find(|path| path.symlink_metadata().is_ok());
+    let found = link
+        .candidates
+        .iter()
+        .find(|path| path.symlink_metadata().is_ok());
     let path = found.unwrap_or(&link.candidates[0]).clone();
     let owns_folder = link.is_path_attr || path.file_name().is_some_and(|name| name == "mod.rs");
     let real = std::fs::canonicalize(&path);
-    (Visit { krate, declared: Some((declared_in, link.range)), place: Place { path, owns_folder } }, real)
+    (
+        Visit {
+            krate,
+            declared: Some((declared_in, link.range)),
+            place: Place { path, owns_folder },
+        },
+        real,
+    )
 }
 
 /// Mounts a file that was read. The modules to mount next, with their crate and declaring file.
@@ -134,13 +186,21 @@ fn mount(
     visit: Visit,
     real: std::io::Result<PathBuf>,
 ) -> Vec<(usize, PathBuf, Link)> {
-    let Some(real) = files.note(&visit.place.path, real) else { return Vec::new() };
-    let Some(Some(parsed)) = files.parsed.get(&real) else { return Vec::new() };
+    let Some(real) = files.note(&visit.place.path, real) else {
+        return Vec::new();
+    };
+    let Some(Some(parsed)) = files.parsed.get(&real) else {
+        return Vec::new();
+    };
     if let Some((declared_in, _)) = &visit.declared
         && mounted.places.contains_key(&real)
         && mounted.reaches(&real, declared_in)
     {
-        files.unread.push((visit.place.path, 1, "a module cannot be part of itself".to_owned()));
+        files.unread.push((
+            visit.place.path,
+            1,
+            "a module cannot be part of itself".to_owned(),
+        ));
         return Vec::new();
     }
     match visit.declared {
@@ -154,7 +214,11 @@ fn mount(
     let found = links(&parsed.outline, &visit.place, cfg);
     mounted.n_cfg_skipped += found.n_cfg_skipped;
     mounted.places.insert(real.clone(), visit.place);
-    found.links.into_iter().map(|link| (visit.krate, real.clone(), link)).collect()
+    found
+        .links
+        .into_iter()
+        .map(|link| (visit.krate, real.clone(), link))
+        .collect()
 }
 
 /// The files of all crates, each read once.
@@ -167,10 +231,18 @@ struct Files {
 
 impl Files {
     fn read_level(&mut self, level: &[Found], cache: &Cache, macros: &Macros) {
-        let named: BTreeSet<&PathBuf> = level.iter().filter_map(|(_, real)| real.as_ref().ok()).collect();
-        let new: Vec<&PathBuf> = named.into_iter().filter(|path| !self.parsed.contains_key(*path)).collect();
-        let read: Vec<_> =
-            new.into_par_iter().map(|path| (path.clone(), read_and_parse(path, cache, macros))).collect();
+        let named: BTreeSet<&PathBuf> = level
+            .iter()
+            .filter_map(|(_, real)| real.as_ref().ok())
+            .collect();
+        let new: Vec<&PathBuf> = named
+            .into_iter()
+            .filter(|path| !self.parsed.contains_key(*path))
+            .collect();
+        let read: Vec<_> = new
+            .into_par_iter()
+            .map(|path| (path.clone(), read_and_parse(path, cache, macros)))
+            .collect();
         for (path, parsed) in read {
             let parsed = self.note(&path, parsed);
             self.parsed.insert(path, parsed);
@@ -179,22 +251,42 @@ impl Files {
 
     /// Keeps an error as a fact about the path.
     fn note<T>(&mut self, path: &Path, result: std::io::Result<T>) -> Option<T> {
-        result.map_err(|error| self.unread.push((path.to_owned(), line(&error), reason(&error)))).ok()
+        result
+            .map_err(|error| {
+                self.unread
+                    .push((path.to_owned(), line(&error), reason(&error)))
+            })
+            .ok()
     }
 }
 
 fn read_and_parse(path: &Path, cache: &Cache, macros: &Macros) -> std::io::Result<Parsed> {
     let bytes = read(path)?;
-    let reachable = str::from_utf8(&bytes).map(|text| macros.of_file(path, text)).unwrap_or_default();
-    let key =
-        if cache.is_on() { key_of("file", &[&bytes, reachable.digest_input().as_bytes()]) } else { Key::default() };
+    let reachable = str::from_utf8(&bytes)
+        .map(|text| macros.of_file(path, text))
+        .unwrap_or_default();
+    let key = if cache.is_on() {
+        key_of("file", &[&bytes, reachable.digest_input().as_bytes()])
+    } else {
+        Key::default()
+    };
     let known = cache.get(&key).map(EncodedFile::from_bytes);
     if let Some((outline, facts)) = known.and_then(|facts| Some((facts.outline()?, facts))) {
-        return Ok(Parsed { outline, facts, key, is_kept: true });
+        return Ok(Parsed {
+            outline,
+            facts,
+            key,
+            is_kept: true,
+        });
     }
     let facts = encode_file(&text_of(bytes)?, reachable);
     let outline = facts.outline().unwrap_or_default();
-    Ok(Parsed { outline, facts, key, is_kept: false })
+    Ok(Parsed {
+        outline,
+        facts,
+        key,
+        is_kept: false,
+    })
 }
 
 pub(super) fn read_text(path: &Path) -> std::io::Result<String> {
@@ -206,7 +298,8 @@ fn text_of(bytes: Vec<u8>) -> std::io::Result<String> {
     if bytes.iter().take(2).any(|byte| *byte == 0) {
         return Err(std::io::ErrorKind::InvalidData.into());
     }
-    String::from_utf8(bytes).map_err(|error| std::io::Error::new(std::io::ErrorKind::InvalidData, error))
+    String::from_utf8(bytes)
+        .map_err(|error| std::io::Error::new(std::io::ErrorKind::InvalidData, error))
 }
 
 fn read(path: &Path) -> std::io::Result<Vec<u8>> {
@@ -219,10 +312,17 @@ fn read(path: &Path) -> std::io::Result<Vec<u8>> {
 
 /// The line of the first byte that is not UTF-8; 1 for any other error.
 fn line(error: &std::io::Error) -> u32 {
-    let Some(error) = error.get_ref().and_then(|inner| inner.downcast_ref::<std::string::FromUtf8Error>()) else {
+    let Some(error) = error
+        .get_ref()
+        .and_then(|inner| inner.downcast_ref::<std::string::FromUtf8Error>())
+    else {
         return 1;
     };
-    crate::index::position(error.as_bytes()[..error.utf8_error().valid_up_to()].split(|byte| *byte == b'\n').count())
+    crate::index::position(
+        error.as_bytes()[..error.utf8_error().valid_up_to()]
+            .split(|byte| *byte == b'\n')
+            .count(),
+    )
 }
 
 fn reason(error: &std::io::Error) -> String {
@@ -250,8 +350,16 @@ pub(super) struct Links {
 /// Finds the `mod x;` items of a file that are on.
 pub(super) fn links(outline: &Outline, place: &Place, cfg: &CfgSet) -> Links {
     let mut found = Links::default();
-    if outline.cfg.as_ref().is_none_or(|predicate| cfg.matches(predicate)) {
-        let search = Search { cfg, for_paths: place.folder().to_owned(), for_names: place.modules() };
+    if outline
+        .cfg
+        .as_ref()
+        .is_none_or(|predicate| cfg.matches(predicate))
+    {
+        let search = Search {
+            cfg,
+            for_paths: place.folder().to_owned(),
+            for_names: place.modules(),
+        };
         search.items(&outline.modules, &mut found);
     }
     found
@@ -270,7 +378,9 @@ impl Search<'_> {
     fn items(&self, items: &[Item], found: &mut Links) {
         for item in items {
             match &item.kind {
-                ItemKind::Module { items, path } => self.module(item, items.as_deref(), path.as_deref(), found),
+                ItemKind::Module { items, path } => {
+                    self.module(item, items.as_deref(), path.as_deref(), found)
+                }
                 ItemKind::BlockScope { items, .. } => self.items(items, found),
                 _ => {}
             }
@@ -278,7 +388,10 @@ impl Search<'_> {
     }
 
     fn module(&self, item: &Item, inline: Option<&[Item]>, path: Option<&str>, found: &mut Links) {
-        let is_on = item.cfg.as_ref().is_none_or(|predicate| self.cfg.matches(predicate));
+        let is_on = item
+            .cfg
+            .as_ref()
+            .is_none_or(|predicate| self.cfg.matches(predicate));
         match inline {
             _ if !is_on => found.n_cfg_skipped += usize::from(inline.is_none()),
             Some(items) => self.inline(&item.name, path).items(items, found),
@@ -292,7 +405,11 @@ impl Search<'_> {
             Some(path) => self.for_paths.join(path),
             None => self.for_names.join(name),
         };
-        Search { cfg: self.cfg, for_paths: folder.clone(), for_names: folder }
+        Search {
+            cfg: self.cfg,
+            for_paths: folder.clone(),
+            for_names: folder,
+        }
     }
 
     fn link(&self, item: &Item, path: Option<&str>) -> Link {
@@ -303,6 +420,10 @@ impl Search<'_> {
                 self.for_names.join(item.name.as_str()).join("mod.rs"),
             ],
         };
-        Link { range: item.range, candidates, is_path_attr: path.is_some() }
+        Link {
+            range: item.range,
+            candidates,
+            is_path_attr: path.is_some(),
+        }
     }
 }

@@ -24,15 +24,33 @@ const CHANNEL: [&str; 16] = [
 ];
 
 /// Methods that change what an error looks like, and tell nobody.
-const RESHAPES: [&str; 9] =
-    ["map_err", "context", "with_context", "wrap_err", "wrap_err_with", "ok_or", "ok_or_else", "or_err", "into"];
+const RESHAPES: [&str; 9] = [
+    "map_err",
+    "context",
+    "with_context",
+    "wrap_err",
+    "wrap_err_with",
+    "ok_or",
+    "ok_or_else",
+    "or_err",
+    "into",
+];
 
 /// Macros that write for people.
-const TELLS: [&str; 12] =
-    ["error", "warn", "info", "debug", "trace", "event", "log", "println", "eprintln", "print", "eprint", "dbg"];
+const TELLS: [&str; 12] = [
+    "error", "warn", "info", "debug", "trace", "event", "log", "println", "eprintln", "print",
+    "eprint", "dbg",
+];
 
 /// Macros that panic, always or where a condition fails.
-const PANICS: [&str; 6] = ["panic", "assert", "assert_eq", "assert_ne", "todo", "unimplemented"];
+const PANICS: [&str; 6] = [
+    "panic",
+    "assert",
+    "assert_eq",
+    "assert_ne",
+    "todo",
+    "unimplemented",
+];
 
 /// What fails only where another thread has panicked before.
 const OF_LOCKS: [&str; 6] = ["lock", "read", "write", "wait", "wait_while", "into_inner"];
@@ -52,7 +70,9 @@ fn leaves(expr: &Expr, own: Option<&Name>) -> bool {
         ExprKind::Return(_) | ExprKind::Try(_) => true,
         ExprKind::Break { label, .. } | ExprKind::Continue { label } if is_outer(label) => true,
         ExprKind::Macro(call) if is_one_of(call.path.last(), &FAILS) => true,
-        ExprKind::MethodCall { receiver, method, .. } if is_one_of(Some(method), &["unwrap", "expect"]) => {
+        ExprKind::MethodCall {
+            receiver, method, ..
+        } if is_one_of(Some(method), &["unwrap", "expect"]) => {
             is_of_channel(receiver) || leaves(receiver, own)
         }
         ExprKind::Call { callee, .. } if ends_process(callee) => true,
@@ -80,9 +100,10 @@ pub(super) fn breaks(expr: &Expr) -> bool {
 /// Whether code panics where something that it is given is not as it expects.
 pub(super) fn may_panic(code: &Expr) -> bool {
     match &code.kind {
-        ExprKind::MethodCall { receiver, method, .. } if is_one_of(Some(method), &["unwrap", "expect"]) => {
-            let is_of_lock =
-                matches!(&receiver.kind, ExprKind::MethodCall { method, .. } if is_one_of(Some(method), &OF_LOCKS));
+        ExprKind::MethodCall {
+            receiver, method, ..
+        } if is_one_of(Some(method), &["unwrap", "expect"]) => {
+            let is_of_lock = matches!(&receiver.kind, ExprKind::MethodCall { method, .. } if is_one_of(Some(method), &OF_LOCKS));
             !(is_of_lock || is_of_channel(receiver)) || may_panic(receiver)
         }
         ExprKind::Macro(call) if is_one_of(call.path.last(), &PANICS) => true,
@@ -96,7 +117,9 @@ fn is_one_of(name: Option<&Name>, names: &[&str]) -> bool {
 
 /// `process::exit(1)`, `std::process::abort()`.
 fn ends_process(callee: &Expr) -> bool {
-    let ExprKind::Path(path) = &callee.kind else { return false };
+    let ExprKind::Path(path) = &callee.kind else {
+        return false;
+    };
     matches!(path.segments.as_slice(), [.., module, last]
         if module.name == "process" && is_one_of(Some(&last.name), &["exit", "abort"]))
 }
@@ -105,8 +128,11 @@ fn ends_process(callee: &Expr) -> bool {
 fn is_of_channel(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::Await(base) => is_of_channel(base),
-        ExprKind::MethodCall { receiver, method, .. } => {
-            is_one_of(Some(method), &CHANNEL) || is_one_of(Some(method), &RESHAPES) && is_of_channel(receiver)
+        ExprKind::MethodCall {
+            receiver, method, ..
+        } => {
+            is_one_of(Some(method), &CHANNEL)
+                || is_one_of(Some(method), &RESHAPES) && is_of_channel(receiver)
         }
         _ => false,
     }
@@ -121,7 +147,9 @@ pub(super) fn receives(code: &Expr) -> bool {
 /// Whether code that yields a `Result` can end in an error that it has told nobody of.
 pub(super) fn loses_error(code: &Expr) -> bool {
     match &code.kind {
-        ExprKind::Async { block, .. } => in_block(block).into_iter().any(fails) || block_yields_error(block),
+        ExprKind::Async { block, .. } => {
+            in_block(block).into_iter().any(fails) || block_yields_error(block)
+        }
         _ => fails(code) || yields_error(code),
     }
 }
@@ -178,7 +206,10 @@ fn fails(expr: &Expr) -> bool {
             // `error!("{e}"); return Err(e);`
             let is_told = blocks(expr).into_iter().any(has_told);
             let is_heard = |part: &&Expr| is_told && matches!(part.kind, ExprKind::Return(_));
-            parts(expr).into_iter().filter(|part| !is_heard(part)).any(fails)
+            parts(expr)
+                .into_iter()
+                .filter(|part| !is_heard(part))
+                .any(fails)
         }
     }
 }
@@ -187,16 +218,18 @@ fn fails(expr: &Expr) -> bool {
 fn yields_error(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::Call { callee, args } => match &callee.kind {
-            ExprKind::Path(path) if path.segments.last().is_some_and(|last| last.name == "Ok") => false,
+            ExprKind::Path(path) if path.segments.last().is_some_and(|last| last.name == "Ok") => {
+                false
+            }
             ExprKind::Path(path) if path.segments.last().is_some_and(|last| last.name == "Err") => {
                 !matches!(args.as_slice(), [Expr { kind: ExprKind::Tuple(parts), .. }] if parts.is_empty())
             }
             _ => code_in(expr).is_none_or(loses_error),
         },
         ExprKind::Block { block, .. } => block_yields_error(block),
-        ExprKind::If { then, otherwise, .. } => {
-            block_yields_error(then) || otherwise.as_deref().is_some_and(yields_error)
-        }
+        ExprKind::If {
+            then, otherwise, ..
+        } => block_yields_error(then) || otherwise.as_deref().is_some_and(yields_error),
         ExprKind::Match { arms, .. } => arms.iter().any(|arm| yields_error(&arm.body)),
         ExprKind::Await(_) | ExprKind::MethodCall { .. } => {
             !is_of_channel(expr) && !tells(expr) && code_in(expr).is_none_or(loses_error)
@@ -212,7 +245,9 @@ fn yields_error(expr: &Expr) -> bool {
 
 /// `{ error!("{e}"); Err(e) }` has told of it; `{ info!("started"); serve().await }` has not.
 fn block_yields_error(block: &Block) -> bool {
-    let Some(tail) = block.tail.as_deref() else { return false };
+    let Some(tail) = block.tail.as_deref() else {
+        return false;
+    };
     let is_known = match &tail.kind {
         ExprKind::Path(_) => true,
         ExprKind::Call { callee, .. } => {
@@ -229,14 +264,19 @@ fn code_in(expr: &Expr) -> Option<&Expr> {
         ExprKind::Async { .. } => Some(expr),
         ExprKind::Await(base) => code_in(base),
         ExprKind::Call { args, .. } => args.iter().find_map(code_in),
-        ExprKind::MethodCall { receiver, args, .. } => args.iter().find_map(code_in).or_else(|| code_in(receiver)),
+        ExprKind::MethodCall { receiver, args, .. } => {
+            args.iter().find_map(code_in).or_else(|| code_in(receiver))
+        }
         _ => None,
     }
 }
 
 /// Whether a statement of a block writes for people.
 fn has_told(block: &Block) -> bool {
-    block.stmts.iter().any(|stmt| matches!(&stmt.kind, StmtKind::Expr(expr) if is_telling(expr)))
+    block
+        .stmts
+        .iter()
+        .any(|stmt| matches!(&stmt.kind, StmtKind::Expr(expr) if is_telling(expr)))
 }
 
 fn is_telling(expr: &Expr) -> bool {

@@ -11,7 +11,12 @@ pub(super) fn detaches(items: &[Item], of_type: &str) -> bool {
     let mut has_drop = false;
     each_item(items, &mut |item| match &item.kind {
         ItemKind::Struct(def) if item.name == *of_type => {
-            fields.extend(def.fields.iter().filter(|field| names_handle(&field.ty)).map(|field| field.name));
+            fields.extend(
+                def.fields
+                    .iter()
+                    .filter(|field| names_handle(&field.ty))
+                    .map(|field| field.name),
+            );
         }
         ItemKind::Impl(def) if is_named(&def.self_ty, of_type) => {
             let of_trait = def.of_trait.as_ref().and_then(|path| path.segments.last());
@@ -46,7 +51,11 @@ pub(super) fn returns_handle(function: &FnDef) -> bool {
 fn each_item(items: &[Item], visit: &mut dyn FnMut(&Item)) {
     for item in items {
         visit(item);
-        if let ItemKind::Module { items: Some(items), .. } | ItemKind::BlockScope { items, .. } = &item.kind {
+        if let ItemKind::Module {
+            items: Some(items), ..
+        }
+        | ItemKind::BlockScope { items, .. } = &item.kind
+        {
             each_item(items, visit);
         }
     }
@@ -58,9 +67,10 @@ fn is_named(ty: &TypeRef, name: &str) -> bool {
 
 fn names_handle(ty: &TypeRef) -> bool {
     match ty {
-        TypeRef::Path(path) => {
-            path.segments.last().is_some_and(|last| last.name == "JoinHandle" || last.args.iter().any(names_handle))
-        }
+        TypeRef::Path(path) => path
+            .segments
+            .last()
+            .is_some_and(|last| last.name == "JoinHandle" || last.args.iter().any(names_handle)),
         TypeRef::Tuple(parts) => parts.iter().any(names_handle),
         _ => false,
     }
@@ -68,10 +78,16 @@ fn names_handle(ty: &TypeRef) -> bool {
 
 /// Whether a method joins or awaits something, and names a field with handles.
 fn waits_for(method: &FnDef, fields: &[Name]) -> bool {
-    let Some(body) = &method.body else { return false };
+    let Some(body) = &method.body else {
+        return false;
+    };
     let block = body.decode();
-    let code = Expr { range: block.range, kind: ExprKind::Block { label: None, block } };
-    let names_field = |expr: &Expr| matches!(&expr.kind, ExprKind::Field { name, .. } if fields.contains(name));
+    let code = Expr {
+        range: block.range,
+        kind: ExprKind::Block { label: None, block },
+    };
+    let names_field =
+        |expr: &Expr| matches!(&expr.kind, ExprKind::Field { name, .. } if fields.contains(name));
     let waits = |expr: &Expr| match &expr.kind {
         ExprKind::Await(_) => true,
         ExprKind::MethodCall { method, .. } => method == "join",

@@ -18,7 +18,9 @@ fn collect(expr: &Expr, used: &mut FxHashSet<Name>, bound: &mut FxHashSet<Name>)
     match &expr.kind {
         ExprKind::Path(path) => {
             if let ([only], None) = (path.segments.as_slice(), &path.qself)
-                && only.name.starts_with(|c: char| c.is_lowercase() || c == '_')
+                && only
+                    .name
+                    .starts_with(|c: char| c.is_lowercase() || c == '_')
             {
                 used.insert(only.name);
             }
@@ -32,7 +34,10 @@ fn collect(expr: &Expr, used: &mut FxHashSet<Name>, bound: &mut FxHashSet<Name>)
         ExprKind::Let { pat, .. } | ExprKind::For { pat, .. } => bind(pat, bound),
         ExprKind::Closure(def) => def.params.iter().for_each(|param| bind(&param.pat, bound)),
         ExprKind::Macro(call) => match &call.args {
-            MacroArgs::Select(branches) => branches.iter().flat_map(|one| &one.pat).for_each(|pat| bind(pat, bound)),
+            MacroArgs::Select(branches) => branches
+                .iter()
+                .flat_map(|one| &one.pat)
+                .for_each(|pat| bind(pat, bound)),
             MacroArgs::Matches(arm, _) => bind(&arm.pat, bound),
             _ => {}
         },
@@ -45,12 +50,16 @@ fn collect(expr: &Expr, used: &mut FxHashSet<Name>, bound: &mut FxHashSet<Name>)
             }
         }
     }
-    parts(expr).into_iter().for_each(|part| collect(part, used, bound));
+    parts(expr)
+        .into_iter()
+        .for_each(|part| collect(part, used, bound));
 }
 
 /// Whether a written type is a number or the like: `u32`, `bool`.
 pub(super) fn is_plain(ty: &TypeRef) -> bool {
-    let TypeRef::Path(path) = ty else { return false };
+    let TypeRef::Path(path) = ty else {
+        return false;
+    };
     path.segments.len() == 1 && path.segments[0].name.starts_with(char::is_lowercase)
 }
 
@@ -61,7 +70,10 @@ pub(crate) fn bind(pat: &Pat, bound: &mut FxHashSet<Name>) {
             bound.insert(*name);
             sub.iter().for_each(|sub| bind(sub, bound));
         }
-        Pat::Tuple(parts) | Pat::TupleStruct { elems: parts, .. } | Pat::Slice(parts) | Pat::Or(parts) => {
+        Pat::Tuple(parts)
+        | Pat::TupleStruct { elems: parts, .. }
+        | Pat::Slice(parts)
+        | Pat::Or(parts) => {
             parts.iter().for_each(|part| bind(part, bound));
         }
         Pat::Struct { fields, .. } => fields.iter().for_each(|(_, pat)| bind(pat, bound)),
@@ -88,10 +100,13 @@ pub(super) fn read_field(expr: &Expr) -> Option<Name> {
 fn field_of_self(expr: &Expr) -> Option<Name> {
     match &expr.kind {
         ExprKind::Ref(base) | ExprKind::Await(base) => field_of_self(base),
-        ExprKind::MethodCall { receiver, method, .. } => {
-            matches!(method.as_str(), "iter" | "recv" | "recv_async" | "blocking_recv" | "next" | "into_iter")
-                .then(|| field_of_self(receiver))?
-        }
+        ExprKind::MethodCall {
+            receiver, method, ..
+        } => matches!(
+            method.as_str(),
+            "iter" | "recv" | "recv_async" | "blocking_recv" | "next" | "into_iter"
+        )
+        .then(|| field_of_self(receiver))?,
         ExprKind::Field { base, name } => {
             let is_self = matches!(&base.kind, ExprKind::Path(path) if path.segments.len() == 1 && path.segments[0].name == "self");
             is_self.then_some(*name)
@@ -105,16 +120,20 @@ fn field_of_self(expr: &Expr) -> Option<Name> {
 pub(super) fn keeps_sender(items: &[Item], of_type: &str, receiver: &Name) -> bool {
     let is_receiver = |ty: &TypeRef| matches!(ty, TypeRef::Path(path) if path.segments.last().is_some_and(|last| last.name.ends_with("Receiver")));
     let declares = any_item(items, &mut |item| match &item.kind {
-        ItemKind::Struct(def) if item.name == *of_type => {
-            def.fields.iter().any(|field| field.name == *receiver && is_receiver(&field.ty))
-        }
+        ItemKind::Struct(def) if item.name == *of_type => def
+            .fields
+            .iter()
+            .any(|field| field.name == *receiver && is_receiver(&field.ty)),
         _ => false,
     });
     declares
         && any_item(items, &mut |item| match &item.kind {
             ItemKind::Fn(def) => def.body.as_ref().is_some_and(|body| {
                 let block = body.decode();
-                let code = Expr { range: block.range, kind: ExprKind::Block { label: None, block } };
+                let code = Expr {
+                    range: block.range,
+                    kind: ExprKind::Block { label: None, block },
+                };
                 let mut ends = Vec::new();
                 channels(&code, &mut ends);
                 !ends.is_empty() && makes_both(&code, of_type, receiver, &ends)
@@ -127,9 +146,10 @@ fn any_item(items: &[Item], holds: &mut dyn FnMut(&Item) -> bool) -> bool {
     items.iter().any(|item| {
         holds(item)
             || match &item.kind {
-                ItemKind::Module { items: Some(items), .. } | ItemKind::BlockScope { items, .. } => {
-                    any_item(items, holds)
+                ItemKind::Module {
+                    items: Some(items), ..
                 }
+                | ItemKind::BlockScope { items, .. } => any_item(items, holds),
                 ItemKind::Impl(def) => any_item(&def.items, holds),
                 _ => false,
             }
@@ -141,28 +161,44 @@ fn channels(code: &Expr, ends: &mut Vec<(Name, Name)>) {
     for stmt in blocks(code).into_iter().flat_map(|block| &block.stmts) {
         if let StmtKind::Let(binding) = &stmt.kind
             && let Pat::Tuple(pair) = &binding.pat
-            && let [Pat::Bind { name: sender, .. }, Pat::Bind { name: receiver, .. }] = pair.as_slice()
+            && let [
+                Pat::Bind { name: sender, .. },
+                Pat::Bind { name: receiver, .. },
+            ] = pair.as_slice()
         {
             ends.push((*sender, *receiver));
         }
     }
-    parts(code).into_iter().for_each(|part| channels(part, ends));
+    parts(code)
+        .into_iter()
+        .for_each(|part| channels(part, ends));
 }
 
 /// Whether a literal of the type gets both ends of one channel, the receiver for that field.
 fn makes_both(expr: &Expr, of_type: &str, receiver: &Name, ends: &[(Name, Name)]) -> bool {
     if let ExprKind::Struct { path, fields, .. } = &expr.kind
-        && path.segments.last().is_some_and(|last| last.name == "Self" || last.name == *of_type)
+        && path
+            .segments
+            .last()
+            .is_some_and(|last| last.name == "Self" || last.name == *of_type)
     {
         let given = |value: &Expr| match &value.kind {
             ExprKind::Path(path) => path.segments.last().map(|last| last.name),
             _ => None,
         };
-        let own = fields.iter().find(|(name, _)| name == receiver).and_then(|(_, value)| given(value));
-        let sender = ends.iter().find(|(_, end)| Some(*end) == own).map(|(sender, _)| *sender);
+        let own = fields
+            .iter()
+            .find(|(name, _)| name == receiver)
+            .and_then(|(_, value)| given(value));
+        let sender = ends
+            .iter()
+            .find(|(_, end)| Some(*end) == own)
+            .map(|(sender, _)| *sender);
         if sender.is_some() && fields.iter().any(|(_, value)| given(value) == sender) {
             return true;
         }
     }
-    parts(expr).into_iter().any(|part| makes_both(part, of_type, receiver, ends))
+    parts(expr)
+        .into_iter()
+        .any(|part| makes_both(part, of_type, receiver, ends))
 }

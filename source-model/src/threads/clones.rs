@@ -16,7 +16,11 @@ impl Workspace {
 /// The paths of the types that derive or implement `Clone`.
 pub(super) fn clonable(index: &Index) -> HashSet<Name> {
     let is_clone = |data: &&ImplData| data.trait_name().is_some_and(|name| name == "Clone");
-    let written = index.impls.iter().filter(is_clone).filter_map(|data| Some(index.type_data(data.self_type?)));
+    let written = index
+        .impls
+        .iter()
+        .filter(is_clone)
+        .filter_map(|data| Some(index.type_data(data.self_type?)));
     index
         .types
         .iter()
@@ -35,7 +39,8 @@ mod tests {
         let text = "#[cfg_attr(unix, derive(Debug, Clone))] struct Client; #[derive(Debug)] struct Port;
             #[derive(Copy, std::clone::Clone)] enum Line { On } struct Hub<T>(T); impl<T> Clone for Hub<T> {}";
         let workspace = Workspace::analyse(Sources::of_text("a", Edition::E2021, text));
-        let known = ["a::Client", "a::Port", "a::Line", "a::Hub"].map(|ty| workspace.can_be_cloned(ty.into()));
+        let known = ["a::Client", "a::Port", "a::Line", "a::Hub"]
+            .map(|ty| workspace.can_be_cloned(ty.into()));
         assert_eq!(known, [true, false, true, true]);
     }
 }

@@ -44,18 +44,33 @@ enum Receiver {
 
 impl Declared {
     pub(crate) fn of(index: &Index, bodies: &[BuiltBody]) -> Declared {
-        let mut declared = Declared { readers: readers(index), ..Declared::default() };
+        let mut declared = Declared {
+            readers: readers(index),
+            ..Declared::default()
+        };
         for body in bodies.iter().filter(|body| body.id.part == 0) {
             let data = &index.fns[body.id.function as usize];
             if data.def.self_param.as_ref().is_some_and(is_exclusive) {
-                declared.exclusive.extend(receiver_type(index, data.owner).map(|ty| (body.id.function, ty)));
+                declared
+                    .exclusive
+                    .extend(receiver_type(index, data.owner).map(|ty| (body.id.function, ty)));
             }
         }
         let pointers = Pointers::of(index);
-        for function in bodies.iter().filter(|body| body.id.part == 0).map(|body| body.id.function) {
+        for function in bodies
+            .iter()
+            .filter(|body| body.id.part == 0)
+            .map(|body| body.id.function)
+        {
             let data = &index.fns[function as usize];
-            let receiver = data.def.self_param.as_ref().map(|param| receiver(index, data.owner, param, &pointers));
-            declared.receivers.extend(receiver.map(|receiver| (function, receiver)));
+            let receiver = data
+                .def
+                .self_param
+                .as_ref()
+                .map(|param| receiver(index, data.owner, param, &pointers));
+            declared
+                .receivers
+                .extend(receiver.map(|receiver| (function, receiver)));
             if is_of_trait(index, data.owner) {
                 declared.of_traits.insert(function);
             }
@@ -66,9 +81,9 @@ impl Declared {
             }
             let params = &data.generics().params;
             let is_open = |ty: &TypeRef| match ty {
-                TypeRef::Path(path) => {
-                    params.iter().any(|param| path.segments.iter().any(|one| one.name == param.name))
-                }
+                TypeRef::Path(path) => params
+                    .iter()
+                    .any(|param| path.segments.iter().any(|one| one.name == param.name)),
                 _ => false,
             };
             for field in data.fields().filter(|field| is_open(&field.ty)) {
@@ -80,7 +95,11 @@ impl Declared {
                 declared.pointer_names.insert(field.name);
             }
         }
-        Declared { pointing: pointers, parts: Parts::of(index), ..declared }
+        Declared {
+            pointing: pointers,
+            parts: Parts::of(index),
+            ..declared
+        }
     }
 
     /// Whether a function is a method.
@@ -121,9 +140,19 @@ impl Declared {
     /// The exclusive receiver through which a body reaches a lock, if it does.
     pub(crate) fn exclusive(&self, body: BodyId, lock: &LockRef) -> Option<Exclusive> {
         let path = lock.path.as_ref()?;
-        let Root::Param { body: declares, index: 0, .. } = &path.root else { return None };
+        let Root::Param {
+            body: declares,
+            index: 0,
+            ..
+        } = &path.root
+        else {
+            return None;
+        };
         // Branches of a `join!` share what the function borrows exclusively.
-        let own = BodyId { function: declares.function, part: 0 };
+        let own = BodyId {
+            function: declares.function,
+            part: 0,
+        };
         if *declares != own || body != own {
             return None;
         }
@@ -132,12 +161,19 @@ impl Declared {
             0 => self.points(of, *field) || self.open.contains(&(of, *field)),
             _ => self.may_point(*field),
         };
-        let is_part = path.projections.iter().enumerate().all(|(at, step)| match step {
-            Projection::Field(field) => !points(at, field),
-            Projection::Guarded | Projection::Element => true,
-            _ => false,
-        });
-        Some(Exclusive { of, is_part: is_part && !self.is_pointed_to(&lock.class) })
+        let is_part = path
+            .projections
+            .iter()
+            .enumerate()
+            .all(|(at, step)| match step {
+                Projection::Field(field) => !points(at, field),
+                Projection::Guarded | Projection::Element => true,
+                _ => false,
+            });
+        Some(Exclusive {
+            of,
+            is_part: is_part && !self.is_pointed_to(&lock.class),
+        })
     }
 
     /// Whether a lock is behind a pointer in the field that is its class.
@@ -168,9 +204,10 @@ impl Declared {
 /// `&mut self` and `self: Pin<&mut Self>`.
 fn is_exclusive(receiver: &SelfParam) -> bool {
     let is_pinned = || match &receiver.ty {
-        Some(TypeRef::Path(path)) => {
-            path.segments.last().is_some_and(|last| matches!(last.args[..], [TypeRef::Ref(_)]))
-        }
+        Some(TypeRef::Path(path)) => path
+            .segments
+            .last()
+            .is_some_and(|last| matches!(last.args[..], [TypeRef::Ref(_)])),
         _ => false,
     };
     (receiver.by_ref && receiver.mutable) || is_pinned()
@@ -200,7 +237,9 @@ fn is_of_trait(index: &Index, owner: Owner) -> bool {
 
 fn receiver_type(index: &Index, owner: Owner) -> Option<Name> {
     match owner {
-        Owner::Impl(id) => index.impls[id as usize].self_type.map(|ty| index.type_data(ty).path),
+        Owner::Impl(id) => index.impls[id as usize]
+            .self_type
+            .map(|ty| index.type_data(ty).path),
         Owner::Trait(id) => Some(index.trait_data(id).path),
         Owner::Module => None,
     }
@@ -209,16 +248,23 @@ fn receiver_type(index: &Index, owner: Owner) -> Option<Name> {
 fn readers(index: &Index) -> HashSet<Name> {
     let writes = |ty: TypeId| {
         let fns = index.impls_of_type(ty).flat_map(|data| data.fns.values());
-        fns.filter_map(|id| index.fn_data(*id).model.acquire).any(|acquire| acquire.mode == Mode::Exclusive)
+        fns.filter_map(|id| index.fn_data(*id).model.acquire)
+            .any(|acquire| acquire.mode == Mode::Exclusive)
     };
     let types = index.types.iter().enumerate();
     let locks = types.filter(|(_, data)| data.model.family == Some(LockFamily::RwLock));
-    locks.filter(|(at, _)| !writes(TypeId(crate::index::position(*at)))).map(|(_, data)| data.path).collect()
+    locks
+        .filter(|(at, _)| !writes(TypeId(crate::index::position(*at))))
+        .map(|(_, data)| data.path)
+        .collect()
 }
 
 fn alias_name(index: &Index, alias: u32) -> Option<Name> {
     let names = &index.module(index.aliases[alias as usize].module).names;
-    names.iter().find(|(_, defs)| defs.contains(&Def::Alias(alias))).map(|(name, _)| *name)
+    names
+        .iter()
+        .find(|(_, defs)| defs.contains(&Def::Alias(alias)))
+        .map(|(name, _)| *name)
 }
 
 /// Names of types whose values share what they point to, and of locks, which own what is within.
@@ -231,13 +277,31 @@ struct Pointers {
 impl Pointers {
     fn of(index: &Index) -> Pointers {
         let last = |data: &TypeData| Name::from(data.path.rsplit("::").next().unwrap_or_default());
-        let types = || index.types.iter().enumerate().map(|(at, data)| (TypeId(crate::index::position(at)), data));
+        let types = || {
+            index
+                .types
+                .iter()
+                .enumerate()
+                .map(|(at, data)| (TypeId(crate::index::position(at)), data))
+        };
         let shares = |ty| index.well_known.shares(ty) || index.well_known.lends(ty);
-        let pointers = types().filter(|(ty, _)| shares(*ty)).map(|(_, data)| last(data)).collect();
-        let locks = types().filter(|(_, data)| data.model.family.is_some()).map(|(_, data)| last(data)).collect();
+        let pointers = types()
+            .filter(|(ty, _)| shares(*ty))
+            .map(|(_, data)| last(data))
+            .collect();
+        let locks = types()
+            .filter(|(_, data)| data.model.family.is_some())
+            .map(|(_, data)| last(data))
+            .collect();
         let mut all = Pointers { pointers, locks };
-        let aliases = index.aliases.iter().enumerate().filter(|(_, alias)| all.lead_on(&alias.def.ty));
-        let aliases: Vec<Name> = aliases.filter_map(|(at, _)| alias_name(index, crate::index::position(at))).collect();
+        let aliases = index
+            .aliases
+            .iter()
+            .enumerate()
+            .filter(|(_, alias)| all.lead_on(&alias.def.ty));
+        let aliases: Vec<Name> = aliases
+            .filter_map(|(at, _)| alias_name(index, crate::index::position(at)))
+            .collect();
         all.pointers.extend(aliases);
         all
     }
@@ -248,7 +312,8 @@ impl Pointers {
             TypeRef::Ref(_) => true,
             TypeRef::Path(path) => path.segments.last().is_some_and(|last| {
                 self.pointers.contains(&last.name)
-                    || (!self.locks.contains(&last.name) && last.args.iter().any(|arg| self.lead_on(arg)))
+                    || (!self.locks.contains(&last.name)
+                        && last.args.iter().any(|arg| self.lead_on(arg)))
             }),
             TypeRef::Tuple(parts) => parts.iter().any(|part| self.lead_on(part)),
             TypeRef::Slice(item) => self.lead_on(item),

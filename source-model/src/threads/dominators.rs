@@ -37,8 +37,12 @@ impl Workspace {
     fn dominators(&self, body: BodyId) -> Arc<[BodyId]> {
         self.threads.dominators.get(body, || {
             // A dominator lies on every path, so on the first one too.
-            let path = std::iter::successors(Some(body), |below| self.callers_of(*below).find(|up| up != below));
-            path.take(MAX_CALLS + 1).filter(|up| self.dominates(*up, body)).collect()
+            let path = std::iter::successors(Some(body), |below| {
+                self.callers_of(*below).find(|up| up != below)
+            });
+            path.take(MAX_CALLS + 1)
+                .filter(|up| self.dominates(*up, body))
+                .collect()
         })
     }
 

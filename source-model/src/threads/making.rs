@@ -41,18 +41,32 @@ enum Asked {
 impl Making {
     fn of(workspace: &Workspace) -> Making {
         let bodies = workspace.bodies();
-        let starts = |body: &Body| !body.is_test && body.points.iter().any(|point| workspace.starts_thread(point));
+        let starts = |body: &Body| {
+            !body.is_test
+                && body
+                    .points
+                    .iter()
+                    .any(|point| workspace.starts_thread(point))
+        };
         let direct = bodies.iter().enumerate().filter(|(_, body)| starts(body));
         let starts_threads = workspace.and_callers(direct.map(|(at, _)| at).collect());
         let mut starters: HashMap<BodyId, Vec<usize>> = HashMap::default();
         for (at, body) in bodies.iter().enumerate() {
             for point in &body.points {
-                if let PointKind::Spawn(Spawn { body: Some(thread), .. }) = &point.kind {
+                if let PointKind::Spawn(Spawn {
+                    body: Some(thread), ..
+                }) = &point.kind
+                {
                     starters.entry(*thread).or_default().push(at);
                 }
             }
         }
-        Making { callers: Memo::default(), only_makers: Memo::default(), starts_threads, starters }
+        Making {
+            callers: Memo::default(),
+            only_makers: Memo::default(),
+            starts_threads,
+            starters,
+        }
     }
 }
 
@@ -71,13 +85,16 @@ impl Workspace {
             return false;
         }
         let makers = owner.map(|owner| self.all_who_come_to(Asked::Object(owner)));
-        let is_at = |point: &Point| point.span.file == at.file && point.span.range.contains(at.range);
+        let is_at =
+            |point: &Point| point.span.file == at.file && point.span.range.contains(at.range);
         let here = self.body(body).points.iter().position(is_at);
         if here.is_some_and(|here| self.makes_before(body, here, makers.as_deref())) {
             return true;
         }
         self.making().only_makers.get((body, owner), || {
-            self.each_way_begins(body, |caller, at| self.makes_before(caller, at, makers.as_deref()))
+            self.each_way_begins(body, |caller, at| {
+                self.makes_before(caller, at, makers.as_deref())
+            })
         })
     }
 
@@ -92,18 +109,27 @@ impl Workspace {
         let starts = |point: &Point| starts(point) || self.comes_to(point, &starters);
         self.each_way_begins(body, |caller, at| {
             let points = &self.body(caller).points;
-            caller == thread || (!points[..=at].iter().any(starts) && points[at + 1..].iter().any(starts))
+            caller == thread
+                || (!points[..=at].iter().any(starts) && points[at + 1..].iter().any(starts))
         })
     }
 
     /// Whether one place starts a thread, in a function that at most one place calls.
     fn is_started_once(&self, thread: BodyId) -> bool {
-        let [starter] = self.making().starters.get(&thread).map(Vec::as_slice).unwrap_or_default() else {
+        let [starter] = self
+            .making()
+            .starters
+            .get(&thread)
+            .map(Vec::as_slice)
+            .unwrap_or_default()
+        else {
             return false;
         };
         let starter = self.bodies[*starter].id;
         let calls = |point: &Point| matches!(&point.kind, PointKind::Call(call) if call.targets.contains(&starter));
-        let points = self.callers_of(starter).flat_map(|caller| &self.body(caller).points);
+        let points = self
+            .callers_of(starter)
+            .flat_map(|caller| &self.body(caller).points);
         points.filter(|point| calls(point)).count() <= 1
     }
 
@@ -115,13 +141,15 @@ impl Workspace {
             if !seen.insert(body) {
                 continue;
             }
-            let mut callers = self.callers_of(body).filter(|caller| *caller != body).peekable();
+            let mut callers = self
+                .callers_of(body)
+                .filter(|caller| *caller != body)
+                .peekable();
             if callers.peek().is_none() || self.is_spawned(body) || seen.len() > MAX_BODIES {
                 return false;
             }
             for caller in callers {
-                let calls =
-                    |point: &Point| matches!(&point.kind, PointKind::Call(call) if call.targets.contains(&body));
+                let calls = |point: &Point| matches!(&point.kind, PointKind::Call(call) if call.targets.contains(&body));
                 let calls = self.body(caller).points.iter().rposition(calls);
                 if !calls.is_some_and(|at| begins(caller, at)) {
                     open.push(caller);
@@ -135,7 +163,10 @@ impl Workspace {
     fn starts_thread(&self, point: &Point) -> bool {
         match &point.kind {
             PointKind::Spawn(_) => true,
-            PointKind::Call(call) => call.handed.iter().any(|body| self.summaries.acquires(*body)),
+            PointKind::Call(call) => call
+                .handed
+                .iter()
+                .any(|body| self.summaries.acquires(*body)),
             _ => false,
         }
     }
@@ -143,7 +174,10 @@ impl Workspace {
     /// Whether a call may run one of some bodies, by position.
     fn comes_to(&self, point: &Point, bodies: &HashSet<usize>) -> bool {
         match &point.kind {
-            PointKind::Call(call) => call.targets.iter().any(|target| bodies.contains(&self.position(*target))),
+            PointKind::Call(call) => call
+                .targets
+                .iter()
+                .any(|target| bodies.contains(&self.position(*target))),
             _ => false,
         }
     }
@@ -155,11 +189,17 @@ impl Workspace {
             None => self.is_main(body).then_some(0),
             Some(_) if !self.is_constructor(body) => None,
             Some(makers) => {
-                let makes = points[..at].iter().position(|point| self.comes_to(point, makers));
-                makes.map(|makes| makes + 1).or_else(|| makers.contains(&self.position(body)).then_some(0))
+                let makes = points[..at]
+                    .iter()
+                    .position(|point| self.comes_to(point, makers));
+                makes
+                    .map(|makes| makes + 1)
+                    .or_else(|| makers.contains(&self.position(body)).then_some(0))
             }
         };
-        let starts = |point: &Point| self.starts_thread(point) || self.comes_to(point, &self.making().starts_threads);
+        let starts = |point: &Point| {
+            self.starts_thread(point) || self.comes_to(point, &self.making().starts_threads)
+        };
         made_at.is_some_and(|made_at| !points[made_at..=at].iter().any(starts))
     }
 
@@ -174,13 +214,25 @@ impl Workspace {
         if body.part != 0 || self.threads.declared.has_receiver(body.function) {
             return false;
         }
-        let owner = self.body(body).item.as_str().rsplit("::").nth(1).unwrap_or_default();
+        let owner = self
+            .body(body)
+            .item
+            .as_str()
+            .rsplit("::")
+            .nth(1)
+            .unwrap_or_default();
         let is_own = |name: &Name| matches!(name.as_str(), "Self") || *name.as_str() == *owner;
-        let Some(def) = self.function_of(body) else { return false };
+        let Some(def) = self.function_of(body) else {
+            return false;
+        };
         let (mut returned, mut given) = (Vec::new(), Vec::new());
         names_in(&def.ret, &mut returned);
         for param in &def.params {
-            let lent = if let TypeRef::Ref(to) = &param.ty { to } else { &param.ty };
+            let lent = if let TypeRef::Ref(to) = &param.ty {
+                to
+            } else {
+                &param.ty
+            };
             names_in(lent, &mut given);
         }
         returned.iter().any(is_own) && !given.iter().any(is_own)
@@ -191,7 +243,9 @@ impl Workspace {
         let making = self.making();
         making.callers.get(asked, || {
             Arc::new(self.and_callers(match asked {
-                Asked::Object(owner) => self.makers(owner).map(|body| self.position(body)).collect(),
+                Asked::Object(owner) => {
+                    self.makers(owner).map(|body| self.position(body)).collect()
+                }
                 Asked::Thread(body) => making.starters.get(&body).cloned().unwrap_or_default(),
             }))
         })
@@ -206,7 +260,12 @@ impl Workspace {
         let mut found: HashSet<usize> = HashSet::default();
         while let Some(at) = open.pop() {
             if found.insert(at) {
-                open.extend(self.roots().callers(at).iter().map(|caller| *caller as usize));
+                open.extend(
+                    self.roots()
+                        .callers(at)
+                        .iter()
+                        .map(|caller| *caller as usize),
+                );
             }
         }
         found

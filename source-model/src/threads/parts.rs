@@ -26,7 +26,8 @@ impl Parts {
             let mut scope = TypeScope::of_module(data.module);
             index.declare_params(data.generics(), &mut scope);
             let mut own = Vec::new();
-            data.fields().for_each(|field| collect(index, &index.lower(&field.ty, &scope), &mut own));
+            data.fields()
+                .for_each(|field| collect(index, &index.lower(&field.ty, &scope), &mut own));
             if !own.is_empty() {
                 parts.entry(data.path).or_default().extend(own);
             }
@@ -35,7 +36,10 @@ impl Parts {
             if let (Some(of), Some(ty)) = (data.of_trait, data.self_type)
                 && !index.is_model_type(ty)
             {
-                parts.entry(index.trait_data(of).path).or_default().push(index.type_data(ty).path);
+                parts
+                    .entry(index.trait_data(of).path)
+                    .or_default()
+                    .push(index.type_data(ty).path);
             }
         }
         Parts { parts }
@@ -46,7 +50,10 @@ impl Parts {
         let mut seen = HashSet::from_iter([outer]);
         let mut level = vec![outer];
         for _ in 0..MAX_DEPTH {
-            let parts = level.iter().filter_map(|name| self.parts.get(name)).flatten();
+            let parts = level
+                .iter()
+                .filter_map(|name| self.parts.get(name))
+                .flatten();
             level = parts.filter(|part| seen.insert(**part)).copied().collect();
             if level.contains(&inner) {
                 return true;
@@ -61,11 +68,20 @@ fn collect(index: &Index, ty: &Ty, into: &mut Vec<Name>) {
         Ty::Tuple(parts) => parts.iter().for_each(|part| collect(index, part, into)),
         Ty::Slice(item) => collect(index, item, into),
         Ty::Adt(id, _) if index.well_known.shares(*id) || index.well_known.lends(*id) => {}
-        Ty::Adt(id, args) if index.is_model_type(*id) => args.iter().for_each(|arg| collect(index, arg, into)),
+        Ty::Adt(id, args) if index.is_model_type(*id) => {
+            args.iter().for_each(|arg| collect(index, arg, into))
+        }
         Ty::Adt(id, _) => into.push(index.type_data(*id).path),
         Ty::Dyn(bounds) | Ty::Param(_, bounds) => {
-            let traits = bounds.iter().filter_map(|bound| bound.of_trait).map(|of| index.trait_data(of));
-            into.extend(traits.filter(|of| !index.crate_of(of.module).is_model).map(|of| of.path));
+            let traits = bounds
+                .iter()
+                .filter_map(|bound| bound.of_trait)
+                .map(|of| index.trait_data(of));
+            into.extend(
+                traits
+                    .filter(|of| !index.crate_of(of.module).is_model)
+                    .map(|of| of.path),
+            );
         }
         _ => {}
     }

@@ -19,21 +19,35 @@ type Signals = [Option<&'static str>];
 impl Phases {
     fn of(workspace: &Workspace) -> Phases {
         let bodies = &workspace.bodies;
-        let own: Vec<_> = bodies.iter().map(|body| body.points.iter().find_map(signal_at)).collect();
-        let signals = |body: &Body| body.points.iter().any(|point| workspace.signal(point, &own).is_some());
+        let own: Vec<_> = bodies
+            .iter()
+            .map(|body| body.points.iter().find_map(signal_at))
+            .collect();
+        let signals = |body: &Body| {
+            body.points
+                .iter()
+                .any(|point| workspace.signal(point, &own).is_some())
+        };
         let signals: Vec<bool> = bodies.iter().map(signals).collect();
         // Those who run a body and give no signal afterwards, unless nobody runs it.
         let silent = |at: usize| {
             let callers = workspace.roots().callers(at);
-            let gives = |caller: usize| caller != at && signals[caller] && workspace.signals_after(caller, at, &own);
-            let silent = callers.iter().map(|caller| *caller as usize).filter(|caller| !gives(*caller));
+            let gives = |caller: usize| {
+                caller != at && signals[caller] && workspace.signals_after(caller, at, &own)
+            };
+            let silent = callers
+                .iter()
+                .map(|caller| *caller as usize)
+                .filter(|caller| !gives(*caller));
             (!callers.is_empty()).then(|| silent.collect())
         };
         let silent: Vec<Option<Vec<usize>>> = (0..bodies.len()).map(silent).collect();
         let mut ends_before = vec![false; bodies.len()];
         for _ in 0..MAX_DEPTH {
             let ends = |silent: &Option<Vec<usize>>| {
-                silent.as_ref().is_some_and(|silent| silent.iter().all(|caller| ends_before[*caller]))
+                silent
+                    .as_ref()
+                    .is_some_and(|silent| silent.iter().all(|caller| ends_before[*caller]))
             };
             ends_before = silent.iter().map(ends).collect();
         }
@@ -53,18 +67,30 @@ impl Workspace {
     fn signals_after(&self, caller: usize, callee: usize, own: &Signals) -> bool {
         let (body, callee) = (&self.bodies[caller], self.bodies[callee].id);
         let calls = |point: &Point| matches!(&point.kind, PointKind::Call(call) if call.targets.contains(&callee));
-        let Some((last, owner)) = body.points.iter().rposition(calls).zip(owner(&body.item)) else { return false };
+        let Some((last, owner)) = body.points.iter().rposition(calls).zip(owner(&body.item)) else {
+            return false;
+        };
         let after = &body.points[last + 1..];
-        let signals: BTreeSet<&str> = after.iter().filter_map(|point| self.signal(point, own)).collect();
+        let signals: BTreeSet<&str> = after
+            .iter()
+            .filter_map(|point| self.signal(point, own))
+            .collect();
         if signals.is_empty() {
             return false;
         }
         let flags: BTreeSet<&LockClass> = after.iter().filter_map(acquired).collect();
-        self.methods(owner).any(|method| self.awaits_only(method, &signals, &flags, own))
+        self.methods(owner)
+            .any(|method| self.awaits_only(method, &signals, &flags, own))
     }
 
     /// Whether an `async fn` waits once, and does nothing else but to look at the signal or the flag that goes with it.
-    fn awaits_only(&self, body: &Body, signals: &BTreeSet<&str>, flags: &BTreeSet<&LockClass>, own: &Signals) -> bool {
+    fn awaits_only(
+        &self,
+        body: &Body,
+        signals: &BTreeSet<&str>,
+        flags: &BTreeSet<&LockClass>,
+        own: &Signals,
+    ) -> bool {
         let is_about_it = |point: &Point| match (&point.kind, self.signal(point, own)) {
             (_, Some(signal)) => Some(signals.contains(signal)),
             (PointKind::Acquire(_), None) => acquired(point).map(|class| flags.contains(class)),
@@ -81,9 +107,13 @@ impl Workspace {
 
     /// The kind of signal that a point gives or looks at, itself or in a function that it calls.
     fn signal(&self, point: &Point, own: &Signals) -> Option<&'static str> {
-        let PointKind::Call(call) = &point.kind else { return signal_at(point) };
+        let PointKind::Call(call) = &point.kind else {
+            return signal_at(point);
+        };
         signal_at(point).or_else(|| {
-            let [target] = call.targets[..] else { return None };
+            let [target] = call.targets[..] else {
+                return None;
+            };
             own[self.position(target)]
         })
     }
@@ -92,7 +122,9 @@ impl Workspace {
     fn methods<'a>(&'a self, owner: &'a str) -> impl Iterator<Item = &'a Body> {
         let functions = self.functions();
         let start = functions.partition_point(|function| &*function.path < owner);
-        let own = functions[start..].iter().take_while(move |function| function.path.starts_with(owner));
+        let own = functions[start..]
+            .iter()
+            .take_while(move |function| function.path.starts_with(owner));
         let own = own.filter(move |function| self::owner(&function.path) == Some(owner));
         own.filter_map(|function| function.bodies.first().map(|body| self.body(*body)))
     }

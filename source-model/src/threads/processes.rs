@@ -27,7 +27,10 @@ impl ProcessSet {
 
     /// Whether any process is in both sets.
     pub(crate) fn meets(&self, other: &ProcessSet) -> bool {
-        self.0.iter().zip(&other.0).any(|(own, other)| own & other != 0)
+        self.0
+            .iter()
+            .zip(&other.0)
+            .any(|(own, other)| own & other != 0)
     }
 
     /// Adds the processes of another set; says whether there are more now.
@@ -48,25 +51,54 @@ impl Processes {
     /// Every binary, test, bench and example is a process with all libraries below it. Somebody else's program may have all
     /// libraries that others can depend on, and so may it have those that no program here has.
     pub(crate) fn of(packages: &[Package]) -> Processes {
-        let by_library = packages.iter().filter_map(|package| Some((package.library()?, package))).collect();
+        let by_library = packages
+            .iter()
+            .filter_map(|package| Some((package.library()?, package)))
+            .collect();
         let mut processes: Vec<HashSet<Name>> = Vec::new();
         let mut in_programs: HashSet<Name> = HashSet::default();
         for package in packages {
-            let programs = package.targets.iter().filter(|target| !target.kind.is_library());
+            let programs = package
+                .targets
+                .iter()
+                .filter(|target| !target.kind.is_library());
             let libraries = below(&by_library, vec![package]);
-            if programs.clone().any(|target| target.kind == TargetKind::Bin) {
+            if programs
+                .clone()
+                .any(|target| target.kind == TargetKind::Bin)
+            {
                 in_programs.extend(&libraries);
             }
-            processes.extend(programs.map(|target| libraries.iter().copied().chain([target.crate_name]).collect()));
+            processes.extend(programs.map(|target| {
+                libraries
+                    .iter()
+                    .copied()
+                    .chain([target.crate_name])
+                    .collect()
+            }));
         }
-        processes.push(below(&by_library, packages.iter().filter(|package| !package.is_internal).collect()));
-        let is_apart =
-            |package: &&Package| package.library().is_some_and(|name| !in_programs.contains(&Name::new(name)));
-        processes.push(below(&by_library, packages.iter().filter(is_apart).collect()));
+        processes.push(below(
+            &by_library,
+            packages
+                .iter()
+                .filter(|package| !package.is_internal)
+                .collect(),
+        ));
+        let is_apart = |package: &&Package| {
+            package
+                .library()
+                .is_some_and(|name| !in_programs.contains(&Name::new(name)))
+        };
+        processes.push(below(
+            &by_library,
+            packages.iter().filter(is_apart).collect(),
+        ));
         let mut found = Processes::default();
         for (at, crates) in processes.iter().enumerate() {
             found.all.add(at);
-            crates.iter().for_each(|name| found.by_crate.entry(*name).or_default().add(at));
+            crates
+                .iter()
+                .for_each(|name| found.by_crate.entry(*name).or_default().add(at));
         }
         found
     }
@@ -74,7 +106,8 @@ impl Processes {
     /// The processes that an item can be a part of, by its path: all if its crate is not known.
     pub(crate) fn of_item(&self, path: &str) -> &ProcessSet {
         let name = path.split("::").next().and_then(Name::find);
-        name.and_then(|name| self.by_crate.get(&name)).unwrap_or(&self.all)
+        name.and_then(|name| self.by_crate.get(&name))
+            .unwrap_or(&self.all)
     }
 }
 
@@ -85,7 +118,10 @@ fn below<'a>(by_library: &HashMap<&str, &'a Package>, mut open: Vec<&'a Package>
     while let Some(package) = open.pop() {
         if seen.insert(&package.name) {
             libraries.extend(package.library().map(Name::new));
-            let used = package.dependencies.iter().filter_map(|used| by_library.get(used.crate_name.as_str()));
+            let used = package
+                .dependencies
+                .iter()
+                .filter_map(|used| by_library.get(used.crate_name.as_str()));
             open.extend(used.copied());
         }
     }

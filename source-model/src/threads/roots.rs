@@ -79,13 +79,25 @@ impl Roots {
         let single = single_threaded(workspace, &spawned);
         let processes = Processes::of(&workspace.sources.project.packages);
         let (threads, handed) = (threads(bodies), handed(bodies));
-        let mut roots = Roots { processes, threads, handed, reached, callers, repeated, ..Roots::default() };
+        let mut roots = Roots {
+            processes,
+            threads,
+            handed,
+            reached,
+            callers,
+            repeated,
+            ..Roots::default()
+        };
         let mut open = Vec::new();
         for (at, body) in bodies.iter().enumerate() {
             if spawned.binary_search(&body.id).is_ok() {
                 roots.reached[at].roots.push(ThreadRoot::Spawned(body.id));
             }
-            if roots.callers[at].iter().all(|caller| *caller as usize == at) && body.parent.is_none() {
+            if roots.callers[at]
+                .iter()
+                .all(|caller| *caller as usize == at)
+                && body.parent.is_none()
+            {
                 let is_first = body.kind == BodyKind::Function && single.contains(crate_name(body));
                 roots.reached[at].roots.push(match workspace.entry(body) {
                     ThreadRoot::Function(id) if is_first => ThreadRoot::First(id),
@@ -108,23 +120,36 @@ impl Roots {
                 }
             }
         }
-        roots.branches = Branches::of(workspace, &callees, |at| roots.beside(at, at) != Beside::Surely);
+        roots.branches = Branches::of(workspace, &callees, |at| {
+            roots.beside(at, at) != Beside::Surely
+        });
         roots
     }
 
     /// Whether two bodies, by their positions, can run at the same time.
     pub(crate) fn beside(&self, first: usize, second: usize) -> Beside {
         let at = (first, second);
-        let (Some(first), Some(second)) = (self.reached.get(first), self.reached.get(second)) else {
+        let (Some(first), Some(second)) = (self.reached.get(first), self.reached.get(second))
+        else {
             return Beside::Perhaps;
         };
         if self.are_joined(at.0, at.1) || self.are_others_beside(first, second) {
             return Beside::Surely;
         }
-        let pairs = first.roots.iter().flat_map(|one| second.roots.iter().map(move |other| (one, other)));
+        let pairs = first
+            .roots
+            .iter()
+            .flat_map(|one| second.roots.iter().map(move |other| (one, other)));
         // What nobody is known to run may run anywhere.
-        let beside = pairs.map(|(one, other)| self.beside_each_other(*one, *other)).max().unwrap_or(Beside::Perhaps);
-        if first.is_handed || second.is_handed { beside.max(Beside::Perhaps) } else { beside }
+        let beside = pairs
+            .map(|(one, other)| self.beside_each_other(*one, *other))
+            .max()
+            .unwrap_or(Beside::Perhaps);
+        if first.is_handed || second.is_handed {
+            beside.max(Beside::Perhaps)
+        } else {
+            beside
+        }
     }
 
     /// Whether a root of one body that is not kept runs beside one of the other body.
@@ -132,14 +157,18 @@ impl Roots {
         let kept = |others: &Others, reached: &Reached| {
             reached.roots.iter().any(|root| {
                 let processes = self.processes_of(*root);
-                others.beside.meets(processes) || (!root.is_first() && others.first.meets(processes))
+                others.beside.meets(processes)
+                    || (!root.is_first() && others.first.meets(processes))
             })
         };
         let (one, other) = (first.others.as_deref(), second.others.as_deref());
         let both = one.zip(other).is_some_and(|(one, other)| {
-            one.beside.meets(&other.beside) || one.beside.meets(&other.first) || one.first.meets(&other.beside)
+            one.beside.meets(&other.beside)
+                || one.beside.meets(&other.first)
+                || one.first.meets(&other.beside)
         });
-        both || one.is_some_and(|others| kept(others, second)) || other.is_some_and(|others| kept(others, first))
+        both || one.is_some_and(|others| kept(others, second))
+            || other.is_some_and(|others| kept(others, first))
     }
 
     /// The processes in which a root can run.
@@ -151,7 +180,8 @@ impl Roots {
             | ThreadRoot::Spawned(body)
             | ThreadRoot::Function(body) => self.items.get(&body).copied(),
         };
-        self.processes.of_item(path.as_ref().map_or("", Name::as_str))
+        self.processes
+            .of_item(path.as_ref().map_or("", Name::as_str))
     }
 
     /// Whether two bodies, by their positions, run in two branches of one `join!` or the like.
@@ -166,7 +196,9 @@ impl Roots {
 
     /// Whether something outside may run a body, by its position.
     pub(crate) fn is_handed(&self, at: usize) -> bool {
-        self.reached.get(at).is_some_and(|reached| reached.is_handed)
+        self.reached
+            .get(at)
+            .is_some_and(|reached| reached.is_handed)
     }
 
     /// True if something outside is given this very body.
@@ -181,7 +213,10 @@ impl Roots {
 
     /// The roots of a body that are kept.
     pub(crate) fn of_body(&self, at: usize) -> &[ThreadRoot] {
-        self.reached.get(at).map(|reached| reached.roots.as_slice()).unwrap_or_default()
+        self.reached
+            .get(at)
+            .map(|reached| reached.roots.as_slice())
+            .unwrap_or_default()
     }
 
     /// Who runs a body on his own thread, outside tests.
@@ -214,13 +249,23 @@ impl Roots {
         let mut to = std::mem::take(&mut self.reached[callee]);
         let mut has_more = from.is_handed && !to.is_handed;
         to.is_handed |= from.is_handed;
-        for root in from.roots.iter().filter(|root| !to.roots.contains(root)).copied().collect::<Vec<_>>() {
+        for root in from
+            .roots
+            .iter()
+            .filter(|root| !to.roots.contains(root))
+            .copied()
+            .collect::<Vec<_>>()
+        {
             if to.roots.len() < MAX_ROOTS {
                 to.roots.push(root);
                 has_more = true;
             } else {
                 let others = to.others.get_or_insert_default();
-                let set = if root.is_first() { &mut others.first } else { &mut others.beside };
+                let set = if root.is_first() {
+                    &mut others.first
+                } else {
+                    &mut others.beside
+                };
                 has_more |= set.extend(self.processes_of(root));
             }
         }
@@ -250,7 +295,10 @@ fn single_threaded<'a>(workspace: &'a Workspace, spawned: &[BodyId]) -> HashSet<
     }
     for body in workspace.bodies() {
         if spawned.binary_search(&body.id).is_ok()
-            || body.points.iter().any(|point| matches!(point.kind, PointKind::Spawn(_)))
+            || body
+                .points
+                .iter()
+                .any(|point| matches!(point.kind, PointKind::Spawn(_)))
         {
             single.remove(crate_name(body));
         }
@@ -264,7 +312,11 @@ fn crate_name(body: &Body) -> &str {
 
 /// The bodies that are spawned, sorted.
 fn spawned(bodies: &[Body]) -> Vec<BodyId> {
-    let mut spawned: Vec<BodyId> = bodies.iter().flat_map(|body| &body.points).filter_map(spawned_at).collect();
+    let mut spawned: Vec<BodyId> = bodies
+        .iter()
+        .flat_map(|body| &body.points)
+        .filter_map(spawned_at)
+        .collect();
     spawned.sort_unstable();
     spawned.dedup();
     spawned
@@ -274,8 +326,14 @@ fn spawned(bodies: &[Body]) -> Vec<BodyId> {
 fn threads(bodies: &[Body]) -> HashSet<BodyId> {
     let (mut threads, mut tasks) = (HashSet::default(), HashSet::default());
     for point in bodies.iter().flat_map(|body| &body.points) {
-        if let PointKind::Spawn(Spawn { function, body: Some(body), .. }) = &point.kind {
-            let is_thread = function.starts_with("std::thread") || function.ends_with("spawn_blocking");
+        if let PointKind::Spawn(Spawn {
+            function,
+            body: Some(body),
+            ..
+        }) = &point.kind
+        {
+            let is_thread =
+                function.starts_with("std::thread") || function.ends_with("spawn_blocking");
             if is_thread { &mut threads } else { &mut tasks }.insert(*body);
         }
     }
@@ -291,7 +349,10 @@ fn spawned_at(point: &Point) -> Option<BodyId> {
 
 /// The bodies that something outside is given to run, outside tests.
 fn handed(bodies: &[Body]) -> HashSet<BodyId> {
-    let points = bodies.iter().filter(|body| !body.is_test).flat_map(|body| &body.points);
+    let points = bodies
+        .iter()
+        .filter(|body| !body.is_test)
+        .flat_map(|body| &body.points);
     let handed = points.filter_map(|point| match &point.kind {
         PointKind::Call(call) => Some(&call.handed),
         _ => None,
@@ -303,18 +364,31 @@ fn handed(bodies: &[Body]) -> HashSet<BodyId> {
 fn repeated(workspace: &Workspace, callees: &[Vec<usize>]) -> HashSet<BodyId> {
     let bodies = workspace.bodies();
     let mut open: Vec<usize> = Vec::new();
-    for point in bodies.iter().filter(|body| !body.is_test).flat_map(|body| &body.points).filter(|point| point.in_loop)
+    for point in bodies
+        .iter()
+        .filter(|body| !body.is_test)
+        .flat_map(|body| &body.points)
+        .filter(|point| point.in_loop)
     {
         open.extend(spawned_at(point).map(|body| workspace.position(body)));
         if let PointKind::Call(call) = &point.kind {
-            open.extend(call.targets.iter().map(|target| workspace.position(*target)));
+            open.extend(
+                call.targets
+                    .iter()
+                    .map(|target| workspace.position(*target)),
+            );
         }
     }
     let mut repeated = HashSet::default();
     while let Some(at) = open.pop() {
         if let Some(body) = bodies.get(at).filter(|body| repeated.insert(body.id)) {
             open.extend(&callees[at]);
-            open.extend(body.points.iter().filter_map(spawned_at).map(|body| workspace.position(body)));
+            open.extend(
+                body.points
+                    .iter()
+                    .filter_map(spawned_at)
+                    .map(|body| workspace.position(body)),
+            );
         }
     }
     repeated
@@ -324,7 +398,10 @@ fn repeated(workspace: &Workspace, callees: &[Vec<usize>]) -> HashSet<BodyId> {
 fn callers(bodies: &[Body], callees: &[Vec<usize>]) -> Vec<Vec<u32>> {
     let mut callers: Vec<Vec<u32>> = vec![Vec::new(); bodies.len()];
     for (at, callees) in callees.iter().enumerate() {
-        for callee in callees.iter().filter(|callee| !bodies[at].is_test || bodies[**callee].is_test) {
+        for callee in callees
+            .iter()
+            .filter(|callee| !bodies[at].is_test || bodies[**callee].is_test)
+        {
             callers[*callee].push(crate::index::position(at));
         }
     }
@@ -338,11 +415,17 @@ fn callees(workspace: &Workspace, spawned: &[BodyId]) -> Vec<Vec<usize>> {
     for (at, body) in bodies.iter().enumerate() {
         for point in &body.points {
             if let PointKind::Call(call) = &point.kind {
-                let targets = call.targets.iter().map(|target| workspace.position(*target));
+                let targets = call
+                    .targets
+                    .iter()
+                    .map(|target| workspace.position(*target));
                 callees[at].extend(targets.filter(|target| *target < bodies.len()));
             }
         }
-        if let Some(parent) = body.parent.filter(|_| spawned.binary_search(&body.id).is_err()) {
+        if let Some(parent) = body
+            .parent
+            .filter(|_| spawned.binary_search(&body.id).is_err())
+        {
             callees[workspace.position(parent)].push(at);
         }
     }

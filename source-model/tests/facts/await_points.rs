@@ -23,9 +23,15 @@ impl Hook for Idle { async fn run(&self) { drop(1) } }
 
 /// How many await points `f` has at which its task may be suspended.
 fn suspensions(text: &str) -> usize {
-    let workspace = Workspace::analyse(Sources::of_text("t", Edition::E2021, &format!("{HEAD}{text}")));
+    let workspace = Workspace::analyse(Sources::of_text(
+        "t",
+        Edition::E2021,
+        &format!("{HEAD}{text}"),
+    ));
     let of_f = workspace.bodies().iter().filter(|body| body.item == "t::f");
-    of_f.flat_map(|body| &body.points).filter(|point| matches!(point.kind, PointKind::Await { .. })).count()
+    of_f.flat_map(|body| &body.points)
+        .filter(|point| matches!(point.kind, PointKind::Await { .. }))
+        .count()
 }
 
 /// Whether there is one in a statement.
@@ -39,8 +45,13 @@ fn what_never_waits_suspends_no_task() {
     assert!(!statement("s.put(1).await.unwrap();"));
     assert!(!statement("Idle.run().await;"));
     assert!(!statement("for n in 0..3 { s.put(n).await; }"));
-    assert!(!statement("tokio::time::timeout(Duration::ZERO, s.count()).await;"));
-    assert_eq!(suspensions("async fn f(s: &Store) { async { s.count().await; }.await }"), 0);
+    assert!(!statement(
+        "tokio::time::timeout(Duration::ZERO, s.count()).await;"
+    ));
+    assert_eq!(
+        suspensions("async fn f(s: &Store) { async { s.count().await; }.await }"),
+        0
+    );
 }
 
 #[test]
@@ -49,8 +60,13 @@ fn what_waits_somewhere_may_suspend_its_task() {
     assert!(statement("s.wait().await;"));
     assert!(statement("s.turn.lock().await;"));
     assert!(statement("sleep(Duration::ZERO).await;"));
-    assert!(statement("tokio::time::timeout(Duration::ZERO, s.wait()).await;"));
-    assert_eq!(suspensions("async fn f(s: &Store) { async { s.wait().await; }.await }"), 2);
+    assert!(statement(
+        "tokio::time::timeout(Duration::ZERO, s.wait()).await;"
+    ));
+    assert_eq!(
+        suspensions("async fn f(s: &Store) { async { s.wait().await; }.await }"),
+        2
+    );
 }
 
 #[test]
@@ -63,16 +79,34 @@ fn all_that_a_macro_polls_has_to_run_through() {
     };
     assert_eq!(select("s.put(1)"), 0);
     assert_eq!(select("s.wait()"), 2);
-    assert_eq!(suspensions("async fn f(s: &Store) { tokio::join!(s.count(), s.put(1)); }"), 0);
-    assert_eq!(suspensions("async fn f(s: &Store) { tokio::join!(s.count(), s.wait()); }"), 1);
+    assert_eq!(
+        suspensions("async fn f(s: &Store) { tokio::join!(s.count(), s.put(1)); }"),
+        0
+    );
+    assert_eq!(
+        suspensions("async fn f(s: &Store) { tokio::join!(s.count(), s.wait()); }"),
+        1
+    );
 }
 
 #[test]
 fn what_is_not_known_may_suspend() {
-    assert_eq!(suspensions("async fn f(hook: &impl Hook) { hook.run().await }"), 1);
-    assert_eq!(suspensions("async fn f(hook: &dyn Hook) { hook.run().await }"), 1);
-    assert_eq!(suspensions("async fn f(step: impl Future<Output = ()>) { step.await }"), 1);
-    assert_eq!(suspensions("async fn f(n: u8) { if n > 0 { Box::pin(f(n - 1)).await } }"), 1);
+    assert_eq!(
+        suspensions("async fn f(hook: &impl Hook) { hook.run().await }"),
+        1
+    );
+    assert_eq!(
+        suspensions("async fn f(hook: &dyn Hook) { hook.run().await }"),
+        1
+    );
+    assert_eq!(
+        suspensions("async fn f(step: impl Future<Output = ()>) { step.await }"),
+        1
+    );
+    assert_eq!(
+        suspensions("async fn f(n: u8) { if n > 0 { Box::pin(f(n - 1)).await } }"),
+        1
+    );
     // The task of another thread.
     assert!(statement("tokio::spawn(async { 1 }).await;"));
     assert!(statement("remote::with(s.count()).await;"));
@@ -81,8 +115,12 @@ fn what_is_not_known_may_suspend() {
 
 #[test]
 fn one_of_several_futures_may_suspend() {
-    assert!(statement("(if s.turn.try_lock().is_ok() { Box::pin(s.count()) } else { boxed(s) }).await;"));
-    assert!(statement("let mut next = Box::pin(s.count()); next = boxed(s); next.await;"));
+    assert!(statement(
+        "(if s.turn.try_lock().is_ok() { Box::pin(s.count()) } else { boxed(s) }).await;"
+    ));
+    assert!(statement(
+        "let mut next = Box::pin(s.count()); next = boxed(s); next.await;"
+    ));
 }
 
 #[test]
@@ -93,17 +131,31 @@ fn a_function_that_does_nothing_yet_may_suspend() {
     assert_eq!(awaits("async fn g(n: u8) -> Result<(), u8> { Ok(()) }"), 1);
     assert_eq!(awaits("async fn g(n: u8) { todo!() }"), 1);
     assert_eq!(awaits("async fn g(n: u8) -> u8 { n + 1 }"), 1);
-    assert_eq!(awaits("async fn g(n: u8) -> Result<u8, u8> { let n = n + 1; Ok(n) }"), 0);
+    assert_eq!(
+        awaits("async fn g(n: u8) -> Result<u8, u8> { let n = n + 1; Ok(n) }"),
+        0
+    );
 }
 
 #[test]
 fn what_was_not_read_may_suspend() {
     let awaits = |code: &str| suspensions(&format!("async fn f() {{ g().await }} {code}"));
-    assert_eq!(awaits("async fn g() { log_error!(\"{}\", 1); let all = vec![1]; println!(\"{}\", all.len()); }"), 0);
+    assert_eq!(
+        awaits(
+            "async fn g() { log_error!(\"{}\", 1); let all = vec![1]; println!(\"{}\", all.len()); }"
+        ),
+        0
+    );
     assert_eq!(awaits("async fn g() { retry!(3) }"), 1);
-    assert_eq!(awaits("async fn g() { retry!(\"three times\", async { 1 }) }"), 1);
+    assert_eq!(
+        awaits("async fn g() { retry!(\"three times\", async { 1 }) }"),
+        1
+    );
     assert_eq!(awaits("async fn g() { let n = 1; let m = n; }"), 0);
-    assert_eq!(awaits("#[cached] async fn g() { let n = 1; let m = n; }"), 1);
+    assert_eq!(
+        awaits("#[cached] async fn g() { let n = 1; let m = n; }"),
+        1
+    );
     // A statement that does not parse.
     assert_eq!(awaits("async fn g() { let n = 1; let m = n n; }"), 0);
     assert_eq!(awaits("async fn g() { let n = 1; let m = n n.await; }"), 1);

@@ -14,7 +14,10 @@ impl Drop for Folder {
 }
 
 const FILES: &[(&str, &str)] = &[
-    ("Cargo.toml", "[package]\nname = \"kept\"\nversion = \"0.1.0\"\nedition = \"2021\"\n[workspace]\n"),
+    (
+        "Cargo.toml",
+        "[package]\nname = \"kept\"\nversion = \"0.1.0\"\nedition = \"2021\"\n[workspace]\n",
+    ),
     (
         "src/lib.rs",
         "mod store;\nmod broken;\nuse store::Store;\nuse std::sync::Mutex;\n\
@@ -33,7 +36,8 @@ const FILES: &[(&str, &str)] = &[
 
 impl Folder {
     fn new(name: &str) -> Folder {
-        let root = std::env::temp_dir().join(format!("interlock-cache-{name}-{}", std::process::id()));
+        let root =
+            std::env::temp_dir().join(format!("interlock-cache-{name}-{}", std::process::id()));
         let folder = Folder(root);
         for (path, text) in FILES {
             folder.write(path, text);
@@ -55,7 +59,12 @@ impl Folder {
         let manifest_path = Some(self.0.join("Cargo.toml"));
         // The environment may name a folder that other runs share.
         let target_directory = Some(self.0.join("target"));
-        let options = LoadOptions { manifest_path, target_directory, use_cache, ..LoadOptions::default() };
+        let options = LoadOptions {
+            manifest_path,
+            target_directory,
+            use_cache,
+            ..LoadOptions::default()
+        };
         Run(Workspace::load(&options).unwrap())
     }
 }
@@ -70,7 +79,11 @@ impl Run {
         let effects: Vec<_> = workspace
             .bodies()
             .iter()
-            .flat_map(|body| body.points.iter().map(|point| workspace.effects(body, point)))
+            .flat_map(|body| {
+                body.points
+                    .iter()
+                    .map(|point| workspace.effects(body, point))
+            })
             .collect();
         format!(
             "{:#?}\n{:#?}\n{:#?}\n{outlines:#?}\n{effects:#?}",
@@ -90,9 +103,18 @@ impl Run {
 }
 
 fn files_below(folder: &Path) -> Vec<PathBuf> {
-    let entries = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
-    let mut files: Vec<PathBuf> =
-        entries.flat_map(|path| if path.is_dir() { files_below(&path) } else { vec![path] }).collect();
+    let entries = std::fs::read_dir(folder)
+        .unwrap()
+        .map(|entry| entry.unwrap().path());
+    let mut files: Vec<PathBuf> = entries
+        .flat_map(|path| {
+            if path.is_dir() {
+                files_below(&path)
+            } else {
+                vec![path]
+            }
+        })
+        .collect();
     files.sort();
     files
 }
@@ -116,7 +138,10 @@ fn a_second_run_parses_nothing_and_finds_the_same() {
 fn an_edit_costs_its_own_file_only() {
     let folder = Folder::new("edit");
     folder.run(true);
-    let text = FILES[2].1.replace("push(row)", "push(row + 1);\n        self.rows().lock().unwrap().pop()");
+    let text = FILES[2].1.replace(
+        "push(row)",
+        "push(row + 1);\n        self.rows().lock().unwrap().pop()",
+    );
     folder.write("src/store.rs", text);
     let warm = folder.run(true);
     assert_eq!(warm.n_kept(), 2);
@@ -136,8 +161,14 @@ fn what_other_files_see_is_judged_anew() {
         ("{ &self.rows }", "{ &self.spare }"),
         ("use std::sync::Mutex", "use tokio::sync::Mutex"),
         ("pub fn put(&self", "pub async fn put(&self"),
-        ("pub struct Store", "#[cfg(loom)]\npub struct Other;\npub struct Store"),
-        ("impl Store", "impl Drop for Store { fn drop(&mut self) { self.put(0); } }\nimpl Store"),
+        (
+            "pub struct Store",
+            "#[cfg(loom)]\npub struct Other;\npub struct Store",
+        ),
+        (
+            "impl Store",
+            "impl Drop for Store { fn drop(&mut self) { self.put(0); } }\nimpl Store",
+        ),
     ];
     for (from, to) in edits {
         assert!(FILES[2].1.contains(from), "{from}");
@@ -179,7 +210,10 @@ struct Numbers(u64);
 
 impl Numbers {
     fn next(&mut self, below: usize) -> usize {
-        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+        self.0 = self
+            .0
+            .wrapping_mul(6_364_136_223_846_793_005)
+            .wrapping_add(1_442_695_040_888_963_407);
         usize::try_from(self.0 >> 33).unwrap() % below
     }
 }
@@ -197,14 +231,22 @@ fn a_damaged_pack_changes_nothing_but_the_notes() {
         match round % 3 {
             0 => damaged[at] ^= 1 << numbers.next(8),
             1 => damaged.truncate(at),
-            _ => damaged.iter_mut().skip(at).take(40).for_each(|byte| *byte = 0xff),
+            _ => damaged
+                .iter_mut()
+                .skip(at)
+                .take(40)
+                .for_each(|byte| *byte = 0xff),
         }
         std::fs::write(folder.pack(), &damaged).unwrap();
         let run = folder.run(true);
         assert_eq!(run.facts(), expected, "round {round}, byte {at}");
         // A pack that seems to be of another version is replaced without a word.
         let in_version = (16..48).contains(&at) && round % 3 != 1;
-        assert!(in_version || run.notes().contains("facts.pack"), "round {round}, byte {at}: {}", run.notes());
+        assert!(
+            in_version || run.notes().contains("facts.pack"),
+            "round {round}, byte {at}: {}",
+            run.notes()
+        );
         // It is whole again.
         let next = folder.run(true);
         assert_eq!((next.n_kept(), next.notes()), (3, String::new()));
@@ -219,8 +261,16 @@ fn a_file_of_another_kind_is_replaced() {
         "PK\x03\x04 this is something else, and longer than a header of a pack: ".repeat(9),
     );
     let run = folder.run(true);
-    assert!(run.notes().ends_with("facts.pack` is not used: it is no pack of facts"), "{}", run.notes());
-    assert_eq!((folder.run(true).n_kept(), run.facts()), (3, folder.run(false).facts()));
+    assert!(
+        run.notes()
+            .ends_with("facts.pack` is not used: it is no pack of facts"),
+        "{}",
+        run.notes()
+    );
+    assert_eq!(
+        (folder.run(true).n_kept(), run.facts()),
+        (3, folder.run(false).facts())
+    );
 }
 
 #[test]
@@ -246,7 +296,10 @@ fn runs_side_by_side_do_not_harm_each_other() {
                         let _ = std::fs::remove_file(folder.pack());
                     }
                     let run = folder.run(true);
-                    assert_eq!((run.facts(), run.notes()), (expected.clone(), String::new()));
+                    assert_eq!(
+                        (run.facts(), run.notes()),
+                        (expected.clone(), String::new())
+                    );
                 }
             });
         }

@@ -4,7 +4,8 @@
 //! what is held there, below a future or task that nobody polls or keeps that it is dropped.
 
 use interlock_source::{
-    Assumption, Body, ChainStep, Edition, Effect, Held, LineCol, Point, PointKind, Sources, Wait, Workspace,
+    Assumption, Body, ChainStep, Edition, Effect, Held, LineCol, Point, PointKind, Sources, Wait,
+    Workspace,
 };
 
 /// What the examples call and lock.
@@ -24,12 +25,22 @@ async fn fill(d: &Depot) { let n = d.shelf.lock().unwrap().count(); }
 /// Compares what calls do with what is drawn; `nothing` stands for a place where nothing is found.
 #[track_caller]
 fn check(text: &str) {
-    probe::compare(&format!("{text}\n{SUPPORT}"), Edition::E2021, "nothing", facts);
+    probe::compare(
+        &format!("{text}\n{SUPPORT}"),
+        Edition::E2021,
+        "nothing",
+        facts,
+    );
 }
 
 fn facts(workspace: &Workspace) -> Vec<(LineCol, String)> {
-    let points = workspace.bodies().iter().flat_map(|body| body.points.iter().map(move |point| (body, point)));
-    points.flat_map(|(body, point)| facts_at(workspace, body, point)).collect()
+    let points = workspace
+        .bodies()
+        .iter()
+        .flat_map(|body| body.points.iter().map(move |point| (body, point)));
+    points
+        .flat_map(|(body, point)| facts_at(workspace, body, point))
+        .collect()
 }
 
 fn facts_at(workspace: &Workspace, body: &Body, point: &Point) -> Vec<(LineCol, String)> {
@@ -38,7 +49,10 @@ fn facts_at(workspace: &Workspace, body: &Body, point: &Point) -> Vec<(LineCol, 
         PointKind::Call(call) if call.name == "at" => vec![here(held(&point.held))],
         PointKind::Call(_) => {
             let effects = workspace.effects(body, point);
-            effects.iter().map(|effect| here(format!("{}{}", acquires(effect), meanwhile(&point.held)))).collect()
+            effects
+                .iter()
+                .map(|effect| here(format!("{}{}", acquires(effect), meanwhile(&point.held))))
+                .collect()
         }
         PointKind::FutureDropped { .. } => vec![here("future dropped".to_owned())],
         PointKind::HandleDropped { .. } => vec![here("handle dropped".to_owned())],
@@ -48,7 +62,10 @@ fn facts_at(workspace: &Workspace, body: &Body, point: &Point) -> Vec<(LineCol, 
 
 fn acquires(effect: &Effect) -> String {
     let lock = &effect.acquisition.lock;
-    let named = lock.path.as_ref().map_or_else(|| lock.class.to_string(), ToString::to_string);
+    let named = lock
+        .path
+        .as_ref()
+        .map_or_else(|| lock.class.to_string(), ToString::to_string);
     let assumed = match effect.assumed {
         Some(Assumption::TraitDispatch) => ", assumed",
         Some(Assumption::Dropped) => ", dropped",
@@ -60,27 +77,44 @@ fn acquires(effect: &Effect) -> String {
 
 fn meanwhile(held: &[Held]) -> String {
     let locks: Vec<String> = held.iter().map(lock).collect();
-    if locks.is_empty() { String::new() } else { format!(" while {}", locks.join(", ")) }
+    if locks.is_empty() {
+        String::new()
+    } else {
+        format!(" while {}", locks.join(", "))
+    }
 }
 
 fn held(held: &[Held]) -> String {
     let locks = held.iter().map(|held| {
-        let from = if held.chain.is_empty() { String::new() } else { format!(" from {}", functions(&held.chain)) };
+        let from = if held.chain.is_empty() {
+            String::new()
+        } else {
+            format!(" from {}", functions(&held.chain))
+        };
         lock(held) + &from
     });
     let locks: Vec<String> = locks.collect();
-    if locks.is_empty() { "free".to_owned() } else { locks.join(", ") }
+    if locks.is_empty() {
+        "free".to_owned()
+    } else {
+        locks.join(", ")
+    }
 }
 
 fn lock(held: &Held) -> String {
     let lock = &held.acquisition.lock;
-    let named = lock.path.as_ref().map_or_else(|| lock.class.to_string(), ToString::to_string);
+    let named = lock
+        .path
+        .as_ref()
+        .map_or_else(|| lock.class.to_string(), ToString::to_string);
     format!("{} {named}", if held.must { "held" } else { "maybe" })
 }
 
 /// The functions called on the way, outermost first.
 fn functions(chain: &[ChainStep]) -> String {
-    let names = chain.iter().map(|step| step.callee.rsplit("::").next().unwrap_or_default());
+    let names = chain
+        .iter()
+        .map(|step| step.callee.rsplit("::").next().unwrap_or_default());
     names.collect::<Vec<_>>().join(" > ")
 }
 
@@ -965,9 +999,18 @@ fn a_wait_under_a_timeout_ends() {
         }";
     let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, text));
     let waits = |name: &str| {
-        let body = workspace.bodies().iter().find(|body| body.item.ends_with(name)).unwrap();
-        let effects = body.points.iter().flat_map(|point| workspace.effects(body, point));
-        effects.map(|effect| effect.acquisition.wait).collect::<Vec<_>>()
+        let body = workspace
+            .bodies()
+            .iter()
+            .find(|body| body.item.ends_with(name))
+            .unwrap();
+        let effects = body
+            .points
+            .iter()
+            .flat_map(|point| workspace.effects(body, point));
+        effects
+            .map(|effect| effect.acquisition.wait)
+            .collect::<Vec<_>>()
     };
     assert_eq!(waits("::direct"), [Wait::Never]);
     assert_eq!(waits("::through"), [Wait::Never]);
@@ -981,10 +1024,14 @@ fn an_async_entry_point_runs_within_its_call() {
         async fn later() {}
         fn main() { run(); later(); }";
     let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, text));
-    let dropped = workspace.bodies().iter().flat_map(|body| &body.points).filter_map(|point| match &point.kind {
-        PointKind::FutureDropped { callee, .. } => Some(callee.as_str()),
-        _ => None,
-    });
+    let dropped = workspace
+        .bodies()
+        .iter()
+        .flat_map(|body| &body.points)
+        .filter_map(|point| match &point.kind {
+            PointKind::FutureDropped { callee, .. } => Some(callee.as_str()),
+            _ => None,
+        });
     assert_eq!(dropped.collect::<Vec<_>>(), ["example::later"]);
 }
 
@@ -1545,11 +1592,21 @@ async fn retry<Wait, Waits>(mut wait: Wait) where Wait: FnMut(Duration) -> Waits
 async fn connect() { retry(tokio::time::sleep).await }";
     let workspace = Workspace::analyse(Sources::of_text("t", Edition::E2021, text));
     let known: Vec<_> = workspace.bodies().iter().map(|body| body.id).collect();
-    let calls = workspace.bodies().iter().flat_map(|body| &body.points).filter_map(|point| match &point.kind {
-        PointKind::Call(call) => Some(call),
-        _ => None,
-    });
+    let calls = workspace
+        .bodies()
+        .iter()
+        .flat_map(|body| &body.points)
+        .filter_map(|point| match &point.kind {
+            PointKind::Call(call) => Some(call),
+            _ => None,
+        });
     let calls: Vec<_> = calls.collect();
     assert!(calls.iter().any(|call| call.name == "retry"));
-    assert!(calls.iter().flat_map(|call| &call.targets).all(|target| known.contains(target)), "{calls:#?}");
+    assert!(
+        calls
+            .iter()
+            .flat_map(|call| &call.targets)
+            .all(|target| known.contains(target)),
+        "{calls:#?}"
+    );
 }

@@ -27,15 +27,26 @@ fn check(text: &str) {
 
 fn markers(workspace: &Workspace) -> Vec<(LineCol, String)> {
     let points = workspace.bodies().iter().flat_map(|body| &body.points);
-    let markers = points.filter(|point| matches!(&point.kind, PointKind::Call(call) if call.name == "at"));
-    markers.map(|point| (point.span.range.start, described(&point.held))).collect()
+    let markers =
+        points.filter(|point| matches!(&point.kind, PointKind::Call(call) if call.name == "at"));
+    markers
+        .map(|point| (point.span.range.start, described(&point.held)))
+        .collect()
 }
 
 fn described(held: &[Held]) -> String {
     let locks = held.iter().map(|held| {
-        format!("{} {}", if held.must { "held" } else { "maybe" }, held.acquisition.lock.path.as_ref().unwrap())
+        format!(
+            "{} {}",
+            if held.must { "held" } else { "maybe" },
+            held.acquisition.lock.path.as_ref().unwrap()
+        )
     });
-    if held.is_empty() { "free".to_owned() } else { locks.collect::<Vec<_>>().join(", ") }
+    if held.is_empty() {
+        "free".to_owned()
+    } else {
+        locks.collect::<Vec<_>>().join(", ")
+    }
 }
 
 #[test]

@@ -28,7 +28,11 @@ fn discarded(workspace: &Workspace) -> Vec<(LineCol, String)> {
     let points = workspace.bodies().iter().flat_map(|body| &body.points);
     let discarded = points.filter_map(|point| match &point.kind {
         PointKind::GuardDiscarded(guard) => {
-            let how = if guard.must { "discarded" } else { "perhaps discarded" };
+            let how = if guard.must {
+                "discarded"
+            } else {
+                "perhaps discarded"
+            };
             let path = guard.acquisition.lock.path.as_ref().unwrap();
             Some((point.span.range.start, format!("{how} {path}")))
         }

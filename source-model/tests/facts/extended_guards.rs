@@ -45,7 +45,10 @@ fn kept(workspace: &Workspace) -> Vec<(LineCol, String)> {
         _ => false,
     });
     let described = points.flat_map(|point| {
-        let guards = point.held.iter().filter_map(|held| Some((held, held.extended_by?)));
+        let guards = point
+            .held
+            .iter()
+            .filter_map(|held| Some((held, held.extended_by?)));
         guards.map(|(held, by)| {
             let path = held.acquisition.lock.path.as_ref().unwrap();
             (point.span.range.start, format!("{path} by {by:?}"))

@@ -36,16 +36,32 @@ trait Tell { fn tell(&self, depot: &Depot); }
 
 #[track_caller]
 fn check(text: &str) {
-    probe::compare(&format!("{text}\n{SUPPORT}"), Edition::E2021, "nothing", effects);
+    probe::compare(
+        &format!("{text}\n{SUPPORT}"),
+        Edition::E2021,
+        "nothing",
+        effects,
+    );
 }
 
 /// What the calls of functions named `f..` acquire.
 fn effects(workspace: &Workspace) -> Vec<(LineCol, String)> {
     let mut found = Vec::new();
-    for body in workspace.bodies().iter().filter(|body| body.item == "example::f") {
-        for point in body.points.iter().filter(|point| matches!(point.kind, PointKind::Call(_))) {
+    for body in workspace
+        .bodies()
+        .iter()
+        .filter(|body| body.item == "example::f")
+    {
+        for point in body
+            .points
+            .iter()
+            .filter(|point| matches!(point.kind, PointKind::Call(_)))
+        {
             for effect in workspace.effects(body, point) {
-                found.push((point.span.range.start, effect.acquisition.lock.path.as_ref().unwrap().to_string()));
+                found.push((
+                    point.span.range.start,
+                    effect.acquisition.lock.path.as_ref().unwrap().to_string(),
+                ));
             }
         }
     }

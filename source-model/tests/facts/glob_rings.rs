@@ -22,7 +22,11 @@ fn locked(imports: &str) -> Vec<String> {
         {imports}"
     );
     let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &text));
-    workspace.lock_classes().iter().map(ToString::to_string).collect()
+    workspace
+        .lock_classes()
+        .iter()
+        .map(ToString::to_string)
+        .collect()
 }
 
 #[test]

@@ -46,17 +46,26 @@ fn markers_of(body: &Body) -> Vec<(LineCol, String)> {
         PointKind::Await { .. } => true,
         _ => false,
     });
-    points.map(|point| (point.span.range.start, described(&point.held))).collect()
+    points
+        .map(|point| (point.span.range.start, described(&point.held)))
+        .collect()
 }
 
 fn described(held: &[Held]) -> String {
     let locks = held.iter().map(|held| {
         let lock = &held.acquisition.lock;
-        let named = lock.path.as_ref().map_or_else(|| lock.class.to_string(), ToString::to_string);
+        let named = lock
+            .path
+            .as_ref()
+            .map_or_else(|| lock.class.to_string(), ToString::to_string);
         format!("{} {named}", if held.must { "held" } else { "maybe" })
     });
     let locks: Vec<String> = locks.collect();
-    if locks.is_empty() { "free".to_owned() } else { locks.join(", ") }
+    if locks.is_empty() {
+        "free".to_owned()
+    } else {
+        locks.join(", ")
+    }
 }
 
 // ---- statements and variables ----
@@ -1123,7 +1132,10 @@ fn a_variant_may_hold_a_guard_that_has_another_name() {
     let lock = "self.shelf.lock().unwrap()";
     for (guard, made) in [
         ("use std::sync::MutexGuard as Key;", lock),
-        ("type Key<'a, T> = Option<MutexGuard<'a, T>>;", &format!("Some({lock})")),
+        (
+            "type Key<'a, T> = Option<MutexGuard<'a, T>>;",
+            &format!("Some({lock})"),
+        ),
     ] {
         check(&format!(
             "
@@ -1632,7 +1644,9 @@ fn f(d: &Depot) {
 /// The same for examples that await.
 #[track_caller]
 fn check_async(text: &str) {
-    check(&format!("{text}\nasync fn tick() {{}}\nasync fn send(_: u32) {{}}\nasync fn num() -> u32 {{ 0 }}\n{ASYNC}"));
+    check(&format!(
+        "{text}\nasync fn tick() {{}}\nasync fn send(_: u32) {{}}\nasync fn num() -> u32 {{ 0 }}\n{ASYNC}"
+    ));
 }
 
 const ASYNC: &str = "
@@ -2011,10 +2025,14 @@ fn an_empty_option_owns_no_guard() {
             }
         }";
     let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, text));
-    let held = workspace.bodies().iter().flat_map(|body| &body.points).filter_map(|point| match &point.kind {
-        PointKind::Call(call) if call.name == "at" => Some(point.held.len()),
-        _ => None,
-    });
+    let held = workspace
+        .bodies()
+        .iter()
+        .flat_map(|body| &body.points)
+        .filter_map(|point| match &point.kind {
+            PointKind::Call(call) if call.name == "at" => Some(point.held.len()),
+            _ => None,
+        });
     assert_eq!(held.collect::<Vec<_>>(), [0]);
 }
 
@@ -2030,12 +2048,20 @@ fn a_guard_that_the_callee_keeps_does_not_come_out_as_another() {
             at();
         }";
     let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, text));
-    let held = workspace.bodies().iter().flat_map(|body| &body.points).filter_map(|point| match &point.kind {
-        PointKind::Call(call) if call.name == "at" => {
-            Some(point.held.iter().map(|held| held.acquisition.operation.to_string()).collect::<Vec<_>>())
-        }
-        _ => None,
-    });
+    let held = workspace
+        .bodies()
+        .iter()
+        .flat_map(|body| &body.points)
+        .filter_map(|point| match &point.kind {
+            PointKind::Call(call) if call.name == "at" => Some(
+                point
+                    .held
+                    .iter()
+                    .map(|held| held.acquisition.operation.to_string())
+                    .collect::<Vec<_>>(),
+            ),
+            _ => None,
+        });
     assert_eq!(held.collect::<Vec<_>>(), [["read"]]);
 }
 
@@ -2065,9 +2091,17 @@ fn g(stock: &RwLock<u32>) {
 fn at() {}";
     probe::compare(text, Edition::E2021, "nothing", |workspace| {
         let points = workspace.bodies().iter().flat_map(|body| &body.points);
-        let marked = points.filter(|point| matches!(&point.kind, PointKind::Call(call) if call.name == "at"));
-        let modes = |point: &Point| point.held.iter().map(|held| held.acquisition.mode).collect::<Vec<_>>();
+        let marked = points
+            .filter(|point| matches!(&point.kind, PointKind::Call(call) if call.name == "at"));
+        let modes = |point: &Point| {
+            point
+                .held
+                .iter()
+                .map(|held| held.acquisition.mode)
+                .collect::<Vec<_>>()
+        };
         let told = marked.map(|point| (point.span.range.start, modes(point)));
-        told.flat_map(|(at, modes)| modes.into_iter().map(move |mode| (at, format!("{mode:?}")))).collect()
+        told.flat_map(|(at, modes)| modes.into_iter().map(move |mode| (at, format!("{mode:?}"))))
+            .collect()
     });
 }

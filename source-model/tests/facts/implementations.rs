@@ -6,12 +6,25 @@ use interlock_source::{Dispatch, Edition, PointKind, Sources, Workspace};
 fn called(text: &str) -> Vec<(Vec<u32>, Dispatch)> {
     let workspace = Workspace::analyse(Sources::of_text("t", Edition::E2021, text));
     let own = workspace.bodies().iter().filter(|body| body.item == "t::f");
-    let calls = own.flat_map(|body| &body.points).filter_map(|point| match &point.kind {
-        PointKind::Call(call) if !call.targets.is_empty() || call.dispatch == Dispatch::Unknown => Some(call),
-        _ => None,
-    });
+    let calls = own
+        .flat_map(|body| &body.points)
+        .filter_map(|point| match &point.kind {
+            PointKind::Call(call)
+                if !call.targets.is_empty() || call.dispatch == Dispatch::Unknown =>
+            {
+                Some(call)
+            }
+            _ => None,
+        });
     let line = |target| workspace.body(target).span.range.start.line;
-    calls.map(|call| (call.targets.iter().map(|target| line(*target)).collect(), call.dispatch)).collect()
+    calls
+        .map(|call| {
+            (
+                call.targets.iter().map(|target| line(*target)).collect(),
+                call.dispatch,
+            )
+        })
+        .collect()
 }
 
 const EVAL: &str = "use std::sync::Arc;
@@ -23,8 +36,14 @@ struct Sum; impl Eager for Sum { fn eval(&self) {} }
 
 #[test]
 fn an_impl_for_one_trait_object_is_none_for_another() {
-    assert_eq!(called(&format!("{EVAL}fn f(e: Arc<dyn Eager>) {{ e.eval(); }}")), [(vec![5], Dispatch::Direct)]);
-    assert_eq!(called(&format!("{EVAL}fn f(e: Arc<dyn Lazy>) {{ e.eval(); }}")), [(vec![4], Dispatch::Direct)]);
+    assert_eq!(
+        called(&format!("{EVAL}fn f(e: Arc<dyn Eager>) {{ e.eval(); }}")),
+        [(vec![5], Dispatch::Direct)]
+    );
+    assert_eq!(
+        called(&format!("{EVAL}fn f(e: Arc<dyn Lazy>) {{ e.eval(); }}")),
+        [(vec![4], Dispatch::Direct)]
+    );
 }
 
 #[test]
@@ -36,8 +55,14 @@ trait Other { }
 trait Shown { fn show(&self); }
 impl<T: Base + ?Sized> Shown for Arc<T> { fn show(&self) {} }
 ";
-    assert_eq!(called(&format!("{text}fn f(e: Arc<dyn Named>) {{ e.show(); }}")), [(vec![6], Dispatch::Direct)]);
-    assert_eq!(called(&format!("{text}fn f(e: Arc<dyn Other>) {{ e.show(); }}")), []);
+    assert_eq!(
+        called(&format!("{text}fn f(e: Arc<dyn Named>) {{ e.show(); }}")),
+        [(vec![6], Dispatch::Direct)]
+    );
+    assert_eq!(
+        called(&format!("{text}fn f(e: Arc<dyn Other>) {{ e.show(); }}")),
+        []
+    );
 }
 
 #[test]
@@ -52,11 +77,20 @@ impl<T: Weigh> Weigh for Option<T> { fn weigh(&self) {} }
     let of = |signature: &str| called(&format!("{text}fn f{signature} {{ p.weigh(); }}"));
     assert_eq!(of("(p: &dyn Parcel)"), [(vec![3, 4], Dispatch::Trait)]);
     assert_eq!(of("<P: Parcel>(p: P)"), [(vec![3, 4], Dispatch::Trait)]);
-    assert_eq!(of("<P: Weigh + Marked>(p: P)"), [(vec![3], Dispatch::Direct)]);
+    assert_eq!(
+        of("<P: Weigh + Marked>(p: P)"),
+        [(vec![3], Dispatch::Direct)]
+    );
     assert_eq!(of("(p: &dyn Weigh)"), [(vec![3, 4, 5, 6], Dispatch::Trait)]);
     // `Later` is no parameter, but whatever is a future and weighs something is a parcel, too.
     let futures = "trait Later: Weigh { } impl<F: std::future::Future + Weigh> Later for F { }";
-    assert_eq!(called(&format!("{text}{futures} fn f(p: &dyn Later) {{ p.weigh(); }}"))[0].0, [3, 4, 5, 6]);
+    assert_eq!(
+        called(&format!(
+            "{text}{futures} fn f(p: &dyn Later) {{ p.weigh(); }}"
+        ))[0]
+            .0,
+        [3, 4, 5, 6]
+    );
 }
 
 const HANDLERS: &str = "struct Put; struct Get; struct Desk; struct Till;
@@ -69,17 +103,33 @@ impl Handler<Get> for Till { fn handle(&self, message: Get) {} }
 #[test]
 fn type_arguments_of_a_bound_choose_the_implementations() {
     let of = |signature: &str| called(&format!("{HANDLERS}fn f{signature} {{ h.handle(m); }}"));
-    assert_eq!(of("(h: &dyn Handler<Put>, m: Put)"), [(vec![3], Dispatch::Direct)]);
-    assert_eq!(of("<H: Handler<Get>>(h: H, m: Get)"), [(vec![4, 5], Dispatch::Trait)]);
-    assert_eq!(of("<M, H: Handler<M>>(h: H, m: M)"), [(vec![3, 4, 5], Dispatch::Trait)]);
+    assert_eq!(
+        of("(h: &dyn Handler<Put>, m: Put)"),
+        [(vec![3], Dispatch::Direct)]
+    );
+    assert_eq!(
+        of("<H: Handler<Get>>(h: H, m: Get)"),
+        [(vec![4, 5], Dispatch::Trait)]
+    );
+    assert_eq!(
+        of("<M, H: Handler<M>>(h: H, m: M)"),
+        [(vec![3, 4, 5], Dispatch::Trait)]
+    );
 }
 
 #[test]
 fn arguments_choose_between_implementations_for_one_type() {
-    let of = |message: &str| called(&format!("{HANDLERS}fn f(h: Desk, m: {message}) {{ h.handle(m); }}"));
+    let of = |message: &str| {
+        called(&format!(
+            "{HANDLERS}fn f(h: Desk, m: {message}) {{ h.handle(m); }}"
+        ))
+    };
     assert_eq!(of("Put"), [(vec![3], Dispatch::Direct)]);
     assert_eq!(of("Get"), [(vec![4], Dispatch::Direct)]);
     // Nothing is known of `made`: either may run.
     let of_unknown = called(&format!("{HANDLERS}fn f(h: Desk) {{ h.handle(made()); }}"));
-    assert_eq!(of_unknown, [(vec![], Dispatch::Unknown), (vec![3, 4], Dispatch::Trait)]);
+    assert_eq!(
+        of_unknown,
+        [(vec![], Dispatch::Unknown), (vec![3, 4], Dispatch::Trait)]
+    );
 }

@@ -22,15 +22,27 @@ impl Key {
 
 #[track_caller]
 fn check(text: &str) {
-    probe::compare(&format!("{text}\n{SUPPORT}"), Edition::E2021, "nothing", drops);
+    probe::compare(
+        &format!("{text}\n{SUPPORT}"),
+        Edition::E2021,
+        "nothing",
+        drops,
+    );
 }
 
 fn drops(workspace: &Workspace) -> Vec<(LineCol, String)> {
-    let bodies = workspace.bodies().iter().filter(|body| body.item.ends_with("::f"));
-    let calls = bodies.flat_map(|body| &body.points).filter_map(|point| match &point.kind {
-        PointKind::Call(call) if call.dispatch == Dispatch::Drop => Some((point.span.range.start, "drop".to_owned())),
-        _ => None,
-    });
+    let bodies = workspace
+        .bodies()
+        .iter()
+        .filter(|body| body.item.ends_with("::f"));
+    let calls = bodies
+        .flat_map(|body| &body.points)
+        .filter_map(|point| match &point.kind {
+            PointKind::Call(call) if call.dispatch == Dispatch::Drop => {
+                Some((point.span.range.start, "drop".to_owned()))
+            }
+            _ => None,
+        });
     calls.collect()
 }
 

@@ -9,7 +9,8 @@ struct Folder(PathBuf);
 
 impl Folder {
     fn new(name: &str, files: &[(&str, &str)]) -> Folder {
-        let root = std::env::temp_dir().join(format!("interlock-loading-{name}-{}", std::process::id()));
+        let root =
+            std::env::temp_dir().join(format!("interlock-loading-{name}-{}", std::process::id()));
         let _ = std::fs::remove_dir_all(&root);
         for (path, text) in files {
             let path = root.join(path);
@@ -20,7 +21,11 @@ impl Folder {
     }
 
     fn options(&self) -> LoadOptions {
-        LoadOptions { dir: self.0.clone(), offline: true, ..LoadOptions::default() }
+        LoadOptions {
+            dir: self.0.clone(),
+            offline: true,
+            ..LoadOptions::default()
+        }
     }
 
     fn load(&self) -> Sources {
@@ -40,18 +45,29 @@ const MANIFEST: (&str, &str) = (
 );
 
 fn paths(sources: &Sources) -> Vec<&str> {
-    sources.files.iter().map(|file| file.path.as_str()).collect()
+    sources
+        .files
+        .iter()
+        .map(|file| file.path.as_str())
+        .collect()
 }
 
 fn unread(sources: &Sources) -> Vec<(&str, &str)> {
-    sources.unread.iter().map(|unread| (unread.path.as_str(), unread.reason.as_str())).collect()
+    sources
+        .unread
+        .iter()
+        .map(|unread| (unread.path.as_str(), unread.reason.as_str()))
+        .collect()
 }
 
 /// The files found from `src/lib.rs`; nothing may be unread.
 fn check(name: &str, files: &[(&str, &str)], expected: &[&str]) {
     let files = [&[MANIFEST], files].concat();
     let sources = Folder::new(name, &files).load();
-    assert_eq!((paths(&sources).as_slice(), unread(&sources).as_slice()), (expected, [].as_slice()));
+    assert_eq!(
+        (paths(&sources).as_slice(), unread(&sources).as_slice()),
+        (expected, [].as_slice())
+    );
 }
 
 #[test]
@@ -63,7 +79,17 @@ fn modules_are_beside_or_below_their_parent() {
         ("src/b/mod.rs", "mod d;"),
         ("src/b/d.rs", ""),
     ];
-    check("below", &files, &["src/a.rs", "src/a/c.rs", "src/b/d.rs", "src/b/mod.rs", "src/lib.rs"]);
+    check(
+        "below",
+        &files,
+        &[
+            "src/a.rs",
+            "src/a/c.rs",
+            "src/b/d.rs",
+            "src/b/mod.rs",
+            "src/lib.rs",
+        ],
+    );
 }
 
 #[test]
@@ -74,7 +100,11 @@ fn inline_modules_are_folders() {
         ("src/c.rs", "mod d { mod e; }"),
         ("src/c/d/e.rs", ""),
     ];
-    check("inline", &files, &["src/a/b.rs", "src/c.rs", "src/c/d/e.rs", "src/lib.rs"]);
+    check(
+        "inline",
+        &files,
+        &["src/a/b.rs", "src/c.rs", "src/c/d/e.rs", "src/lib.rs"],
+    );
 }
 
 #[test]
@@ -86,37 +116,72 @@ fn path_attributes_are_relative_to_the_file() {
         ("src/c.rs", "#[path = \"z.rs\"] mod d;"),
         ("src/z.rs", ""),
     ];
-    check("path", &files, &["src/c.rs", "src/lib.rs", "src/x/b.rs", "src/x/y.rs", "src/z.rs"]);
+    check(
+        "path",
+        &files,
+        &[
+            "src/c.rs",
+            "src/lib.rs",
+            "src/x/b.rs",
+            "src/x/y.rs",
+            "src/z.rs",
+        ],
+    );
 }
 
 #[test]
 fn predicates_decide_over_modules() {
-    let lib =
-        "#[cfg(test)] mod a; #[cfg(feature = \"x\")] mod b; #[cfg(feature = \"y\")] mod c; #[cfg(not(loom))] mod d;";
-    let files = [("src/lib.rs", lib), ("src/b.rs", ""), ("src/d.rs", "#![cfg(loom)] mod e;")];
+    let lib = "#[cfg(test)] mod a; #[cfg(feature = \"x\")] mod b; #[cfg(feature = \"y\")] mod c; #[cfg(not(loom))] mod d;";
+    let files = [
+        ("src/lib.rs", lib),
+        ("src/b.rs", ""),
+        ("src/d.rs", "#![cfg(loom)] mod e;"),
+    ];
     check("cfg", &files, &["src/b.rs", "src/d.rs", "src/lib.rs"]);
 }
 
 #[test]
 fn a_file_of_two_crates_is_read_once() {
-    let files = [("src/lib.rs", "mod a;"), ("src/main.rs", "mod a;"), ("src/a.rs", "")];
+    let files = [
+        ("src/lib.rs", "mod a;"),
+        ("src/main.rs", "mod a;"),
+        ("src/a.rs", ""),
+    ];
     check("shared", &files, &["src/a.rs", "src/lib.rs", "src/main.rs"]);
 }
 
 #[test]
 fn a_module_that_is_part_of_itself_is_a_fact() {
     let reason = "a module cannot be part of itself";
-    let files = [MANIFEST, ("src/lib.rs", "mod a;"), ("src/a.rs", "#[path = \"lib.rs\"] mod b;")];
+    let files = [
+        MANIFEST,
+        ("src/lib.rs", "mod a;"),
+        ("src/a.rs", "#[path = \"lib.rs\"] mod b;"),
+    ];
     let sources = Folder::new("cycle", &files).load();
-    assert_eq!((paths(&sources), unread(&sources)), (vec!["src/a.rs", "src/lib.rs"], vec![("src/lib.rs", reason)]));
-    let sources = Folder::new("itself", &[MANIFEST, ("src/lib.rs", "#[path = \"lib.rs\"] mod again;")]).load();
+    assert_eq!(
+        (paths(&sources), unread(&sources)),
+        (vec!["src/a.rs", "src/lib.rs"], vec![("src/lib.rs", reason)])
+    );
+    let sources = Folder::new(
+        "itself",
+        &[MANIFEST, ("src/lib.rs", "#[path = \"lib.rs\"] mod again;")],
+    )
+    .load();
     assert_eq!(unread(&sources), [("src/lib.rs", reason)]);
     assert_eq!(Workspace::analyse(sources).bodies().len(), 0);
 }
 
 #[test]
 fn files_that_cannot_be_read_are_facts() {
-    let folder = Folder::new("unread", &[MANIFEST, ("src/lib.rs", "mod a; mod b; mod c;"), ("src/b.rs/x", "")]);
+    let folder = Folder::new(
+        "unread",
+        &[
+            MANIFEST,
+            ("src/lib.rs", "mod a; mod b; mod c;"),
+            ("src/b.rs/x", ""),
+        ],
+    );
     std::fs::write(folder.0.join("src/c.rs"), [0xff, 0xfe]).unwrap();
     let sources = folder.load();
     let expected = [
@@ -124,15 +189,27 @@ fn files_that_cannot_be_read_are_facts() {
         ("src/b.rs", "not a regular file"),
         ("src/c.rs", "not valid utf-8: save it as utf-8"),
     ];
-    let found: Vec<_> =
-        unread(&sources).iter().map(|(path, reason)| ((*path).to_owned(), reason.to_lowercase())).collect();
-    assert_eq!(found, expected.map(|(path, reason)| (path.to_owned(), reason.to_owned())));
+    let found: Vec<_> = unread(&sources)
+        .iter()
+        .map(|(path, reason)| ((*path).to_owned(), reason.to_lowercase()))
+        .collect();
+    assert_eq!(
+        found,
+        expected.map(|(path, reason)| (path.to_owned(), reason.to_owned()))
+    );
 }
 
 #[cfg(unix)]
 #[test]
 fn symbolic_links_that_loop_end() {
-    let folder = Folder::new("links", &[MANIFEST, ("src/lib.rs", "mod a; mod d;"), ("src/d/mod.rs", "mod d;")]);
+    let folder = Folder::new(
+        "links",
+        &[
+            MANIFEST,
+            ("src/lib.rs", "mod a; mod d;"),
+            ("src/d/mod.rs", "mod d;"),
+        ],
+    );
     std::os::unix::fs::symlink("a.rs", folder.0.join("src/a.rs")).unwrap();
     std::os::unix::fs::symlink(".", folder.0.join("src/d/d")).unwrap();
     let sources = folder.load();
@@ -142,7 +219,15 @@ fn symbolic_links_that_loop_end() {
 
 #[test]
 fn files_that_no_crate_mounts_are_counted() {
-    let folder = Folder::new("unreached", &[MANIFEST, ("src/lib.rs", ""), ("src/old/a.rs", ""), ("build.rs", "")]);
+    let folder = Folder::new(
+        "unreached",
+        &[
+            MANIFEST,
+            ("src/lib.rs", ""),
+            ("src/old/a.rs", ""),
+            ("build.rs", ""),
+        ],
+    );
     let sources = folder.load();
     assert_eq!((sources.n_unreached_files, sources.files.len()), (1, 1));
 }
@@ -151,10 +236,19 @@ fn files_that_no_crate_mounts_are_counted() {
 fn tests_are_read_only_with_all_targets() {
     let folder = Folder::new(
         "targets",
-        &[MANIFEST, ("src/lib.rs", "#[cfg(test)] mod a;"), ("src/a.rs", ""), ("tests/b.rs", "")],
+        &[
+            MANIFEST,
+            ("src/lib.rs", "#[cfg(test)] mod a;"),
+            ("src/a.rs", ""),
+            ("tests/b.rs", ""),
+        ],
     );
     assert_eq!(paths(&folder.load()), ["src/lib.rs"]);
-    let sources = Sources::load(&LoadOptions { all_targets: true, ..folder.options() }).unwrap();
+    let sources = Sources::load(&LoadOptions {
+        all_targets: true,
+        ..folder.options()
+    })
+    .unwrap();
     assert_eq!(paths(&sources), ["src/a.rs", "src/lib.rs", "tests/b.rs"]);
 }
 
@@ -172,27 +266,59 @@ fn a_workspace_that_cargo_rejects_is_read_from_its_manifests() {
         ("crates/c/src/lib.rs", ""),
     ];
     let sources = Folder::new("fallback", &files).load();
-    assert_eq!(paths(&sources), ["crates/a/src/bin/t.rs", "crates/a/src/lib.rs", "crates/a/src/x.rs"]);
-    assert_eq!(sources.project.notes.len(), 2, "{:?}", sources.project.notes);
+    assert_eq!(
+        paths(&sources),
+        [
+            "crates/a/src/bin/t.rs",
+            "crates/a/src/lib.rs",
+            "crates/a/src/x.rs"
+        ]
+    );
+    assert_eq!(
+        sources.project.notes.len(),
+        2,
+        "{:?}",
+        sources.project.notes
+    );
 }
 
 /// The error of loading, as its text.
 fn error(folder: &Folder, options: LoadOptions) -> String {
     let error: LoadError = Sources::load(&options).unwrap_err();
-    error.to_string().replace(&std::fs::canonicalize(&folder.0).unwrap().display().to_string(), "ROOT")
+    error.to_string().replace(
+        &std::fs::canonicalize(&folder.0)
+            .unwrap()
+            .display()
+            .to_string(),
+        "ROOT",
+    )
 }
 
 #[test]
 fn errors_name_the_file_and_what_to_do() {
     let folder = Folder::new(
         "errors",
-        &[("Cargo.toml", "[workspace]\n"), ("broken/Cargo.toml", "[package\n"), MANIFEST_IN_C, ("c/src/lib.rs", "")],
+        &[
+            ("Cargo.toml", "[workspace]\n"),
+            ("broken/Cargo.toml", "[package\n"),
+            MANIFEST_IN_C,
+            ("c/src/lib.rs", ""),
+        ],
     );
-    let at = |path: &str| LoadOptions { manifest_path: Some(folder.0.join(path)), ..folder.options() };
+    let at = |path: &str| LoadOptions {
+        manifest_path: Some(folder.0.join(path)),
+        ..folder.options()
+    };
     assert!(error(&folder, at("gone/Cargo.toml")).contains("does not exist"));
-    assert!(error(&folder, at("broken/Cargo.toml")).contains("`ROOT/broken/Cargo.toml` is not valid TOML"));
+    assert!(
+        error(&folder, at("broken/Cargo.toml"))
+            .contains("`ROOT/broken/Cargo.toml` is not valid TOML")
+    );
     assert!(error(&folder, at("Cargo.toml")).contains("`ROOT/Cargo.toml` has no packages"));
-    let unknown = LoadOptions { features: vec!["nope".into()], ..at("c/Cargo.toml") };
+    let unknown = LoadOptions {
+        features: vec!["nope".into()],
+        ..at("c/Cargo.toml")
+    };
     assert!(error(&folder, unknown).contains("has the feature `nope`"));
 }
 
@@ -200,29 +326,61 @@ const MANIFEST_IN_C: (&str, &str) = ("c/Cargo.toml", "[package]\nname = \"c\"\n[
 
 #[test]
 fn the_nearest_manifest_above_is_taken() {
-    let folder = Folder::new("above", &[MANIFEST, ("src/lib.rs", "mod a;"), ("src/a/mod.rs", "")]);
-    let options = LoadOptions { dir: folder.0.join("src/a"), ..folder.options() };
-    assert_eq!(paths(&Sources::load(&options).unwrap()), ["src/a/mod.rs", "src/lib.rs"]);
+    let folder = Folder::new(
+        "above",
+        &[MANIFEST, ("src/lib.rs", "mod a;"), ("src/a/mod.rs", "")],
+    );
+    let options = LoadOptions {
+        dir: folder.0.join("src/a"),
+        ..folder.options()
+    };
+    assert_eq!(
+        paths(&Sources::load(&options).unwrap()),
+        ["src/a/mod.rs", "src/lib.rs"]
+    );
 }
 
 #[test]
 fn paths_outside_the_root_go_up() {
     let folder = Folder::new(
         "outside",
-        &[("w/Cargo.toml", MANIFEST.1), ("w/src/lib.rs", "#[path = \"../../o.rs\"] mod a;"), ("o.rs", "")],
+        &[
+            ("w/Cargo.toml", MANIFEST.1),
+            ("w/src/lib.rs", "#[path = \"../../o.rs\"] mod a;"),
+            ("o.rs", ""),
+        ],
     );
-    let options = LoadOptions { dir: folder.0.join("w"), ..folder.options() };
-    assert_eq!(paths(&Sources::load(&options).unwrap()), ["../o.rs", "src/lib.rs"]);
+    let options = LoadOptions {
+        dir: folder.0.join("w"),
+        ..folder.options()
+    };
+    assert_eq!(
+        paths(&Sources::load(&options).unwrap()),
+        ["../o.rs", "src/lib.rs"]
+    );
     assert!(Path::new(&folder.0).is_dir());
 }
 
 #[test]
 fn edited_text_replaces_one_file_and_keeps_its_modules() {
-    let folder = Folder::new("edited", &[MANIFEST, ("src/lib.rs", "mod a;"), ("src/a.rs", "")]);
+    let folder = Folder::new(
+        "edited",
+        &[MANIFEST, ("src/lib.rs", "mod a;"), ("src/a.rs", "")],
+    );
     let sources = folder.load();
     let lib = sources.file_id("src/lib.rs").unwrap();
     let edited = sources.with_text(lib, "fn f() {}\nmod a;".to_owned());
-    assert_eq!((sources.file(lib).outline.n_lines, edited.file(lib).outline.n_lines), (1, 2));
-    let linked: Vec<_> = edited.crates[0].module_files.values().map(|id| edited.file(*id).path.as_str()).collect();
+    assert_eq!(
+        (
+            sources.file(lib).outline.n_lines,
+            edited.file(lib).outline.n_lines
+        ),
+        (1, 2)
+    );
+    let linked: Vec<_> = edited.crates[0]
+        .module_files
+        .values()
+        .map(|id| edited.file(*id).path.as_str())
+        .collect();
     assert_eq!(linked, ["src/a.rs"]);
 }

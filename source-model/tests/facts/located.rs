@@ -11,16 +11,28 @@ pub(crate) fn facts(workspace: &Workspace) -> Vec<String> {
             match &point.kind {
                 PointKind::Acquire(acquisition) => {
                     let line = point.span.range.start.line;
-                    facts.push(format!("{} {file}:{line} {}", body.item, acquisition.lock.class));
+                    facts.push(format!(
+                        "{} {file}:{line} {}",
+                        body.item, acquisition.lock.class
+                    ));
                 }
                 PointKind::Call(call) if call.name == "at" => {
                     let held = point.held.iter().map(|held| {
-                        let temporary =
-                            if held.extended_by.is_some() { "a temporary that is kept" } else { "a temporary" };
-                        let name = held.variable.map_or(temporary.to_owned(), |name| name.to_string());
+                        let temporary = if held.extended_by.is_some() {
+                            "a temporary that is kept"
+                        } else {
+                            "a temporary"
+                        };
+                        let name = held
+                            .variable
+                            .map_or(temporary.to_owned(), |name| name.to_string());
                         format!("{name}: {}", held.acquisition.lock.class)
                     });
-                    facts.push(format!("{} holds {}", body.item, held.collect::<Vec<_>>().join(", ")));
+                    facts.push(format!(
+                        "{} holds {}",
+                        body.item,
+                        held.collect::<Vec<_>>().join(", ")
+                    ));
                 }
                 _ => {}
             }

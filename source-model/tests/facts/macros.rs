@@ -10,13 +10,22 @@ struct Depot { shelf: Mutex<u32>, desk: Mutex<u32> }
 ";
 
 fn load(text: &str) -> Workspace {
-    Workspace::analyse(Sources::of_text("t", Edition::E2021, &format!("{text}\n{SUPPORT}")))
+    Workspace::analyse(Sources::of_text(
+        "t",
+        Edition::E2021,
+        &format!("{text}\n{SUPPORT}"),
+    ))
 }
 
 #[track_caller]
 fn check(text: &str, expected: &[&str]) -> Coverage {
     let workspace = load(text);
-    assert_eq!(facts(&workspace), expected, "{:?}", workspace.coverage().unparsed);
+    assert_eq!(
+        facts(&workspace),
+        expected,
+        "{:?}",
+        workspace.coverage().unparsed
+    );
     workspace.coverage().clone()
 }
 
@@ -24,8 +33,15 @@ fn check(text: &str, expected: &[&str]) -> Coverage {
 #[track_caller]
 fn check_not_expanded(text: &str, expected: &[&str], n_unread: usize, gaps: &[(u32, &str)]) {
     let coverage = check(text, expected);
-    let unparsed: Vec<_> = coverage.unparsed.iter().map(|gap| (gap.line, gap.reason.as_str())).collect();
-    assert_eq!((coverage.n_macros_unread, unparsed.as_slice()), (n_unread, gaps));
+    let unparsed: Vec<_> = coverage
+        .unparsed
+        .iter()
+        .map(|gap| (gap.line, gap.reason.as_str()))
+        .collect();
+    assert_eq!(
+        (coverage.n_macros_unread, unparsed.as_slice()),
+        (n_unread, gaps)
+    );
 }
 
 #[test]
@@ -35,7 +51,10 @@ fn an_impl_of_a_macro_locks_at_its_place_in_the_definition() {
             fn $name(&self) { let g = self.$field.lock().unwrap(); at(); }
         } } }
         make!(count, shelf);",
-        &["t::Depot::count src/lib.rs:2 t::Depot::shelf", "t::Depot::count holds g: t::Depot::shelf"],
+        &[
+            "t::Depot::count src/lib.rs:2 t::Depot::shelf",
+            "t::Depot::count holds g: t::Depot::shelf",
+        ],
     );
 }
 
@@ -69,7 +88,9 @@ fn what_a_macro_adds_to_code_is_at_its_call() {
         PointKind::Acquire(acquisition) => Some(acquisition.span.range),
         _ => None,
     });
-    let places: Vec<_> = acquired.map(|at| (at.start.line, at.start.column, at.end.column)).collect();
+    let places: Vec<_> = acquired
+        .map(|at| (at.start.line, at.start.column, at.end.column))
+        .collect();
     // Within an item that a macro makes, the call is the one in the definition.
     assert_eq!(places, [(3, 35, 49), (3, 59, 73), (5, 13, 27)]);
 }
@@ -79,7 +100,11 @@ fn a_block_of_a_macro_drops_its_guard() {
     check(
         "macro_rules! read { ($e:expr) => {{ let held = $e.lock().unwrap(); at(); *held }} }
         fn f(d: &Depot) -> u32 { let n = read!(d.shelf); at(); n }",
-        &["t::f src/lib.rs:2 t::Depot::shelf", "t::f holds held: t::Depot::shelf", "t::f holds "],
+        &[
+            "t::f src/lib.rs:2 t::Depot::shelf",
+            "t::f holds held: t::Depot::shelf",
+            "t::f holds ",
+        ],
     );
 }
 
@@ -118,7 +143,9 @@ fn an_await_of_a_macro_is_at_what_it_awaits() {
     );
     let points = workspace.bodies().iter().flat_map(|body| &body.points);
     let awaits = points.filter(|point| matches!(point.kind, PointKind::Await { .. }));
-    let places: Vec<_> = awaits.map(|point| (point.span.range.start.line, point.span.range.start.column)).collect();
+    let places: Vec<_> = awaits
+        .map(|point| (point.span.range.start.line, point.span.range.start.column))
+        .collect();
     assert_eq!(places, [(2, 30), (2, 36)]);
 }
 
@@ -217,7 +244,11 @@ fn the_definition_in_textual_scope_is_meant() {
         fn a(d: &Depot) { m!(d); }
         fn b(d: &Depot) { macro_rules! m { ($d:ident) => { $d.desk.lock().unwrap(); } } m!(d); }
         fn c(d: &Depot) { m!(d); }",
-        &["t::a src/lib.rs:2 t::Depot::shelf", "t::b src/lib.rs:3 t::Depot::desk", "t::c src/lib.rs:4 t::Depot::shelf"],
+        &[
+            "t::a src/lib.rs:2 t::Depot::shelf",
+            "t::b src/lib.rs:3 t::Depot::desk",
+            "t::c src/lib.rs:4 t::Depot::shelf",
+        ],
     );
 }
 
@@ -283,7 +314,8 @@ fn arguments_of_other_macros_are_read() {
 
 #[test]
 fn endless_recursion_is_a_gap() {
-    let reason = "`m!` is not expanded to its end: macros expanded within macros more than 128 times";
+    let reason =
+        "`m!` is not expanded to its end: macros expanded within macros more than 128 times";
     check_not_expanded(
         "macro_rules! m { ($d:ident) => {{ m!($d) }} }
         fn f(d: &Depot) { m!(d); d.shelf.lock().unwrap(); }
@@ -299,13 +331,25 @@ fn endless_recursion_is_a_gap() {
 fn growth_is_bounded() {
     let doubling = "macro_rules! m { ($($t:tt)*) => { m!($($t)*, $($t)*) } }
         fn f(d: &Depot) { m!(a); d.shelf.lock().unwrap(); }";
-    let reason = "`m!` is not expanded to its end: expansions of more than 524288 tokens in one file";
-    check_not_expanded(doubling, &["t::f src/lib.rs:2 t::Depot::shelf"], 0, &[(2, reason)]);
+    let reason =
+        "`m!` is not expanded to its end: expansions of more than 524288 tokens in one file";
+    check_not_expanded(
+        doubling,
+        &["t::f src/lib.rs:2 t::Depot::shelf"],
+        0,
+        &[(2, reason)],
+    );
     let branching = "macro_rules! m { () => {{ m!(); m!(); m!(); }} }
         fn f(d: &Depot) { m!(); d.shelf.lock().unwrap(); }";
     let deep = "`m!` is not expanded to its end: macros expanded within macros more than 128 times";
     let coverage = check(branching, &["t::f src/lib.rs:2 t::Depot::shelf"]);
-    assert_eq!((coverage.unparsed.len(), coverage.unparsed[0].reason.as_str()), (1, deep));
+    assert_eq!(
+        (
+            coverage.unparsed.len(),
+            coverage.unparsed[0].reason.as_str()
+        ),
+        (1, deep)
+    );
 }
 
 #[test]
@@ -316,13 +360,21 @@ fn nesting_is_bounded() {
         brackets.0, brackets.1
     );
     let reason = "`m!` is not expanded to its end: brackets nested deeper than 512";
-    check_not_expanded(&text, &["t::f src/lib.rs:2 t::Depot::shelf"], 0, &[(2, reason)]);
+    check_not_expanded(
+        &text,
+        &["t::f src/lib.rs:2 t::Depot::shelf"],
+        0,
+        &[(2, reason)],
+    );
 }
 
 #[test]
 fn a_long_list_is_taken_apart_as_far_as_the_limit() {
-    let reason =
-        |name| format!("`{name}!` is not expanded to its end: macros expanded within macros more than 128 times");
+    let reason = |name| {
+        format!(
+            "`{name}!` is not expanded to its end: macros expanded within macros more than 128 times"
+        )
+    };
     let list = |n: usize| "x ".repeat(n);
     let rules = "macro_rules! items { () => {}; ($x:ident $($rest:ident)*) => { mod $x { items!($($rest)*); } } }
         macro_rules! stmts { ($d:ident;) => { $d.desk.lock().unwrap(); }; ($d:ident; $x:ident $($rest:ident)*) => {
@@ -340,8 +392,24 @@ fn a_long_list_is_taken_apart_as_far_as_the_limit() {
         fn g(d: &Depot) -> u32 {{ value!(d; {list}) }}"
         )
     };
-    check_not_expanded(&calls(100), &["t::f src/lib.rs:9 t::Depot::desk", "t::g src/lib.rs:10 t::Depot::desk"], 0, &[]);
-    let gaps = [(8, reason("items")), (8, reason("types")), (9, reason("stmts")), (10, reason("value"))];
-    let gaps: Vec<_> = gaps.iter().map(|(line, reason)| (*line, reason.as_str())).collect();
+    check_not_expanded(
+        &calls(100),
+        &[
+            "t::f src/lib.rs:9 t::Depot::desk",
+            "t::g src/lib.rs:10 t::Depot::desk",
+        ],
+        0,
+        &[],
+    );
+    let gaps = [
+        (8, reason("items")),
+        (8, reason("types")),
+        (9, reason("stmts")),
+        (10, reason("value")),
+    ];
+    let gaps: Vec<_> = gaps
+        .iter()
+        .map(|(line, reason)| (*line, reason.as_str()))
+        .collect();
     check_not_expanded(&calls(500), &[], 4, &gaps);
 }

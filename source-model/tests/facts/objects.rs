@@ -7,7 +7,11 @@ fn workspace(text: &str) -> Workspace {
 }
 
 fn classes(workspace: &Workspace) -> Vec<String> {
-    workspace.lock_classes().iter().map(ToString::to_string).collect()
+    workspace
+        .lock_classes()
+        .iter()
+        .map(ToString::to_string)
+        .collect()
 }
 
 /// A front whose view gets a lock that an expression makes.
@@ -30,14 +34,26 @@ fn front(people: &str) -> String {
 
 #[test]
 fn the_type_whose_function_makes_a_lock_names_it() {
-    assert_eq!(classes(&workspace(&front("users.clone()"))), ["example::Front::users"]);
-    assert_eq!(classes(&workspace(&front("Arc::default()"))), ["example::AView::people", "example::Front::users"]);
+    assert_eq!(
+        classes(&workspace(&front("users.clone()"))),
+        ["example::Front::users"]
+    );
+    assert_eq!(
+        classes(&workspace(&front("Arc::default()"))),
+        ["example::AView::people", "example::Front::users"]
+    );
 }
 
 #[test]
 fn a_pattern_finds_a_lock_by_each_of_its_names() {
     let workspace = workspace(&front("users.clone()"));
-    let by_name = |pattern| workspace.find_locks(pattern).iter().map(ToString::to_string).collect::<Vec<_>>();
+    let by_name = |pattern| {
+        workspace
+            .find_locks(pattern)
+            .iter()
+            .map(ToString::to_string)
+            .collect::<Vec<_>>()
+    };
     assert_eq!(by_name("AView::people"), ["example::Front::users"]);
     assert_eq!(by_name("Front::users"), ["example::Front::users"]);
     assert!(by_name("Front::people").is_empty());
@@ -53,8 +69,14 @@ fn a_parameter_that_every_caller_gives_one_lock_has_its_name() {
             fn listen(context: Arc<Mutex<u8>>) {{ spawn(async move {{ context.lock(); }}); }}"
         )
     };
-    assert_eq!(classes(&workspace(&text("context"))), ["example::Node::context"]);
-    assert_eq!(classes(&workspace(&text("other"))), ["example::listen::context"]);
+    assert_eq!(
+        classes(&workspace(&text("context"))),
+        ["example::Node::context"]
+    );
+    assert_eq!(
+        classes(&workspace(&text("other"))),
+        ["example::listen::context"]
+    );
 }
 
 #[test]
@@ -65,7 +87,10 @@ fn fields_that_differ_may_still_be_one_lock() {
         impl A { fn f(&self) -> (V, V) { (V { one: self.a.clone() }, V { one: self.b.clone() }) } }
         fn g(a: &A, v: &V) { a.a.lock(); a.c.lock(); v.one.lock(); }";
     let workspace = workspace(text);
-    let lock = |name| LockRef { class: workspace.find_locks(name)[0].clone(), path: None };
+    let lock = |name| LockRef {
+        class: workspace.find_locks(name)[0].clone(),
+        path: None,
+    };
     assert!(workspace.may_be_one_lock(&lock("A::a"), &lock("V::one")));
     assert!(!workspace.may_be_one_lock(&lock("A::c"), &lock("V::one")));
 }
@@ -88,7 +113,10 @@ fn a_field_that_several_functions_give_a_lock_names_it() {
     };
     assert_eq!(classes(&workspace(&text(""))), ["example::Reader::people"]);
     let sibling = "let own = Arc::new(Mutex::new(0)); let second = Reader { people: own };";
-    assert_eq!(classes(&workspace(&text(sibling))), ["example::Keeper::users", "example::Reader::people"]);
+    assert_eq!(
+        classes(&workspace(&text(sibling))),
+        ["example::Keeper::users", "example::Reader::people"]
+    );
 }
 
 #[test]
@@ -102,7 +130,10 @@ fn what_a_function_takes_out_of_a_collection_is_an_element() {
             async fn f(&self) { self.one(&1).await.unwrap().lock(); }
             fn g(&self) { let client = self.all().get(&1).unwrap().clone(); client.lock(); }
         }";
-    assert_eq!(classes(&workspace(text)), ["example::Clients::map", "example::Clients::map[]"]);
+    assert_eq!(
+        classes(&workspace(text)),
+        ["example::Clients::map", "example::Clients::map[]"]
+    );
 }
 
 #[test]

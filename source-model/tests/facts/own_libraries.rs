@@ -38,15 +38,28 @@ fn check(krate: &str, text: &str) {
 fn acquisitions(workspace: &Workspace) -> Vec<(LineCol, String)> {
     let points = workspace.bodies().iter().flat_map(|body| &body.points);
     let acquired = points.filter_map(|point| {
-        let PointKind::Acquire(acquisition) = &point.kind else { return None };
+        let PointKind::Acquire(acquisition) = &point.kind else {
+            return None;
+        };
         let wait = match acquisition.wait {
             Wait::Thread => " by a thread",
             Wait::Task => "",
             Wait::Never => " at once",
         };
-        let held: Vec<String> = point.held.iter().map(|held| held.acquisition.lock.class.to_string()).collect();
-        let under = if held.is_empty() { String::new() } else { format!(" under {}", held.join(", ")) };
-        Some((point.span.range.start, format!("{}{wait}{under}", acquisition.lock.class)))
+        let held: Vec<String> = point
+            .held
+            .iter()
+            .map(|held| held.acquisition.lock.class.to_string())
+            .collect();
+        let under = if held.is_empty() {
+            String::new()
+        } else {
+            format!(" under {}", held.join(", "))
+        };
+        Some((
+            point.span.range.start,
+            format!("{}{wait}{under}", acquisition.lock.class),
+        ))
     });
     acquired.collect()
 }

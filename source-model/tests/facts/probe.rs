@@ -30,12 +30,20 @@ pub(crate) fn compare_in(
 ) {
     let workspace = Workspace::analyse(Sources::of_text(krate, edition, text));
     let unparsed = &workspace.coverage().unparsed;
-    assert!(unparsed.is_empty(), "the source does not parse: {unparsed:?}");
+    assert!(
+        unparsed.is_empty(),
+        "the source does not parse: {unparsed:?}"
+    );
     let drawn = drawn(text, edition);
     assert!(!drawn.is_empty(), "nothing is drawn under the source");
     let expected = gathered(drawn.into_iter().filter(|(_, fact)| fact != absent));
     let found = gathered(facts(&workspace));
-    assert!(found == expected, "edition {}:\n{}", year(edition), difference(text, &expected, &found));
+    assert!(
+        found == expected,
+        "edition {}:\n{}",
+        year(edition),
+        difference(text, &expected, &found)
+    );
 }
 
 fn gathered(facts: impl IntoIterator<Item = (LineCol, String)>) -> Facts {
@@ -62,27 +70,60 @@ fn drawn(text: &str, edition: Edition) -> Vec<(LineCol, String)> {
             source_line = number;
             continue;
         };
-        let column = line.chars().position(|letter| letter == '^').unwrap_or_default() + 1;
+        let column = line
+            .chars()
+            .position(|letter| letter == '^')
+            .unwrap_or_default()
+            + 1;
         let column = u32::try_from(column).expect("lines are short");
         let fact = in_edition(carets.trim_start_matches('^').trim(), edition);
-        drawn.push((LineCol { line: source_line, column }, fact.to_owned()));
+        drawn.push((
+            LineCol {
+                line: source_line,
+                column,
+            },
+            fact.to_owned(),
+        ));
     }
     drawn
 }
 
 /// `2021: a, 2024: b` is `a` or `b`; any other text holds in every edition.
 fn in_edition(fact: &str, edition: Edition) -> &str {
-    let both = fact.strip_prefix("2021: ").and_then(|rest| rest.split_once(", 2024: "));
-    both.map_or(fact, |(before, since)| if year(edition) == "2024" { since } else { before })
+    let both = fact
+        .strip_prefix("2021: ")
+        .and_then(|rest| rest.split_once(", 2024: "));
+    both.map_or(fact, |(before, since)| {
+        if year(edition) == "2024" {
+            since
+        } else {
+            before
+        }
+    })
 }
 
 fn difference(text: &str, expected: &Facts, found: &Facts) -> String {
     let mut lines = Vec::new();
     let places: BTreeSet<&LineCol> = expected.keys().chain(found.keys()).collect();
-    for place in places.into_iter().filter(|place| expected.get(place) != found.get(place)) {
-        let source = text.lines().nth(place.line as usize - 1).unwrap_or_default();
-        lines.push(format!("{}:{}: {}", place.line, place.column, source.trim()));
-        lines.push(format!("    drawn {:?}, found {:?}", expected.get(place), found.get(place)));
+    for place in places
+        .into_iter()
+        .filter(|place| expected.get(place) != found.get(place))
+    {
+        let source = text
+            .lines()
+            .nth(place.line as usize - 1)
+            .unwrap_or_default();
+        lines.push(format!(
+            "{}:{}: {}",
+            place.line,
+            place.column,
+            source.trim()
+        ));
+        lines.push(format!(
+            "    drawn {:?}, found {:?}",
+            expected.get(place),
+            found.get(place)
+        ));
     }
     lines.join("\n")
 }

@@ -6,27 +6,49 @@ use interlock_source::{Beside, LoadOptions, Workspace};
 
 /// The workspace of some packages; each is a name, the text of its manifest below `[package]`, a file and its text.
 fn load(name: &str, packages: &[(&str, &str, &str, &str)]) -> Workspace {
-    let root = std::env::temp_dir().join(format!("interlock-processes-{name}-{}", std::process::id()));
+    let root =
+        std::env::temp_dir().join(format!("interlock-processes-{name}-{}", std::process::id()));
     let write = |path: &str, text: &str| {
         let path = root.join(path);
         std::fs::create_dir_all(path.parent().unwrap_or(Path::new(""))).unwrap();
         std::fs::write(path, text).unwrap();
     };
-    let names: Vec<String> = packages.iter().map(|(name, ..)| format!("\"{name}\"")).collect();
-    write("Cargo.toml", &format!("[workspace]\nmembers = [{}]\n", names.join(", ")));
+    let names: Vec<String> = packages
+        .iter()
+        .map(|(name, ..)| format!("\"{name}\""))
+        .collect();
+    write(
+        "Cargo.toml",
+        &format!("[workspace]\nmembers = [{}]\n", names.join(", ")),
+    );
     for (name, manifest, file, text) in packages {
-        let head = format!("[package]\nname = \"{name}\"\nversion = \"0.1.0\"\nedition = \"2021\"\n");
-        write(&format!("{name}/Cargo.toml"), &format!("{head}description = \"One.\"\n{manifest}"));
+        let head =
+            format!("[package]\nname = \"{name}\"\nversion = \"0.1.0\"\nedition = \"2021\"\n");
+        write(
+            &format!("{name}/Cargo.toml"),
+            &format!("{head}description = \"One.\"\n{manifest}"),
+        );
         write(&format!("{name}/src/{file}"), text);
     }
-    let workspace = Workspace::load(&LoadOptions { dir: root.clone(), offline: true, ..LoadOptions::default() });
+    let workspace = Workspace::load(&LoadOptions {
+        dir: root.clone(),
+        offline: true,
+        ..LoadOptions::default()
+    });
     std::fs::remove_dir_all(&root).unwrap();
     workspace.unwrap()
 }
 
 /// Whether two functions run at the same time.
 fn runs_beside(workspace: &Workspace, first: &str, second: &str) -> Beside {
-    let body = |path: &str| workspace.functions().iter().find(|function| &*function.path == path).unwrap().bodies[0];
+    let body = |path: &str| {
+        workspace
+            .functions()
+            .iter()
+            .find(|function| &*function.path == path)
+            .unwrap()
+            .bodies[0]
+    };
     workspace.runs_beside(body(first), body(second))
 }
 
@@ -35,7 +57,9 @@ fn runs_beside(workspace: &Workspace, first: &str, second: &str) -> Beside {
 fn beside(name: &str, node: &str) -> Beside {
     let shared = "[dependencies]\nshared = { path = \"../shared\" }\n";
     // More functions than are kept one by one.
-    let connect = (0..9).map(|at| format!("pub fn connect{at}() {{ shared::set(); }}\n")).collect::<String>();
+    let connect = (0..9)
+        .map(|at| format!("pub fn connect{at}() {{ shared::set(); }}\n"))
+        .collect::<String>();
     let serve = "fn main() { std::thread::spawn(|| serve()); }\nfn serve() {}\n";
     let workspace = load(
         name,
@@ -51,7 +75,10 @@ fn beside(name: &str, node: &str) -> Beside {
 #[test]
 fn a_program_meets_only_what_it_depends_on() {
     assert_eq!(beside("apart", ""), Beside::Never);
-    assert_eq!(beside("together", "client = { path = \"../client\" }\n"), Beside::Surely);
+    assert_eq!(
+        beside("together", "client = { path = \"../client\" }\n"),
+        Beside::Surely
+    );
 }
 
 #[test]
@@ -62,5 +89,8 @@ fn a_program_that_starts_no_thread_may_run_its_functions_by_turns() {
         runs_beside(&workspace, "app::App::render", "app::App::render")
     };
     assert_eq!(beside("single", ""), Beside::Perhaps);
-    assert_eq!(beside("threads", "fn load() { std::thread::spawn(|| read()); }"), Beside::Surely);
+    assert_eq!(
+        beside("threads", "fn load() { std::thread::spawn(|| read()); }"),
+        Beside::Surely
+    );
 }

@@ -5,12 +5,19 @@ use interlock_source::{Beside, Body, Condition, Edition, Sources, Workspace};
 const HEAD: &str = "use std::thread::spawn;\nfn a() {}\nfn b() {}\n";
 
 fn workspace(text: &str) -> Workspace {
-    Workspace::analyse(Sources::of_text("example", Edition::E2021, &format!("{HEAD}{text}")))
+    Workspace::analyse(Sources::of_text(
+        "example",
+        Edition::E2021,
+        &format!("{HEAD}{text}"),
+    ))
 }
 
 fn beside(workspace: &Workspace, first: &str, second: &str) -> Beside {
     let body = |name: &str| -> &Body {
-        let found = workspace.bodies().iter().find(|body| body.item == format!("example::{name}").as_str());
+        let found = workspace
+            .bodies()
+            .iter()
+            .find(|body| body.item == format!("example::{name}").as_str());
         found.unwrap()
     };
     workspace.runs_beside(body(first).id, body(second).id)
@@ -21,18 +28,39 @@ fn threads_begin_at_main_at_spawns_and_with_functions_that_others_call() {
     let cases = [
         ("fn main() { a(); b(); }", Beside::Never),
         ("fn main() { spawn(|| a()); b(); }", Beside::Surely),
-        ("fn main() { spawn(|| a()); spawn(|| b()); }", Beside::Surely),
+        (
+            "fn main() { spawn(|| a()); spawn(|| b()); }",
+            Beside::Surely,
+        ),
         ("fn main() { spawn(|| { a(); b(); }); }", Beside::Perhaps),
-        ("fn main() { for _ in 0..2 { spawn(|| { a(); b(); }); } }", Beside::Surely),
-        ("fn main() { for _ in 0..2 { c(); } } fn c() { spawn(|| { a(); b(); }); }", Beside::Surely),
+        (
+            "fn main() { for _ in 0..2 { spawn(|| { a(); b(); }); } }",
+            Beside::Surely,
+        ),
+        (
+            "fn main() { for _ in 0..2 { c(); } } fn c() { spawn(|| { a(); b(); }); }",
+            Beside::Surely,
+        ),
         ("pub fn f() { a(); b(); }", Beside::Surely),
         ("pub fn f() { a(); } pub fn g() { b(); }", Beside::Surely),
         ("#[test] fn f() { a(); b(); }", Beside::Surely),
-        ("struct S; impl S { fn f(&mut self) { a(); } fn g(&mut self) { b(); } }", Beside::Perhaps),
-        ("struct S; impl S { fn f(&mut self) { a(); } fn g(&self) { b(); } }", Beside::Surely),
-        ("fn main() { c(); } fn c() { a(); d(); } fn d() { b(); c(); }", Beside::Never),
+        (
+            "struct S; impl S { fn f(&mut self) { a(); } fn g(&mut self) { b(); } }",
+            Beside::Perhaps,
+        ),
+        (
+            "struct S; impl S { fn f(&mut self) { a(); } fn g(&self) { b(); } }",
+            Beside::Surely,
+        ),
+        (
+            "fn main() { c(); } fn c() { a(); d(); } fn d() { b(); c(); }",
+            Beside::Never,
+        ),
     ];
-    let found: Vec<_> = cases.iter().map(|(text, _)| (*text, beside(&workspace(text), "a", "b"))).collect();
+    let found: Vec<_> = cases
+        .iter()
+        .map(|(text, _)| (*text, beside(&workspace(text), "a", "b")))
+        .collect();
     assert_eq!(found, cases);
 }
 
@@ -41,27 +69,54 @@ fn branches_of_one_join_run_beside_each_other() {
     let head = "use tokio::{join, select};\nasync fn x() { a(); }\nasync fn y() { b(); }\nasync fn z() {}\n";
     let cases = [
         ("join!(x(), y());", Beside::Surely),
-        ("join!(async { x().await; }, async { y().await; });", Beside::Surely),
+        (
+            "join!(async { x().await; }, async { y().await; });",
+            Beside::Surely,
+        ),
         ("select! { _ = x() => {} _ = y() => {} }", Beside::Surely),
-        ("let (one, other) = (x(), y()); join!(one, other);", Beside::Surely),
-        ("futures::future::join_all((0..2).map(|_| async { x().await; y().await; })).await;", Beside::Surely),
+        (
+            "let (one, other) = (x(), y()); join!(one, other);",
+            Beside::Surely,
+        ),
+        (
+            "futures::future::join_all((0..2).map(|_| async { x().await; y().await; })).await;",
+            Beside::Surely,
+        ),
         ("join!(x(), z()); join!(y(), z());", Beside::Never),
-        ("join!(async { x().await; y().await; }, z());", Beside::Never),
+        (
+            "join!(async { x().await; y().await; }, z());",
+            Beside::Never,
+        ),
     ];
-    let of_main = |body: &str| beside(&workspace(&format!("{head}async fn main() {{ {body} }}")), "a", "b");
-    let found: Vec<_> = cases.iter().map(|(body, _)| (*body, of_main(body))).collect();
+    let of_main = |body: &str| {
+        beside(
+            &workspace(&format!("{head}async fn main() {{ {body} }}")),
+            "a",
+            "b",
+        )
+    };
+    let found: Vec<_> = cases
+        .iter()
+        .map(|(body, _)| (*body, of_main(body)))
+        .collect();
     assert_eq!(found, cases);
 }
 
 #[test]
 fn a_function_with_many_callers_runs_beside_anything() {
-    let callers: String = (0..8).map(|at| format!("pub fn f{at}() {{ a(); }}\n")).collect();
+    let callers: String = (0..8)
+        .map(|at| format!("pub fn f{at}() {{ a(); }}\n"))
+        .collect();
     assert_eq!(beside(&workspace(&callers), "a", "a"), Beside::Surely);
 }
 
 #[test]
 fn without_the_condition_everything_runs_beside_everything() {
     let text = format!("{HEAD}fn main() {{ a(); b(); }}");
-    let sources = Sources::of_text("example", Edition::E2021, &text).ignoring(&[Condition::Threads]);
-    assert_eq!(beside(&Workspace::analyse(sources), "a", "b"), Beside::Surely);
+    let sources =
+        Sources::of_text("example", Edition::E2021, &text).ignoring(&[Condition::Threads]);
+    assert_eq!(
+        beside(&Workspace::analyse(sources), "a", "b"),
+        Beside::Surely
+    );
 }

@@ -16,10 +16,23 @@ fn check(text: &str) {
 fn acquisitions(workspace: &Workspace) -> Vec<(LineCol, String)> {
     let points = workspace.bodies().iter().flat_map(|body| &body.points);
     let acquired = points.filter_map(|point| {
-        let PointKind::Acquire(acquisition) = &point.kind else { return None };
-        let held: Vec<String> = point.held.iter().map(|held| held.acquisition.lock.class.to_string()).collect();
-        let under = if held.is_empty() { String::new() } else { format!(", under {}", held.join(", ")) };
-        Some((point.span.range.start, format!("{}, {}{under}", acquisition.lock.class, manner(acquisition))))
+        let PointKind::Acquire(acquisition) = &point.kind else {
+            return None;
+        };
+        let held: Vec<String> = point
+            .held
+            .iter()
+            .map(|held| held.acquisition.lock.class.to_string())
+            .collect();
+        let under = if held.is_empty() {
+            String::new()
+        } else {
+            format!(", under {}", held.join(", "))
+        };
+        Some((
+            point.span.range.start,
+            format!("{}, {}{under}", acquisition.lock.class, manner(acquisition)),
+        ))
     });
     acquired.collect()
 }
@@ -30,7 +43,11 @@ fn manner(acquisition: &Acquisition) -> String {
         Wait::Task => "task",
         Wait::Never => "never",
     };
-    let blocks = if acquisition.blocking_guard { " blocking" } else { "" };
+    let blocks = if acquisition.blocking_guard {
+        " blocking"
+    } else {
+        ""
+    };
     let assumed = if acquisition.assumed { " assumed" } else { "" };
     format!("{wait}{blocks}{assumed}")
 }
@@ -134,7 +151,12 @@ async fn f<L: Lock<u32>>(town: &Town<L>) {
 
 #[test]
 fn a_trait_is_no_lock_when_one_implementation_gives_no_guard() {
-    for guard in ["&'a T", "std::cell::RefMut<'a, T>", "std::sync::Arc<T>", "Kept<'a, T>"] {
+    for guard in [
+        "&'a T",
+        "std::cell::RefMut<'a, T>",
+        "std::sync::Arc<T>",
+        "Kept<'a, T>",
+    ] {
         check(&format!(
             "
 pub trait Lock<T> {{

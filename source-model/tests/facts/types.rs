@@ -16,13 +16,20 @@ struct Depot { shelf: std::sync::Mutex<Shelf>, rate: std::sync::RwLock<u32> }
 /// Compares the lock classes of all acquisitions with what is drawn; `no lock` stands for a place without one.
 #[track_caller]
 fn check(text: &str) {
-    probe::compare(&format!("{text}\n{SUPPORT}"), Edition::E2021, "no lock", acquisitions);
+    probe::compare(
+        &format!("{text}\n{SUPPORT}"),
+        Edition::E2021,
+        "no lock",
+        acquisitions,
+    );
 }
 
 fn acquisitions(workspace: &Workspace) -> Vec<(LineCol, String)> {
     let points = workspace.bodies().iter().flat_map(|body| &body.points);
     let classes = points.filter_map(|point| match &point.kind {
-        PointKind::Acquire(acquisition) => Some((point.span.range.start, acquisition.lock.class.to_string())),
+        PointKind::Acquire(acquisition) => {
+            Some((point.span.range.start, acquisition.lock.class.to_string()))
+        }
         _ => None,
     });
     classes.collect()
@@ -1026,7 +1033,12 @@ fn f<T: Town>(town: &T, of: &T::Of) {{
 /// Compares what every lock-like call is called on with what is drawn.
 #[track_caller]
 fn check_receivers(text: &str) {
-    probe::compare(&format!("{text}\n{SUPPORT}"), Edition::E2021, "no lock-like call", receivers);
+    probe::compare(
+        &format!("{text}\n{SUPPORT}"),
+        Edition::E2021,
+        "no lock-like call",
+        receivers,
+    );
 }
 
 fn receivers(workspace: &Workspace) -> Vec<(LineCol, String)> {
@@ -1035,7 +1047,12 @@ fn receivers(workspace: &Workspace) -> Vec<(LineCol, String)> {
         ReceiverKind::Other(ty) => format!("other: {ty}"),
         ReceiverKind::Unknown(cause) => format!("unknown: {cause}"),
     };
-    workspace.coverage().receivers.iter().map(|known| (known.span.range.start, shown(&known.kind))).collect()
+    workspace
+        .coverage()
+        .receivers
+        .iter()
+        .map(|known| (known.span.range.start, shown(&known.kind)))
+        .collect()
 }
 
 #[test]

@@ -36,15 +36,28 @@ fn load_with(name: &str, header: &str, app: &str) -> Workspace {
         std::fs::create_dir_all(path.parent().unwrap_or(Path::new(""))).unwrap();
         std::fs::write(path, text).unwrap();
     };
-    write("Cargo.toml", "[workspace]\nmembers = [\"app\", \"depot\"]\n");
+    write(
+        "Cargo.toml",
+        "[workspace]\nmembers = [\"app\", \"depot\"]\n",
+    );
     write(
         "depot/Cargo.toml",
         &format!("[package]\nname = \"depot\"\nversion = \"0.1.0\"\nedition = \"2021\"\n{header}"),
     );
     write("depot/src/lib.rs", LIBRARY);
-    write("app/Cargo.toml", "[package]\nname = \"app\"\n[dependencies]\ndepot = { path = \"../depot\" }\n");
-    write(&format!("app/src/{app}"), "fn main() { depot::New::new().show(); run(depot::named); }");
-    let workspace = Workspace::load(&LoadOptions { dir: root.clone(), offline: true, ..LoadOptions::default() });
+    write(
+        "app/Cargo.toml",
+        "[package]\nname = \"app\"\n[dependencies]\ndepot = { path = \"../depot\" }\n",
+    );
+    write(
+        &format!("app/src/{app}"),
+        "fn main() { depot::New::new().show(); run(depot::named); }",
+    );
+    let workspace = Workspace::load(&LoadOptions {
+        dir: root.clone(),
+        offline: true,
+        ..LoadOptions::default()
+    });
     std::fs::remove_dir_all(&root).unwrap();
     workspace.unwrap()
 }
@@ -54,22 +67,41 @@ fn what_no_program_uses_is_known_where_nobody_else_can() {
     let workspace = load("internal", "");
     assert!(workspace.is_made_by_no_program("depot::Old"));
     assert!(!workspace.is_made_by_no_program("depot::New"));
-    let functions =
-        ["Old::new", "Old::show", "New::new", "New::show", "named", "private", "New::shown", "New::exposed"];
+    let functions = [
+        "Old::new",
+        "Old::show",
+        "New::new",
+        "New::show",
+        "named",
+        "private",
+        "New::shown",
+        "New::exposed",
+    ];
     let unused = functions.map(|name| workspace.is_run_by_no_program(&format!("depot::{name}")));
-    assert_eq!(unused, [true, true, false, false, false, false, false, false]);
+    assert_eq!(
+        unused,
+        [true, true, false, false, false, false, false, false]
+    );
 }
 
 #[test]
 fn users_of_a_published_library_may_use_all_of_it() {
     let published = load("published", "description = \"Depots.\"\n");
-    assert!(!published.is_made_by_no_program("depot::Old") && !published.is_run_by_no_program("depot::Old::show"));
+    assert!(
+        !published.is_made_by_no_program("depot::Old")
+            && !published.is_run_by_no_program("depot::Old::show")
+    );
     let kept = load("kept", "description = \"Depots.\"\npublish = false\n");
-    assert!(kept.is_made_by_no_program("depot::Old") && kept.is_run_by_no_program("depot::Old::show"));
+    assert!(
+        kept.is_made_by_no_program("depot::Old") && kept.is_run_by_no_program("depot::Old::show")
+    );
 }
 
 #[test]
 fn a_library_without_a_program_is_used_by_somebody_else() {
     let alone = load_with("alone", "", "lib.rs");
-    assert!(!alone.is_made_by_no_program("depot::Old") && !alone.is_run_by_no_program("depot::Old::show"));
+    assert!(
+        !alone.is_made_by_no_program("depot::Old")
+            && !alone.is_run_by_no_program("depot::Old::show")
+    );
 }

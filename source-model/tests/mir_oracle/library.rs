@@ -6,21 +6,41 @@ use crate::parse::{Function, Operand, Place, Step};
 use crate::walk::{Guard, State, forever};
 
 /// Functions that acquire, with the lock as the first argument.
-const ACQUIRES: &[&str] =
-    &["lock", "read", "write", "lock_owned", "lock_arc", "read_arc", "write_arc", "upgradable_read", "read_recursive"];
+const ACQUIRES: &[&str] = &[
+    "lock",
+    "read",
+    "write",
+    "lock_owned",
+    "lock_arc",
+    "read_arc",
+    "write_arc",
+    "upgradable_read",
+    "read_recursive",
+];
 /// The same, where the guard may be absent.
 const TRIES: &[&str] = &["try_lock", "try_read", "try_write"];
 /// Functions whose result can own guards and owns none yet.
-const MAKES_EMPTY: &[&str] = &["new", "with_capacity", "default", "new_uninit", "pending", "from_residual"];
+const MAKES_EMPTY: &[&str] = &[
+    "new",
+    "with_capacity",
+    "default",
+    "new_uninit",
+    "pending",
+    "from_residual",
+];
 
 /// Fields of the fixtures' `Depot`, in order: which lock a place is.
-const DEPOT: &[&str] = &["shelf", "desk", "rate", "bell", "rack", "tray", "gate", "yard"];
+const DEPOT: &[&str] = &[
+    "shelf", "desk", "rate", "bell", "rack", "tray", "gate", "yard",
+];
 
 /// The number of a marker call, or of a future that is polled.
 pub(crate) fn marker(callee: &str) -> Option<u32> {
     let digits = match callee.split_once("at::<") {
         Some((path, rest)) if path.is_empty() || path.ends_with("::") => rest.split('>').next()?,
-        _ if callee.ends_with(" as Future>::poll") => callee.split_once("wait<")?.1.split('>').next()?,
+        _ if callee.ends_with(" as Future>::poll") => {
+            callee.split_once("wait<")?.1.split('>').next()?
+        }
         _ => return None,
     };
     digits.parse().ok()
@@ -41,7 +61,9 @@ pub(crate) fn can_own(ty: &str) -> bool {
     // The parts of a box are pointers: what it owns is behind them.
     let is_pointer = owned.starts_with("std::ptr::");
     !is_pointer && names_guard(&owned)
-        || ["{closure@", "{coroutine@", "{async", "dyn ", "impl "].iter().any(|mark| owned.contains(mark))
+        || ["{closure@", "{coroutine@", "{async", "dyn ", "impl "]
+            .iter()
+            .any(|mark| owned.contains(mark))
 }
 
 fn names_guard(owned: &str) -> bool {
@@ -108,7 +130,9 @@ impl Call<'_> {
         }
         let given: Moved = given.concat();
         if given.is_empty() {
-            let known = self.variant_of_result(&name, variant).map(|variant| (to.clone(), variant));
+            let known = self
+                .variant_of_result(&name, variant)
+                .map(|variant| (to.clone(), variant));
             state.known.extend(known);
             return self.makes(&name, state, &to, target);
         }
@@ -137,22 +161,34 @@ impl Call<'_> {
                 _ => {}
             }
         }
-        plain.trim_end_matches("::").rsplit("::").next().unwrap_or_default().to_owned()
+        plain
+            .trim_end_matches("::")
+            .rsplit("::")
+            .next()
+            .unwrap_or_default()
+            .to_owned()
     }
 
     /// What the first argument refers to.
     fn target(&self, state: &State) -> Option<Place> {
-        let Some(Operand::From(first)) = self.args.first() else { return None };
+        let Some(Operand::From(first)) = self.args.first() else {
+            return None;
+        };
         let place = state.resolve(&first.place);
         let elsewhere = || {
             let ty = self.function.type_of(first)?;
-            ty.starts_with('&').then(|| Place { steps: [&place.steps[..], &[Step::Deref]].concat(), ..place })
+            ty.starts_with('&').then(|| Place {
+                steps: [&place.steps[..], &[Step::Deref]].concat(),
+                ..place
+            })
         };
         state.refs.get(&place).cloned().or_else(elsewhere)
     }
 
     fn variant_of_argument(&self, state: &State) -> Option<u128> {
-        let Some(Operand::From(first)) = self.args.first() else { return None };
+        let Some(Operand::From(first)) = self.args.first() else {
+            return None;
+        };
         state.known.get(&state.resolve(&first.place)).copied()
     }
 
@@ -171,9 +207,11 @@ impl Call<'_> {
         match name {
             "branch" => Some(u128::from(!is_there)),
             "ok" => Some(u128::from(is_there)),
-            "map" | "map_err" | "ok_or" | "ok_or_else" => {
-                Some(if self.ty.contains("Option<") { given } else { u128::from(!is_there) })
-            }
+            "map" | "map_err" | "ok_or" | "ok_or_else" => Some(if self.ty.contains("Option<") {
+                given
+            } else {
+                u128::from(!is_there)
+            }),
             _ => None,
         }
     }
@@ -196,16 +234,19 @@ impl Call<'_> {
                 let put: Moved = given.concat();
                 let on_option = self.callee.contains("Option");
                 if on_option {
-                    state
-                        .known
-                        .insert(target.clone(), u128::from(name == "replace" && self.callee.starts_with("Option")));
+                    state.known.insert(
+                        target.clone(),
+                        u128::from(name == "replace" && self.callee.starts_with("Option")),
+                    );
                     state.known.extend(known.map(|known| (to.clone(), known)));
                 }
                 state.put(target, flattened(put));
                 if let (true, Some(Operand::From(second))) = (name == "replace", self.args.get(1)) {
                     let second = state.resolve(&second.place);
                     let variant = state.known.get(&second).copied();
-                    state.known.extend(variant.map(|variant| (target.clone(), variant)));
+                    state
+                        .known
+                        .extend(variant.map(|variant| (target.clone(), variant)));
                 }
             }
             "insert" | "get_or_insert" if self.callee.contains("Option::") => {
@@ -214,18 +255,29 @@ impl Call<'_> {
                 state.known.insert(target.clone(), 1);
             }
             "push" | "push_back" => {
-                let n_known = state.guards.iter().filter(|(_, at)| at.local == target.local).count();
+                let n_known = state
+                    .guards
+                    .iter()
+                    .filter(|(_, at)| at.local == target.local)
+                    .count();
                 let at = u32::from(n_known > 0);
-                let slot = Place { steps: [&target.steps[..], &[Step::Field(at)]].concat(), ..*target };
+                let slot = Place {
+                    steps: [&target.steps[..], &[Step::Field(at)]].concat(),
+                    ..*target
+                };
                 state.put(&slot, given.concat());
             }
             "clear" | "truncate" => state.overwrite(target),
-            "pop" | "pop_front" | "remove" | "swap_remove" if names_guard(&without_references(self.ty)) => {
+            "pop" | "pop_front" | "remove" | "swap_remove"
+                if names_guard(&without_references(self.ty)) =>
+            {
                 return Some(popped(state, target, to));
             }
             "is_some" | "is_ok" | "is_none" | "is_err" => {
                 let is_variant = u128::from(matches!(name, "is_some" | "is_err"));
-                state.known.extend(known.map(|known| (to.clone(), u128::from(known == is_variant))));
+                state
+                    .known
+                    .extend(known.map(|known| (to.clone(), u128::from(known == is_variant))));
             }
             "poll" => return polled(state, target, to, self.ty),
             // The pointer stays the same.
@@ -246,16 +298,29 @@ impl Call<'_> {
             Operand::From(from) => self.function.type_of(from),
             Operand::Const(_) => None,
         });
-        types.into_iter().any(|ty| names_guard(&without_references(ty)))
+        types
+            .into_iter()
+            .any(|ty| names_guard(&without_references(ty)))
     }
 
     /// A call that got no guard: it acquires, or its result owns none.
-    fn makes(&self, name: &str, state: State, to: &Place, target: Option<Place>) -> Result<Vec<State>, String> {
+    fn makes(
+        &self,
+        name: &str,
+        state: State,
+        to: &Place,
+        target: Option<Place>,
+    ) -> Result<Vec<State>, String> {
         let tries = TRIES.contains(&name);
         if !tries && !ACQUIRES.contains(&name) && !name.starts_with("make_") {
-            let is_known =
-                MAKES_EMPTY.contains(&name) || !names_guard(&without_references(self.ty)) || self.gets_guards();
-            return if is_known { Ok(vec![state]) } else { Err(format!("what does `{}` make?", self.callee)) };
+            let is_known = MAKES_EMPTY.contains(&name)
+                || !names_guard(&without_references(self.ty))
+                || self.gets_guards();
+            return if is_known {
+                Ok(vec![state])
+            } else {
+                Err(format!("what does `{}` make?", self.callee))
+            };
         }
         let lock = match name.strip_prefix("make_") {
             Some(lock) => lock.split('_').next().unwrap_or_default().to_owned(),
@@ -263,7 +328,14 @@ impl Call<'_> {
         };
         let mut held = state.clone();
         let is_promise = !names_guard(&without_references(self.ty));
-        let guard = Guard { made: self.block, lock: if is_promise { format!("{PROMISE}{lock}") } else { lock } };
+        let guard = Guard {
+            made: self.block,
+            lock: if is_promise {
+                format!("{PROMISE}{lock}")
+            } else {
+                lock
+            },
+        };
         held.guards.insert((guard, to.clone()));
         if !tries {
             return Ok(vec![held]);
@@ -292,7 +364,10 @@ fn is_future_step(name: &str) -> bool {
 
 /// Where in its result a function puts a guard is not known.
 fn flattened(guards: Moved) -> Moved {
-    guards.into_iter().map(|(guard, _)| (guard, Vec::new())).collect()
+    guards
+        .into_iter()
+        .map(|(guard, _)| (guard, Vec::new()))
+        .collect()
 }
 
 fn lock_at(place: &Place) -> String {
@@ -306,20 +381,30 @@ fn lock_at(place: &Place) -> String {
 /// The guard that was pushed last comes out; of several that are not told apart, one may stay.
 fn popped(state: &State, target: &Place, to: &Place) -> Vec<State> {
     let within = |at: &Place| at.local == target.local && at.steps.starts_with(&target.steps);
-    let last = state.guards.iter().filter(|(_, at)| within(at)).map(|(_, at)| at.steps.clone()).max();
+    let last = state
+        .guards
+        .iter()
+        .filter(|(_, at)| within(at))
+        .map(|(_, at)| at.steps.clone())
+        .max();
     let Some(last) = last else {
         let mut none = state.clone();
         none.known.insert(to.clone(), 0);
         return vec![none];
     };
-    let place = Place { steps: last.clone(), ..*target };
+    let place = Place {
+        steps: last.clone(),
+        ..*target
+    };
     let mut some = state.clone();
     let taken = some.take(&place, false);
     some.put(to, flattened(taken));
     some.known.insert(to.clone(), 1);
     if last.last() == Some(&Step::Field(1)) {
         let mut stays = some.clone();
-        stays.guards.extend(state.guards.iter().filter(|(_, at)| *at == place).cloned());
+        stays
+            .guards
+            .extend(state.guards.iter().filter(|(_, at)| *at == place).cloned());
         return vec![some, stays];
     }
     vec![some]
@@ -327,7 +412,11 @@ fn popped(state: &State, target: &Place, to: &Place) -> Vec<State> {
 
 /// A future that yields a guard is not ready, or yields it.
 fn polled(state: &State, target: &Place, to: &Place, ty: &str) -> Option<Vec<State>> {
-    let promise = state.guards.iter().find(|(guard, at)| guard.is_promise() && at == target).cloned()?;
+    let promise = state
+        .guards
+        .iter()
+        .find(|(guard, at)| guard.is_promise() && at == target)
+        .cloned()?;
     let mut pending = state.clone();
     pending.known.insert(to.clone(), 1);
     let mut ready = state.clone();
@@ -335,6 +424,8 @@ fn polled(state: &State, target: &Place, to: &Place, ty: &str) -> Option<Vec<Sta
     ready.known.insert(to.clone(), 0);
     let lock = promise.0.lock.trim_start_matches(PROMISE).to_owned();
     debug_assert!(names_guard(ty), "the future of a lock yields a guard");
-    ready.guards.insert((Guard { lock, ..promise.0 }, to.clone()));
+    ready
+        .guards
+        .insert((Guard { lock, ..promise.0 }, to.clone()));
     Some(vec![pending, ready])
 }

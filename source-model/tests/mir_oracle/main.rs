@@ -69,9 +69,18 @@ fn the_scopes_are_those_of_the_compiler() {
         let text = crate_text(year);
         let expected = expected(year, &text, &mut problems);
         let found = ours::answers(&text, edition);
-        problems.extend(differences(&expected, &found).into_iter().map(|line| format!("{year} {line}")));
+        problems.extend(
+            differences(&expected, &found)
+                .into_iter()
+                .map(|line| format!("{year} {line}")),
+        );
     }
-    assert!(problems.is_empty(), "{} problems\n{}", problems.len(), problems.join("\n"));
+    assert!(
+        problems.is_empty(),
+        "{} problems\n{}",
+        problems.len(),
+        problems.join("\n")
+    );
 }
 
 #[expect(clippy::print_stderr, reason = "a test says what it compared with")]
@@ -86,7 +95,10 @@ fn expected(year: &str, text: &str, problems: &mut Vec<String>) -> Answers {
     if std::env::var_os("INTERLOCK_BLESS").is_some() {
         std::fs::write(
             snapshot_path(year),
-            show(&version, fresh.as_ref().unwrap_or_else(|problem| panic!("{problem}"))),
+            show(
+                &version,
+                fresh.as_ref().unwrap_or_else(|problem| panic!("{problem}")),
+            ),
         )
         .unwrap();
     }
@@ -94,7 +106,11 @@ fn expected(year: &str, text: &str, problems: &mut Vec<String>) -> Answers {
     match fresh {
         Ok(fresh) if kept_of == version => {
             let lines = differences(&fresh, &kept);
-            problems.extend(lines.into_iter().map(|line| format!("{year}, fresh against kept: {line}")));
+            problems.extend(
+                lines
+                    .into_iter()
+                    .map(|line| format!("{year}, fresh against kept: {line}")),
+            );
         }
         Ok(fresh) if fresh == kept => {}
         Ok(_) => note(&format!("{version} answers otherwise than {kept_of}")),
@@ -108,17 +124,30 @@ fn expected(year: &str, text: &str, problems: &mut Vec<String>) -> Answers {
 fn differences(expected: &Answers, found: &Answers) -> Vec<String> {
     let flat = |answers: &Answers| -> BTreeMap<(String, u32), String> {
         let each = answers.iter().flat_map(|(function, markers)| {
-            markers.iter().map(|(marker, answer)| ((function.clone(), *marker), show_answer(answer)))
+            markers
+                .iter()
+                .map(|(marker, answer)| ((function.clone(), *marker), show_answer(answer)))
         });
         each.collect()
     };
     let (expected, found) = (flat(expected), flat(found));
     let absent = || "not reached".to_owned();
     let keys: std::collections::BTreeSet<_> = expected.keys().chain(found.keys()).collect();
-    let lines = keys.into_iter().filter(|key| expected.get(*key) != found.get(*key)).map(|key| {
-        let of = |answers: &BTreeMap<(String, u32), String>| answers.get(key).cloned().unwrap_or_else(absent);
-        format!("{}, marker {}: the compiler says `{}`, we say `{}`", key.0, key.1, of(&expected), of(&found))
-    });
+    let lines = keys
+        .into_iter()
+        .filter(|key| expected.get(*key) != found.get(*key))
+        .map(|key| {
+            let of = |answers: &BTreeMap<(String, u32), String>| {
+                answers.get(key).cloned().unwrap_or_else(absent)
+            };
+            format!(
+                "{}, marker {}: the compiler says `{}`, we say `{}`",
+                key.0,
+                key.1,
+                of(&expected),
+                of(&found)
+            )
+        });
     lines.collect()
 }
 
@@ -126,19 +155,29 @@ fn show_answer(answer: &Answer) -> String {
     if answer.is_empty() {
         return "free".to_owned();
     }
-    let locks = answer.iter().map(|(lock, must)| if *must { lock.clone() } else { format!("{lock}?") });
+    let locks = answer.iter().map(|(lock, must)| {
+        if *must {
+            lock.clone()
+        } else {
+            format!("{lock}?")
+        }
+    });
     locks.collect::<Vec<_>>().join("+")
 }
 
 fn read_answer(text: &str) -> Answer {
     let locks = text.split('+').filter(|lock| *lock != "free");
-    locks.map(|lock| (lock.trim_end_matches('?').to_owned(), !lock.ends_with('?'))).collect()
+    locks
+        .map(|lock| (lock.trim_end_matches('?').to_owned(), !lock.ends_with('?')))
+        .collect()
 }
 
 fn show(version: &str, answers: &Answers) -> String {
     let mut text = format!("{version}\n");
     for (function, markers) in answers {
-        let markers = markers.iter().map(|(marker, answer)| format!(" {marker}:{}", show_answer(answer)));
+        let markers = markers
+            .iter()
+            .map(|(marker, answer)| format!(" {marker}:{}", show_answer(answer)));
         writeln!(text, "{function}{}", markers.collect::<String>()).unwrap();
     }
     text
@@ -163,21 +202,38 @@ fn each_fixture_has_markers_of_its_own() {
     let mut n_functions = 0;
     let mut names = std::collections::BTreeSet::new();
     for (name, content) in fixture_files() {
-        for function in
-            content.split("\npub ").skip(1).filter(|text| text.contains("at::<") || text.contains("wait::<"))
+        for function in content
+            .split("\npub ")
+            .skip(1)
+            .filter(|text| text.contains("at::<") || text.contains("wait::<"))
         {
             let mut markers = Vec::new();
             for mark in ["at::<", "wait::<"] {
-                markers.extend(function.match_indices(mark).map(|(at, _)| &function[at + mark.len()..][..3]));
+                markers.extend(
+                    function
+                        .match_indices(mark)
+                        .map(|(at, _)| &function[at + mark.len()..][..3]),
+                );
             }
-            let numbers: Vec<&str> = markers.iter().filter_map(|text| text.split('>').next()).collect();
+            let numbers: Vec<&str> = markers
+                .iter()
+                .filter_map(|text| text.split('>').next())
+                .collect();
             let mut known = numbers.clone();
             known.sort_unstable();
             known.dedup();
             let head = function.lines().next().unwrap_or_default();
-            assert_eq!(known.len(), numbers.len(), "{name}: a marker twice in `{head}`");
+            assert_eq!(
+                known.len(),
+                numbers.len(),
+                "{name}: a marker twice in `{head}`"
+            );
             // The compiler leaves out the modules of names that are alone.
-            let name = head.split("fn ").nth(1).and_then(|rest| rest.split('(').next()).unwrap_or_default();
+            let name = head
+                .split("fn ")
+                .nth(1)
+                .and_then(|rest| rest.split('(').next())
+                .unwrap_or_default();
             assert!(names.insert(name.to_owned()), "`{name}` twice");
             n_functions += 1;
         }

@@ -10,13 +10,21 @@ use crate::walk::Answer;
 pub(crate) fn answers(text: &str, edition: Edition) -> Answers {
     let workspace = Workspace::analyse(Sources::of_text("example", edition, text));
     let unparsed = &workspace.coverage().unparsed;
-    assert!(unparsed.is_empty(), "the fixtures do not parse: {unparsed:?}");
+    assert!(
+        unparsed.is_empty(),
+        "the fixtures do not parse: {unparsed:?}"
+    );
     let mut answers = Answers::new();
     for body in workspace.bodies() {
         let item = body.item.rsplit("::").next().unwrap_or_default();
         for point in &body.points {
-            let Some(marker) = marker(text, point) else { continue };
-            answers.entry(item.to_owned()).or_default().insert(marker, answer(&point.held));
+            let Some(marker) = marker(text, point) else {
+                continue;
+            };
+            answers
+                .entry(item.to_owned())
+                .or_default()
+                .insert(marker, answer(&point.held));
         }
     }
     answers
@@ -30,8 +38,16 @@ fn marker(text: &str, point: &Point) -> Option<u32> {
         _ => return None,
     };
     let line = text.lines().nth(point.span.range.start.line as usize - 1)?;
-    let column = line.char_indices().nth(point.span.range.start.column as usize - 1)?.0;
-    line[column..].strip_prefix(name)?.split('>').next()?.parse().ok()
+    let column = line
+        .char_indices()
+        .nth(point.span.range.start.column as usize - 1)?
+        .0;
+    line[column..]
+        .strip_prefix(name)?
+        .split('>')
+        .next()?
+        .parse()
+        .ok()
 }
 
 fn answer(held: &[Held]) -> Answer {

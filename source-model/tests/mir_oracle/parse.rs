@@ -61,7 +61,12 @@ pub(crate) enum Line {
     Assign(Place, Rvalue),
     SetDiscriminant(Place, u32),
     Drop(Typed, u32),
-    Call { to: Typed, callee: String, args: Vec<Operand>, next: Option<u32> },
+    Call {
+        to: Typed,
+        callee: String,
+        args: Vec<Operand>,
+        next: Option<u32>,
+    },
     Switch(Operand, Vec<(u128, u32)>, Option<u32>),
     Goto(u32),
     Return,
@@ -90,8 +95,14 @@ pub(crate) fn functions(text: &str) -> Result<Vec<Function>, String> {
 }
 
 fn function<'a>(head: &str, lines: &mut impl Iterator<Item = &'a str>) -> Result<Function, String> {
-    let open = head.find("(_").or_else(|| head.find("()")).ok_or_else(|| format!("no parameters: {head}"))?;
-    let mut function = Function { name: head[..open].to_owned(), ..Function::default() };
+    let open = head
+        .find("(_")
+        .or_else(|| head.find("()"))
+        .ok_or_else(|| format!("no parameters: {head}"))?;
+    let mut function = Function {
+        name: head[..open].to_owned(),
+        ..Function::default()
+    };
     for param in split_list(&inside(&head[open..])?) {
         function.declare(&param)?;
     }
@@ -103,7 +114,9 @@ fn function<'a>(head: &str, lines: &mut impl Iterator<Item = &'a str>) -> Result
         }
         let line = line.trim_start();
         match (block, line.strip_prefix("let ")) {
-            (None, Some(local)) => function.declare(local.trim_start_matches("mut ").trim_end_matches(';'))?,
+            (None, Some(local)) => {
+                function.declare(local.trim_start_matches("mut ").trim_end_matches(';'))?
+            }
             (None, None) => {
                 function.variables.extend(variable(line));
                 block = block_start(line);
@@ -123,8 +136,11 @@ fn function<'a>(head: &str, lines: &mut impl Iterator<Item = &'a str>) -> Result
 
 impl Function {
     fn declare(&mut self, text: &str) -> Result<(), String> {
-        let (name, ty) = text.split_once(": ").ok_or_else(|| format!("no type: `{text}`"))?;
-        self.types.insert(number(name.trim_start_matches('_'))?, ty.to_owned());
+        let (name, ty) = text
+            .split_once(": ")
+            .ok_or_else(|| format!("no type: `{text}`"))?;
+        self.types
+            .insert(number(name.trim_start_matches('_'))?, ty.to_owned());
         Ok(())
     }
 
@@ -132,7 +148,9 @@ impl Function {
     pub(crate) fn type_of<'a>(&'a self, typed: &'a Typed) -> Option<&'a str> {
         match &typed.ty {
             Some(ty) => Some(ty),
-            None if typed.place.steps.is_empty() => self.types.get(&typed.place.local).map(String::as_str),
+            None if typed.place.steps.is_empty() => {
+                self.types.get(&typed.place.local).map(String::as_str)
+            }
             None => None,
         }
     }
@@ -140,7 +158,12 @@ impl Function {
 
 /// `debug name => _3;`
 fn variable(line: &str) -> Option<u32> {
-    line.strip_prefix("debug ")?.split_once(" => _")?.1.trim_end_matches(';').parse().ok()
+    line.strip_prefix("debug ")?
+        .split_once(" => _")?
+        .1
+        .trim_end_matches(';')
+        .parse()
+        .ok()
 }
 
 fn block_start(line: &str) -> Option<u32> {
@@ -160,8 +183,15 @@ fn statement(line: &str) -> Result<Option<Line>, String> {
         "nop" | "coroutine_drop" => return Ok(None),
         _ => {}
     }
-    let ignored =
-        ["Storage", "FakeRead(", "PlaceMention(", "AscribeUserType(", "Retag(", "ConstEvalCounter", "Coverage"];
+    let ignored = [
+        "Storage",
+        "FakeRead(",
+        "PlaceMention(",
+        "AscribeUserType(",
+        "Retag(",
+        "ConstEvalCounter",
+        "Coverage",
+    ];
     if ignored.iter().any(|prefix| line.starts_with(prefix)) {
         return Ok(None);
     }
@@ -184,12 +214,20 @@ fn is_target(text: &str) -> bool {
 
 fn terminator(front: &str, targets: &str) -> Result<Line, String> {
     let targets = targets_of(targets)?;
-    let first = |label: &str| targets.iter().find(|(known, _)| known == label).map(|(_, block)| *block);
+    let first = |label: &str| {
+        targets
+            .iter()
+            .find(|(known, _)| known == label)
+            .map(|(_, block)| *block)
+    };
     if front == "goto" {
         return Ok(Line::Goto(first("").ok_or("no target")?));
     }
     if let Some(rest) = front.strip_prefix("drop(") {
-        return Ok(Line::Drop(place(rest)?.0, first("return").ok_or("no target")?));
+        return Ok(Line::Drop(
+            place(rest)?.0,
+            first("return").ok_or("no target")?,
+        ));
     }
     if front.starts_with("assert(") {
         return Ok(Line::Goto(first("success").ok_or("no target")?));
@@ -197,14 +235,24 @@ fn terminator(front: &str, targets: &str) -> Result<Line, String> {
     if let Some(rest) = front.strip_prefix("switchInt(") {
         let on = operand(rest.strip_suffix(')').ok_or("no end")?)?;
         let cases = targets.iter().filter(|(label, _)| label != "otherwise");
-        let cases: Result<_, String> = cases.map(|(label, block)| Ok((number(label)?, *block))).collect();
+        let cases: Result<_, String> = cases
+            .map(|(label, block)| Ok((number(label)?, *block)))
+            .collect();
         return Ok(Line::Switch(on, cases?, first("otherwise")));
     }
     let (to, rest) = place(front)?;
-    let rest = rest.strip_prefix(" = ").ok_or("neither a call nor a known terminator")?;
+    let rest = rest
+        .strip_prefix(" = ")
+        .ok_or("neither a call nor a known terminator")?;
     let (callee, list) = list_at_end(rest).ok_or("a call without arguments")?;
-    let args: Result<Vec<Operand>, String> = split_list(list).iter().map(|arg| operand(arg)).collect();
-    Ok(Line::Call { to, callee: callee.to_owned(), args: args?, next: first("return") })
+    let args: Result<Vec<Operand>, String> =
+        split_list(list).iter().map(|arg| operand(arg)).collect();
+    Ok(Line::Call {
+        to,
+        callee: callee.to_owned(),
+        args: args?,
+        next: first("return"),
+    })
 }
 
 /// `[return: bb1, unwind unreachable]`, `bb3`: labels with blocks; unwinding is left out.
@@ -216,7 +264,9 @@ fn targets_of(text: &str) -> Result<Vec<(String, u32)>, String> {
     let parts = list.split(", ").filter(|part| !part.starts_with("unwind"));
     parts
         .map(|part| {
-            let (label, block) = part.split_once(": bb").ok_or_else(|| format!("no block in `{part}`"))?;
+            let (label, block) = part
+                .split_once(": bb")
+                .ok_or_else(|| format!("no block in `{part}`"))?;
             Ok((label.to_owned(), number(block)?))
         })
         .collect()
@@ -230,8 +280,18 @@ fn assignment(line: &str) -> Result<Line, String> {
 
 fn rvalue(text: &str) -> Result<Rvalue, String> {
     if let Some(rest) = text.strip_prefix('&') {
-        let kinds = ["raw const (fake) ", "raw const ", "raw mut ", "fake shallow ", "fake ", "mut "];
-        let rest = kinds.iter().find_map(|kind| rest.strip_prefix(kind)).unwrap_or(rest);
+        let kinds = [
+            "raw const (fake) ",
+            "raw const ",
+            "raw mut ",
+            "fake shallow ",
+            "fake ",
+            "mut ",
+        ];
+        let rest = kinds
+            .iter()
+            .find_map(|kind| rest.strip_prefix(kind))
+            .unwrap_or(rest);
         return Ok(Rvalue::Ref(place(rest)?.0.place));
     }
     if let Some(rest) = text.strip_prefix("discriminant(") {
@@ -243,8 +303,10 @@ fn rvalue(text: &str) -> Result<Rvalue, String> {
     let Some((head, list)) = list_at_end(text) else {
         return Ok(Rvalue::Aggregate(variant_name(text), Vec::new()));
     };
-    let operands: Result<Vec<Operand>, String> =
-        split_list(list).iter().map(|part| operand(field_value(part))).collect();
+    let operands: Result<Vec<Operand>, String> = split_list(list)
+        .iter()
+        .map(|part| operand(field_value(part)))
+        .collect();
     Ok(Rvalue::Aggregate(variant_name(head.trim()), operands?))
 }
 
@@ -254,7 +316,11 @@ fn variant_name(head: &str) -> String {
 
 /// `name: move _1` is `move _1`.
 fn field_value(text: &str) -> &str {
-    let is_operand = |text: &str| ["move ", "copy ", "const "].iter().any(|prefix| text.starts_with(prefix));
+    let is_operand = |text: &str| {
+        ["move ", "copy ", "const "]
+            .iter()
+            .any(|prefix| text.starts_with(prefix))
+    };
     match text.split_once(": ") {
         Some((_, value)) if !is_operand(text) && is_operand(value) => value,
         _ => text,
@@ -262,7 +328,10 @@ fn field_value(text: &str) -> &str {
 }
 
 fn operand(text: &str) -> Result<Operand, String> {
-    match text.strip_prefix("move ").or_else(|| text.strip_prefix("copy ")) {
+    match text
+        .strip_prefix("move ")
+        .or_else(|| text.strip_prefix("copy "))
+    {
         Some(rest) => Ok(Operand::From(place(rest)?.0)),
         // Also functions by their path.
         None => Ok(Operand::Const(text.trim_start_matches("const ").to_owned())),
@@ -274,17 +343,31 @@ fn place(text: &str) -> Result<(Typed, &str), String> {
     let (mut typed, mut rest) = if let Some(inner) = text.strip_prefix('(') {
         parenthesised(inner)?
     } else {
-        let digits = text.strip_prefix('_').ok_or_else(|| format!("not a place: `{text}`"))?;
-        let end = digits.find(|letter: char| !letter.is_ascii_digit()).unwrap_or(digits.len());
-        let place = Place { local: number(&digits[..end])?, steps: Vec::new() };
+        let digits = text
+            .strip_prefix('_')
+            .ok_or_else(|| format!("not a place: `{text}`"))?;
+        let end = digits
+            .find(|letter: char| !letter.is_ascii_digit())
+            .unwrap_or(digits.len());
+        let place = Place {
+            local: number(&digits[..end])?,
+            steps: Vec::new(),
+        };
         (Typed { place, ty: None }, &digits[end..])
     };
     while let Some(index) = rest.strip_prefix('[') {
         let end = index.find(']').ok_or("no end of an index")?;
-        let fixed = index[..end].split_once(" of ").and_then(|(at, _)| at.parse().ok()).map(Step::Field);
+        let fixed = index[..end]
+            .split_once(" of ")
+            .and_then(|(at, _)| at.parse().ok())
+            .map(Step::Field);
         let bounds = index[..end].split_once("..");
-        let slice = bounds.and_then(|(from, to)| Some(Step::Slice(from.parse().ok()?, to.parse().ok()?)));
-        typed.place.steps.push(fixed.or(slice).unwrap_or(Step::Element));
+        let slice =
+            bounds.and_then(|(from, to)| Some(Step::Slice(from.parse().ok()?, to.parse().ok()?)));
+        typed
+            .place
+            .steps
+            .push(fixed.or(slice).unwrap_or(Step::Element));
         typed.ty = None;
         rest = &index[end + 1..];
     }
@@ -297,7 +380,10 @@ fn parenthesised(text: &str) -> Result<(Typed, &str), String> {
         let (mut typed, rest) = place(inner)?;
         typed.place.steps.push(Step::Deref);
         typed.ty = None;
-        return Ok((typed, rest.strip_prefix(')').ok_or("no end of a dereference")?));
+        return Ok((
+            typed,
+            rest.strip_prefix(')').ok_or("no end of a dereference")?,
+        ));
     }
     let (mut typed, rest) = place(text)?;
     if let Some(rest) = rest.strip_prefix(" as ") {
@@ -308,7 +394,9 @@ fn parenthesised(text: &str) -> Result<(Typed, &str), String> {
         typed.ty = None;
         return Ok((typed, &rest[end + 1..]));
     }
-    let rest = rest.strip_prefix('.').ok_or_else(|| format!("an unknown projection at `{rest}`"))?;
+    let rest = rest
+        .strip_prefix('.')
+        .ok_or_else(|| format!("an unknown projection at `{rest}`"))?;
     let (field, rest) = rest.split_once(": ").ok_or("a field without a type")?;
     let end = closing(rest).ok_or("no end of a field")?;
     typed.place.steps.push(Step::Field(number(field)?));

@@ -18,7 +18,8 @@ pub(crate) fn version() -> String {
 
 /// What the compiler says of each marker of the crate.
 pub(crate) fn answers(text: &str, year: &str) -> Result<Answers, String> {
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("mir-{year}-{}", std::process::id()));
+    let folder =
+        Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("mir-{year}-{}", std::process::id()));
     std::fs::create_dir_all(&folder).unwrap();
     let answers = emit(text, year, &folder).and_then(|mir| read(&mir));
     std::fs::remove_dir_all(&folder).unwrap();
@@ -29,14 +30,22 @@ fn emit(text: &str, year: &str, folder: &Path) -> Result<String, String> {
     let root = folder.join("example.rs");
     std::fs::write(&root, text).unwrap();
     let mut main = compiler();
-    main.arg(&root).args(["--crate-name", "example", "--emit=mir"]).arg("-o").arg(folder.join("example.mir"));
+    main.arg(&root)
+        .args(["--crate-name", "example", "--emit=mir"])
+        .arg("-o")
+        .arg(folder.join("example.mir"));
     for stand_in in stand_ins() {
         let name = stand_in.file_stem().unwrap().to_str().unwrap();
         let library = folder.join(format!("lib{name}.rlib"));
         let mut command = compiler();
-        command.arg(&stand_in).args(["--crate-name", name, "--emit=link"]).arg("-o").arg(&library);
+        command
+            .arg(&stand_in)
+            .args(["--crate-name", name, "--emit=link"])
+            .arg("-o")
+            .arg(&library);
         run(&mut command, "2021")?;
-        main.arg("--extern").arg(format!("{name}={}", library.display()));
+        main.arg("--extern")
+            .arg(format!("{name}={}", library.display()));
     }
     run(&mut main, year)?;
     std::fs::read_to_string(folder.join("example.mir")).map_err(|error| error.to_string())
@@ -52,7 +61,14 @@ fn stand_ins() -> Vec<PathBuf> {
 
 fn run(command: &mut Command, year: &str) -> Result<(), String> {
     // Without unwinding and checks of pointers the text is a fraction of its size, and the scopes are the same.
-    command.args(["--crate-type", "lib", "--edition", year, "--cap-lints", "allow"]);
+    command.args([
+        "--crate-type",
+        "lib",
+        "--edition",
+        year,
+        "--cap-lints",
+        "allow",
+    ]);
     command.args(["-C", "panic=abort", "-C", "debug-assertions=off"]);
     let output = command.output().map_err(|error| error.to_string())?;
     if output.status.success() {
@@ -64,9 +80,14 @@ fn run(command: &mut Command, year: &str) -> Result<(), String> {
 fn read(mir: &str) -> Result<Answers, String> {
     let mut answers = Answers::new();
     for function in parse::functions(mir)? {
-        let markers = walk::markers(&function).map_err(|problem| format!("{}: {problem}", function.name))?;
+        let markers =
+            walk::markers(&function).map_err(|problem| format!("{}: {problem}", function.name))?;
         // Closures and coroutines count with the function that they stand in.
-        let name = function.name.split("::{closure#").next().unwrap_or_default();
+        let name = function
+            .name
+            .split("::{closure#")
+            .next()
+            .unwrap_or_default();
         let name = name.rsplit("::").next().unwrap_or_default().to_owned();
         if !markers.is_empty() {
             answers.entry(name).or_default().extend(markers);

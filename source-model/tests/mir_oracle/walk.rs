@@ -33,20 +33,32 @@ pub(crate) struct State {
 
 /// A place that is never dropped: of forgotten guards.
 pub(crate) fn forever() -> Place {
-    Place { local: u32::MAX, steps: Vec::new() }
+    Place {
+        local: u32::MAX,
+        steps: Vec::new(),
+    }
 }
 
 /// Whether a place is part of the value in another one: what a reference points to is not.
 fn is_within(inner: &Place, outer: &Place) -> bool {
-    let Some((steps, rest)) = inner.steps.split_at_checked(outer.steps.len()) else { return false };
-    let is_covered = outer.steps.iter().zip(steps).all(|(outer, inner)| outer.covers(*inner));
+    let Some((steps, rest)) = inner.steps.split_at_checked(outer.steps.len()) else {
+        return false;
+    };
+    let is_covered = outer
+        .steps
+        .iter()
+        .zip(steps)
+        .all(|(outer, inner)| outer.covers(*inner));
     inner.local == outer.local && is_covered && !rest.contains(&Step::Deref)
 }
 
 impl State {
     /// The place with its references followed.
     pub(crate) fn resolve(&self, place: &Place) -> Place {
-        let mut at = Place { local: place.local, steps: Vec::new() };
+        let mut at = Place {
+            local: place.local,
+            steps: Vec::new(),
+        };
         for step in &place.steps {
             match (step, self.refs.get(&at)) {
                 (Step::Deref, Some(target)) => at = target.clone(),
@@ -85,15 +97,25 @@ impl State {
 
     /// What is known of a value and its parts, by the steps from there.
     fn known_within(&self, operand: &Operand) -> Vec<(Vec<Step>, u128)> {
-        let Operand::From(from) = operand else { return Vec::new() };
+        let Operand::From(from) = operand else {
+            return Vec::new();
+        };
         let place = self.resolve(&from.place);
         let within = self.known.iter().filter(|(at, _)| is_within(at, &place));
-        within.map(|(at, value)| (at.steps[place.steps.len()..].to_vec(), *value)).collect()
+        within
+            .map(|(at, value)| (at.steps[place.steps.len()..].to_vec(), *value))
+            .collect()
     }
 
     fn learn(&mut self, place: &Place, known: Vec<(Vec<Step>, u128)>) {
         for (steps, value) in known {
-            self.known.insert(Place { steps: [place.steps.clone(), steps].concat(), ..*place }, value);
+            self.known.insert(
+                Place {
+                    steps: [place.steps.clone(), steps].concat(),
+                    ..*place
+                },
+                value,
+            );
         }
     }
 
@@ -102,7 +124,8 @@ impl State {
         self.guards.retain(|(_, at)| !is_within(at, place));
         self.refs.retain(|at, _| !is_within(at, place));
         self.known.retain(|at, _| !is_within(at, place));
-        self.asks.retain(|at, of| !is_within(at, place) && !is_within(of, place));
+        self.asks
+            .retain(|at, of| !is_within(at, place) && !is_within(of, place));
     }
 }
 
@@ -124,16 +147,25 @@ pub(crate) fn markers(function: &Function) -> Result<BTreeMap<u32, Answer>, Stri
         }
         Walk { function, block }.run(state, &mut seen, &mut open)?;
     }
-    Ok(seen.into_iter().map(|(marker, states)| (marker, answer(&states))).collect())
+    Ok(seen
+        .into_iter()
+        .map(|(marker, states)| (marker, answer(&states)))
+        .collect())
 }
 
 fn is_coroutine(function: &Function) -> bool {
-    function.types.get(&1).is_some_and(|ty| ty.starts_with("Pin<&mut {async "))
+    function
+        .types
+        .get(&1)
+        .is_some_and(|ty| ty.starts_with("Pin<&mut {async "))
 }
 
 /// Where a coroutine notes how far it is: states from 3 on are suspension points.
 fn saved_state() -> Place {
-    Place { local: 1, steps: vec![Step::Field(0), Step::Deref] }
+    Place {
+        local: 1,
+        steps: vec![Step::Field(0), Step::Deref],
+    }
 }
 
 /// A guard that is there in every state is held; one that is in some only may be.
@@ -170,10 +202,18 @@ impl Walk<'_> {
                     self.moved(&mut state, &Operand::From(place.clone()));
                     open.push((*next, state.clone()));
                 }
-                Line::Call { to, callee, args, next } => {
+                Line::Call {
+                    to,
+                    callee,
+                    args,
+                    next,
+                } => {
                     if let Some(marker) = library::marker(callee) {
                         let guards = state.guards.iter().map(|(guard, _)| guard);
-                        let held = guards.filter(|guard| !guard.is_promise()).cloned().collect();
+                        let held = guards
+                            .filter(|guard| !guard.is_promise())
+                            .cloned()
+                            .collect();
                         seen.entry(marker).or_default().push(held);
                     }
                     let Some(next) = next else { continue };
@@ -181,7 +221,9 @@ impl Walk<'_> {
                         open.push((*next, after));
                     }
                 }
-                Line::Switch(on, cases, otherwise) => self.switch(&state, on, cases, *otherwise, open),
+                Line::Switch(on, cases, otherwise) => {
+                    self.switch(&state, on, cases, *otherwise, open)
+                }
                 Line::Goto(next) => open.push((*next, state.clone())),
                 Line::Return => self.suspend(&state, open),
                 Line::Unreachable => {}
@@ -196,7 +238,9 @@ impl Walk<'_> {
             Rvalue::Use(Operand::From(from)) => self.copy(state, &to, from),
             Rvalue::Use(Operand::Const(text)) => {
                 state.overwrite(&to);
-                let flag = [("false", 0), ("true", 1)].into_iter().find(|(name, _)| name == text);
+                let flag = [("false", 0), ("true", 1)]
+                    .into_iter()
+                    .find(|(name, _)| name == text);
                 // Only the compiler's own flags: a variable of the source may be set by anyone.
                 if let Some((_, flag)) = flag {
                     state.known.insert(to, flag);
@@ -218,11 +262,16 @@ impl Walk<'_> {
                 }
             }
             Rvalue::Aggregate(name, operands) => {
-                let parts: Vec<_> =
-                    operands.iter().map(|operand| (state.known_within(operand), self.moved(state, operand))).collect();
+                let parts: Vec<_> = operands
+                    .iter()
+                    .map(|operand| (state.known_within(operand), self.moved(state, operand)))
+                    .collect();
                 state.overwrite(&to);
                 for ((known, part), at) in parts.into_iter().zip(0..) {
-                    let place = Place { steps: [&to.steps[..], &[Step::Field(at)]].concat(), ..to };
+                    let place = Place {
+                        steps: [&to.steps[..], &[Step::Field(at)]].concat(),
+                        ..to
+                    };
                     state.put(&place, part);
                     state.learn(&place, known);
                 }
@@ -253,17 +302,29 @@ impl Walk<'_> {
     fn points_to(&self, place: &Place, from: &Typed) -> Option<Place> {
         let ty = self.function.type_of(from)?;
         if ty.starts_with('&') || ty.starts_with('*') {
-            return Some(Place { steps: [&place.steps[..], &[Step::Deref]].concat(), ..*place });
+            return Some(Place {
+                steps: [&place.steps[..], &[Step::Deref]].concat(),
+                ..*place
+            });
         }
         // The pointer within a box leads to what the box owns.
-        let boxed = self.function.types.get(&from.place.local)?.starts_with("std::boxed::Box<");
+        let boxed = self
+            .function
+            .types
+            .get(&from.place.local)?
+            .starts_with("std::boxed::Box<");
         let through = ty.starts_with("std::ptr::NonNull<") && boxed;
-        through.then(|| Place { local: place.local, steps: Vec::new() })
+        through.then(|| Place {
+            local: place.local,
+            steps: Vec::new(),
+        })
     }
 
     /// The guards that an operand hands over.
     fn moved(&self, state: &mut State, operand: &Operand) -> Vec<(Guard, Vec<Step>)> {
-        let Operand::From(from) = operand else { return Vec::new() };
+        let Operand::From(from) = operand else {
+            return Vec::new();
+        };
         let can_own = self.function.type_of(from).is_some_and(library::can_own);
         let place = state.resolve(&from.place);
         state.take(&place, can_own)
@@ -285,7 +346,10 @@ impl Walk<'_> {
         let known = known.filter(|_| !self.is_variable(on));
         match known {
             Some(known) => {
-                let taken = cases.iter().find(|(value, _)| *value == known).map(|(_, block)| *block);
+                let taken = cases
+                    .iter()
+                    .find(|(value, _)| *value == known)
+                    .map(|(_, block)| *block);
                 open.extend(taken.or(otherwise).map(|block| (block, state.clone())));
             }
             None => {
@@ -296,7 +360,9 @@ impl Walk<'_> {
                 for (value, block) in cases {
                     let mut state = state.clone();
                     // The same question has the same answer until the place is written.
-                    state.known.extend(asked.map(|place| (place.clone(), *value)));
+                    state
+                        .known
+                        .extend(asked.map(|place| (place.clone(), *value)));
                     open.push((*block, state));
                 }
                 open.extend(otherwise.map(|block| (block, state.clone())));
@@ -305,7 +371,9 @@ impl Walk<'_> {
     }
 
     fn is_variable(&self, on: &Operand) -> bool {
-        let Operand::From(from) = on else { return false };
+        let Operand::From(from) = on else {
+            return false;
+        };
         from.place.steps.is_empty() && self.function.variables.contains(&from.place.local)
     }
 
@@ -317,9 +385,25 @@ impl Walk<'_> {
         }
     }
 
-    fn call(&self, state: &State, to: &Typed, callee: &str, args: &[Operand]) -> Result<Vec<State>, String> {
-        let ty = self.function.type_of(to).ok_or("the type of a result is not known")?;
-        let call = library::Call { block: self.block, function: self.function, callee, args, to: &to.place, ty };
+    fn call(
+        &self,
+        state: &State,
+        to: &Typed,
+        callee: &str,
+        args: &[Operand],
+    ) -> Result<Vec<State>, String> {
+        let ty = self
+            .function
+            .type_of(to)
+            .ok_or("the type of a result is not known")?;
+        let call = library::Call {
+            block: self.block,
+            function: self.function,
+            callee,
+            args,
+            to: &to.place,
+            ty,
+        };
         call.run(state, |state, operand| self.moved(state, operand))
     }
 }

@@ -29,7 +29,10 @@ impl<T> AsyncMutex<T> {
     /// A free one.
     #[track_caller]
     pub fn new(data: T) -> Self {
-        Self { object: Object::new("AsyncMutex"), inner: tokio::sync::Mutex::new(data) }
+        Self {
+            object: Object::new("AsyncMutex"),
+            inner: tokio::sync::Mutex::new(data),
+        }
     }
 
     /// Waits for it and takes it.
@@ -37,7 +40,13 @@ impl<T> AsyncMutex<T> {
     pub fn lock(&self) -> impl Future<Output = AsyncMutexGuard<'_, T>> {
         let place = Location::caller();
         let taken = Operation::new(&self.object, "lock", place, Done::Holds, self.inner.lock());
-        async move { AsyncMutexGuard { object: &self.object, place, inner: Some(taken.await) } }
+        async move {
+            AsyncMutexGuard {
+                object: &self.object,
+                place,
+                inner: Some(taken.await),
+            }
+        }
     }
 
     /// What it guards, once nobody shares it.
@@ -76,13 +85,17 @@ impl<T> Deref for AsyncMutexGuard<'_, T> {
     type Target = T;
 
     fn deref(&self) -> &T {
-        self.inner.as_ref().expect("a guard has its data until it is dropped")
+        self.inner
+            .as_ref()
+            .expect("a guard has its data until it is dropped")
     }
 }
 
 impl<T> DerefMut for AsyncMutexGuard<'_, T> {
     fn deref_mut(&mut self) -> &mut T {
-        self.inner.as_mut().expect("a guard has its data until it is dropped")
+        self.inner
+            .as_mut()
+            .expect("a guard has its data until it is dropped")
     }
 }
 
@@ -103,7 +116,10 @@ impl Semaphore {
     /// With so many permits.
     #[track_caller]
     pub fn new(n_permits: usize) -> Self {
-        Self { object: Object::shared("Semaphore"), inner: Arc::new(tokio::sync::Semaphore::new(n_permits)) }
+        Self {
+            object: Object::shared("Semaphore"),
+            inner: Arc::new(tokio::sync::Semaphore::new(n_permits)),
+        }
     }
 
     /// Waits for a permit.
@@ -111,11 +127,19 @@ impl Semaphore {
     /// # Errors
     /// The semaphore is closed.
     #[track_caller]
-    pub fn acquire_owned(self: Arc<Self>) -> impl Future<Output = Result<OwnedSemaphorePermit, AcquireError>> {
+    pub fn acquire_owned(
+        self: Arc<Self>,
+    ) -> impl Future<Output = Result<OwnedSemaphorePermit, AcquireError>> {
         let acquired = self.inner.clone().acquire_owned();
         let (object, place) = (self.object.clone(), Location::caller());
         let acquired = Operation::new(object.clone(), "acquire", place, Done::Holds, acquired);
-        async move { acquired.await.map(|permit| OwnedSemaphorePermit { object, place, inner: Some(permit) }) }
+        async move {
+            acquired.await.map(|permit| OwnedSemaphorePermit {
+                object,
+                place,
+                inner: Some(permit),
+            })
+        }
     }
 
     /// A permit, where one is free.
@@ -126,10 +150,18 @@ impl Semaphore {
     pub fn try_acquire_owned(self: Arc<Self>) -> Result<OwnedSemaphorePermit, TryAcquireError> {
         self.object.step();
         let tried = self.inner.clone().try_acquire_owned();
-        let kind = if tried.is_ok() { Kind::Takes } else { Kind::Does };
+        let kind = if tried.is_ok() {
+            Kind::Takes
+        } else {
+            Kind::Does
+        };
         let place = Location::caller();
         self.object.tell(kind, "acquire", place);
-        tried.map(|permit| OwnedSemaphorePermit { object: self.object.clone(), place, inner: Some(permit) })
+        tried.map(|permit| OwnedSemaphorePermit {
+            object: self.object.clone(),
+            place,
+            inner: Some(permit),
+        })
     }
 
     /// Free permits.

@@ -44,7 +44,9 @@ impl Clock {
         if Self::may_pass() {
             Gate::new().step();
         }
-        let Some(world) = world() else { return Duration::ZERO };
+        let Some(world) = world() else {
+            return Duration::ZERO;
+        };
         let mut clock = world.clock.borrow_mut();
         if world.config.borrow().time == TimeMode::WhenAlone {
             clock.now += LOOK;
@@ -58,14 +60,30 @@ impl Clock {
     }
 
     /// Adds a timer, and gives its number.
-    pub(crate) fn add(deadline: Duration, waker: Waker, object: Arc<Object>, place: Place) -> Option<u64> {
+    pub(crate) fn add(
+        deadline: Duration,
+        waker: Waker,
+        object: Arc<Object>,
+        place: Place,
+    ) -> Option<u64> {
         let world = world()?;
         let (id, starts) = {
             let mut clock = world.clock.borrow_mut();
             clock.n_timers += 1;
             let id = clock.n_timers;
-            let at = clock.timers.partition_point(|timer| timer.deadline <= deadline);
-            clock.timers.insert(at, Timer { id, deadline, waker, object, place });
+            let at = clock
+                .timers
+                .partition_point(|timer| timer.deadline <= deadline);
+            clock.timers.insert(
+                at,
+                Timer {
+                    id,
+                    deadline,
+                    waker,
+                    object,
+                    place,
+                },
+            );
             let starts = !std::mem::replace(&mut clock.is_starting, true);
             (id, starts)
         };
@@ -158,14 +176,22 @@ impl Clock {
         if n_timers == 0 || !may_fire {
             return;
         }
-        let idx = if config.time == TimeMode::AnyOrder { choose(n_timers) } else { 0 };
+        let idx = if config.time == TimeMode::AnyOrder {
+            choose(n_timers)
+        } else {
+            0
+        };
         let timer = {
             let mut clock = world.clock.borrow_mut();
             let timer = clock.timers.remove(idx);
             clock.now = clock.now.max(timer.deadline);
             clock.n_early += usize::from(is_early);
             clock.n_fired += 1;
-            assert!(clock.n_fired <= config.max_fired, "{TIMERS_SPENT} {} times", config.max_fired);
+            assert!(
+                clock.n_fired <= config.max_fired,
+                "{TIMERS_SPENT} {} times",
+                config.max_fired
+            );
             timer
         };
         timer.object.tell(Kind::Fires, "fire", timer.place);
@@ -185,7 +211,10 @@ fn wake(task: TaskId) {
 fn put_to_sleep(task: TaskId) {
     let is_clock = shuttle_engine::current::try_get_current_task() == Some(task);
     let sleep = |state: &mut ExecutionState| {
-        if let Some(task) = state.try_get_mut(task).filter(|task| task.runnable() && !is_clock) {
+        if let Some(task) = state
+            .try_get_mut(task)
+            .filter(|task| task.runnable() && !is_clock)
+        {
             task.sleep();
         }
     };

@@ -32,7 +32,11 @@ impl<T> Mutex<T> {
     #[track_caller]
     pub fn new(data: T) -> Self {
         let object = Object::of_monitor("Mutex", Location::caller());
-        Self { object, is_held: Monitor::new(false), data: parking_lot::Mutex::new(data) }
+        Self {
+            object,
+            is_held: Monitor::new(false),
+            data: parking_lot::Mutex::new(data),
+        }
     }
 
     /// Takes it.
@@ -40,12 +44,20 @@ impl<T> Mutex<T> {
     pub fn lock(&self) -> MutexGuard<'_, T> {
         self.object.step();
         let place = Location::caller();
-        MutexGuard { mutex: self, place, data: Some(self.take(place)) }
+        MutexGuard {
+            mutex: self,
+            place,
+            data: Some(self.take(place)),
+        }
     }
 
     fn take(&self, place: Place) -> parking_lot::MutexGuard<'_, T> {
         let entry = Entry::new(&self.object, "lock", place);
-        self.is_held.enter(|is_held| !is_held, |is_held| *is_held = true, || entry.waits());
+        self.is_held.enter(
+            |is_held| !is_held,
+            |is_held| *is_held = true,
+            || entry.waits(),
+        );
         entry.is_in();
         self.data.try_lock().expect("`is_held` lets one in")
     }
@@ -92,13 +104,17 @@ impl<T> Deref for MutexGuard<'_, T> {
     type Target = T;
 
     fn deref(&self) -> &T {
-        self.data.as_ref().expect("a guard has its data until it is dropped")
+        self.data
+            .as_ref()
+            .expect("a guard has its data until it is dropped")
     }
 }
 
 impl<T> DerefMut for MutexGuard<'_, T> {
     fn deref_mut(&mut self) -> &mut T {
-        self.data.as_mut().expect("a guard has its data until it is dropped")
+        self.data
+            .as_mut()
+            .expect("a guard has its data until it is dropped")
     }
 }
 
@@ -112,7 +128,12 @@ pub(crate) struct Entry<'a> {
 
 impl<'a> Entry<'a> {
     pub(crate) fn new(object: &'a Object, operation: &'static str, place: Place) -> Self {
-        Self { object, operation, place, has_waited: Cell::new(false) }
+        Self {
+            object,
+            operation,
+            place,
+            has_waited: Cell::new(false),
+        }
     }
 
     pub(crate) fn waits(&self) {
@@ -122,7 +143,11 @@ impl<'a> Entry<'a> {
     }
 
     pub(crate) fn is_in(&self) {
-        let kind = if self.has_waited.get() { Kind::Got } else { Kind::Takes };
+        let kind = if self.has_waited.get() {
+            Kind::Got
+        } else {
+            Kind::Takes
+        };
         self.object.tell(kind, self.operation, self.place);
     }
 }
@@ -143,7 +168,10 @@ pub struct Condvar {
 impl Default for Condvar {
     #[track_caller]
     fn default() -> Self {
-        Self { object: Object::new("Condvar"), tickets: Monitor::new(Tickets::default()) }
+        Self {
+            object: Object::new("Condvar"),
+            tickets: Monitor::new(Tickets::default()),
+        }
     }
 }
 
@@ -167,7 +195,11 @@ impl Condvar {
         });
         guard.free();
         let says = || self.object.tell(Kind::Waits, "wait", place);
-        self.tickets.enter(move |tickets| !tickets.waiting.contains(&ticket), |_| (), says);
+        self.tickets.enter(
+            move |tickets| !tickets.waiting.contains(&ticket),
+            |_| (),
+            says,
+        );
         self.object.tell(Kind::GoesOn, "wait", place);
         guard.place = place;
         guard.data = Some(guard.mutex.take(place));
@@ -175,7 +207,11 @@ impl Condvar {
 
     /// Waits while the condition holds.
     #[track_caller]
-    pub fn wait_while<T>(&self, guard: &mut MutexGuard<'_, T>, mut condition: impl FnMut(&mut T) -> bool) {
+    pub fn wait_while<T>(
+        &self,
+        guard: &mut MutexGuard<'_, T>,
+        mut condition: impl FnMut(&mut T) -> bool,
+    ) {
         while condition(&mut *guard) {
             self.wait(guard);
         }
@@ -186,7 +222,8 @@ impl Condvar {
     pub fn notify_one(&self) -> bool {
         self.object.does("notify_one");
         let mut has_woken = false;
-        self.tickets.change(|tickets| has_woken = tickets.waiting.pop_front().is_some());
+        self.tickets
+            .change(|tickets| has_woken = tickets.waiting.pop_front().is_some());
         has_woken
     }
 
@@ -195,7 +232,8 @@ impl Condvar {
     pub fn notify_all(&self) -> usize {
         self.object.does("notify_all");
         let mut n_woken = 0;
-        self.tickets.change(|tickets| n_woken = std::mem::take(&mut tickets.waiting).len());
+        self.tickets
+            .change(|tickets| n_woken = std::mem::take(&mut tickets.waiting).len());
         n_woken
     }
 }

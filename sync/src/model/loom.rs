@@ -85,7 +85,13 @@ struct Watched<S> {
 
 impl<S> Monitor<S> {
     pub(crate) fn new(state: S) -> Self {
-        Self { gate: Gate::new(), watched: Mutex::new(Watched { state, waiting: Vec::new() }) }
+        Self {
+            gate: Gate::new(),
+            watched: Mutex::new(Watched {
+                state,
+                waiting: Vec::new(),
+            }),
+        }
     }
 
     /// Blocks until the state is ready for it, then enters. Says so before it blocks.
@@ -103,7 +109,9 @@ impl<S> Monitor<S> {
                 if ready(&watched.state) {
                     return enter(&mut watched.state);
                 }
-                watched.waiting.push((loom::thread::current(), Box::new(ready)));
+                watched
+                    .waiting
+                    .push((loom::thread::current(), Box::new(ready)));
             }
             if let Some(says) = says.take() {
                 says();
@@ -168,7 +176,10 @@ impl Wake for Signal {
 
 /// Runs a future on the thread that calls.
 pub(crate) fn block_on<F: Future>(future: F) -> F::Output {
-    let signal = Arc::new(Signal { thread: loom::thread::current(), is_given: AtomicBool::new(false) });
+    let signal = Arc::new(Signal {
+        thread: loom::thread::current(),
+        is_given: AtomicBool::new(false),
+    });
     let waker = Waker::from(signal.clone());
     let mut future = pin!(future);
     loop {

@@ -47,13 +47,22 @@ impl<K: Eq + Hash, V> ConcurrentMap<K, V> {
     pub fn new() -> Self {
         let place = Location::caller();
         let raw = || RawRwLock::made("Shard", Policy::ReadersFirst, place);
-        let shard = || Shard { raw: raw(), rows: RwLock::new(Vec::new()) };
-        Self { shards: [shard(), shard()], choices: Mutex::default() }
+        let shard = || Shard {
+            raw: raw(),
+            rows: RwLock::new(Vec::new()),
+        };
+        Self {
+            shards: [shard(), shard()],
+            choices: Mutex::default(),
+        }
     }
 
     /// An empty map. It has two shards whatever is asked for.
     #[track_caller]
-    pub fn with_hasher_and_shard_amount(_hasher: BuildHasherDefault<FxHasher>, _n_shards: usize) -> Self {
+    pub fn with_hasher_and_shard_amount(
+        _hasher: BuildHasherDefault<FxHasher>,
+        _n_shards: usize,
+    ) -> Self {
         Self::new()
     }
 
@@ -88,7 +97,10 @@ impl<K: Eq + Hash, V> ConcurrentMap<K, V> {
     {
         let hold = self.shard(key).read("get", Location::caller());
         let at = position(&hold, key)?;
-        Some(Ref { hold: Arc::new(hold), at })
+        Some(Ref {
+            hold: Arc::new(hold),
+            at,
+        })
     }
 
     /// The value of a key, to be changed.
@@ -137,7 +149,11 @@ impl<K: Eq + Hash, V> ConcurrentMap<K, V> {
 
     /// Takes a key out where its value is as wanted.
     #[track_caller]
-    pub fn remove_if<Q: Hash + Eq + ?Sized>(&self, key: &Q, is_wanted: impl FnOnce(&K, &V) -> bool) -> Option<(K, V)>
+    pub fn remove_if<Q: Hash + Eq + ?Sized>(
+        &self,
+        key: &Q,
+        is_wanted: impl FnOnce(&K, &V) -> bool,
+    ) -> Option<(K, V)>
     where
         K: Borrow<Q>,
     {
@@ -160,7 +176,9 @@ impl<K: Eq + Hash, V> ConcurrentMap<K, V> {
     #[track_caller]
     pub fn retain(&self, mut is_wanted: impl FnMut(&K, &mut V) -> bool) {
         for shard in &self.shards {
-            shard.write("retain", Location::caller()).retain_mut(|row| is_wanted(&row.0, &mut row.1));
+            shard
+                .write("retain", Location::caller())
+                .retain_mut(|row| is_wanted(&row.0, &mut row.1));
         }
     }
 
@@ -174,7 +192,10 @@ impl<K: Eq + Hash, V> ConcurrentMap<K, V> {
     #[track_caller]
     pub fn len(&self) -> usize {
         let place = Location::caller();
-        self.shards.iter().map(|shard| shard.read("len", place).len()).sum()
+        self.shards
+            .iter()
+            .map(|shard| shard.read("len", place).len())
+            .sum()
     }
 
     /// Whether there is no key.
@@ -186,7 +207,11 @@ impl<K: Eq + Hash, V> ConcurrentMap<K, V> {
     /// All keys and values. Holds the lock of the shard that it is in.
     #[track_caller]
     pub fn iter(&self) -> Iter<'_, K, V> {
-        Iter { shards: self.shards.iter(), inside: None, place: Location::caller() }
+        Iter {
+            shards: self.shards.iter(),
+            inside: None,
+            place: Location::caller(),
+        }
     }
 }
 
@@ -197,12 +222,22 @@ fn position<K: Borrow<Q>, V, Q: Eq + ?Sized>(rows: &[Row<K, V>], key: &Q) -> Opt
 impl<K, V> Shard<K, V> {
     fn read(&self, operation: &'static str, place: Place) -> ReadHold<'_, K, V> {
         self.raw.read(operation, place);
-        ReadHold { raw: &self.raw, operation, place, rows: Some(self.rows.try_read().expect("`raw` lets in")) }
+        ReadHold {
+            raw: &self.raw,
+            operation,
+            place,
+            rows: Some(self.rows.try_read().expect("`raw` lets in")),
+        }
     }
 
     fn write(&self, operation: &'static str, place: Place) -> WriteHold<'_, K, V> {
         self.raw.write(operation, place);
-        WriteHold { raw: &self.raw, operation, place, rows: Some(self.rows.try_write().expect("`raw` lets in")) }
+        WriteHold {
+            raw: &self.raw,
+            operation,
+            place,
+            rows: Some(self.rows.try_write().expect("`raw` lets in")),
+        }
     }
 }
 
@@ -233,8 +268,18 @@ macro_rules! hold {
     };
 }
 
-hold!(ReadHold, RwLockReadGuard, free_read, "A shard, held to read.");
-hold!(WriteHold, RwLockWriteGuard, free_write, "A shard, held to write.");
+hold!(
+    ReadHold,
+    RwLockReadGuard,
+    free_read,
+    "A shard, held to read."
+);
+hold!(
+    WriteHold,
+    RwLockWriteGuard,
+    free_write,
+    "A shard, held to write."
+);
 
 impl<K, V> DerefMut for WriteHold<'_, K, V> {
     fn deref_mut(&mut self) -> &mut Vec<Row<K, V>> {
@@ -428,7 +473,10 @@ impl<'a, K, V> Iterator for Iter<'a, K, V> {
                 && *at < hold.len()
             {
                 *at += 1;
-                return Some(Ref { hold: hold.clone(), at: *at - 1 });
+                return Some(Ref {
+                    hold: hold.clone(),
+                    at: *at - 1,
+                });
             }
             // As the real one: the next shard is taken before this one is let go.
             let hold = self.shards.next()?.read("iter", self.place);

@@ -107,7 +107,12 @@ pub struct Config {
 
 impl Default for Config {
     fn default() -> Self {
-        Self { time: TimeMode::WhenIdle, max_early: 4, max_fired: 100, shards: Shards::Drawn }
+        Self {
+            time: TimeMode::WhenIdle,
+            max_early: 4,
+            max_fired: 100,
+            shards: Shards::Drawn,
+        }
     }
 }
 

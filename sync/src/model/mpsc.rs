@@ -39,7 +39,16 @@ pub struct UnboundedReceiver<T> {
 pub fn channel<T>(capacity: usize) -> (Sender<T>, Receiver<T>) {
     let (sender, receiver) = real::channel(capacity);
     let object = Object::shared("mpsc");
-    (Sender { object: object.clone(), inner: sender }, Receiver { object, inner: receiver })
+    (
+        Sender {
+            object: object.clone(),
+            inner: sender,
+        },
+        Receiver {
+            object,
+            inner: receiver,
+        },
+    )
 }
 
 /// A channel with room for all values.
@@ -47,7 +56,16 @@ pub fn channel<T>(capacity: usize) -> (Sender<T>, Receiver<T>) {
 pub fn unbounded_channel<T>() -> (UnboundedSender<T>, UnboundedReceiver<T>) {
     let (sender, receiver) = real::unbounded_channel();
     let object = Object::shared("mpsc");
-    (UnboundedSender { object: object.clone(), inner: sender }, UnboundedReceiver { object, inner: receiver })
+    (
+        UnboundedSender {
+            object: object.clone(),
+            inner: sender,
+        },
+        UnboundedReceiver {
+            object,
+            inner: receiver,
+        },
+    )
 }
 
 impl<T> Sender<T> {
@@ -57,7 +75,13 @@ impl<T> Sender<T> {
     /// Nobody will receive it: the value.
     #[track_caller]
     pub fn send(&self, value: T) -> impl Future<Output = Result<(), error::SendError<T>>> {
-        Operation::new(&*self.object, "send", Location::caller(), Done::Over, self.inner.send(value))
+        Operation::new(
+            &*self.object,
+            "send",
+            Location::caller(),
+            Done::Over,
+            self.inner.send(value),
+        )
     }
 
     /// Sends where there is room.
@@ -89,7 +113,13 @@ macro_rules! both_senders {
             /// Waits until nobody will receive.
             #[track_caller]
             pub fn closed(&self) -> impl Future<Output = ()> {
-                Operation::new(&*self.object, "closed", Location::caller(), Done::Over, self.inner.closed())
+                Operation::new(
+                    &*self.object,
+                    "closed",
+                    Location::caller(),
+                    Done::Over,
+                    self.inner.closed(),
+                )
             }
 
             /// Whether nobody will receive.
@@ -101,7 +131,10 @@ macro_rules! both_senders {
 
         impl<T> Clone for $sender<T> {
             fn clone(&self) -> Self {
-                Self { object: self.object.clone(), inner: self.inner.clone() }
+                Self {
+                    object: self.object.clone(),
+                    inner: self.inner.clone(),
+                }
             }
         }
 
@@ -122,14 +155,30 @@ macro_rules! both_receivers {
             /// Waits for the next value; `None` where every sender is gone.
             #[track_caller]
             pub fn recv(&mut self) -> impl Future<Output = Option<T>> {
-                Operation::new(&*self.object, "recv", Location::caller(), Done::Over, self.inner.recv())
+                Operation::new(
+                    &*self.object,
+                    "recv",
+                    Location::caller(),
+                    Done::Over,
+                    self.inner.recv(),
+                )
             }
 
             /// Waits for values and takes no more than so many of them. How many; 0 where every sender is gone.
             #[track_caller]
-            pub fn recv_many(&mut self, values: &mut Vec<T>, limit: usize) -> impl Future<Output = usize> {
+            pub fn recv_many(
+                &mut self,
+                values: &mut Vec<T>,
+                limit: usize,
+            ) -> impl Future<Output = usize> {
                 let received = self.inner.recv_many(values, limit);
-                Operation::new(&*self.object, "recv", Location::caller(), Done::Over, received)
+                Operation::new(
+                    &*self.object,
+                    "recv",
+                    Location::caller(),
+                    Done::Over,
+                    received,
+                )
             }
 
             /// The next value, where one is there.

@@ -14,7 +14,10 @@ pub struct Notify {
 impl Default for Notify {
     #[track_caller]
     fn default() -> Self {
-        Self { object: Object::new("Notify"), inner: tokio::sync::Notify::new() }
+        Self {
+            object: Object::new("Notify"),
+            inner: tokio::sync::Notify::new(),
+        }
     }
 }
 
@@ -44,6 +47,12 @@ impl Notify {
     #[track_caller]
     pub fn notified(&self) -> impl Future<Output = ()> {
         self.object.step();
-        Operation::begun(&self.object, "notified", Location::caller(), Done::Over, self.inner.notified())
+        Operation::begun(
+            &self.object,
+            "notified",
+            Location::caller(),
+            Done::Over,
+            self.inner.notified(),
+        )
     }
 }

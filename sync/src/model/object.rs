@@ -16,7 +16,11 @@ pub(crate) struct Object {
 
 impl Object {
     fn of(kind: &'static str, gate: Gate, made: Place) -> Self {
-        Self { gate, made, index: recorder::object(kind, made) }
+        Self {
+            gate,
+            made,
+            index: recorder::object(kind, made),
+        }
     }
 
     /// Of a primitive that is made at the caller's place.

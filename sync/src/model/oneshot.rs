@@ -32,8 +32,19 @@ pub struct Receiver<T> {
 pub fn channel<T>() -> (Sender<T>, Receiver<T>) {
     let (sender, receiver) = real::channel();
     let object = Object::shared("oneshot");
-    let receiver = Receiver { object: object.clone(), inner: receiver, made: Location::caller(), is_waiting: false };
-    (Sender { object, inner: Some(sender) }, receiver)
+    let receiver = Receiver {
+        object: object.clone(),
+        inner: receiver,
+        made: Location::caller(),
+        is_waiting: false,
+    };
+    (
+        Sender {
+            object,
+            inner: Some(sender),
+        },
+        receiver,
+    )
 }
 
 impl<T> Sender<T> {
@@ -44,7 +55,9 @@ impl<T> Sender<T> {
     #[track_caller]
     pub fn send(mut self, value: T) -> Result<(), T> {
         self.object.does("send");
-        self.inner.take().map_or(Ok(()), |sender| sender.send(value))
+        self.inner
+            .take()
+            .map_or(Ok(()), |sender| sender.send(value))
     }
 
     /// Whether nobody will receive.
@@ -62,7 +75,13 @@ impl<T> Sender<T> {
                 sender.closed().await;
             }
         };
-        Operation::new(&*self.object, "closed", Location::caller(), Done::Over, closed)
+        Operation::new(
+            &*self.object,
+            "closed",
+            Location::caller(),
+            Done::Over,
+            closed,
+        )
     }
 }
 

@@ -33,7 +33,16 @@ pub(crate) enum Done {
 
 impl<O: Deref<Target = Object>, F: Future> Operation<O, F> {
     pub(crate) fn new(object: O, name: &'static str, place: Place, done: Done, future: F) -> Self {
-        Self { future: Box::pin(future), object, name, place, done, is_waiting: false, is_step: true, begun: None }
+        Self {
+            future: Box::pin(future),
+            object,
+            name,
+            place,
+            done,
+            is_waiting: false,
+            is_step: true,
+            begun: None,
+        }
     }
 
     /// One whose polls come after a step that belongs to them.
@@ -44,7 +53,13 @@ impl<O: Deref<Target = Object>, F: Future> Operation<O, F> {
     }
 
     /// One whose making was a step: the first poll belongs to that step, unless something is between them.
-    pub(crate) fn begun(object: O, name: &'static str, place: Place, done: Done, future: F) -> Self {
+    pub(crate) fn begun(
+        object: O,
+        name: &'static str,
+        place: Place,
+        done: Done,
+        future: F,
+    ) -> Self {
         let mut operation = Self::new(object, name, place, done, future);
         operation.begun = Some(platform::mark());
         operation
@@ -55,7 +70,12 @@ impl<O: Deref<Target = Object> + Unpin, F: Future> Future for Operation<O, F> {
     type Output = F::Output;
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<F::Output> {
-        if self.is_step && self.begun.take().is_none_or(|begun| begun != platform::mark()) {
+        if self.is_step
+            && self
+                .begun
+                .take()
+                .is_none_or(|begun| begun != platform::mark())
+        {
             self.object.step();
         }
         let polled = self.future.as_mut().poll(context);

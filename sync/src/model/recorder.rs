@@ -111,7 +111,11 @@ thread_local! {
 /// Records from here on, and forgets what was recorded. Call it before the one execution that is replayed.
 pub fn start() {
     spot::restart();
-    RECORDING.set(Some(Recording { record: Record::default(), tasks: BTreeMap::new(), n_made: BTreeMap::new() }));
+    RECORDING.set(Some(Recording {
+        record: Record::default(),
+        tasks: BTreeMap::new(),
+        n_made: BTreeMap::new(),
+    }));
 }
 
 /// Says whether what happens from here on is run in one order.
@@ -131,8 +135,16 @@ pub fn is_on() -> bool {
 
 /// A place as people read it: the file's name and the line.
 pub(crate) fn short(place: Place) -> String {
-    let spot = if is_on() { spot(place) } else { Spot::of(place) };
-    format!("{}:{}", spot.file().rsplit('/').next().unwrap_or_default(), spot.line())
+    let spot = if is_on() {
+        spot(place)
+    } else {
+        Spot::of(place)
+    };
+    format!(
+        "{}:{}",
+        spot.file().rsplit('/').next().unwrap_or_default(),
+        spot.line()
+    )
 }
 
 /// A new object: its index where this thread records.
@@ -145,7 +157,11 @@ pub(crate) fn object(kind: &'static str, made: Place) -> Option<usize> {
         let Recording { record, n_made, .. } = recording.as_mut()?;
         let number = n_made.entry(kind).or_default();
         *number += 1;
-        record.objects.push(Object { kind, number: *number, made });
+        record.objects.push(Object {
+            kind,
+            number: *number,
+            made,
+        });
         Some(record.objects.len() - 1)
     })
 }
@@ -190,8 +206,21 @@ pub(crate) fn event(task: u64, kind: Kind, operation: &'static str, object: usiz
     let (place, is_quiet) = (spot(place), IS_QUIET.get());
     RECORDING.with_borrow_mut(|recording| {
         let Some(recording) = recording else { return };
-        let task = recording.index(task, || if task == 0 { "main".to_owned() } else { format!("task {task}") });
-        recording.record.events.push(Event { task, kind, operation, object, place, is_quiet });
+        let task = recording.index(task, || {
+            if task == 0 {
+                "main".to_owned()
+            } else {
+                format!("task {task}")
+            }
+        });
+        recording.record.events.push(Event {
+            task,
+            kind,
+            operation,
+            object,
+            place,
+            is_quiet,
+        });
     });
 }
 
@@ -211,16 +240,26 @@ impl Record {
         let mut held: Vec<(usize, Holder)> = Vec::new();
         let is_answered = self.are_answered();
         let step = |(event, is_answered): (&Event, bool)| {
-            let holder = Holder { task: event.task, operation: event.operation, place: event.place };
+            let holder = Holder {
+                task: event.task,
+                operation: event.operation,
+                place: event.place,
+            };
             match event.kind {
                 Kind::Takes | Kind::Got => held.push((event.object, holder)),
                 Kind::Frees => forget(&mut held, event),
                 Kind::Waits | Kind::GoesOn | Kind::Leaves | Kind::Does | Kind::Fires => {}
             }
             let is_waiting = event.kind == Kind::Waits;
-            let holders = held.iter().filter(|(object, _)| is_waiting && *object == event.object);
+            let holders = held
+                .iter()
+                .filter(|(object, _)| is_waiting && *object == event.object);
             let held_by = holders.map(|(_, holder)| *holder).collect();
-            Step { event: *event, is_stuck: is_waiting && !is_answered, held_by }
+            Step {
+                event: *event,
+                is_stuck: is_waiting && !is_answered,
+                held_by,
+            }
         };
         self.events.iter().zip(is_answered).map(step).collect()
     }
@@ -229,16 +268,26 @@ impl Record {
     pub fn blocked(&self) -> Vec<Step> {
         let mut held: Vec<(usize, Holder)> = Vec::new();
         for event in &self.events {
-            let holder = Holder { task: event.task, operation: event.operation, place: event.place };
+            let holder = Holder {
+                task: event.task,
+                operation: event.operation,
+                place: event.place,
+            };
             match event.kind {
                 Kind::Takes | Kind::Got => held.push((event.object, holder)),
                 Kind::Frees => forget(&mut held, event),
                 Kind::Waits | Kind::GoesOn | Kind::Leaves | Kind::Does | Kind::Fires => {}
             }
         }
-        let mut blocked: Vec<Step> = self.steps().into_iter().filter(|step| step.is_stuck).collect();
+        let mut blocked: Vec<Step> = self
+            .steps()
+            .into_iter()
+            .filter(|step| step.is_stuck)
+            .collect();
         for step in &mut blocked {
-            let holders = held.iter().filter(|(object, _)| *object == step.event.object);
+            let holders = held
+                .iter()
+                .filter(|(object, _)| *object == step.event.object);
             step.held_by = holders.map(|(_, holder)| *holder).collect();
         }
         blocked
@@ -261,8 +310,12 @@ impl Record {
 
 /// Takes the holder off that freed the object. A guard may be dropped by another task than the one that took it.
 fn forget(held: &mut Vec<(usize, Holder)>, event: &Event) {
-    let fits = |(object, holder): &(usize, Holder)| *object == event.object && holder.operation == event.operation;
-    let by_the_task = held.iter().rposition(|entry| fits(entry) && entry.1.task == event.task);
+    let fits = |(object, holder): &(usize, Holder)| {
+        *object == event.object && holder.operation == event.operation
+    };
+    let by_the_task = held
+        .iter()
+        .rposition(|entry| fits(entry) && entry.1.task == event.task);
     if let Some(idx) = by_the_task.or_else(|| held.iter().rposition(fits)) {
         held.remove(idx);
     }

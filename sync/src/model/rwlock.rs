@@ -35,8 +35,16 @@ pub(crate) struct RawRwLock {
 
 impl RawRwLock {
     pub(crate) fn made(kind: &'static str, policy: Policy, place: Place) -> Self {
-        let state = State { policy, n_readers: 0, is_written: false, is_claimed: false };
-        Self { object: Object::of_monitor(kind, place), state: Monitor::new(state) }
+        let state = State {
+            policy,
+            n_readers: 0,
+            is_written: false,
+            is_claimed: false,
+        };
+        Self {
+            object: Object::of_monitor(kind, place),
+            state: Monitor::new(state),
+        }
     }
 
     /// A step.
@@ -55,9 +63,17 @@ impl RawRwLock {
     pub(crate) fn write(&self, operation: &'static str, place: Place) {
         self.object.step();
         let entry = Entry::new(&self.object, operation, place);
-        let is_in = self.state.enter(State::admits_writer, State::enter_or_claim, || entry.waits());
+        let is_in = self
+            .state
+            .enter(State::admits_writer, State::enter_or_claim, || {
+                entry.waits()
+            });
         if !is_in {
-            self.state.enter(|state| state.n_readers == 0, State::enter_claimed, || entry.waits());
+            self.state.enter(
+                |state| state.n_readers == 0,
+                State::enter_claimed,
+                || entry.waits(),
+            );
         }
         entry.is_in();
     }
@@ -122,7 +138,10 @@ impl<T> RwLock<T> {
     /// A free one that records call by another name.
     #[track_caller]
     pub(crate) fn of_kind(kind: &'static str, data: T) -> Self {
-        Self { raw: RawRwLock::made(kind, Policy::Fair, Location::caller()), data: parking_lot::RwLock::new(data) }
+        Self {
+            raw: RawRwLock::made(kind, Policy::Fair, Location::caller()),
+            data: parking_lot::RwLock::new(data),
+        }
     }
 
     /// Takes it to read.
@@ -133,7 +152,11 @@ impl<T> RwLock<T> {
 
     pub(crate) fn read_at(&self, place: Place) -> RwLockReadGuard<'_, T> {
         self.raw.read("read", place);
-        RwLockReadGuard { raw: &self.raw, place, data: Some(self.data.try_read().expect("`raw` lets in")) }
+        RwLockReadGuard {
+            raw: &self.raw,
+            place,
+            data: Some(self.data.try_read().expect("`raw` lets in")),
+        }
     }
 
     /// A future that the records tell of as waiting for this; its polls are no steps.
@@ -151,7 +174,11 @@ impl<T> RwLock<T> {
     pub fn write(&self) -> RwLockWriteGuard<'_, T> {
         let place = Location::caller();
         self.raw.write("write", place);
-        RwLockWriteGuard { raw: &self.raw, place, data: Some(self.data.try_write().expect("`raw` lets in")) }
+        RwLockWriteGuard {
+            raw: &self.raw,
+            place,
+            data: Some(self.data.try_write().expect("`raw` lets in")),
+        }
     }
 
     /// What it guards, once nobody shares it.
@@ -196,7 +223,9 @@ impl<T> Deref for RwLockReadGuard<'_, T> {
     type Target = T;
 
     fn deref(&self) -> &T {
-        self.data.as_ref().expect("a guard has its data until it is dropped")
+        self.data
+            .as_ref()
+            .expect("a guard has its data until it is dropped")
     }
 }
 
@@ -204,12 +233,16 @@ impl<T> Deref for RwLockWriteGuard<'_, T> {
     type Target = T;
 
     fn deref(&self) -> &T {
-        self.data.as_ref().expect("a guard has its data until it is dropped")
+        self.data
+            .as_ref()
+            .expect("a guard has its data until it is dropped")
     }
 }
 
 impl<T> DerefMut for RwLockWriteGuard<'_, T> {
     fn deref_mut(&mut self) -> &mut T {
-        self.data.as_mut().expect("a guard has its data until it is dropped")
+        self.data
+            .as_mut()
+            .expect("a guard has its data until it is dropped")
     }
 }

@@ -68,11 +68,18 @@ pub(crate) type Mark = (usize, usize);
 
 /// This moment.
 pub(crate) fn mark() -> Mark {
-    if world().is_some() { now() } else { (usize::MAX, 0) }
+    if world().is_some() {
+        now()
+    } else {
+        (usize::MAX, 0)
+    }
 }
 
 fn now() -> Mark {
-    (usize::from(shuttle_engine::current::me()), shuttle_engine::current::context_switches())
+    (
+        usize::from(shuttle_engine::current::me()),
+        shuttle_engine::current::context_switches(),
+    )
 }
 
 /// Before an operation that others can see.
@@ -100,7 +107,9 @@ impl Gate {
             if world.last_step.get() == before {
                 switch();
             }
-            world.last_step.set((before.0, shuttle_engine::current::context_switches()));
+            world
+                .last_step
+                .set((before.0, shuttle_engine::current::context_switches()));
         }
     }
 }
@@ -128,7 +137,10 @@ struct Watched<S> {
 
 impl<S> Monitor<S> {
     pub(crate) fn new(state: S) -> Self {
-        Self(Mutex::new(Watched { state, waiting: Vec::new() }))
+        Self(Mutex::new(Watched {
+            state,
+            waiting: Vec::new(),
+        }))
     }
 
     /// Blocks until the state is ready for it, then enters. Says so before it blocks.
@@ -145,7 +157,9 @@ impl<S> Monitor<S> {
                 if ready(&watched.state) {
                     return enter(&mut watched.state);
                 }
-                watched.waiting.push((shuttle_engine::current::me(), Box::new(ready)));
+                watched
+                    .waiting
+                    .push((shuttle_engine::current::me(), Box::new(ready)));
             }
             if let Some(says) = says.take() {
                 says();
@@ -191,7 +205,8 @@ fn unblock(task: TaskId) {
 pub(crate) fn is_anyone_runnable(but: TaskId, and: Option<TaskId>) -> bool {
     ExecutionState::with(|state| {
         let all = (0..).map_while(|id| state.try_get(TaskId::from(id)));
-        all.into_iter().any(|task: &Task| task.runnable() && task.id() != but && Some(task.id()) != and)
+        all.into_iter()
+            .any(|task: &Task| task.runnable() && task.id() != but && Some(task.id()) != and)
     })
 }
 
@@ -254,7 +269,10 @@ struct Polled<F> {
 
 impl<F> Polled<F> {
     fn new(future: F) -> Self {
-        Self { future: Box::pin(future), waker: None }
+        Self {
+            future: Box::pin(future),
+            waker: None,
+        }
     }
 }
 
@@ -267,12 +285,19 @@ impl<F: Future> Future for Polled<F> {
         };
         let waker = self.waker.get_or_insert_with(|| {
             let task = usize::from(shuttle_engine::current::me());
-            Arc::new(TaskWaker { task, execution: world.execution, is_woken: AtomicBool::new(false) })
+            Arc::new(TaskWaker {
+                task,
+                execution: world.execution,
+                is_woken: AtomicBool::new(false),
+            })
         });
         let waker = waker.clone();
         waker.is_woken.store(false, Ordering::Relaxed);
         drop(world);
-        let polled = self.future.as_mut().poll(&mut Context::from_waker(&Waker::from(waker.clone())));
+        let polled = self
+            .future
+            .as_mut()
+            .poll(&mut Context::from_waker(&Waker::from(waker.clone())));
         if polled.is_pending() && waker.is_woken.load(Ordering::Relaxed) {
             context.waker().wake_by_ref();
         } else {
@@ -311,7 +336,8 @@ pub(crate) fn spawn(future: impl Future<Output = ()> + Send + 'static, place: Pl
 pub(crate) fn spawn_clock(future: impl Future<Output = ()> + 'static) -> TaskId {
     let stack_size = ExecutionState::with(|state| state.config.stack_size);
     let place = std::panic::Location::caller();
-    let task = ExecutionState::spawn_future(future, stack_size, Some(super::CLOCK.to_owned()), place);
+    let task =
+        ExecutionState::spawn_future(future, stack_size, Some(super::CLOCK.to_owned()), place);
     recorder::name(usize::from(task) as u64, || "clock".to_owned());
     ExecutionState::with(|state| state.detach(task));
     task

@@ -21,7 +21,10 @@ pub struct Spot {
 impl Spot {
     /// As the compiler was told it.
     pub(crate) fn of(place: Place) -> Spot {
-        Spot { file: place.file(), line: place.line() }
+        Spot {
+            file: place.file(),
+            line: place.line(),
+        }
     }
 
     /// The file, as the compiler was given it; absolute where it was found on the stack.
@@ -54,17 +57,28 @@ pub(crate) fn restart() {
 /// The place, or the nearest one of the modelled code where this one is in a library.
 pub(crate) fn spot(place: Place) -> Spot {
     let told = Spot::of(place);
-    if !is_foreign(told.file) { told } else { nearest().unwrap_or(told) }
+    if !is_foreign(told.file) {
+        told
+    } else {
+        nearest().unwrap_or(told)
+    }
 }
 
 /// Whether a file belongs to the compiler's libraries, to a dependency that was downloaded, or to this facade.
 fn is_foreign(file: &str) -> bool {
     // The form of this file's name is that of all places of this crate: relative in its own workspace, else absolute.
     let own = file!().strip_suffix("model/spot.rs").unwrap_or(file!());
-    let of_libraries = ["/rustc/", "/lib/rustlib/src/", "/registry/src/", "/git/checkouts/"];
+    let of_libraries = [
+        "/rustc/",
+        "/lib/rustlib/src/",
+        "/registry/src/",
+        "/git/checkouts/",
+    ];
     file.starts_with(own)
         || file.starts_with(concat!(env!("CARGO_MANIFEST_DIR"), "/src/"))
-        || of_libraries.iter().any(|part| file.replace('\\', "/").contains(part))
+        || of_libraries
+            .iter()
+            .any(|part| file.replace('\\', "/").contains(part))
 }
 
 /// The innermost frame of this stack in the modelled code, as far as there are line tables.
@@ -77,8 +91,14 @@ fn nearest() -> Option<Spot> {
     let stack = Backtrace::force_capture();
     // The stacks of a checker's tasks are small, and names are looked up with large ones.
     let text = std::thread::spawn(move || stack.to_string()).join().ok()?;
-    let (file, line) = text.lines().filter_map(frame).find(|(file, _)| !is_foreign(file))?;
-    Some(Spot { file: interned(file), line })
+    let (file, line) = text
+        .lines()
+        .filter_map(frame)
+        .find(|(file, _)| !is_foreign(file))?;
+    Some(Spot {
+        file: interned(file),
+        line,
+    })
 }
 
 /// The place of a line `at FILE:LINE:COLUMN` of a printed stack.
@@ -88,7 +108,11 @@ fn frame(line: &str) -> Option<(String, u32)> {
     let (_column, line, file) = (parts.next()?, parts.next()?.parse().ok()?, parts.next()?);
     // What lies below the current directory is printed relative to it.
     let file = match file.strip_prefix("./") {
-        Some(below) => std::env::current_dir().ok()?.join(below).display().to_string(),
+        Some(below) => std::env::current_dir()
+            .ok()?
+            .join(below)
+            .display()
+            .to_string(),
         None => file.to_owned(),
     };
     Some((file, line))
@@ -111,9 +135,19 @@ mod tests {
 
     #[test]
     fn a_frame_is_read_with_and_without_its_directory() {
-        let below = std::env::current_dir().unwrap().join("src/lib.rs").display().to_string();
-        assert_eq!(frame("             at ./src/lib.rs:14:9"), Some((below, 14)));
-        assert_eq!(frame("  at /w/engine/src/a.rs:3:1"), Some(("/w/engine/src/a.rs".to_owned(), 3)));
+        let below = std::env::current_dir()
+            .unwrap()
+            .join("src/lib.rs")
+            .display()
+            .to_string();
+        assert_eq!(
+            frame("             at ./src/lib.rs:14:9"),
+            Some((below, 14))
+        );
+        assert_eq!(
+            frame("  at /w/engine/src/a.rs:3:1"),
+            Some(("/w/engine/src/a.rs".to_owned(), 3))
+        );
         assert_eq!(frame("   7: bank::main"), None);
     }
 
@@ -121,8 +155,14 @@ mod tests {
     fn what_is_of_a_library_is_told_from_the_modelled_code() {
         let places = [
             ("/rustc/5980/library/core/src/ops/function.rs", true),
-            ("/home/a/.rustup/toolchains/stable/lib/rustlib/src/rust/library/alloc/src/sync.rs", true),
-            ("/home/a/.cargo/registry/src/index/shuttle-0.9.9/src/lib.rs", true),
+            (
+                "/home/a/.rustup/toolchains/stable/lib/rustlib/src/rust/library/alloc/src/sync.rs",
+                true,
+            ),
+            (
+                "/home/a/.cargo/registry/src/index/shuttle-0.9.9/src/lib.rs",
+                true,
+            ),
             (file!(), true),
             ("engine/src/stream/mod.rs", false),
             ("/w/engine/src/stream/mod.rs", false),

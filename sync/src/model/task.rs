@@ -119,12 +119,28 @@ where
     F: Future + Send + 'static,
     F::Output: Send + 'static,
 {
-    let shared = Shared { output: None, joiner: None, task: None, is_aborted: false, is_finished: false };
+    let shared = Shared {
+        output: None,
+        joiner: None,
+        task: None,
+        is_aborted: false,
+        is_finished: false,
+    };
     let shared = Arc::new(Mutex::new(shared));
     let object = Object::made("task", spawned);
-    let task = Spawned { object: object.clone(), future: Some(Box::pin(future)), shared: shared.clone() };
+    let task = Spawned {
+        object: object.clone(),
+        future: Some(Box::pin(future)),
+        shared: shared.clone(),
+    };
     let detach = platform::spawn(task, spawned);
-    JoinHandle { object, shared, spawned, is_waiting: false, _detach: detach }
+    JoinHandle {
+        object,
+        shared,
+        spawned,
+        is_waiting: false,
+        _detach: detach,
+    }
 }
 
 impl<T> JoinHandle<T> {
@@ -186,10 +202,14 @@ impl<T> Drop for JoinHandle<T> {
 
 /// Runs a closure on a task of its own, and waits for it.
 #[track_caller]
-pub fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> impl Future<Output = T> + Send {
+pub fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> T + Send + 'static,
+) -> impl Future<Output = T> + Send {
     let place = Location::caller();
     async move {
-        let Ok(value) = spawn_at(place, async { work() }).await else { unreachable!("nobody can abort it") };
+        let Ok(value) = spawn_at(place, async { work() }).await else {
+            unreachable!("nobody can abort it")
+        };
         value
     }
 }
@@ -206,7 +226,9 @@ pub struct JoinSet<T> {
 
 impl<T> Default for JoinSet<T> {
     fn default() -> Self {
-        Self { running: VecDeque::new() }
+        Self {
+            running: VecDeque::new(),
+        }
     }
 }
 
@@ -241,7 +263,11 @@ impl<T: Send + 'static> JoinSet<T> {
                     return Poll::Ready(Some(ended));
                 }
             }
-            if self.running.is_empty() { Poll::Ready(None) } else { Poll::Pending }
+            if self.running.is_empty() {
+                Poll::Ready(None)
+            } else {
+                Poll::Pending
+            }
         })
         .await
     }

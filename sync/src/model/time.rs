@@ -105,14 +105,21 @@ pub struct Sleep {
 /// Waits so long.
 #[track_caller]
 pub fn sleep(duration: Duration) -> Sleep {
-    let deadline = Instant::now().checked_add(duration).unwrap_or(Instant(Duration::MAX));
+    let deadline = Instant::now()
+        .checked_add(duration)
+        .unwrap_or(Instant(Duration::MAX));
     sleep_until(deadline)
 }
 
 /// Waits for a moment.
 #[track_caller]
 pub fn sleep_until(deadline: Instant) -> Sleep {
-    Sleep { deadline, object: Object::shared("timer"), place: Location::caller(), timer: None }
+    Sleep {
+        deadline,
+        object: Object::shared("timer"),
+        place: Location::caller(),
+        timer: None,
+    }
 }
 
 impl Sleep {
@@ -145,15 +152,27 @@ impl Future for Sleep {
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<()> {
         // Looking at the clock is the step.
         if self.is_elapsed() {
-            let kind = if self.timer.is_some() { Kind::GoesOn } else { Kind::Does };
+            let kind = if self.timer.is_some() {
+                Kind::GoesOn
+            } else {
+                Kind::Does
+            };
             self.object.tell(kind, "sleep", self.place);
             self.forget();
             return Poll::Ready(());
         }
-        if !self.timer.is_some_and(|timer| Clock::renew(timer, context.waker())) {
+        if !self
+            .timer
+            .is_some_and(|timer| Clock::renew(timer, context.waker()))
+        {
             self.object.tell(Kind::Waits, "sleep", self.place);
             let deadline = self.deadline.0.saturating_sub(BEFORE);
-            self.timer = Clock::add(deadline, context.waker().clone(), self.object.clone(), self.place);
+            self.timer = Clock::add(
+                deadline,
+                context.waker().clone(),
+                self.object.clone(),
+                self.place,
+            );
         }
         Poll::Pending
     }
@@ -185,7 +204,10 @@ impl std::error::Error for Elapsed {}
 /// # Errors
 /// It did not end in time.
 #[track_caller]
-pub fn timeout<F: IntoFuture>(duration: Duration, future: F) -> impl Future<Output = Result<F::Output, Elapsed>> {
+pub fn timeout<F: IntoFuture>(
+    duration: Duration,
+    future: F,
+) -> impl Future<Output = Result<F::Output, Elapsed>> {
     let mut sleep = sleep(duration);
     let future = future.into_future();
     async move {
@@ -225,7 +247,12 @@ pub struct Interval {
 #[track_caller]
 pub fn interval(period: Duration) -> Interval {
     assert!(!period.is_zero(), "`period` must be non-zero.");
-    Interval { next: Instant::now(), period, behavior: MissedTickBehavior::Burst, place: Location::caller() }
+    Interval {
+        next: Instant::now(),
+        period,
+        behavior: MissedTickBehavior::Burst,
+        place: Location::caller(),
+    }
 }
 
 /// Ticks at a moment and then once a period.
@@ -234,14 +261,22 @@ pub fn interval(period: Duration) -> Interval {
 /// The period is zero.
 #[track_caller]
 pub fn interval_at(start: Instant, period: Duration) -> Interval {
-    Interval { next: start, ..interval(period) }
+    Interval {
+        next: start,
+        ..interval(period)
+    }
 }
 
 impl Interval {
     /// Waits for the next tick, and gives the moment that it was meant for.
     pub fn tick(&mut self) -> impl Future<Output = Instant> + '_ {
         let object = Object::made("timer", self.place);
-        let mut sleep = Sleep { deadline: self.next, object, place: self.place, timer: None };
+        let mut sleep = Sleep {
+            deadline: self.next,
+            object,
+            place: self.place,
+            timer: None,
+        };
         async move {
             Pin::new(&mut sleep).await;
             let (due, now) = (self.next, Instant::now());

@@ -18,7 +18,10 @@ pub struct Token {
 impl Default for Token {
     #[track_caller]
     fn default() -> Self {
-        Self { object: Object::shared("Token"), inner: CancellationToken::new() }
+        Self {
+            object: Object::shared("Token"),
+            inner: CancellationToken::new(),
+        }
     }
 }
 
@@ -33,7 +36,10 @@ impl Token {
     #[track_caller]
     pub fn child_token(&self) -> Self {
         self.object.step();
-        Self { object: Object::shared("Token"), inner: self.inner.child_token() }
+        Self {
+            object: Object::shared("Token"),
+            inner: self.inner.child_token(),
+        }
     }
 
     /// Gives the signal.
@@ -52,13 +58,25 @@ impl Token {
     /// Waits for the signal.
     #[track_caller]
     pub fn cancelled(&self) -> impl Future<Output = ()> {
-        Operation::new(&*self.object, "cancelled", Location::caller(), Done::Over, self.inner.cancelled())
+        Operation::new(
+            &*self.object,
+            "cancelled",
+            Location::caller(),
+            Done::Over,
+            self.inner.cancelled(),
+        )
     }
 
     /// Waits for the signal, and keeps the token.
     #[track_caller]
     pub fn cancelled_owned(self) -> impl Future<Output = ()> {
-        Operation::new(self.object, "cancelled", Location::caller(), Done::Over, self.inner.cancelled_owned())
+        Operation::new(
+            self.object,
+            "cancelled",
+            Location::caller(),
+            Done::Over,
+            self.inner.cancelled_owned(),
+        )
     }
 
     /// Cancels when it is dropped.

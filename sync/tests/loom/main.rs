@@ -33,13 +33,16 @@ fn every(body: impl Fn() + Send + Sync + 'static) -> Result<usize, String> {
     });
     let checked = catch_unwind(check).map_err(|panic| {
         let text = panic.downcast_ref::<String>().cloned();
-        text.or_else(|| panic.downcast_ref::<&str>().map(|text| (*text).to_owned())).unwrap_or_default()
+        text.or_else(|| panic.downcast_ref::<&str>().map(|text| (*text).to_owned()))
+            .unwrap_or_default()
     });
     checked.map(|()| n_executions.load(Ordering::Relaxed))
 }
 
 fn is_deadlock(result: &Result<usize, String>) -> bool {
-    result.as_ref().is_err_and(|message| message.starts_with("deadlock;"))
+    result
+        .as_ref()
+        .is_err_and(|message| message.starts_with("deadlock;"))
 }
 
 struct Threads;
@@ -51,9 +54,19 @@ impl Stage for Threads {
     }
 
     fn map_of_two(share_a_shard: bool) -> MapOfTwo {
-        let shards = if share_a_shard { Shards::Together } else { Shards::Apart };
-        configure(Config { shards, ..Config::default() });
-        let map = ConcurrentMap::with_hasher_and_shard_amount(std::hash::BuildHasherDefault::default(), 2);
+        let shards = if share_a_shard {
+            Shards::Together
+        } else {
+            Shards::Apart
+        };
+        configure(Config {
+            shards,
+            ..Config::default()
+        });
+        let map = ConcurrentMap::with_hasher_and_shard_amount(
+            std::hash::BuildHasherDefault::default(),
+            2,
+        );
         map.insert(1, 0);
         map.insert(2, 0);
         (Arc::new(map), [1, 2])
@@ -64,7 +77,11 @@ impl Stage for Threads {
 fn the_rules_hang_where_the_real_ones_do() {
     for (name, expected, program) in programs::<Threads>() {
         let result = every(program);
-        let seen = if is_deadlock(&result) { Verdict::Hangs } else { Verdict::Ends };
+        let seen = if is_deadlock(&result) {
+            Verdict::Hangs
+        } else {
+            Verdict::Ends
+        };
         assert!(result.is_ok() || is_deadlock(&result), "{name}: {result:?}");
         assert_eq!(seen, expected, "{name}");
     }
@@ -100,12 +117,23 @@ fn a_deadlock_of_two_orders_is_told() {
     let blocked = record.blocked();
     let told = blocked.iter().map(|step| {
         let (holder, object) = (step.held_by[0], record.objects[step.event.object]);
-        (record.tasks[step.event.task].as_str(), object.number, record.tasks[holder.task].as_str())
+        (
+            record.tasks[step.event.task].as_str(),
+            object.number,
+            record.tasks[holder.task].as_str(),
+        )
     });
     let mut told: Vec<_> = told.collect();
     told.sort_unstable();
     assert_eq!(told, [("first", 2, "second"), ("second", 1, "first")]);
-    assert_eq!(record.events.iter().filter(|event| event.kind == Kind::Takes).count(), 2);
+    assert_eq!(
+        record
+            .events
+            .iter()
+            .filter(|event| event.kind == Kind::Takes)
+            .count(),
+        2
+    );
 }
 
 #[test]
@@ -120,7 +148,9 @@ fn a_mutex_lets_one_in() {
                 *sum = seen + 1;
             })
         });
-        others.into_iter().for_each(|other| block_on(other).unwrap());
+        others
+            .into_iter()
+            .for_each(|other| block_on(other).unwrap());
         assert_eq!(*sum.lock(), 2);
     });
     assert!(result.is_ok_and(|n_executions| n_executions > 1));
@@ -196,7 +226,13 @@ fn a_watched_value_and_a_token_are_waited_for() {
             }
         });
         block_on(async {
-            assert_eq!(receiver.wait_for(|value| *value == 1).await.map(|value| *value), Ok(1));
+            assert_eq!(
+                receiver
+                    .wait_for(|value| *value == 1)
+                    .await
+                    .map(|value| *value),
+                Ok(1)
+            );
             token.cancelled().await;
             setter.await.unwrap();
         });

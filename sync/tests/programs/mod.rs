@@ -34,30 +34,78 @@ pub(crate) fn programs<S: Stage>() -> [(&'static str, Verdict, fn()); 22] {
     [
         ("a mutex is locked twice", Hangs, lock_twice),
         ("a lock is read twice", Ends, read_twice),
-        ("a lock is read twice, and a writer waits", Hangs, read_twice_beside_a_writer::<S>),
-        ("a lock is read by two, and a writer waits", Hangs, two_readers_beside_a_writer::<S>),
+        (
+            "a lock is read twice, and a writer waits",
+            Hangs,
+            read_twice_beside_a_writer::<S>,
+        ),
+        (
+            "a lock is read by two, and a writer waits",
+            Hangs,
+            two_readers_beside_a_writer::<S>,
+        ),
         ("a lock is read by two", Ends, two_readers::<S>),
-        ("a lock that is read is written", Hangs, || write_after(|lock| drop((lock.read(), lock.write())))),
-        ("a lock that is written is read", Hangs, || write_after(|lock| drop((lock.write(), lock.read())))),
-        ("a key is got twice", Ends, || on_two::<S>(true, |map, [a, _]| drop((map.get(&a), map.get(&a))))),
-        ("a key is got twice, and a writer waits", Ends, get_twice_beside_a_writer::<S>),
-        ("a key is got by two, and a writer waits", Ends, two_gets_beside_a_writer::<S>),
+        ("a lock that is read is written", Hangs, || {
+            write_after(|lock| drop((lock.read(), lock.write())))
+        }),
+        ("a lock that is written is read", Hangs, || {
+            write_after(|lock| drop((lock.write(), lock.read())))
+        }),
+        ("a key is got twice", Ends, || {
+            on_two::<S>(true, |map, [a, _]| drop((map.get(&a), map.get(&a))))
+        }),
+        (
+            "a key is got twice, and a writer waits",
+            Ends,
+            get_twice_beside_a_writer::<S>,
+        ),
+        (
+            "a key is got by two, and a writer waits",
+            Ends,
+            two_gets_beside_a_writer::<S>,
+        ),
         ("a key that is held is inserted", Hangs, || {
             on_two::<S>(true, |map, [a, _]| drop((map.get(&a), map.insert(a, 1))))
         }),
-        ("a key beside one that is held is inserted", Hangs, || on_two::<S>(true, get_and_insert)),
-        ("a key of another shard than one that is held is inserted", Ends, || on_two::<S>(false, get_and_insert)),
+        ("a key beside one that is held is inserted", Hangs, || {
+            on_two::<S>(true, get_and_insert)
+        }),
+        (
+            "a key of another shard than one that is held is inserted",
+            Ends,
+            || on_two::<S>(false, get_and_insert),
+        ),
         ("a key that is held to write is looked for", Hangs, || {
-            on_two::<S>(true, |map, [a, _]| drop((map.get_mut(&a), map.contains_key(&a))));
+            on_two::<S>(true, |map, [a, _]| {
+                drop((map.get_mut(&a), map.contains_key(&a)))
+            });
         }),
-        ("an absent key of a held shard is removed", Hangs, || on_two::<S>(true, remove_what_is_absent)),
-        ("keys are removed while they are gone through", Hangs, || on_two::<S>(true, remove_while_iterating)),
-        ("keys are got while they are gone through", Ends, || on_two::<S>(true, get_while_iterating)),
-        ("a key is inserted beside an iterator that is through", Hangs, || {
-            on_two::<S>(false, insert_beside_an_iterator)
+        ("an absent key of a held shard is removed", Hangs, || {
+            on_two::<S>(true, remove_what_is_absent)
         }),
-        ("the next shard is taken before one is let go", Hangs, iterate_against_a_writer::<S>),
-        ("keys are counted beside an entry that is held", Hangs, || on_two::<S>(true, count_beside_an_entry)),
+        (
+            "keys are removed while they are gone through",
+            Hangs,
+            || on_two::<S>(true, remove_while_iterating),
+        ),
+        ("keys are got while they are gone through", Ends, || {
+            on_two::<S>(true, get_while_iterating)
+        }),
+        (
+            "a key is inserted beside an iterator that is through",
+            Hangs,
+            || on_two::<S>(false, insert_beside_an_iterator),
+        ),
+        (
+            "the next shard is taken before one is let go",
+            Hangs,
+            iterate_against_a_writer::<S>,
+        ),
+        (
+            "keys are counted beside an entry that is held",
+            Hangs,
+            || on_two::<S>(true, count_beside_an_entry),
+        ),
         ("keys are counted while some are kept", Hangs, || {
             on_two::<S>(true, |map, _| map.retain(|_, _| !map.is_empty()));
         }),

@@ -20,7 +20,10 @@ use shuttle::scheduler::{DfsScheduler, RandomScheduler, Scheduler};
 use shuttle::{Config, FailurePersistence, Runner};
 
 /// Runs a body under a scheduler: how many executions there were, or the message of the one that failed.
-fn run(scheduler: impl Scheduler + 'static, body: impl Fn() + Send + Sync + 'static) -> Result<usize, String> {
+fn run(
+    scheduler: impl Scheduler + 'static,
+    body: impl Fn() + Send + Sync + 'static,
+) -> Result<usize, String> {
     let mut config = Config::new();
     config.failure_persistence = FailurePersistence::None;
     config.silence_warnings = true;
@@ -28,14 +31,19 @@ fn run(scheduler: impl Scheduler + 'static, body: impl Fn() + Send + Sync + 'sta
     let runner = Runner::new(scheduler, config);
     catch_unwind(AssertUnwindSafe(|| runner.run(body))).map_err(|panic| {
         let text = panic.downcast_ref::<String>().cloned();
-        text.or_else(|| panic.downcast_ref::<&str>().map(|text| (*text).to_owned())).unwrap_or_default()
+        text.or_else(|| panic.downcast_ref::<&str>().map(|text| (*text).to_owned()))
+            .unwrap_or_default()
     })
 }
 
 /// Every schedule of a body that draws nothing.
 fn every(body: impl Fn() + Send + Sync + 'static) -> Result<usize, String> {
     let executions = run(DfsScheduler::new(Some(200_000), false), body);
-    assert_ne!(executions, Ok(200_000), "too many schedules to see them all");
+    assert_ne!(
+        executions,
+        Ok(200_000),
+        "too many schedules to see them all"
+    );
     executions
 }
 
@@ -70,5 +78,7 @@ fn collected<T: Ord + Send + 'static>(
 }
 
 fn is_deadlock(result: &Result<usize, String>) -> bool {
-    result.as_ref().is_err_and(|message| message.starts_with("deadlock!"))
+    result
+        .as_ref()
+        .is_err_and(|message| message.starts_with("deadlock!"))
 }

@@ -9,7 +9,10 @@ use interlock_sync::task::spawn;
 use crate::{drawn_outcomes, every, is_deadlock, many};
 
 fn with(shards: Shards) -> ConcurrentMap<u32, u32> {
-    configure(Config { shards, ..Config::default() });
+    configure(Config {
+        shards,
+        ..Config::default()
+    });
     let map = ConcurrentMap::default();
     map.insert(1, 10);
     map.insert(2, 20);
@@ -119,7 +122,10 @@ fn a_map_keeps_values_as_the_real_one() {
         assert_eq!(map.remove(&3), Some((3, 5)));
         assert_eq!(map.remove_if(&1, |_, value| *value == 10), None);
         assert_eq!(map.remove_if(&1, |_, value| *value == 11), Some((1, 11)));
-        assert_eq!((map.len(), map.contains_key(&1), map.contains_key(&2)), (1, false, true));
+        assert_eq!(
+            (map.len(), map.contains_key(&1), map.contains_key(&2)),
+            (1, false, true)
+        );
         map.retain(|_, value| *value != 20);
         assert!(map.is_empty());
     });

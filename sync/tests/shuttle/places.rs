@@ -23,9 +23,17 @@ fn recorded(body: impl Fn() + Send + Sync + 'static) -> Record {
 /// The lines that the objects were made in, counted from the first one; every one has to be of this file.
 #[track_caller]
 fn check_made(record: &Record, expected: &[(&str, u32)]) {
-    let first = record.objects.iter().map(|object| object.made.line()).min().unwrap_or(0);
+    let first = record
+        .objects
+        .iter()
+        .map(|object| object.made.line())
+        .min()
+        .unwrap_or(0);
     let made = record.objects.iter().map(|object| {
-        assert!(object.made.file().ends_with("tests/shuttle/places.rs"), "{object:?}");
+        assert!(
+            object.made.file().ends_with("tests/shuttle/places.rs"),
+            "{object:?}"
+        );
         (object.kind, object.made.line() - first)
     });
     assert_eq!(made.collect::<Vec<_>>(), expected);
@@ -41,7 +49,16 @@ fn what_std_makes_was_made_by_the_line_that_asked_std_for_it() {
         let mut by_name = BTreeMap::<u8, Mutex<u8>>::new();
         by_name.entry(1).or_default();
     });
-    check_made(&record, &[("Mutex", 0), ("Mutex", 2), ("RwLock", 3), ("RwLock", 3), ("Mutex", 5)]);
+    check_made(
+        &record,
+        &[
+            ("Mutex", 0),
+            ("Mutex", 2),
+            ("RwLock", 3),
+            ("RwLock", 3),
+            ("Mutex", 5),
+        ],
+    );
 }
 
 #[test]
@@ -57,10 +74,21 @@ fn what_the_facade_makes_was_made_by_its_caller() {
 fn what_std_takes_is_taken_by_the_line_that_asked_std_for_it() {
     let record = recorded(|| {
         let lock = Mutex::new(1);
-        let sum: u8 = [&lock].into_iter().map(Mutex::lock).map(|value| *value).sum();
+        let sum: u8 = [&lock]
+            .into_iter()
+            .map(Mutex::lock)
+            .map(|value| *value)
+            .sum();
         assert_eq!(sum, 1);
     });
-    let taken = record.events.iter().find(|event| event.kind == Kind::Takes).expect("it is taken");
-    assert!(taken.place.file().ends_with("tests/shuttle/places.rs"), "{taken:?}");
+    let taken = record
+        .events
+        .iter()
+        .find(|event| event.kind == Kind::Takes)
+        .expect("it is taken");
+    assert!(
+        taken.place.file().ends_with("tests/shuttle/places.rs"),
+        "{taken:?}"
+    );
     assert_eq!(taken.place.line() - record.objects[0].made.line(), 1);
 }

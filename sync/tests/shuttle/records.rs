@@ -27,17 +27,33 @@ fn recorded(body: impl Fn() + Send + Sync + 'static) -> (Result<usize, String>, 
 
 /// Lines are counted from the first one in the record.
 fn table(record: &Record, steps: &[Step]) -> Vec<String> {
-    let first_line = record.events.iter().map(|event| event.place.line()).min().unwrap_or(0);
+    let first_line = record
+        .events
+        .iter()
+        .map(|event| event.place.line())
+        .min()
+        .unwrap_or(0);
     let line = |step: &Step| {
         let event = step.event;
         let object = record.objects[event.object];
-        let kind = if step.is_stuck { "STUCK".to_owned() } else { format!("{:?}", event.kind) };
-        let mut text =
-            format!("{} {kind} {} {}#{}", record.tasks[event.task], event.operation, object.kind, object.number);
+        let kind = if step.is_stuck {
+            "STUCK".to_owned()
+        } else {
+            format!("{:?}", event.kind)
+        };
+        let mut text = format!(
+            "{} {kind} {} {}#{}",
+            record.tasks[event.task], event.operation, object.kind, object.number
+        );
         write!(text, " +{}", event.place.line() - first_line).unwrap();
         for holder in &step.held_by {
             let line = holder.place.line() - first_line;
-            write!(text, ", held by {} since +{line}", record.tasks[holder.task]).unwrap();
+            write!(
+                text,
+                ", held by {} since +{line}",
+                record.tasks[holder.task]
+            )
+            .unwrap();
         }
         text
     };
@@ -163,5 +179,8 @@ fn what_is_dropped_by_a_panic_is_not_told() {
         std::panic::resume_unwind(Box::new("the symptom".to_owned()));
     });
     assert_eq!(result, Err("the symptom".to_owned()));
-    assert_eq!(table(&record, &record.steps()), ["first Takes lock Mutex#1 +0"]);
+    assert_eq!(
+        table(&record, &record.steps()),
+        ["first Takes lock Mutex#1 +0"]
+    );
 }

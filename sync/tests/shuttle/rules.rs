@@ -19,9 +19,19 @@ impl Stage for Tasks {
     }
 
     fn map_of_two(share_a_shard: bool) -> MapOfTwo {
-        let shards = if share_a_shard { Shards::Together } else { Shards::Apart };
-        configure(Config { shards, ..Config::default() });
-        let map = ConcurrentMap::with_hasher_and_shard_amount(std::hash::BuildHasherDefault::default(), 2);
+        let shards = if share_a_shard {
+            Shards::Together
+        } else {
+            Shards::Apart
+        };
+        configure(Config {
+            shards,
+            ..Config::default()
+        });
+        let map = ConcurrentMap::with_hasher_and_shard_amount(
+            std::hash::BuildHasherDefault::default(),
+            2,
+        );
         map.insert(1, 0);
         map.insert(2, 0);
         (Arc::new(map), [1, 2])
@@ -32,7 +42,11 @@ impl Stage for Tasks {
 fn the_rules_hang_where_the_real_ones_do() {
     for (name, expected, program) in programs::<Tasks>() {
         let result = every(program);
-        let seen = if is_deadlock(&result) { Verdict::Hangs } else { Verdict::Ends };
+        let seen = if is_deadlock(&result) {
+            Verdict::Hangs
+        } else {
+            Verdict::Ends
+        };
         assert!(result.is_ok() || is_deadlock(&result), "{name}: {result:?}");
         assert_eq!(seen, expected, "{name}");
     }

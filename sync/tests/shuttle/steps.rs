@@ -20,7 +20,11 @@ fn check(n_steps: usize, operation: impl AsyncFn() + Send + Sync + 'static) {
             operation().await;
             let before = shuttle::current::context_switches();
             operation().await;
-            assert_eq!(shuttle::current::context_switches() - before, n_steps, "{caller}");
+            assert_eq!(
+                shuttle::current::context_switches() - before,
+                n_steps,
+                "{caller}"
+            );
         });
     });
     assert_eq!(counted, Ok(1));
@@ -32,7 +36,9 @@ fn a_blocking_lock_is_one_step() {
     check(1, move || async move { drop(locks().0.lock()) });
     check(1, move || async move { drop(locks().1.read()) });
     check(1, move || async move { *locks().1.write() += 1 });
-    check(2, move || async move { drop((locks().0.lock(), locks().1.read())) });
+    check(2, move || async move {
+        drop((locks().0.lock(), locks().1.read()))
+    });
 }
 
 #[test]
@@ -89,7 +95,9 @@ fn a_key_of_a_map_is_one_step_and_a_length_two() {
         map.insert(1, 1);
         map.get(&1);
     });
-    check(2, || async { assert_eq!(ConcurrentMap::<u8, ()>::new().len(), 0) });
+    check(2, || async {
+        assert_eq!(ConcurrentMap::<u8, ()>::new().len(), 0)
+    });
 }
 
 #[test]

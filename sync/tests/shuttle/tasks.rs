@@ -16,7 +16,8 @@ use crate::{every, is_deadlock, outcomes};
 #[test]
 fn a_panic_in_a_task_fails_the_execution() {
     let result = every(|| {
-        let task = spawn(async { std::panic::resume_unwind(Box::new("a task's panic".to_owned())) });
+        let task =
+            spawn(async { std::panic::resume_unwind(Box::new("a task's panic".to_owned())) });
         assert!(block_on(task).is_ok());
     });
     assert_eq!(result, Err("a task's panic".to_owned()));
@@ -214,7 +215,8 @@ fn work_that_blocks_runs_beside_the_task() {
 #[test]
 fn a_wake_up_within_a_poll_that_blocks_is_kept() {
     let result = every(|| {
-        let ((first, mut seen_first), (second, seen_second)) = (oneshot::channel(), oneshot::channel());
+        let ((first, mut seen_first), (second, seen_second)) =
+            (oneshot::channel(), oneshot::channel());
         let sender = spawn(async move {
             first.send(()).ok();
             second.send(()).ok();

@@ -7,13 +7,18 @@ use interlock_sync::lock::Mutex;
 use interlock_sync::model::{Config, TIMERS_SPENT, TimeMode, block_on, configure};
 use interlock_sync::select;
 use interlock_sync::task::{JoinSet, spawn};
-use interlock_sync::time::{Duration, Instant, MissedTickBehavior, WallClock, interval, sleep, timeout};
+use interlock_sync::time::{
+    Duration, Instant, MissedTickBehavior, WallClock, interval, sleep, timeout,
+};
 use interlock_sync::token::Token;
 
 use crate::{drawn_outcomes, every, is_deadlock, many, outcomes};
 
 fn set(time: TimeMode) {
-    configure(Config { time, ..Config::default() });
+    configure(Config {
+        time,
+        ..Config::default()
+    });
 }
 
 const fn seconds(n: u64) -> Duration {
@@ -84,7 +89,11 @@ fn a_timeout_fires_while_others_could_go_on_only_where_it_may() {
 
 #[test]
 fn a_timeout_ends_a_wait_that_nothing_else_ends() {
-    for time in [TimeMode::WhenIdle, TimeMode::DeadlineOrder, TimeMode::AnyOrder] {
+    for time in [
+        TimeMode::WhenIdle,
+        TimeMode::DeadlineOrder,
+        TimeMode::AnyOrder,
+    ] {
         let result = every(move || {
             set(time);
             block_on(async {
@@ -181,7 +190,11 @@ fn waiting_for_nothing_but_time_is_a_failure() {
 #[test]
 fn early_firings_have_a_limit() {
     let early = drawn_outcomes(|| {
-        configure(Config { time: TimeMode::AnyOrder, max_early: 1, ..Config::default() });
+        configure(Config {
+            time: TimeMode::AnyOrder,
+            max_early: 1,
+            ..Config::default()
+        });
         block_on(async {
             let stop = Arc::new(Notify::new());
             let ticker = spawn({
@@ -250,7 +263,9 @@ fn the_same_seed_gives_the_same_execution() {
         let executions = many(move || {
             set(TimeMode::AnyOrder);
             let order = order_of_three();
-            seen.lock().unwrap().push((order, shuttle::current::context_switches()));
+            seen.lock()
+                .unwrap()
+                .push((order, shuttle::current::context_switches()));
         });
         assert_eq!(executions, Ok(2000));
         std::mem::take(&mut *orders.lock().unwrap())

@@ -103,7 +103,11 @@ pub(crate) struct ClientArgs {
 impl ClientArgs {
     pub(crate) fn client(&self) -> Client {
         let timeout = Duration::from_secs(self.timeout.max(1));
-        Client::new(ClientOptions { addresses: self.servers.clone(), cluster: self.cluster.clone(), timeout })
+        Client::new(ClientOptions {
+            addresses: self.servers.clone(),
+            cluster: self.cluster.clone(),
+            timeout,
+        })
     }
 }
 
@@ -310,7 +314,9 @@ mod tests {
     #[test]
     fn reading_names_one_way_to_find_the_message() {
         assert!(parse("interlock-engine get S --verify 100000").is_ok());
-        assert!(parse("interlock-engine get S --seq 1 --servers 10.0.0.1:7401,10.0.0.2:7401").is_ok());
+        assert!(
+            parse("interlock-engine get S --seq 1 --servers 10.0.0.1:7401,10.0.0.2:7401").is_ok()
+        );
         assert!(parse("interlock-engine get S").is_err());
         assert!(parse("interlock-engine get S --seq 1 --verify 2").is_err());
     }

@@ -34,11 +34,19 @@ pub(crate) struct Cluster {
 impl Cluster {
     /// Starts a child process for each node.
     pub(crate) fn start(nodes: Vec<Node>, supervision: &Supervision) -> Self {
-        let cluster = Self { nodes, quit: Token::new(), tasks: Tracker::default() };
+        let cluster = Self {
+            nodes,
+            quit: Token::new(),
+            tasks: Tracker::default(),
+        };
         for node in &cluster.nodes {
-            let supervised = child::supervise(node.clone(), supervision.clone(), cluster.quit.clone());
+            let supervised =
+                child::supervise(node.clone(), supervision.clone(), cluster.quit.clone());
             let is_started = cluster.tasks.spawn(supervised);
-            debug_assert!(is_started, "nobody closes the tracker before the cluster is stopped");
+            debug_assert!(
+                is_started,
+                "nobody closes the tracker before the cluster is stopped"
+            );
         }
         cluster
     }
@@ -46,7 +54,10 @@ impl Cluster {
     /// A client of all nodes.
     pub(crate) fn client(&self, timeout: Duration) -> Client {
         let addresses = self.nodes.iter().map(|node| node.clients.clone()).collect();
-        Client::new(ClientOptions { timeout, ..ClientOptions::new(addresses) })
+        Client::new(ClientOptions {
+            timeout,
+            ..ClientOptions::new(addresses)
+        })
     }
 
     /// Waits until requests that need a leader are answered.
@@ -75,9 +86,16 @@ pub(crate) async fn run(args: &ClusterArgs, log: &str) -> anyhow::Result<()> {
     let mut signals = EndSignals::take().context("failed to take signals")?;
     let nodes = lay_out(args.nodes, &args.dir, args.port, args.quick)?;
     for node in &nodes {
-        println!("s{} clients {} · peers {} · http {}", node.number, node.clients, node.peers, node.http);
+        println!(
+            "s{} clients {} · peers {} · http {}",
+            node.number, node.clients, node.peers, node.http
+        );
     }
-    let supervision = Supervision { log: log.to_owned(), restarts: args.restart, is_told: true };
+    let supervision = Supervision {
+        log: log.to_owned(),
+        restarts: args.restart,
+        is_told: true,
+    };
     let cluster = Cluster::start(nodes, &supervision);
     select! {
         biased;
@@ -104,9 +122,18 @@ pub(crate) async fn run(args: &ClusterArgs, log: &str) -> anyhow::Result<()> {
 
 async fn announce(cluster: &Cluster) -> anyhow::Result<()> {
     let waited = cluster.wait_for_leader().await?;
-    let servers: Vec<&str> = cluster.nodes.iter().map(|node| node.clients.as_str()).collect();
-    let leader = leader_of(cluster).await.unwrap_or_else(|| "not known".to_owned());
-    println!("ready after {:.1} s; leader of the meta layer: {leader}", waited.as_secs_f64());
+    let servers: Vec<&str> = cluster
+        .nodes
+        .iter()
+        .map(|node| node.clients.as_str())
+        .collect();
+    let leader = leader_of(cluster)
+        .await
+        .unwrap_or_else(|| "not known".to_owned());
+    println!(
+        "ready after {:.1} s; leader of the meta layer: {leader}",
+        waited.as_secs_f64()
+    );
     println!("clients: --servers {}", servers.join(","));
     println!("Ctrl-C stops all");
     Ok(())
@@ -115,9 +142,16 @@ async fn announce(cluster: &Cluster) -> anyhow::Result<()> {
 /// Who leads the meta layer, as the first server says that knows it.
 async fn leader_of(cluster: &Cluster) -> Option<String> {
     for node in &cluster.nodes {
-        let Ok(text) = pages::get(&node.http, "/varz").await else { continue };
-        let Ok(varz) = serde_json::from_str::<serde_json::Value>(&text) else { continue };
-        if let Some(leader) = varz["jetstream"]["meta"]["leader"].as_str().filter(|leader| !leader.is_empty()) {
+        let Ok(text) = pages::get(&node.http, "/varz").await else {
+            continue;
+        };
+        let Ok(varz) = serde_json::from_str::<serde_json::Value>(&text) else {
+            continue;
+        };
+        if let Some(leader) = varz["jetstream"]["meta"]["leader"]
+            .as_str()
+            .filter(|leader| !leader.is_empty())
+        {
             return Some(leader.to_owned());
         }
     }

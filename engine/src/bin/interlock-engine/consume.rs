@@ -21,10 +21,18 @@ pub(crate) async fn run(args: &ConsumeArgs) -> anyhow::Result<()> {
         durable: args.consumer.is_some(),
         filter: args.filter.clone(),
         max_ack_pending: u64::from(args.batch).max(1000),
-        inactive_threshold: if args.consumer.is_some() { Duration::ZERO } else { Duration::from_secs(60) },
+        inactive_threshold: if args.consumer.is_some() {
+            Duration::ZERO
+        } else {
+            Duration::from_secs(60)
+        },
         ..ConsumerConfig::default()
     };
-    let name = client.create_consumer(&args.stream, config).await?.config.name;
+    let name = client
+        .create_consumer(&args.stream, config)
+        .await?
+        .config
+        .name;
     let mut checker = args.verify.map(|_| Checker::default());
     let outcome = read(&client, args, &name, checker.as_mut()).await;
     if args.consumer.is_none() {
@@ -33,7 +41,9 @@ pub(crate) async fn run(args: &ConsumeArgs) -> anyhow::Result<()> {
     }
     let n_read = outcome?;
     match args.verify {
-        Some(count) if n_read < count => anyhow::bail!("{n_read} messages came, where {count} should have"),
+        Some(count) if n_read < count => {
+            anyhow::bail!("{n_read} messages came, where {count} should have")
+        }
         Some(_) => println!("{n_read} messages came, in order, each once"),
         None => {}
     }
@@ -50,19 +60,28 @@ async fn read(
     let wanted = args.verify.or(args.count).unwrap_or(u64::MAX);
     let mut n_read = 0;
     while n_read < wanted {
-        let batch = u32::try_from(wanted - n_read).unwrap_or(u32::MAX).min(args.batch);
+        let batch = u32::try_from(wanted - n_read)
+            .unwrap_or(u32::MAX)
+            .min(args.batch);
         let (deliveries, end) = client.fetch(&args.stream, consumer, batch, WAIT).await?;
         for delivery in &deliveries {
             match &mut checker {
                 // A second delivery of what was checked is what at least once means.
-                Some(checker) if delivery.n_deliveries > 1 && delivery.message.seq <= checker.n_checked() => continue,
+                Some(checker)
+                    if delivery.n_deliveries > 1 && delivery.message.seq <= checker.n_checked() =>
+                {
+                    continue;
+                }
                 Some(checker) => checker.check(delivery.message.seq, &delivery.message.payload)?,
                 None => get::print(&delivery.message),
             }
             n_read += 1;
         }
         ack_all(client, args, consumer, &deliveries).await?;
-        let may_go_on = matches!(end, FetchEnd::Full | FetchEnd::MaxBytes | FetchEnd::LeadershipChange);
+        let may_go_on = matches!(
+            end,
+            FetchEnd::Full | FetchEnd::MaxBytes | FetchEnd::LeadershipChange
+        );
         if deliveries.is_empty() && !may_go_on {
             break;
         }
@@ -78,8 +97,21 @@ async fn ack_all(
 ) -> Result<(), ClientError> {
     let mut answers = Vec::with_capacity(deliveries.len());
     for delivery in deliveries {
-        let (stream, consumer, seq) = (args.stream.clone(), consumer.to_owned(), delivery.message.seq);
-        answers.push(client.begin(Request::Ack { stream, consumer, seq, kind: AckKind::Ack }).await?);
+        let (stream, consumer, seq) = (
+            args.stream.clone(),
+            consumer.to_owned(),
+            delivery.message.seq,
+        );
+        answers.push(
+            client
+                .begin(Request::Ack {
+                    stream,
+                    consumer,
+                    seq,
+                    kind: AckKind::Ack,
+                })
+                .await?,
+        );
     }
     for answer in answers {
         answer.done().await?;

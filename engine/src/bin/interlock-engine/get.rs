@@ -45,12 +45,21 @@ async fn verify(client: &Client, stream: &str, count: u64) -> anyhow::Result<()>
     while checker.n_checked() < count {
         while waiting.len() < IN_FLIGHT && next < totals.first_seq.saturating_add(count) {
             let at = MessageAt::Sequence(next);
-            let request = Request::MessageGet { stream: stream.to_owned(), at };
+            let request = Request::MessageGet {
+                stream: stream.to_owned(),
+                at,
+            };
             waiting.push_back((next, client.begin(request).await?));
             next += 1;
         }
-        let Some((seq, answer)) = waiting.pop_front() else { break };
-        match answer.wait().await.with_context(|| format!("sequence {seq}"))? {
+        let Some((seq, answer)) = waiting.pop_front() else {
+            break;
+        };
+        match answer
+            .wait()
+            .await
+            .with_context(|| format!("sequence {seq}"))?
+        {
             Response::Message(message) => checker.check(seq, &message.payload)?,
             Response::Error(error) => anyhow::bail!("sequence {seq}: {error}"),
             _ => anyhow::bail!("sequence {seq}: the server answered with something else"),
@@ -58,6 +67,8 @@ async fn verify(client: &Client, stream: &str, count: u64) -> anyhow::Result<()>
     }
     let (n, seconds) = (checker.n_checked(), begun.elapsed().as_secs_f64());
     let beyond = totals.messages.saturating_sub(n);
-    println!("{n} messages are there, in order, each once ({seconds:.2} s); {beyond} more in the stream");
+    println!(
+        "{n} messages are there, in order, each once ({seconds:.2} s); {beyond} more in the stream"
+    );
     Ok(())
 }

@@ -2,7 +2,10 @@
 //!
 //! Answers go to stdout, logs and errors to stderr.
 #![allow(clippy::print_stdout, reason = "a command's answer is what it prints")]
-#![allow(clippy::print_stderr, reason = "errors of a command are said on stderr")]
+#![allow(
+    clippy::print_stderr,
+    reason = "errors of a command are said on stderr"
+)]
 
 mod args;
 mod bench;
@@ -36,8 +39,13 @@ fn main() -> ExitCode {
 
 fn run(cli: Cli) -> anyhow::Result<()> {
     let filter = EnvFilter::try_new(&cli.log).with_context(|| format!("`--log {}`", cli.log))?;
-    tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr).with_target(false).init();
-    interlock_sync::net::run(perform(cli.command, &cli.log)).context("failed to start the runtime")?
+    tracing_subscriber::fmt()
+        .with_env_filter(filter)
+        .with_writer(std::io::stderr)
+        .with_target(false)
+        .init();
+    interlock_sync::net::run(perform(cli.command, &cli.log))
+        .context("failed to start the runtime")?
 }
 
 async fn perform(command: Command, log: &str) -> anyhow::Result<()> {

@@ -11,7 +11,9 @@ pub(crate) fn payload(number: u64, n_bytes: usize) -> Vec<u8> {
 
 /// The number that a payload has, or nothing where it is not such a payload.
 pub(crate) fn number_of(found: &[u8]) -> Option<u64> {
-    let digits = found.get(..20).and_then(|digits| std::str::from_utf8(digits).ok())?;
+    let digits = found
+        .get(..20)
+        .and_then(|digits| std::str::from_utf8(digits).ok())?;
     let number = digits.parse().ok()?;
     (payload(number, found.len()) == found).then_some(number)
 }
@@ -34,8 +36,12 @@ impl Checker {
                 self.n_checked = expected;
                 Ok(())
             }
-            Some(number) => anyhow::bail!("sequence {seq} holds message {number}, where {expected} should be"),
-            None => anyhow::bail!("sequence {seq} holds no numbered message, where {expected} should be"),
+            Some(number) => {
+                anyhow::bail!("sequence {seq} holds message {number}, where {expected} should be")
+            }
+            None => anyhow::bail!(
+                "sequence {seq} holds no numbered message, where {expected} should be"
+            ),
         }
     }
 
@@ -70,7 +76,10 @@ mod tests {
         let mut checker = Checker::default();
         checker.check(1, &payload(1, 64)).unwrap();
         let gap = checker.check(2, &payload(3, 64)).unwrap_err();
-        assert_eq!(gap.to_string(), "sequence 2 holds message 3, where 2 should be");
+        assert_eq!(
+            gap.to_string(),
+            "sequence 2 holds message 3, where 2 should be"
+        );
         assert!(checker.check(2, &payload(1, 64)).is_err());
         assert_eq!(checker.n_checked(), 1);
     }

@@ -12,8 +12,12 @@ const LIMIT: Duration = Duration::from_secs(2);
 
 /// The body of a page, whatever its status.
 pub(crate) async fn get(address: &str, path: &str) -> anyhow::Result<String> {
-    let answer = timeout(LIMIT, exchange(address, path)).await.context("no answer in time")??;
-    let body = answer.split_once("\r\n\r\n").map(|(_, body)| body.to_owned());
+    let answer = timeout(LIMIT, exchange(address, path))
+        .await
+        .context("no answer in time")??;
+    let body = answer
+        .split_once("\r\n\r\n")
+        .map(|(_, body)| body.to_owned());
     body.with_context(|| format!("{address} does not speak HTTP"))
 }
 

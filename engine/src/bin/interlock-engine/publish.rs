@@ -22,7 +22,14 @@ pub(crate) async fn run(args: &PublishArgs) -> anyhow::Result<()> {
         (None, payload) => {
             let payload = payload.clone().unwrap_or_default().into_bytes();
             let (subject, msg_id) = (args.subject.clone(), args.msg_id.clone());
-            let ack = client.publish(Publish { subject, payload, msg_id, ..Publish::default() }).await?;
+            let ack = client
+                .publish(Publish {
+                    subject,
+                    payload,
+                    msg_id,
+                    ..Publish::default()
+                })
+                .await?;
             let note = if ack.duplicate { ", stored before" } else { "" };
             println!("{} {}{note}", ack.stream, ack.seq);
             Ok(())
@@ -32,8 +39,20 @@ pub(crate) async fn run(args: &PublishArgs) -> anyhow::Result<()> {
 
 async fn many(client: &Client, args: &PublishArgs, count: u64) -> anyhow::Result<()> {
     let stream = args.stream.clone().unwrap_or_else(|| args.subject.clone());
-    let first = client.stream_info(&stream).await.with_context(|| format!("stream {stream}"))?.totals.last_seq;
-    let mut run = Numbered { client, args, before: first, count, acked: 0, n_interruptions: 0 };
+    let first = client
+        .stream_info(&stream)
+        .await
+        .with_context(|| format!("stream {stream}"))?
+        .totals
+        .last_seq;
+    let mut run = Numbered {
+        client,
+        args,
+        before: first,
+        count,
+        acked: 0,
+        n_interruptions: 0,
+    };
     let begun = Instant::now();
     let outcome = run.publish_all(&stream).await;
     let seconds = begun.elapsed().as_secs_f64();
@@ -62,13 +81,16 @@ impl Numbered<'_> {
         let patience = Duration::from_secs(self.args.patience.max(1));
         let mut progress = (self.acked, Instant::now());
         while self.acked < self.count {
-            let Err(error) = self.publish_until_error().await else { continue };
+            let Err(error) = self.publish_until_error().await else {
+                continue;
+            };
             self.n_interruptions += 1;
             tracing::info!("at message {}: {error}", self.acked);
             if self.acked > progress.0 {
                 progress = (self.acked, Instant::now());
             } else if progress.1.elapsed() > patience {
-                return Err(error).with_context(|| format!("no progress for {} s", patience.as_secs()));
+                return Err(error)
+                    .with_context(|| format!("no progress for {} s", patience.as_secs()));
             }
             sleep(RESUME_AFTER).await;
             self.look_what_is_stored(stream).await;
@@ -80,7 +102,11 @@ impl Numbered<'_> {
     async fn look_what_is_stored(&mut self, stream: &str) {
         match self.client.stream_info(stream).await {
             Ok(info) => {
-                let stored = info.totals.last_seq.saturating_sub(self.before).min(self.count);
+                let stored = info
+                    .totals
+                    .last_seq
+                    .saturating_sub(self.before)
+                    .min(self.count);
                 // An answer of a server that is behind does not take anything back.
                 self.acked = self.acked.max(stored);
             }
@@ -93,13 +119,20 @@ impl Numbered<'_> {
         let mut next = self.acked + 1;
         let mut first_error = None;
         loop {
-            while first_error.is_none() && next <= self.count && waiting.len() < self.args.in_flight as usize {
+            while first_error.is_none()
+                && next <= self.count
+                && waiting.len() < self.args.in_flight as usize
+            {
                 waiting.push_back(self.client.begin(self.request(next)).await?);
                 next += 1;
             }
-            let Some(answer) = waiting.pop_front() else { break };
+            let Some(answer) = waiting.pop_front() else {
+                break;
+            };
             match answer.published().await {
-                Ok(ack) if first_error.is_none() => self.acked = ack.seq.saturating_sub(self.before),
+                Ok(ack) if first_error.is_none() => {
+                    self.acked = ack.seq.saturating_sub(self.before)
+                }
                 Ok(_) => {}
                 // The others that are on their way end first: only then is it clear what is stored.
                 Err(error) => drop(first_error.get_or_insert(error)),
@@ -109,8 +142,16 @@ impl Numbered<'_> {
     }
 
     fn request(&self, number: u64) -> Request {
-        let expect = Expectations { last_seq: Some(self.before + number - 1), ..Expectations::default() };
+        let expect = Expectations {
+            last_seq: Some(self.before + number - 1),
+            ..Expectations::default()
+        };
         let payload = numbered::payload(number, self.args.size as usize);
-        Request::Publish(Publish { subject: self.args.subject.clone(), payload, expect, ..Publish::default() })
+        Request::Publish(Publish {
+            subject: self.args.subject.clone(),
+            payload,
+            expect,
+            ..Publish::default()
+        })
     }
 }

@@ -31,7 +31,9 @@ pub(crate) async fn run(args: &ServeArgs) -> anyhow::Result<()> {
         tracing::warn!("asked to end twice: leaving at once");
         std::process::exit(EXIT_INTERRUPTED);
     }));
-    server::serve(&config, quit).await.with_context(|| format!("server {} of {}", config.id(), config.cluster))
+    server::serve(&config, quit)
+        .await
+        .with_context(|| format!("server {} of {}", config.id(), config.cluster))
 }
 
 /// Waits for the end of stdin, or for ever.
@@ -41,5 +43,9 @@ async fn end_of_stdin(is_wanted: bool) {
     }
     let mut stdin = interlock_sync::net::stdin();
     let mut ignored = [0; 64];
-    while stdin.read(&mut ignored).await.is_ok_and(|n_bytes| n_bytes > 0) {}
+    while stdin
+        .read(&mut ignored)
+        .await
+        .is_ok_and(|n_bytes| n_bytes > 0)
+    {}
 }

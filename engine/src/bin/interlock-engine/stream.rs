@@ -13,7 +13,10 @@ pub(crate) async fn run(args: StreamArgs) -> anyhow::Result<()> {
     let client = args.client.client();
     match args.command {
         StreamCommand::Add(config) => {
-            let created = StreamConfig { name: config.name.clone(), ..StreamConfig::default() };
+            let created = StreamConfig {
+                name: config.name.clone(),
+                ..StreamConfig::default()
+            };
             print(&client.create_stream(changed(created, &config)).await?);
         }
         StreamCommand::Update(config) => {
@@ -31,13 +34,22 @@ pub(crate) async fn run(args: StreamArgs) -> anyhow::Result<()> {
             }
         }
         StreamCommand::Purge { name, filter, keep } => {
-            println!("{} messages removed", client.purge_stream(&name, filter, keep).await?);
+            println!(
+                "{} messages removed",
+                client.purge_stream(&name, filter, keep).await?
+            );
         }
         StreamCommand::Move { name, to } => {
-            print(&client.move_stream(&name, to.into_iter().map(ServerId).collect()).await?);
+            print(
+                &client
+                    .move_stream(&name, to.into_iter().map(ServerId).collect())
+                    .await?,
+            );
         }
         StreamCommand::StepDown { name, preferred } => {
-            client.step_down_stream(&name, preferred.map(ServerId)).await?;
+            client
+                .step_down_stream(&name, preferred.map(ServerId))
+                .await?;
             println!("stream {name} gets another leader");
         }
     }
@@ -51,14 +63,20 @@ fn changed(before: StreamConfig, args: &StreamConfigArgs) -> StreamConfig {
         args::Discard::New => Discard::New,
     });
     StreamConfig {
-        subjects: if args.subjects.is_empty() { before.subjects } else { args.subjects.clone() },
+        subjects: if args.subjects.is_empty() {
+            before.subjects
+        } else {
+            args.subjects.clone()
+        },
         replicas: args.replicas.unwrap_or(before.replicas),
         max_msgs: args.max_msgs.or(before.max_msgs),
         max_bytes: args.max_bytes.or(before.max_bytes),
         max_age: args.max_age.map(Duration::from_secs).or(before.max_age),
         max_msgs_per_subject: args.max_msgs_per_subject.or(before.max_msgs_per_subject),
         discard: discard.unwrap_or(before.discard),
-        duplicate_window: args.duplicate_window.map_or(before.duplicate_window, Duration::from_secs),
+        duplicate_window: args
+            .duplicate_window
+            .map_or(before.duplicate_window, Duration::from_secs),
         allow_atomic: before.allow_atomic || args.allow_atomic,
         ..before
     }
@@ -66,7 +84,11 @@ fn changed(before: StreamConfig, args: &StreamConfigArgs) -> StreamConfig {
 
 fn print(info: &StreamInfo) {
     let (config, totals, cluster) = (&info.config, &info.totals, &info.cluster);
-    let subjects = if config.subjects.is_empty() { config.name.clone() } else { config.subjects.join(" ") };
+    let subjects = if config.subjects.is_empty() {
+        config.name.clone()
+    } else {
+        config.subjects.join(" ")
+    };
     println!("stream      {}", config.name);
     println!("subjects    {subjects}");
     println!("replicas    {}", config.replicas);
@@ -76,9 +98,17 @@ fn print(info: &StreamInfo) {
     if !cluster.group.is_empty() {
         println!("group       {}", cluster.group);
     }
-    println!("leader      {}", cluster.leader.map_or_else(|| "none".to_owned(), |leader| leader.to_string()));
+    println!(
+        "leader      {}",
+        cluster
+            .leader
+            .map_or_else(|| "none".to_owned(), |leader| leader.to_string())
+    );
     for (server, is_current) in &cluster.replicas {
-        println!("replica     {server}{}", if *is_current { "" } else { ", behind" });
+        println!(
+            "replica     {server}{}",
+            if *is_current { "" } else { ", behind" }
+        );
     }
 }
 
@@ -91,11 +121,29 @@ mod tests {
 
     #[test]
     fn an_update_keeps_what_is_not_given() {
-        let cli = Cli::parse_from(["interlock-engine", "stream", "update", "S", "--max-msgs", "5"]);
-        let Command::Stream(args) = cli.command else { panic!("another command") };
-        let StreamCommand::Update(config) = args.command else { panic!("another command") };
-        let before = StreamConfig { replicas: 3, subjects: vec!["a.>".to_owned()], ..StreamConfig::default() };
-        let expected = StreamConfig { max_msgs: Some(5), ..before.clone() };
+        let cli = Cli::parse_from([
+            "interlock-engine",
+            "stream",
+            "update",
+            "S",
+            "--max-msgs",
+            "5",
+        ]);
+        let Command::Stream(args) = cli.command else {
+            panic!("another command")
+        };
+        let StreamCommand::Update(config) = args.command else {
+            panic!("another command")
+        };
+        let before = StreamConfig {
+            replicas: 3,
+            subjects: vec!["a.>".to_owned()],
+            ..StreamConfig::default()
+        };
+        let expected = StreamConfig {
+            max_msgs: Some(5),
+            ..before.clone()
+        };
         assert_eq!(changed(before, &config), expected);
     }
 }

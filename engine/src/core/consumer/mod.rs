@@ -183,30 +183,43 @@ impl ConsumerState {
     pub fn room(&self) -> u64 {
         match self.config.ack {
             AckPolicy::None => u64::MAX,
-            AckPolicy::Explicit | AckPolicy::All => {
-                self.config.max_ack_pending.saturating_sub(self.pending.len() as u64)
-            }
+            AckPolicy::Explicit | AckPolicy::All => self
+                .config
+                .max_ack_pending
+                .saturating_sub(self.pending.len() as u64),
         }
     }
 
     /// Pending messages whose wait is over, the longest overdue first.
     pub fn due(&self, now_ns: u64) -> Vec<u64> {
-        let deadlines = self.pending.iter().map(|(seq, pending)| (self.deadline_ns(*seq, pending), *seq));
-        let mut due: Vec<(u64, u64)> = deadlines.filter(|(deadline_ns, _)| *deadline_ns <= now_ns).collect();
+        let deadlines = self
+            .pending
+            .iter()
+            .map(|(seq, pending)| (self.deadline_ns(*seq, pending), *seq));
+        let mut due: Vec<(u64, u64)> = deadlines
+            .filter(|(deadline_ns, _)| *deadline_ns <= now_ns)
+            .collect();
         due.sort_unstable();
         due.into_iter().map(|(_, seq)| seq).collect()
     }
 
     /// When the next pending message is due.
     pub fn next_due_ns(&self) -> Option<u64> {
-        self.pending.iter().map(|(seq, pending)| self.deadline_ns(*seq, pending)).min()
+        self.pending
+            .iter()
+            .map(|(seq, pending)| self.deadline_ns(*seq, pending))
+            .min()
     }
 
     /// When the last pending message is due: until then a client may be at work.
     pub fn last_due_ns(&self) -> Option<u64> {
         let deadline_ns = |(seq, pending): (&u64, &Pending)| {
             // The count is of a message of the stream; the consumer's own number is another one's, or nobody's.
-            let seq = if crate::mutant!(M49) { pending.consumer_seq } else { *seq };
+            let seq = if crate::mutant!(M49) {
+                pending.consumer_seq
+            } else {
+                *seq
+            };
             self.deadline_ns(seq, pending)
         };
         self.pending.iter().map(deadline_ns).max()
@@ -214,16 +227,22 @@ impl ConsumerState {
 
     /// How often a pending message was delivered.
     pub fn n_deliveries(&self, stream_seq: u64) -> u32 {
-        self.redelivered.get(&stream_seq).map_or(1, |n_more| n_more + 1)
+        self.redelivered
+            .get(&stream_seq)
+            .map_or(1, |n_more| n_more + 1)
     }
 
     fn deadline_ns(&self, stream_seq: u64, pending: &Pending) -> u64 {
         let wait_ns = nanoseconds(self.wait_after(self.n_deliveries(stream_seq)));
-        pending.due_ns.unwrap_or_else(|| pending.delivered_ns.saturating_add(wait_ns))
+        pending
+            .due_ns
+            .unwrap_or_else(|| pending.delivered_ns.saturating_add(wait_ns))
     }
 
     fn wait_after(&self, n_deliveries: u32) -> Duration {
-        let step = usize::try_from(n_deliveries).unwrap_or(usize::MAX).saturating_sub(1);
+        let step = usize::try_from(n_deliveries)
+            .unwrap_or(usize::MAX)
+            .saturating_sub(1);
         let backoff = self.config.backoff.get(step).or(self.config.backoff.last());
         backoff.copied().unwrap_or(self.config.ack_wait)
     }
@@ -242,7 +261,11 @@ impl ConsumerState {
         let mut actions = Vec::new();
         match entry {
             ConsumerEntry::Begin { next_seq } => self.begin(next_seq),
-            ConsumerEntry::Deliver { origin, seqs, time_ns } => self.deliver(origin, &seqs, time_ns, &mut actions),
+            ConsumerEntry::Deliver {
+                origin,
+                seqs,
+                time_ns,
+            } => self.deliver(origin, &seqs, time_ns, &mut actions),
             ConsumerEntry::Acks { acks, time_ns } => {
                 for ack in acks {
                     self.acknowledge(ack, time_ns, &mut actions);
@@ -270,7 +293,13 @@ impl ConsumerState {
         }
     }
 
-    fn deliver(&mut self, origin: Origin, seqs: &[u64], time_ns: u64, actions: &mut Vec<ConsumerAction>) {
+    fn deliver(
+        &mut self,
+        origin: Origin,
+        seqs: &[u64],
+        time_ns: u64,
+        actions: &mut Vec<ConsumerAction>,
+    ) {
         let mut n_sent = 0;
         for seq in seqs.iter().copied() {
             if seq > self.delivered.stream_seq {
@@ -281,7 +310,14 @@ impl ConsumerState {
                 self.delivered.consumer_seq += 1;
                 if self.config.ack != AckPolicy::None {
                     let consumer_seq = self.delivered.consumer_seq;
-                    self.pending.insert(seq, Pending { delivered_ns: time_ns, consumer_seq, due_ns: None });
+                    self.pending.insert(
+                        seq,
+                        Pending {
+                            delivered_ns: time_ns,
+                            consumer_seq,
+                            due_ns: None,
+                        },
+                    );
                 }
             } else if !self.redeliver(seq, time_ns, actions) {
                 continue;
@@ -305,20 +341,36 @@ impl ConsumerState {
 
     /// Counts one more delivery of a message that is due. False where it is not, or has had all of them.
     fn redeliver(&mut self, seq: u64, time_ns: u64, actions: &mut Vec<ConsumerAction>) -> bool {
-        let Some(pending) = self.pending.get(&seq).copied() else { return false };
+        let Some(pending) = self.pending.get(&seq).copied() else {
+            return false;
+        };
         if self.deadline_ns(seq, &pending) > time_ns {
             return false;
         }
         let n_deliveries = self.n_deliveries(seq);
-        if self.config.max_deliver.is_some_and(|limit| n_deliveries >= limit) {
+        if self
+            .config
+            .max_deliver
+            .is_some_and(|limit| n_deliveries >= limit)
+        {
             self.forget(seq);
             self.given_up.insert(seq);
-            actions.push(ConsumerAction::Exhausted { stream_seq: seq, n_deliveries });
+            actions.push(ConsumerAction::Exhausted {
+                stream_seq: seq,
+                n_deliveries,
+            });
             return false;
         }
         self.redelivered.insert(seq, n_deliveries);
         self.delivered.consumer_seq += 1;
-        self.pending.insert(seq, Pending { delivered_ns: time_ns, due_ns: None, ..pending });
+        self.pending.insert(
+            seq,
+            Pending {
+                delivered_ns: time_ns,
+                due_ns: None,
+                ..pending
+            },
+        );
         true
     }
 
@@ -340,8 +392,13 @@ impl ConsumerState {
             AckKind::Ack => self.settle(ack.stream_seq, actions),
             AckKind::Term => {
                 if self.forget(ack.stream_seq) {
-                    actions.push(ConsumerAction::Terminated { origin: ack.origin, stream_seq: ack.stream_seq });
-                    actions.push(ConsumerAction::Settled { stream_seq: ack.stream_seq });
+                    actions.push(ConsumerAction::Terminated {
+                        origin: ack.origin,
+                        stream_seq: ack.stream_seq,
+                    });
+                    actions.push(ConsumerAction::Settled {
+                        stream_seq: ack.stream_seq,
+                    });
                 }
             }
             AckKind::Nak { delay_ns } => {
@@ -351,7 +408,11 @@ impl ConsumerState {
             }
             AckKind::Progress => {
                 if let Some(pending) = self.pending.get_mut(&ack.stream_seq) {
-                    *pending = Pending { delivered_ns: time_ns, due_ns: None, ..*pending };
+                    *pending = Pending {
+                        delivered_ns: time_ns,
+                        due_ns: None,
+                        ..*pending
+                    };
                 }
             }
         }
@@ -361,7 +422,9 @@ impl ConsumerState {
         let covered: Vec<u64> = match self.config.ack {
             AckPolicy::All => {
                 let pending = self.pending.range(..=seq).map(|(covered, _)| *covered);
-                pending.chain(self.given_up.range(..=seq).copied()).collect()
+                pending
+                    .chain(self.given_up.range(..=seq).copied())
+                    .collect()
             }
             AckPolicy::Explicit | AckPolicy::None => vec![seq],
         };
@@ -389,7 +452,10 @@ impl ConsumerState {
     fn raise_floor(&mut self) {
         self.ack_floor = match self.pending.first_key_value() {
             None => self.delivered,
-            Some((seq, first)) => Position { stream_seq: seq - 1, consumer_seq: first.consumer_seq - 1 },
+            Some((seq, first)) => Position {
+                stream_seq: seq - 1,
+                consumer_seq: first.consumer_seq - 1,
+            },
         };
     }
 }

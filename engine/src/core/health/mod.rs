@@ -166,12 +166,23 @@ pub struct Report {
 
 impl Report {
     fn healthy() -> Self {
-        Self { http_status: 200, problems: Vec::new() }
+        Self {
+            http_status: 200,
+            problems: Vec::new(),
+        }
     }
 
     fn of(http_status: u16, subject: Subject, error: impl Into<String>) -> Self {
-        let problem = Problem { subject, stream: None, consumer: None, error: error.into() };
-        Self { http_status, problems: vec![problem] }
+        let problem = Problem {
+            subject,
+            stream: None,
+            consumer: None,
+            error: error.into(),
+        };
+        Self {
+            http_status,
+            problems: vec![problem],
+        }
     }
 
     /// The word for the status.
@@ -187,10 +198,18 @@ impl Report {
 /// Evaluates a server's health.
 pub fn evaluate(facts: &ServerFacts, options: &Options) -> Report {
     if options.stream.is_some() && options.account.is_none() {
-        return Report::of(400, Subject::Request, "account must be set when checking for a stream");
+        return Report::of(
+            400,
+            Subject::Request,
+            "account must be set when checking for a stream",
+        );
     }
     if options.consumer.is_some() && options.stream.is_none() {
-        return Report::of(400, Subject::Request, "stream must be set when checking for a consumer");
+        return Report::of(
+            400,
+            Subject::Request,
+            "stream must be set when checking for a consumer",
+        );
     }
     if !facts.is_ready {
         return Report::of(500, Subject::Connection, "not ready for connections");
@@ -200,10 +219,19 @@ pub fn evaluate(facts: &ServerFacts, options: &Options) -> Report {
     }
     match &facts.engine {
         EngineFacts::Disabled(reason) => {
-            let reason = reason.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default();
-            Report::of(503, Subject::Engine, format!("the stream engine is not enabled{reason}"))
+            let reason = reason
+                .as_ref()
+                .map(|reason| format!(": {reason}"))
+                .unwrap_or_default();
+            Report::of(
+                503,
+                Subject::Engine,
+                format!("the stream engine is not enabled{reason}"),
+            )
         }
-        EngineFacts::Standalone(_) | EngineFacts::Clustered(..) if options.enabled_only => Report::healthy(),
+        EngineFacts::Standalone(_) | EngineFacts::Clustered(..) if options.enabled_only => {
+            Report::healthy()
+        }
         EngineFacts::Standalone(_) if options.meta_only => Report::healthy(),
         EngineFacts::Standalone(assets) => of_assets(assets, options),
         EngineFacts::Clustered(meta, assets) => match problem_of_meta(meta) {
@@ -234,25 +262,43 @@ fn problem_of_meta(meta: &MetaFacts) -> Option<String> {
 
 fn of_assets(assets: &[AssetFacts], options: &Options) -> Report {
     let is_asked = |asset: &&AssetFacts| {
-        let is_of_stream = options.stream.as_ref().is_none_or(|stream| asset.stream == *stream);
+        let is_of_stream = options
+            .stream
+            .as_ref()
+            .is_none_or(|stream| asset.stream == *stream);
         is_of_stream && (options.consumer.is_none() || asset.consumer == options.consumer)
     };
     let asked: Vec<&AssetFacts> = assets.iter().filter(is_asked).collect();
     if let (Some(stream), true) = (&options.stream, asked.is_empty()) {
         let (subject, name) = match &options.consumer {
-            Some(consumer) => (Subject::Consumer, format!("consumer '{stream} > {consumer}'")),
+            Some(consumer) => (
+                Subject::Consumer,
+                format!("consumer '{stream} > {consumer}'"),
+            ),
             None => (Subject::Stream, format!("stream '{stream}'")),
         };
         return Report::of(404, subject, format!("{name} not found"));
     }
     let problems: Vec<Problem> = asked.into_iter().filter_map(problem_of_asset).collect();
-    Report { http_status: if problems.is_empty() { 200 } else { 503 }, problems }
+    Report {
+        http_status: if problems.is_empty() { 200 } else { 503 },
+        problems,
+    }
 }
 
 fn problem_of_asset(asset: &AssetFacts) -> Option<Problem> {
     let error = error_of_asset(asset)?;
-    let subject = if asset.consumer.is_some() { Subject::Consumer } else { Subject::Stream };
-    Some(Problem { subject, stream: Some(asset.stream.clone()), consumer: asset.consumer.clone(), error })
+    let subject = if asset.consumer.is_some() {
+        Subject::Consumer
+    } else {
+        Subject::Stream
+    };
+    Some(Problem {
+        subject,
+        stream: Some(asset.stream.clone()),
+        consumer: asset.consumer.clone(),
+        error,
+    })
 }
 
 fn error_of_asset(asset: &AssetFacts) -> Option<String> {
@@ -271,17 +317,34 @@ fn error_of_asset(asset: &AssetFacts) -> Option<String> {
     if asset.n_replicas <= 1 {
         return error_of_write(entity).or_else(not_running);
     }
-    let Some(group_node) = &asset.node else { return Some("group node missing".to_owned()) };
-    let Some(node) = &entity.node else { return Some("has no node".to_owned()) };
+    let Some(group_node) = &asset.node else {
+        return Some("group node missing".to_owned());
+    };
+    let Some(node) = &entity.node else {
+        return Some("has no node".to_owned());
+    };
     if group_node.group != node.group || group_node.incarnation != node.incarnation {
-        return Some(format!("node skew: runs on {}, assigned to {}", node.group, group_node.group));
+        return Some(format!(
+            "node skew: runs on {}, assigned to {}",
+            node.group, group_node.group
+        ));
     }
-    let error_of_node = node.write_error.as_ref().map(|error| format!("node write error: {error}"));
+    let error_of_node = node
+        .write_error
+        .as_ref()
+        .map(|error| format!("node write error: {error}"));
     let catching_up = || entity.is_catching_up.then(|| "catching up".to_owned());
     let unhealthy = || (!node.is_healthy).then(|| "group node unhealthy".to_owned());
-    error_of_node.or_else(|| error_of_write(entity)).or_else(not_running).or_else(catching_up).or_else(unhealthy)
+    error_of_node
+        .or_else(|| error_of_write(entity))
+        .or_else(not_running)
+        .or_else(catching_up)
+        .or_else(unhealthy)
 }
 
 fn error_of_write(entity: &EntityFacts) -> Option<String> {
-    entity.write_error.as_ref().map(|error| format!("write error: {error}"))
+    entity
+        .write_error
+        .as_ref()
+        .map(|error| format!("write error: {error}"))
 }

@@ -42,7 +42,11 @@ pub fn shown_threshold(config: &ConsumerConfig) -> Option<Duration> {
 pub fn effective_threshold(config: &ConsumerConfig, jitter: Duration) -> Option<Duration> {
     let is_exact = config.mode == DeliverMode::Push && config.inactive_threshold > Duration::ZERO;
     let threshold = shown_threshold(config)?;
-    Some(if is_exact { threshold } else { threshold + THRESHOLD_SLACK + jitter })
+    Some(if is_exact {
+        threshold
+    } else {
+        threshold + THRESHOLD_SLACK + jitter
+    })
 }
 
 /// When a consumer was last used; of a push consumer, when its last listener left.
@@ -138,7 +142,9 @@ pub enum Fired {
 
 /// Judges a timer that fired.
 pub fn on_fire(facts: &Facts, now_ns: u64) -> Fired {
-    let Some(threshold) = facts.threshold else { return Fired::Return };
+    let Some(threshold) = facts.threshold else {
+        return Fired::Return;
+    };
     let is_led = facts.is_leader || crate::mutant!(M40);
     if facts.is_closed || !is_led {
         return Fired::Return;
@@ -162,9 +168,17 @@ pub fn on_fire(facts: &Facts, now_ns: u64) -> Fired {
 
 fn remaining_of_pull(facts: &Facts, threshold: Duration, now_ns: u64) -> Duration {
     let of_activity = remaining_after(facts.activity.last_ns(), threshold, now_ns);
-    let of_waiting = if facts.has_waiting { threshold } else { Duration::ZERO };
-    let of_pending = facts.last_due_ns.map(|due_ns| remaining_after(due_ns, threshold, now_ns));
-    of_activity.max(of_waiting).max(of_pending.unwrap_or_default())
+    let of_waiting = if facts.has_waiting {
+        threshold
+    } else {
+        Duration::ZERO
+    };
+    let of_pending = facts
+        .last_due_ns
+        .map(|due_ns| remaining_after(due_ns, threshold, now_ns));
+    of_activity
+        .max(of_waiting)
+        .max(of_pending.unwrap_or_default())
 }
 
 /// How long it is until `wait` has passed since then.
@@ -221,7 +235,9 @@ pub fn decide(captured: &Captured, meta: Option<MetaFacts<'_>>) -> Decision {
             Decision::Rearm(RETRY_START, RearmReason::NoMetaLayer)
         };
     };
-    let Some(own) = &captured.assignment else { return without_assignment(meta) };
+    let Some(own) = &captured.assignment else {
+        return without_assignment(meta);
+    };
     match compare(own, meta.assigned) {
         Comparison::Same => Decision::Propose(Identity::of(own)),
         Comparison::OtherGroup => Decision::Rearm(captured.threshold, RearmReason::Remapped),
@@ -252,7 +268,9 @@ enum Comparison {
 }
 
 fn compare(own: &ConsumerAssignment, assigned: Option<&ConsumerAssignment>) -> Comparison {
-    let Some(assigned) = assigned else { return Comparison::Other };
+    let Some(assigned) = assigned else {
+        return Comparison::Other;
+    };
     let (own_identity, identity) = (Identity::of(own), Identity::of(assigned));
     let by_name = crate::mutant!(M33) && own_identity.key == identity.key;
     let by_all_fields = !crate::mutant!(M35) || own == assigned;

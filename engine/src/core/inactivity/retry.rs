@@ -5,7 +5,10 @@
 
 use std::time::Duration;
 
-use super::{Captured, Comparison, Facts, Fired, MetaFacts, RETRY_MAX, RETRY_START, RearmReason, compare, on_fire};
+use super::{
+    Captured, Comparison, Facts, Fired, MetaFacts, RETRY_MAX, RETRY_START, RearmReason, compare,
+    on_fire,
+};
 use crate::core::meta::Identity;
 
 /// What the loop waited for.
@@ -75,20 +78,35 @@ impl Retry {
     /// The loop for a consumer that was decided to be [`super::Decision::Propose`]d, with a jitter drawn below
     /// [`RETRY_START`]; and its first step, which proposes at once.
     pub fn start(captured: Captured, identity: Identity, jitter: Duration) -> (Self, Step) {
-        let jitter = if crate::mutant!(M47) { Duration::ZERO } else { jitter };
-        let retry = Self { captured, identity, interval: RETRY_START + jitter };
+        let jitter = if crate::mutant!(M47) {
+            Duration::ZERO
+        } else {
+            jitter
+        };
+        let retry = Self {
+            captured,
+            identity,
+            interval: RETRY_START + jitter,
+        };
         let first = retry.propose();
         (retry, first)
     }
 
     fn propose(&self) -> Step {
-        Step::Propose { identity: self.identity.clone(), wait: self.interval }
+        Step::Propose {
+            identity: self.identity.clone(),
+            wait: self.interval,
+        }
     }
 
     /// The step after an event.
     pub fn next(&mut self, event: Event, facts: RetryFacts<'_>) -> Step {
         let is_signalled = event != Event::Elapsed || facts.is_shutting_down || crate::mutant!(M31);
-        if is_signalled { leave(LeaveReason::Signalled) } else { self.look_again(facts) }
+        if is_signalled {
+            leave(LeaveReason::Signalled)
+        } else {
+            self.look_again(facts)
+        }
     }
 
     /// Nothing is proposed of another identity (O-15).
@@ -98,7 +116,9 @@ impl Retry {
         };
         match compare(own, meta.assigned) {
             Comparison::Same => {}
-            Comparison::OtherGroup => return Step::Rearm(self.captured.threshold, RearmReason::Remapped),
+            Comparison::OtherGroup => {
+                return Step::Rearm(self.captured.threshold, RearmReason::Remapped);
+            }
             Comparison::Other if crate::mutant!(M32) => return Step::DeleteLocally,
             Comparison::Other => return leave(LeaveReason::Removed),
         }
@@ -128,12 +148,20 @@ impl Retry {
 }
 
 fn leave(reason: LeaveReason) -> Step {
-    if crate::mutant!(M44) { Step::DeleteLocally } else { Step::Leave(reason) }
+    if crate::mutant!(M44) {
+        Step::DeleteLocally
+    } else {
+        Step::Leave(reason)
+    }
 }
 
 /// Doubled, and clamped: what was doubled only while below the longest would exceed it (G-3).
 fn longer(interval: Duration) -> Duration {
     let factor = if crate::mutant!(M45) { 1 } else { 2 };
-    let longest = if crate::mutant!(M46) { Duration::MAX } else { RETRY_MAX };
+    let longest = if crate::mutant!(M46) {
+        Duration::MAX
+    } else {
+        RETRY_MAX
+    };
     longest.min(interval * factor)
 }

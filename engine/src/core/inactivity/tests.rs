@@ -16,7 +16,10 @@ const fn at(seconds: u64) -> u64 {
 fn assignment(group: &str, created_ns: u64) -> ConsumerAssignment {
     ConsumerAssignment {
         stream: "ORDERS".to_owned(),
-        config: ConsumerConfig { name: "C".to_owned(), ..ConsumerConfig::default() },
+        config: ConsumerConfig {
+            name: "C".to_owned(),
+            ..ConsumerConfig::default()
+        },
         created_ns,
         group: RaftGroup::fresh(GroupName::new(group), vec![ServerId(1)]),
         asker: Asker::default(),
@@ -51,7 +54,10 @@ fn captured(facts: &Facts) -> Captured {
 }
 
 fn meta(assigned: Option<&ConsumerAssignment>) -> Option<MetaFacts<'_>> {
-    Some(MetaFacts { assigned, is_recovering: false })
+    Some(MetaFacts {
+        assigned,
+        is_recovering: false,
+    })
 }
 
 fn identity() -> Identity {
@@ -61,9 +67,16 @@ fn identity() -> Identity {
 #[test]
 fn thresholds_follow_the_kind_of_the_consumer() {
     let pull = ConsumerConfig::default();
-    let push = ConsumerConfig { mode: DeliverMode::Push, ..ConsumerConfig::default() };
+    let push = ConsumerConfig {
+        mode: DeliverMode::Push,
+        ..ConsumerConfig::default()
+    };
     let of = |config: &ConsumerConfig, durable, threshold| {
-        let config = ConsumerConfig { durable, inactive_threshold: threshold, ..config.clone() };
+        let config = ConsumerConfig {
+            durable,
+            inactive_threshold: threshold,
+            ..config.clone()
+        };
         effective_threshold(&config, Duration::from_millis(7))
     };
     let loose = |threshold: Duration| Some(threshold + Duration::from_millis(107));
@@ -77,16 +90,55 @@ fn thresholds_follow_the_kind_of_the_consumer() {
 
 #[test]
 fn a_timer_fires_for_an_open_consumer_that_leads() {
-    assert_eq!(on_fire(&Facts { is_leader: false, ..facts() }, at(100)), Fired::Return);
-    assert_eq!(on_fire(&Facts { is_closed: true, ..facts() }, at(100)), Fired::Return);
-    assert_eq!(on_fire(&Facts { threshold: None, ..facts() }, at(100)), Fired::Return);
+    assert_eq!(
+        on_fire(
+            &Facts {
+                is_leader: false,
+                ..facts()
+            },
+            at(100)
+        ),
+        Fired::Return
+    );
+    assert_eq!(
+        on_fire(
+            &Facts {
+                is_closed: true,
+                ..facts()
+            },
+            at(100)
+        ),
+        Fired::Return
+    );
+    assert_eq!(
+        on_fire(
+            &Facts {
+                threshold: None,
+                ..facts()
+            },
+            at(100)
+        ),
+        Fired::Return
+    );
 }
 
 #[test]
 fn a_pull_consumer_in_use_is_looked_at_again_in_time() {
     assert_eq!(on_fire(&facts(), at(3)), Fired::Rearm(2 * SECOND));
-    assert_eq!(on_fire(&Facts { has_waiting: true, ..facts() }, at(9)), Fired::Rearm(5 * SECOND));
-    let pending = Facts { last_due_ns: Some(at(31)), ..facts() };
+    assert_eq!(
+        on_fire(
+            &Facts {
+                has_waiting: true,
+                ..facts()
+            },
+            at(9)
+        ),
+        Fired::Rearm(5 * SECOND)
+    );
+    let pending = Facts {
+        last_due_ns: Some(at(31)),
+        ..facts()
+    };
     assert_eq!(on_fire(&pending, at(20)), Fired::Rearm(16 * SECOND));
     assert!(matches!(on_fire(&pending, at(36)), Fired::Inactive(_)));
     assert!(matches!(on_fire(&facts(), at(5)), Fired::Inactive(_)));
@@ -94,8 +146,21 @@ fn a_pull_consumer_in_use_is_looked_at_again_in_time() {
 
 #[test]
 fn a_push_consumer_is_in_use_while_somebody_listens() {
-    let push = Facts { mode: DeliverMode::Push, last_due_ns: Some(at(500)), ..facts() };
-    assert_eq!(on_fire(&Facts { has_interest: true, ..push.clone() }, at(100)), Fired::Return);
+    let push = Facts {
+        mode: DeliverMode::Push,
+        last_due_ns: Some(at(500)),
+        ..facts()
+    };
+    assert_eq!(
+        on_fire(
+            &Facts {
+                has_interest: true,
+                ..push.clone()
+            },
+            at(100)
+        ),
+        Fired::Return
+    );
     assert_eq!(on_fire(&push, at(4)), Fired::Rearm(SECOND));
     assert!(matches!(on_fire(&push, at(5)), Fired::Inactive(_)));
 }
@@ -103,21 +168,61 @@ fn a_push_consumer_is_in_use_while_somebody_listens() {
 #[test]
 fn what_follows_depends_on_the_meta_layer() {
     let inactive = captured(&facts());
-    let unassigned = Captured { assignment: None, ..inactive.clone() };
+    let unassigned = Captured {
+        assignment: None,
+        ..inactive.clone()
+    };
     let own = assignment("g", 1);
     let (remapped, recreated) = (assignment("h", 1), assignment("g", 2));
-    let recovering = Some(MetaFacts { assigned: None, is_recovering: true });
+    let recovering = Some(MetaFacts {
+        assigned: None,
+        is_recovering: true,
+    });
     let rearm = |wait, reason| Decision::Rearm(wait, reason);
     let cases = [
-        (Captured { is_clustered: false, ..inactive.clone() }, None, Decision::DeleteLocally),
-        (Captured { is_direct: true, ..inactive.clone() }, meta(None), Decision::DeleteLocally),
-        (inactive.clone(), None, rearm(RETRY_START, RearmReason::NoMetaLayer)),
-        (inactive.clone(), meta(Some(&own)), Decision::Propose(identity())),
+        (
+            Captured {
+                is_clustered: false,
+                ..inactive.clone()
+            },
+            None,
+            Decision::DeleteLocally,
+        ),
+        (
+            Captured {
+                is_direct: true,
+                ..inactive.clone()
+            },
+            meta(None),
+            Decision::DeleteLocally,
+        ),
+        (
+            inactive.clone(),
+            None,
+            rearm(RETRY_START, RearmReason::NoMetaLayer),
+        ),
+        (
+            inactive.clone(),
+            meta(Some(&own)),
+            Decision::Propose(identity()),
+        ),
         (inactive.clone(), meta(None), Decision::Done),
         (inactive.clone(), meta(Some(&recreated)), Decision::Done),
-        (inactive, meta(Some(&remapped)), rearm(5 * SECOND, RearmReason::Remapped)),
-        (unassigned.clone(), meta(Some(&own)), rearm(RETRY_START, RearmReason::NoOwnAssignment)),
-        (unassigned.clone(), recovering, rearm(RETRY_START, RearmReason::NoOwnAssignment)),
+        (
+            inactive,
+            meta(Some(&remapped)),
+            rearm(5 * SECOND, RearmReason::Remapped),
+        ),
+        (
+            unassigned.clone(),
+            meta(Some(&own)),
+            rearm(RETRY_START, RearmReason::NoOwnAssignment),
+        ),
+        (
+            unassigned.clone(),
+            recovering,
+            rearm(RETRY_START, RearmReason::NoOwnAssignment),
+        ),
         (unassigned, meta(None), Decision::DeleteLocally),
     ];
     for (number, (consumer, meta_facts, expected)) in cases.into_iter().enumerate() {
@@ -126,10 +231,29 @@ fn what_follows_depends_on_the_meta_layer() {
 }
 
 /// The loop's second step, for a consumer and a meta layer as they are then.
-fn second_step(event: Event, consumer: &Facts, meta: Option<MetaFacts<'_>>, is_shutting_down: bool) -> Step {
+fn second_step(
+    event: Event,
+    consumer: &Facts,
+    meta: Option<MetaFacts<'_>>,
+    is_shutting_down: bool,
+) -> Step {
     let (mut retry, first) = Retry::start(captured(&facts()), identity(), 10 * SECOND);
-    assert_eq!(first, Step::Propose { identity: identity(), wait: 40 * SECOND });
-    retry.next(event, RetryFacts { is_shutting_down, consumer, meta, now_ns: at(140) })
+    assert_eq!(
+        first,
+        Step::Propose {
+            identity: identity(),
+            wait: 40 * SECOND
+        }
+    );
+    retry.next(
+        event,
+        RetryFacts {
+            is_shutting_down,
+            consumer,
+            meta,
+            now_ns: at(140),
+        },
+    )
 }
 
 #[test]
@@ -139,17 +263,47 @@ fn the_loop_leaves_where_somebody_else_has_decided() {
     let step = |event, consumer: &Facts, meta| second_step(event, consumer, meta, false);
     let still = meta(Some(&own));
     let left = Step::Leave;
-    assert_eq!(step(Event::Quit, &facts(), still), left(LeaveReason::Signalled));
-    assert_eq!(step(Event::LeadershipEnded, &facts(), still), left(LeaveReason::Signalled));
-    assert_eq!(second_step(Event::Elapsed, &facts(), still, true), left(LeaveReason::Signalled));
-    assert_eq!(step(Event::Elapsed, &facts(), meta(None)), left(LeaveReason::Removed));
-    assert_eq!(step(Event::Elapsed, &facts(), meta(Some(&recreated))), left(LeaveReason::Removed));
-    let closed = Facts { is_closed: true, ..facts() };
-    assert_eq!(step(Event::Elapsed, &closed, still), left(LeaveReason::ClosedButAssigned));
-    let follower = Facts { is_leader: false, ..facts() };
-    assert_eq!(step(Event::Elapsed, &follower, still), left(LeaveReason::NotResponsible));
+    assert_eq!(
+        step(Event::Quit, &facts(), still),
+        left(LeaveReason::Signalled)
+    );
+    assert_eq!(
+        step(Event::LeadershipEnded, &facts(), still),
+        left(LeaveReason::Signalled)
+    );
+    assert_eq!(
+        second_step(Event::Elapsed, &facts(), still, true),
+        left(LeaveReason::Signalled)
+    );
+    assert_eq!(
+        step(Event::Elapsed, &facts(), meta(None)),
+        left(LeaveReason::Removed)
+    );
+    assert_eq!(
+        step(Event::Elapsed, &facts(), meta(Some(&recreated))),
+        left(LeaveReason::Removed)
+    );
+    let closed = Facts {
+        is_closed: true,
+        ..facts()
+    };
+    assert_eq!(
+        step(Event::Elapsed, &closed, still),
+        left(LeaveReason::ClosedButAssigned)
+    );
+    let follower = Facts {
+        is_leader: false,
+        ..facts()
+    };
+    assert_eq!(
+        step(Event::Elapsed, &follower, still),
+        left(LeaveReason::NotResponsible)
+    );
     let of_remap = Step::Rearm(5 * SECOND, RearmReason::Remapped);
-    assert_eq!(step(Event::Elapsed, &facts(), meta(Some(&remapped))), of_remap);
+    assert_eq!(
+        step(Event::Elapsed, &facts(), meta(Some(&remapped))),
+        of_remap
+    );
     let unknown = Step::Rearm(RETRY_START, RearmReason::NoMetaLayer);
     assert_eq!(step(Event::Elapsed, &facts(), None), unknown);
 }
@@ -158,11 +312,26 @@ fn the_loop_leaves_where_somebody_else_has_decided() {
 fn the_loop_repeats_only_while_the_consumer_is_inactive() {
     let own = assignment("g", 1);
     let step = |consumer: &Facts| second_step(Event::Elapsed, consumer, meta(Some(&own)), false);
-    assert_eq!(step(&facts()), Step::Propose { identity: identity(), wait: 80 * SECOND });
-    let used = Facts { activity: Activity::starting_at(at(138)), ..facts() };
+    assert_eq!(
+        step(&facts()),
+        Step::Propose {
+            identity: identity(),
+            wait: 80 * SECOND
+        }
+    );
+    let used = Facts {
+        activity: Activity::starting_at(at(138)),
+        ..facts()
+    };
     assert_eq!(step(&used), Step::Rearm(3 * SECOND, RearmReason::Active));
-    let patient = Facts { threshold: Some(3600 * SECOND), ..facts() };
-    assert_eq!(step(&patient), Step::Rearm(3460 * SECOND, RearmReason::Active));
+    let patient = Facts {
+        threshold: Some(3600 * SECOND),
+        ..facts()
+    };
+    assert_eq!(
+        step(&patient),
+        Step::Rearm(3460 * SECOND, RearmReason::Active)
+    );
 }
 
 /// What a decision is with a bug put back.
@@ -179,11 +348,23 @@ fn each_bug_of_a_decision_changes_it() {
     let own = assignment("g", 1);
     let (remapped, recreated) = (assignment("h", 1), assignment("g", 2));
     let decided = |bug, meta_facts| with(bug, || decide(&inactive, meta_facts));
-    assert_eq!(decided(Mutation::M30, meta(Some(&own))), Decision::DeleteLocally);
-    assert_eq!(decided(Mutation::M32, meta(Some(&recreated))), Decision::DeleteLocally);
-    assert_eq!(decided(Mutation::M33, meta(Some(&recreated))), Decision::Propose(identity()));
+    assert_eq!(
+        decided(Mutation::M30, meta(Some(&own))),
+        Decision::DeleteLocally
+    );
+    assert_eq!(
+        decided(Mutation::M32, meta(Some(&recreated))),
+        Decision::DeleteLocally
+    );
+    assert_eq!(
+        decided(Mutation::M33, meta(Some(&recreated))),
+        Decision::Propose(identity())
+    );
     assert_eq!(decided(Mutation::M36, meta(Some(&own))), Decision::Done);
-    assert_eq!(decided(Mutation::M37, meta(Some(&remapped))), Decision::Done);
+    assert_eq!(
+        decided(Mutation::M37, meta(Some(&remapped))),
+        Decision::Done
+    );
     assert_eq!(decided(Mutation::M42, None), Decision::Done);
 }
 
@@ -191,12 +372,28 @@ fn each_bug_of_a_decision_changes_it() {
 fn each_bug_of_the_loop_changes_its_step() {
     let own = assignment("g", 1);
     let recreated = assignment("g", 2);
-    let step = |bug, event, meta_facts| with(bug, || second_step(event, &facts(), meta_facts, false));
+    let step =
+        |bug, event, meta_facts| with(bug, || second_step(event, &facts(), meta_facts, false));
     let still = meta(Some(&own));
-    assert_eq!(step(Mutation::M31, Event::Elapsed, still), Step::Leave(LeaveReason::Signalled));
-    assert_eq!(step(Mutation::M32, Event::Elapsed, meta(Some(&recreated))), Step::DeleteLocally);
-    let proposed_again = Step::Propose { identity: identity(), wait: 80 * SECOND };
-    assert_eq!(step(Mutation::M33, Event::Elapsed, meta(Some(&recreated))), proposed_again);
-    assert_eq!(step(Mutation::M36, Event::Elapsed, still), Step::Leave(LeaveReason::Removed));
+    assert_eq!(
+        step(Mutation::M31, Event::Elapsed, still),
+        Step::Leave(LeaveReason::Signalled)
+    );
+    assert_eq!(
+        step(Mutation::M32, Event::Elapsed, meta(Some(&recreated))),
+        Step::DeleteLocally
+    );
+    let proposed_again = Step::Propose {
+        identity: identity(),
+        wait: 80 * SECOND,
+    };
+    assert_eq!(
+        step(Mutation::M33, Event::Elapsed, meta(Some(&recreated))),
+        proposed_again
+    );
+    assert_eq!(
+        step(Mutation::M36, Event::Elapsed, still),
+        Step::Leave(LeaveReason::Removed)
+    );
     assert_eq!(step(Mutation::M44, Event::Quit, still), Step::DeleteLocally);
 }

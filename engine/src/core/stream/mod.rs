@@ -185,7 +185,8 @@ impl StreamState {
     /// A digest of the whole state, to compare replicas that have applied the same index.
     pub fn hash(&self) -> u32 {
         let subjects: Vec<(&str, u64)> = self.contents.subjects().collect();
-        let bytes = postcard::to_stdvec(&(self.snapshot(), subjects)).expect("a state holds nothing postcard refuses");
+        let bytes = postcard::to_stdvec(&(self.snapshot(), subjects))
+            .expect("a state holds nothing postcard refuses");
         crc32c::crc32c(&bytes)
     }
 
@@ -196,17 +197,27 @@ impl StreamState {
 
     /// Whether more is stored than the limits allow.
     pub fn exceeds_limits(&self) -> bool {
-        let StreamConfig { max_msgs, max_bytes, max_msgs_per_subject, discard, .. } = &self.config;
+        let StreamConfig {
+            max_msgs,
+            max_bytes,
+            max_msgs_per_subject,
+            discard,
+            ..
+        } = &self.config;
         let extent = self.contents.extent();
         let in_all = *discard == Discard::Old
             && (max_msgs.is_some_and(|limit| extent.n_messages > limit)
                 || max_bytes.is_some_and(|limit| extent.bytes > limit));
-        in_all || max_msgs_per_subject.is_some_and(|limit| self.contents.subjects().any(|(_, n)| n > limit))
+        in_all
+            || max_msgs_per_subject
+                .is_some_and(|limit| self.contents.subjects().any(|(_, n)| n > limit))
     }
 
     /// The index up to which entries have had their whole effect: the start of an open batch is not passed.
     pub fn applied(&self) -> u64 {
-        self.collector.open().map_or(self.processed, |open| open.start_index - 1)
+        self.collector
+            .open()
+            .map_or(self.processed, |open| open.start_index - 1)
     }
 
     /// The index of the last entry that was looked at.
@@ -273,9 +284,21 @@ impl StreamState {
         }
     }
 
-    fn refuse_batch(&mut self, parts: Vec<Publish>, error: &ApiError, actions: &mut Vec<StreamAction>) {
-        let id = parts.first().and_then(|part| part.batch.as_ref()).map(|part| part.id.clone()).unwrap_or_default();
-        actions.push(StreamAction::BatchAbandoned { id, n_messages: u32::try_from(parts.len()).unwrap_or(u32::MAX) });
+    fn refuse_batch(
+        &mut self,
+        parts: Vec<Publish>,
+        error: &ApiError,
+        actions: &mut Vec<StreamAction>,
+    ) {
+        let id = parts
+            .first()
+            .and_then(|part| part.batch.as_ref())
+            .map(|part| part.id.clone())
+            .unwrap_or_default();
+        actions.push(StreamAction::BatchAbandoned {
+            id,
+            n_messages: u32::try_from(parts.len()).unwrap_or(u32::MAX),
+        });
         for part in parts {
             self.refuse(part.origin, error.clone(), actions);
         }
@@ -287,7 +310,8 @@ impl StreamState {
     }
 
     fn forget_ids_before(&mut self, time_ns: u64) {
-        self.dedup.forget_before(time_ns.max(self.last_time_ns), self.config.duplicate_window);
+        self.dedup
+            .forget_before(time_ns.max(self.last_time_ns), self.config.duplicate_window);
     }
 
     fn remember(&mut self, seq: u64, time_ns: u64, msg_id: Option<&str>) {

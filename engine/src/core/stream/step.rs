@@ -19,20 +19,42 @@ struct Ahead<'a> {
 
 impl StoreView for Ahead<'_> {
     fn facts(&self, seq: u64) -> Option<Facts> {
-        self.stored.get(&seq).cloned().or_else(|| self.store.facts(seq))
+        self.stored
+            .get(&seq)
+            .cloned()
+            .or_else(|| self.store.facts(seq))
     }
 
     fn next_of_subject(&self, subject: &str, from: u64) -> Result<Option<u64>, LostMessage> {
         let of_subject = |entry: &(&u64, &Facts)| *entry.1.subject == *subject;
-        let stored = self.stored.range(from..).find(of_subject).map(|(seq, _)| *seq);
+        let stored = self
+            .stored
+            .range(from..)
+            .find(of_subject)
+            .map(|(seq, _)| *seq);
         // What the store cannot read may come before: what was just stored is then not the first.
-        Ok(self.store.next_of_subject(subject, from)?.into_iter().chain(stored).min())
+        Ok(self
+            .store
+            .next_of_subject(subject, from)?
+            .into_iter()
+            .chain(stored)
+            .min())
     }
 
     fn previous_of_subject(&self, subject: &str, below: u64) -> Result<Option<u64>, LostMessage> {
         let of_subject = |entry: &(&u64, &Facts)| *entry.1.subject == *subject;
-        let stored = self.stored.range(..below).rev().find(of_subject).map(|(seq, _)| *seq);
-        Ok(self.store.previous_of_subject(subject, below)?.into_iter().chain(stored).max())
+        let stored = self
+            .stored
+            .range(..below)
+            .rev()
+            .find(of_subject)
+            .map(|(seq, _)| *seq);
+        Ok(self
+            .store
+            .previous_of_subject(subject, below)?
+            .into_iter()
+            .chain(stored)
+            .max())
     }
 }
 
@@ -45,7 +67,10 @@ struct Pending<'a> {
 
 impl Pending<'_> {
     fn n_of_subject(&self, subject: &str) -> u64 {
-        self.parts.iter().filter(|part| *part.subject == *subject).count() as u64
+        self.parts
+            .iter()
+            .filter(|part| *part.subject == *subject)
+            .count() as u64
     }
 }
 
@@ -65,12 +90,23 @@ pub(super) struct Step<'a> {
 
 impl<'a> Step<'a> {
     pub(super) fn new(state: &'a mut StreamState, store: &'a dyn StoreView) -> Self {
-        Self { state, store, stored: BTreeMap::new(), actions: Vec::new() }
+        Self {
+            state,
+            store,
+            stored: BTreeMap::new(),
+            actions: Vec::new(),
+        }
     }
 
-    pub(super) fn run(mut self, index: u64, entry: StreamEntry) -> Result<Vec<StreamAction>, LostMessage> {
+    pub(super) fn run(
+        mut self,
+        index: u64,
+        entry: StreamEntry,
+    ) -> Result<Vec<StreamAction>, LostMessage> {
         match entry {
-            StreamEntry::Publish(publish) if publish.batch.is_some() => self.collect(index, publish)?,
+            StreamEntry::Publish(publish) if publish.batch.is_some() => {
+                self.collect(index, publish)?
+            }
             other => {
                 self.state.abandon(&mut self.actions);
                 self.apply_alone(other)?;
@@ -83,7 +119,12 @@ impl<'a> Step<'a> {
         match entry {
             StreamEntry::Publish(publish) => self.publish(publish),
             StreamEntry::Remove { origin, seq } => self.remove_requested(origin, seq),
-            StreamEntry::Purge { origin, filter, below_seq, keep } => {
+            StreamEntry::Purge {
+                origin,
+                filter,
+                below_seq,
+                keep,
+            } => {
                 let victims = self.victims(filter.as_deref(), below_seq, keep)?;
                 let n_messages = self.remove_all(&victims, filter.is_none())?;
                 answer(origin, Answer::Removed { n_messages }, &mut self.actions);
@@ -106,13 +147,31 @@ impl<'a> Step<'a> {
             None => {
                 let origin = publish.origin;
                 let seq = self.store(publish)?;
-                answer(origin, Answer::Stored { seq, duplicate: false, batch: None }, &mut self.actions);
+                answer(
+                    origin,
+                    Answer::Stored {
+                        seq,
+                        duplicate: false,
+                        batch: None,
+                    },
+                    &mut self.actions,
+                );
             }
             Some(Verdict::Duplicate(seq)) => {
                 self.state.clfs += 1;
-                answer(publish.origin, Answer::Stored { seq, duplicate: true, batch: None }, &mut self.actions);
+                answer(
+                    publish.origin,
+                    Answer::Stored {
+                        seq,
+                        duplicate: true,
+                        batch: None,
+                    },
+                    &mut self.actions,
+                );
             }
-            Some(Verdict::Refused(error)) => self.state.refuse(publish.origin, error, &mut self.actions),
+            Some(Verdict::Refused(error)) => {
+                self.state.refuse(publish.origin, error, &mut self.actions)
+            }
         }
         Ok(())
     }
@@ -120,21 +179,25 @@ impl<'a> Step<'a> {
     fn collect(&mut self, index: u64, publish: Publish) -> Result<(), LostMessage> {
         if !self.state.config.allow_atomic {
             self.state.abandon(&mut self.actions);
-            self.state.refuse(publish.origin, ApiError::BATCH_DISABLED, &mut self.actions);
+            self.state
+                .refuse(publish.origin, ApiError::BATCH_DISABLED, &mut self.actions);
             return Ok(());
         }
         let (abandoned, collected) = self.state.collector.add(index, publish);
         if let Some(open) = abandoned {
-            self.state.refuse_batch(open.parts, &ApiError::BATCH_INCOMPLETE, &mut self.actions);
+            self.state
+                .refuse_batch(open.parts, &ApiError::BATCH_INCOMPLETE, &mut self.actions);
         }
         match collected {
             Collected::Waiting => Ok(()),
             Collected::Orphan(part) => {
-                self.state.refuse(part.origin, ApiError::BATCH_INCOMPLETE, &mut self.actions);
+                self.state
+                    .refuse(part.origin, ApiError::BATCH_INCOMPLETE, &mut self.actions);
                 Ok(())
             }
             Collected::TooLarge(open) => {
-                self.state.refuse_batch(open.parts, &ApiError::BATCH_TOO_LARGE, &mut self.actions);
+                self.state
+                    .refuse_batch(open.parts, &ApiError::BATCH_TOO_LARGE, &mut self.actions);
                 Ok(())
             }
             Collected::Complete(open) => self.commit(open.parts),
@@ -167,19 +230,35 @@ impl<'a> Step<'a> {
             let seq = self.store(part)?;
             if let Some(place) = ended {
                 let batch = Some((place.id, n_messages));
-                answer(origin, Answer::Stored { seq, duplicate: false, batch }, &mut self.actions);
+                answer(
+                    origin,
+                    Answer::Stored {
+                        seq,
+                        duplicate: false,
+                        batch,
+                    },
+                    &mut self.actions,
+                );
             }
         }
         Ok(())
     }
 
     /// Why a message may not be stored behind the pending ones, or nothing.
-    fn admit(&self, publish: &Publish, pending: &Pending<'_>) -> Result<Option<Verdict>, LostMessage> {
+    fn admit(
+        &self,
+        publish: &Publish,
+        pending: &Pending<'_>,
+    ) -> Result<Option<Verdict>, LostMessage> {
         if let Some(msg_id) = &publish.msg_id {
             if let Some(seq) = self.state.dedup.seq_of(msg_id) {
                 return Ok(Some(Verdict::Duplicate(seq)));
             }
-            if pending.parts.iter().any(|part| part.msg_id.as_ref() == Some(msg_id)) {
+            if pending
+                .parts
+                .iter()
+                .any(|part| part.msg_id.as_ref() == Some(msg_id))
+            {
                 return Ok(Some(Verdict::Refused(ApiError::BATCH_DUPLICATE)));
             }
         }
@@ -194,13 +273,23 @@ impl<'a> Step<'a> {
     fn unexpected(&self, publish: &Publish, pending: &Pending<'_>) -> Option<ApiError> {
         let last_seq = self.state.contents.extent().last_seq;
         let pending_last = last_seq + pending.parts.len() as u64;
-        if publish.expected_last_seq.is_some_and(|expected| expected != pending_last) {
+        if publish
+            .expected_last_seq
+            .is_some_and(|expected| expected != pending_last)
+        {
             return Some(ApiError::wrong_last_sequence(pending_last));
         }
-        let position = pending.parts.iter().rposition(|part| part.subject == publish.subject);
+        let position = pending
+            .parts
+            .iter()
+            .rposition(|part| part.subject == publish.subject);
         let of_subject = position.map(|position| last_seq + 1 + position as u64);
-        let of_subject = of_subject.unwrap_or_else(|| self.state.contents.last_of_subject(&publish.subject));
-        if publish.expected_last_subject_seq.is_some_and(|expected| expected != of_subject) {
+        let of_subject =
+            of_subject.unwrap_or_else(|| self.state.contents.last_of_subject(&publish.subject));
+        if publish
+            .expected_last_subject_seq
+            .is_some_and(|expected| expected != of_subject)
+        {
             return Some(ApiError::wrong_last_sequence(of_subject));
         }
         let last_id = match pending.parts.last() {
@@ -208,13 +297,23 @@ impl<'a> Step<'a> {
             None => self.state.last_msg_id.as_deref(),
         };
         let last_id = last_id.unwrap_or_default();
-        let is_unexpected = publish.expected_last_msg_id.as_ref().is_some_and(|expected| expected != last_id);
+        let is_unexpected = publish
+            .expected_last_msg_id
+            .as_ref()
+            .is_some_and(|expected| expected != last_id);
         is_unexpected.then(|| ApiError::wrong_last_message_id(last_id))
     }
 
-    fn over_limit(&self, publish: &Publish, pending: &Pending<'_>) -> Result<Option<ApiError>, LostMessage> {
+    fn over_limit(
+        &self,
+        publish: &Publish,
+        pending: &Pending<'_>,
+    ) -> Result<Option<ApiError>, LostMessage> {
         let config = &self.state.config;
-        if config.max_msg_bytes.is_some_and(|limit| publish.message_bytes() > limit) {
+        if config
+            .max_msg_bytes
+            .is_some_and(|limit| publish.message_bytes() > limit)
+        {
             return Ok(Some(ApiError::MESSAGE_TOO_LARGE));
         }
         let bytes = publish.stored_bytes();
@@ -238,11 +337,20 @@ impl<'a> Step<'a> {
     }
 
     /// Number and bytes of what the limit per subject makes room by. Messages of one batch do not make room.
-    fn replaced_by(&self, publish: &Publish, pending: &Pending<'_>) -> Result<(u64, u64), LostMessage> {
-        let Some(limit) = self.state.config.max_msgs_per_subject else { return Ok((0, 0)) };
+    fn replaced_by(
+        &self,
+        publish: &Publish,
+        pending: &Pending<'_>,
+    ) -> Result<(u64, u64), LostMessage> {
+        let Some(limit) = self.state.config.max_msgs_per_subject else {
+            return Ok((0, 0));
+        };
         let n_stored = self.state.contents.n_of_subject(&publish.subject);
         let is_replacing = n_stored >= limit && pending.n_of_subject(&publish.subject) == 0;
-        let oldest = self.state.contents.first_of_subject(&publish.subject, self.store)?;
+        let oldest = self
+            .state
+            .contents
+            .first_of_subject(&publish.subject, self.store)?;
         match oldest.filter(|_| is_replacing) {
             Some(seq) => Ok((1, self.store.facts(seq).ok_or(LostMessage { seq })?.bytes)),
             None => Ok((0, 0)),
@@ -251,7 +359,11 @@ impl<'a> Step<'a> {
 
     fn store(&mut self, publish: Publish) -> Result<u64, LostMessage> {
         let time_ns = publish.time_ns.max(self.state.last_time_ns);
-        let facts = Facts { subject: publish.subject.clone(), bytes: publish.stored_bytes(), time_ns };
+        let facts = Facts {
+            subject: publish.subject.clone(),
+            bytes: publish.stored_bytes(),
+            time_ns,
+        };
         let seq = self.state.contents.push(&facts);
         self.stored.insert(seq, facts);
         self.state.remember(seq, time_ns, publish.msg_id.as_deref());
@@ -284,7 +396,11 @@ impl<'a> Step<'a> {
 
     fn enforce_on_all(&mut self) -> Result<(), LostMessage> {
         let limit = self.state.config.max_msgs_per_subject.unwrap_or(u64::MAX);
-        let over = self.state.contents.subjects().filter(|(_, n_messages)| *n_messages > limit);
+        let over = self
+            .state
+            .contents
+            .subjects()
+            .filter(|(_, n_messages)| *n_messages > limit);
         let over: Vec<Arc<str>> = over.map(|(subject, _)| subject.into()).collect();
         for subject in over {
             self.enforce_on_subject(&subject)?;
@@ -295,9 +411,18 @@ impl<'a> Step<'a> {
     fn enforce_on_subject(&mut self, subject: &str) -> Result<(), LostMessage> {
         let limit = self.state.config.max_msgs_per_subject.unwrap_or(u64::MAX);
         while self.state.contents.n_of_subject(subject) > limit {
-            let ahead = Ahead { store: self.store, stored: &self.stored };
-            let lost = LostMessage { seq: self.state.contents.last_of_subject(subject) };
-            let seq = self.state.contents.first_of_subject(subject, &ahead)?.ok_or(lost)?;
+            let ahead = Ahead {
+                store: self.store,
+                stored: &self.stored,
+            };
+            let lost = LostMessage {
+                seq: self.state.contents.last_of_subject(subject),
+            };
+            let seq = self
+                .state
+                .contents
+                .first_of_subject(subject, &ahead)?
+                .ok_or(lost)?;
             self.remove(seq)?;
         }
         Ok(())
@@ -308,10 +433,15 @@ impl<'a> Step<'a> {
         if config.discard == Discard::New {
             return Ok(());
         }
-        let (max_msgs, max_bytes) = (config.max_msgs.unwrap_or(u64::MAX), config.max_bytes.unwrap_or(u64::MAX));
+        let (max_msgs, max_bytes) = (
+            config.max_msgs.unwrap_or(u64::MAX),
+            config.max_bytes.unwrap_or(u64::MAX),
+        );
         loop {
             let extent = self.state.contents.extent();
-            if extent.n_messages == 0 || (extent.n_messages <= max_msgs && extent.bytes <= max_bytes) {
+            if extent.n_messages == 0
+                || (extent.n_messages <= max_msgs && extent.bytes <= max_bytes)
+            {
                 return Ok(());
             }
             let first_seq = extent.first_seq;
@@ -328,7 +458,10 @@ impl<'a> Step<'a> {
     }
 
     fn remove_silently(&mut self, seq: u64) -> Result<bool, LostMessage> {
-        let ahead = Ahead { store: self.store, stored: &self.stored };
+        let ahead = Ahead {
+            store: self.store,
+            stored: &self.stored,
+        };
         self.state.contents.remove(seq, &ahead)
     }
 
@@ -353,21 +486,34 @@ impl<'a> Step<'a> {
             n_expired += 1;
         }
         if n_expired > 0 {
-            self.actions.push(StreamAction::Compact { first_seq: self.state.contents.extent().first_seq });
+            self.actions.push(StreamAction::Compact {
+                first_seq: self.state.contents.extent().first_seq,
+            });
         }
         Ok(())
     }
 
     /// Living sequences below a bound whose subject fits, but for the last `keep`.
-    fn victims(&self, filter: Option<&str>, below_seq: Option<u64>, keep: u64) -> Result<Vec<u64>, LostMessage> {
+    fn victims(
+        &self,
+        filter: Option<&str>,
+        below_seq: Option<u64>,
+        keep: u64,
+    ) -> Result<Vec<u64>, LostMessage> {
         let below = below_seq.unwrap_or(u64::MAX);
-        let ahead = Ahead { store: self.store, stored: &self.stored };
+        let ahead = Ahead {
+            store: self.store,
+            stored: &self.stored,
+        };
         let extent = self.state.contents.extent();
         let mut victims = Vec::new();
         match filter {
             Some(subject) if subject::is_literal(subject) => {
                 let mut from = extent.first_seq;
-                while let Some(seq) = ahead.next_of_subject(subject, from)?.filter(|seq| *seq < below) {
+                while let Some(seq) = ahead
+                    .next_of_subject(subject, from)?
+                    .filter(|seq| *seq < below)
+                {
                     if extent.is_live(seq) {
                         victims.push(seq);
                     }
@@ -383,7 +529,9 @@ impl<'a> Step<'a> {
                 }
             }
         }
-        let n_victims = victims.len().saturating_sub(usize::try_from(keep).unwrap_or(usize::MAX));
+        let n_victims = victims
+            .len()
+            .saturating_sub(usize::try_from(keep).unwrap_or(usize::MAX));
         victims.truncate(n_victims);
         Ok(victims)
     }
@@ -401,9 +549,12 @@ impl<'a> Step<'a> {
             }
         }
         if is_head {
-            self.actions.push(StreamAction::Compact { first_seq: self.state.contents.extent().first_seq });
+            self.actions.push(StreamAction::Compact {
+                first_seq: self.state.contents.extent().first_seq,
+            });
         } else {
-            self.actions.extend(victims.iter().map(|seq| StreamAction::Remove { seq: *seq }));
+            self.actions
+                .extend(victims.iter().map(|seq| StreamAction::Remove { seq: *seq }));
         }
         Ok(victims.len() as u64)
     }

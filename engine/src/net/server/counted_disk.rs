@@ -23,10 +23,26 @@ pub struct DiskCounters {
 impl DiskCounters {
     /// Enters them.
     pub fn register(&self, registry: &mut Registry) {
-        registry.register("interlock_disk_syncs", "Files made durable by fdatasync", self.syncs.clone());
-        registry.register("interlock_disk_folder_syncs", "Folders made durable", self.folder_syncs.clone());
-        registry.register("interlock_disk_writes", "Writes to files", self.writes.clone());
-        registry.register("interlock_disk_bytes_written", "Bytes written to files", self.bytes.clone());
+        registry.register(
+            "interlock_disk_syncs",
+            "Files made durable by fdatasync",
+            self.syncs.clone(),
+        );
+        registry.register(
+            "interlock_disk_folder_syncs",
+            "Folders made durable",
+            self.folder_syncs.clone(),
+        );
+        registry.register(
+            "interlock_disk_writes",
+            "Writes to files",
+            self.writes.clone(),
+        );
+        registry.register(
+            "interlock_disk_bytes_written",
+            "Bytes written to files",
+            self.bytes.clone(),
+        );
     }
 }
 
@@ -39,7 +55,10 @@ pub struct CountedVfs {
 impl CountedVfs {
     /// The machine's file system, with counts from zero.
     pub fn standard() -> Self {
-        Self { inner: StandardVfs, counters: DiskCounters::default() }
+        Self {
+            inner: StandardVfs,
+            counters: DiskCounters::default(),
+        }
     }
 
     /// Its counts.
@@ -51,7 +70,10 @@ impl CountedVfs {
 impl Vfs for CountedVfs {
     fn open(&self, path: &Path, how: Open) -> io::Result<Arc<dyn VfsFile>> {
         let inner = self.inner.open(path, how)?;
-        Ok(Arc::new(CountedFile { inner, counters: self.counters.clone() }))
+        Ok(Arc::new(CountedFile {
+            inner,
+            counters: self.counters.clone(),
+        }))
     }
 
     fn list(&self, folder: &Path) -> io::Result<Vec<PathBuf>> {

@@ -47,7 +47,9 @@ pub(super) fn of_server(server: &Arc<Server>) -> Map<String, Value> {
 
 /// The other servers as they are seen from here; null where there is no cluster.
 fn of_liveness(server: &Server) -> Value {
-    let Some(liveness) = server.liveness() else { return Value::Null };
+    let Some(liveness) = server.liveness() else {
+        return Value::Null;
+    };
     let peer = |peer: PeerLiveness| {
         json!({
             "server_id": peer.server.to_string(),
@@ -71,7 +73,11 @@ pub(super) fn of_engine(server: &Arc<Server>, options: &BTreeMap<String, String>
     let Some(engine) = server.engine() else {
         return json!({ "server_id": server_id, "disabled": true, "write_error": server.stopped_by() });
     };
-    let is_asked = |option: &str| options.get(option).is_some_and(|value| value != "0" && value != "false");
+    let is_asked = |option: &str| {
+        options
+            .get(option)
+            .is_some_and(|value| value != "0" && value != "false")
+    };
     let totals = Totals::of(&engine);
     let mut document = json!({
         "server_id": server_id,
@@ -208,7 +214,11 @@ impl Totals {
         }
         for group in engine.groups() {
             totals.groups += 1;
-            totals.groups_failed += u64::from(engine.node(&group).is_some_and(|node| node.write_error().is_some()));
+            totals.groups_failed += u64::from(
+                engine
+                    .node(&group)
+                    .is_some_and(|node| node.write_error().is_some()),
+            );
         }
         totals
     }
@@ -226,24 +236,79 @@ impl fmt::Debug for Collected {
 impl Collector for Collected {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
         let engine = self.0.engine();
-        let totals = engine.as_ref().map(|engine| Totals::of(engine)).unwrap_or_default();
+        let totals = engine
+            .as_ref()
+            .map(|engine| Totals::of(engine))
+            .unwrap_or_default();
         let liveness = self.0.liveness();
-        let peers = liveness.map(crate::liveness::Liveness::peers).unwrap_or_default();
-        let watch = liveness.map(|liveness| liveness.status()).unwrap_or_default();
+        let peers = liveness
+            .map(crate::liveness::Liveness::peers)
+            .unwrap_or_default();
+        let watch = liveness
+            .map(|liveness| liveness.status())
+            .unwrap_or_default();
         let gauges = [
-            ("interlock_engine_enabled", "1 while the stream engine runs", u64::from(engine.is_some())),
+            (
+                "interlock_engine_enabled",
+                "1 while the stream engine runs",
+                u64::from(engine.is_some()),
+            ),
             ("interlock_streams", "Streams that run here", totals.streams),
-            ("interlock_streams_led", "Streams that are led from here", totals.led),
-            ("interlock_streams_failed", "Streams here with a write error", totals.failed),
-            ("interlock_consumers", "Consumers that run here", totals.consumers),
-            ("interlock_messages", "Messages that are kept here", totals.messages),
-            ("interlock_message_bytes", "Bytes of those messages", totals.bytes),
-            ("interlock_groups", "Raft groups with a member here", totals.groups),
-            ("interlock_groups_failed", "Raft groups whose member here has a write error", totals.groups_failed),
-            ("interlock_peers", "Other servers of the cluster", peers.len() as u64),
-            ("interlock_peers_alive", "Those that are heard", peers.iter().filter(|peer| peer.is_alive).count() as u64),
-            ("interlock_groups_watched", "Groups whose leaders' heartbeats are watched", watch.n_watched as u64),
-            ("interlock_election_triggers", "Groups that fell silent since the start", watch.monitor.n_queued),
+            (
+                "interlock_streams_led",
+                "Streams that are led from here",
+                totals.led,
+            ),
+            (
+                "interlock_streams_failed",
+                "Streams here with a write error",
+                totals.failed,
+            ),
+            (
+                "interlock_consumers",
+                "Consumers that run here",
+                totals.consumers,
+            ),
+            (
+                "interlock_messages",
+                "Messages that are kept here",
+                totals.messages,
+            ),
+            (
+                "interlock_message_bytes",
+                "Bytes of those messages",
+                totals.bytes,
+            ),
+            (
+                "interlock_groups",
+                "Raft groups with a member here",
+                totals.groups,
+            ),
+            (
+                "interlock_groups_failed",
+                "Raft groups whose member here has a write error",
+                totals.groups_failed,
+            ),
+            (
+                "interlock_peers",
+                "Other servers of the cluster",
+                peers.len() as u64,
+            ),
+            (
+                "interlock_peers_alive",
+                "Those that are heard",
+                peers.iter().filter(|peer| peer.is_alive).count() as u64,
+            ),
+            (
+                "interlock_groups_watched",
+                "Groups whose leaders' heartbeats are watched",
+                watch.n_watched as u64,
+            ),
+            (
+                "interlock_election_triggers",
+                "Groups that fell silent since the start",
+                watch.monitor.n_queued,
+            ),
         ];
         for (name, help, value) in gauges {
             let gauge = ConstGauge::new(i64::try_from(value).unwrap_or(i64::MAX));

@@ -79,10 +79,15 @@ impl SegmentHeader {
 
     pub(super) fn decode(bytes: &Bytes) -> Option<Self> {
         let header = bytes.get(..SEGMENT_HEADER_BYTES)?;
-        let checked = header.starts_with(&SEGMENT_MAGIC).then(|| bytes.slice(8..SEGMENT_HEADER_BYTES))?;
+        let checked = header
+            .starts_with(&SEGMENT_MAGIC)
+            .then(|| bytes.slice(8..SEGMENT_HEADER_BYTES))?;
         let mut reader = FieldReader::new(&checked);
         let (number, first_frame, checksum) = (reader.u64()?, reader.u64()?, reader.u32()?);
-        (checksum == crc32c::crc32c(&header[..24])).then_some(Self { number, first_frame })
+        (checksum == crc32c::crc32c(&header[..24])).then_some(Self {
+            number,
+            first_frame,
+        })
     }
 }
 
@@ -93,7 +98,9 @@ pub(super) struct FrameWriter {
 
 impl FrameWriter {
     pub(super) fn new() -> Self {
-        Self { bytes: vec![0; FRAME_HEADER_BYTES] }
+        Self {
+            bytes: vec![0; FRAME_HEADER_BYTES],
+        }
     }
 
     pub(super) fn n_bytes(&self) -> usize {
@@ -102,7 +109,9 @@ impl FrameWriter {
 
     pub(super) fn hard_state(&mut self, hard_state: &HardState) {
         self.bytes.push(ITEM_HARD_STATE);
-        [hard_state.term, hard_state.vote, hard_state.commit].iter().for_each(|field| put_u64(&mut self.bytes, *field));
+        [hard_state.term, hard_state.vote, hard_state.commit]
+            .iter()
+            .for_each(|field| put_u64(&mut self.bytes, *field));
     }
 
     pub(super) fn members(&mut self, members: &Members) {
@@ -116,7 +125,11 @@ impl FrameWriter {
         let offset = self.bytes.len();
         put_entry(&mut self.bytes, entry);
         let checksum = crc32c::crc32c(&self.bytes[offset..]);
-        Stored { offset, n_bytes: self.bytes.len() - offset, checksum }
+        Stored {
+            offset,
+            n_bytes: self.bytes.len() - offset,
+            checksum,
+        }
     }
 
     pub(super) fn base(&mut self, base: Position) {
@@ -157,7 +170,8 @@ pub(super) struct Frame {
 /// Reads the frame at the beginning of these bytes; `None` where there is no whole one.
 pub(super) fn read_frame(bytes: &Bytes) -> Option<Frame> {
     let mut reader = FieldReader::new(bytes);
-    let (magic, checksum, length, number) = (reader.u32()?, reader.u32()?, reader.u32()?, reader.u64()?);
+    let (magic, checksum, length, number) =
+        (reader.u32()?, reader.u32()?, reader.u32()?, reader.u64()?);
     let n_bytes = FRAME_HEADER_BYTES.checked_add(usize::try_from(length).ok()?)?;
     let checked = bytes.get(8..n_bytes)?;
     if magic != FRAME_MAGIC || checksum != crc32c::crc32c(checked) {
@@ -172,25 +186,50 @@ pub(super) fn read_frame(bytes: &Bytes) -> Option<Frame> {
     while items.remaining() > 0 {
         found.push(read_item(&body, &mut items)?);
     }
-    Some(Frame { number, n_bytes, items: found })
+    Some(Frame {
+        number,
+        n_bytes,
+        items: found,
+    })
 }
 
 fn read_item(body: &Bytes, reader: &mut FieldReader<'_>) -> Option<Item> {
     Some(match reader.u8()? {
         ITEM_HARD_STATE => {
             let (term, vote, commit) = (reader.u64()?, reader.u64()?, reader.u64()?);
-            Item::HardState(HardState { term, vote, commit, ..HardState::default() })
+            Item::HardState(HardState {
+                term,
+                vote,
+                commit,
+                ..HardState::default()
+            })
         }
-        ITEM_MEMBERS => Item::Members(Members { index: reader.u64()?, conf_state: reader.conf_state()? }),
+        ITEM_MEMBERS => Item::Members(Members {
+            index: reader.u64()?,
+            conf_state: reader.conf_state()?,
+        }),
         ITEM_ENTRY => {
             let offset = reader.position();
             let entry = reader.entry()?;
             let n_bytes = reader.position() - offset;
             let checksum = crc32c::crc32c(body.get(offset..offset + n_bytes)?);
-            Item::Entry(entry, Stored { offset, n_bytes, checksum })
+            Item::Entry(
+                entry,
+                Stored {
+                    offset,
+                    n_bytes,
+                    checksum,
+                },
+            )
         }
-        ITEM_BASE => Item::Base(Position { index: reader.u64()?, term: reader.u64()? }),
-        ITEM_RESET => Item::Reset(Position { index: reader.u64()?, term: reader.u64()? }),
+        ITEM_BASE => Item::Base(Position {
+            index: reader.u64()?,
+            term: reader.u64()?,
+        }),
+        ITEM_RESET => Item::Reset(Position {
+            index: reader.u64()?,
+            term: reader.u64()?,
+        }),
         _ => return None,
     })
 }
@@ -198,21 +237,41 @@ fn read_item(body: &Bytes, reader: &mut FieldReader<'_>) -> Option<Item> {
 /// Whether a whole frame with at least this number begins anywhere in these bytes.
 pub(super) fn has_frame_behind(bytes: &Bytes, number: u64) -> bool {
     let magic = FRAME_MAGIC.to_le_bytes();
-    let places = bytes.windows(4).enumerate().filter(|(_, window)| *window == magic);
-    places.into_iter().any(|(at, _)| read_frame(&bytes.slice(at..)).is_some_and(|frame| frame.number >= number))
+    let places = bytes
+        .windows(4)
+        .enumerate()
+        .filter(|(_, window)| *window == magic);
+    places
+        .into_iter()
+        .any(|(at, _)| read_frame(&bytes.slice(at..)).is_some_and(|frame| frame.number >= number))
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{FrameWriter, Item, Members, Position, SegmentHeader, has_frame_behind, read_frame};
+    use super::{
+        FrameWriter, Item, Members, Position, SegmentHeader, has_frame_behind, read_frame,
+    };
     use bytes::Bytes;
     use raft::eraftpb::{ConfState, Entry, EntryType, HardState};
 
     fn frame() -> Vec<u8> {
         let mut frame = FrameWriter::new();
-        frame.hard_state(&HardState { term: 3, vote: 1, commit: 9, ..HardState::default() });
-        frame.members(&Members { index: 4, conf_state: ConfState::from((vec![1, 2], vec![3])) });
-        let mut entry = Entry { index: 10, term: 3, data: Bytes::from_static(b"data"), ..Entry::default() };
+        frame.hard_state(&HardState {
+            term: 3,
+            vote: 1,
+            commit: 9,
+            ..HardState::default()
+        });
+        frame.members(&Members {
+            index: 4,
+            conf_state: ConfState::from((vec![1, 2], vec![3])),
+        });
+        let mut entry = Entry {
+            index: 10,
+            term: 3,
+            data: Bytes::from_static(b"data"),
+            ..Entry::default()
+        };
         entry.set_entry_type(EntryType::EntryConfChangeV2);
         frame.entry(&entry);
         frame.base(Position { index: 2, term: 1 });
@@ -223,17 +282,29 @@ mod tests {
     #[test]
     fn a_frame_is_read_as_it_was_written() {
         let read = read_frame(&Bytes::from(frame())).expect("a whole frame");
-        assert_eq!((read.number, read.n_bytes, read.items.len()), (7, frame().len(), 5));
-        let Item::Entry(entry, stored) = &read.items[2] else { panic!("{:?}", read.items) };
+        assert_eq!(
+            (read.number, read.n_bytes, read.items.len()),
+            (7, frame().len(), 5)
+        );
+        let Item::Entry(entry, stored) = &read.items[2] else {
+            panic!("{:?}", read.items)
+        };
         assert_eq!((entry.index, entry.data.as_ref()), (10, b"data".as_slice()));
-        assert_eq!(stored.checksum, crc32c::crc32c(&frame()[stored.offset..stored.offset + stored.n_bytes]));
+        assert_eq!(
+            stored.checksum,
+            crc32c::crc32c(&frame()[stored.offset..stored.offset + stored.n_bytes])
+        );
     }
 
     #[test]
     fn a_frame_that_is_cut_or_changed_anywhere_is_none() {
         let whole = frame();
         for at in 0..whole.len() {
-            assert_eq!(read_frame(&Bytes::copy_from_slice(&whole[..at])), None, "cut at {at}");
+            assert_eq!(
+                read_frame(&Bytes::copy_from_slice(&whole[..at])),
+                None,
+                "cut at {at}"
+            );
             let mut changed = whole.clone();
             changed[at] ^= 1;
             assert_eq!(read_frame(&Bytes::from(changed)), None, "changed at {at}");
@@ -244,15 +315,24 @@ mod tests {
     fn a_later_frame_behind_garbage_is_noticed() {
         let garbage_then_frame = Bytes::from([vec![0xa5; 77], frame()].concat());
         assert!(has_frame_behind(&garbage_then_frame, 7));
-        assert!(!has_frame_behind(&garbage_then_frame, 8), "an older frame is left over, not lost");
+        assert!(
+            !has_frame_behind(&garbage_then_frame, 8),
+            "an older frame is left over, not lost"
+        );
         assert!(!has_frame_behind(&garbage_then_frame.slice(..100), 0));
     }
 
     #[test]
     fn a_segment_header_is_read_as_it_was_written() {
-        let header = SegmentHeader { number: 3, first_frame: 99 };
+        let header = SegmentHeader {
+            number: 3,
+            first_frame: 99,
+        };
         assert_eq!(header.encode().len(), super::SEGMENT_HEADER_BYTES);
-        assert_eq!(SegmentHeader::decode(&Bytes::from(header.encode())), Some(header));
+        assert_eq!(
+            SegmentHeader::decode(&Bytes::from(header.encode())),
+            Some(header)
+        );
         let mut changed = header.encode();
         changed[9] ^= 1;
         assert_eq!(SegmentHeader::decode(&Bytes::from(changed)), None);

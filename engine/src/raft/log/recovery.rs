@@ -8,7 +8,9 @@ use std::sync::Arc;
 use bytes::Bytes;
 use raft::eraftpb::Entry;
 
-use super::format::{Frame, Item, Position, SEGMENT_HEADER_BYTES, SegmentHeader, has_frame_behind, read_frame};
+use super::format::{
+    Frame, Item, Position, SEGMENT_HEADER_BYTES, SegmentHeader, has_frame_behind, read_frame,
+};
 use super::segment_path;
 use super::snapshot::{is_beside, latest};
 use super::view::{LogState, LogView, Place};
@@ -37,14 +39,22 @@ pub(in crate::raft) struct LogBytes {
 ///
 /// # Errors
 /// The disk's, and a log that has lost what it once acknowledged.
-pub(in crate::raft) fn recover(vfs: &Arc<dyn Vfs>, folder: &Path, limits: LogBytes) -> Result<Recovered, WriteError> {
+pub(in crate::raft) fn recover(
+    vfs: &Arc<dyn Vfs>,
+    folder: &Path,
+    limits: LogBytes,
+) -> Result<Recovered, WriteError> {
     let failed = |error: io::Error| WriteError::io("open", folder, &error);
     vfs.create_folders(folder).map_err(failed)?;
     if let Some(parent) = folder.parent() {
         sync_folder(vfs.as_ref(), parent).map_err(failed)?;
     }
     let paths = vfs.list(folder).map_err(failed)?;
-    paths.iter().filter(|path| is_beside(path)).try_for_each(|path| vfs.remove_file(path)).map_err(failed)?;
+    paths
+        .iter()
+        .filter(|path| is_beside(path))
+        .try_for_each(|path| vfs.remove_file(path))
+        .map_err(failed)?;
     let mut reading = Reading::new(vfs.as_ref(), folder, limits);
     reading.segments(&paths)?;
     reading.state.snapshot = latest(vfs.as_ref(), folder).map_err(failed)?;
@@ -53,7 +63,11 @@ pub(in crate::raft) fn recover(vfs: &Arc<dyn Vfs>, folder: &Path, limits: LogByt
     // What a rename or a removal did before the crash is durable before anything is built on it.
     sync_folder(vfs.as_ref(), folder).map_err(failed)?;
     let Reading { state, writer, .. } = reading;
-    Ok(Recovered { view: LogView::new(state, vfs.clone(), folder), writer, is_new })
+    Ok(Recovered {
+        view: LogView::new(state, vfs.clone(), folder),
+        writer,
+        is_new,
+    })
 }
 
 struct Reading<'a> {
@@ -77,27 +91,47 @@ impl<'a> Reading<'a> {
             hard_state: raft::eraftpb::HardState::default(),
             members: super::Members::default(),
         };
-        Self { vfs, folder, state: LogState::new(limits.recent), writer, hole: None }
+        Self {
+            vfs,
+            folder,
+            state: LogState::new(limits.recent),
+            writer,
+            hole: None,
+        }
     }
 
     fn segments(&mut self, paths: &[PathBuf]) -> Result<(), WriteError> {
-        let number_of = |path: &PathBuf| path.file_name()?.to_str()?.strip_suffix(".log")?.parse::<u64>().ok();
+        let number_of = |path: &PathBuf| {
+            path.file_name()?
+                .to_str()?
+                .strip_suffix(".log")?
+                .parse::<u64>()
+                .ok()
+        };
         let mut numbers: Vec<u64> = paths.iter().filter_map(number_of).collect();
         numbers.sort_unstable();
         let last = numbers.last().copied();
         // A removal that a crash undid leaves an old segment, and a gap behind it. What is missing without it shows.
-        let n_resurrected = numbers.windows(2).rposition(|pair| pair[0] + 1 != pair[1]).map_or(0, |at| at + 1);
+        let n_resurrected = numbers
+            .windows(2)
+            .rposition(|pair| pair[0] + 1 != pair[1])
+            .map_or(0, |at| at + 1);
         let resurrected: Vec<u64> = numbers.drain(..n_resurrected).collect();
         for number in numbers {
             self.segment(number, last == Some(number))?;
         }
         if let Some(hole) = self.hole {
-            return Err(WriteError::other(format!("open {}: entries up to {hole} are missing", self.folder.display())));
+            return Err(WriteError::other(format!(
+                "open {}: entries up to {hole} are missing",
+                self.folder.display()
+            )));
         }
         // Only now: of a log that is refused everything stays where it is.
         for number in resurrected {
             let path = segment_path(self.folder, number);
-            self.vfs.remove_file(&path).map_err(|error| WriteError::io("remove", &path, &error))?;
+            self.vfs
+                .remove_file(&path)
+                .map_err(|error| WriteError::io("remove", &path, &error))?;
         }
         self.writer.base = self.state.base;
         self.writer.hard_state = self.state.hard_state.clone();
@@ -113,11 +147,24 @@ impl<'a> Reading<'a> {
         let bytes = Bytes::from(file.read_from(0).map_err(failed)?);
         let is_first = self.writer.segments.is_empty();
         let header = SegmentHeader::decode(&bytes).filter(|header| header.number == number);
-        let header = header.filter(|header| is_first || header.first_frame == self.writer.next_frame);
+        let header =
+            header.filter(|header| is_first || header.first_frame == self.writer.next_frame);
         let Some(header) = header else {
             // The header and the first frame are synced together: a segment without them was never used.
-            let is_torn = is_last && !has_frame_behind(&bytes, if is_first { 0 } else { self.writer.next_frame + 1 });
-            return if is_torn { self.vfs.remove_file(&path).map_err(failed) } else { Err(damaged(&path, 0)) };
+            let is_torn = is_last
+                && !has_frame_behind(
+                    &bytes,
+                    if is_first {
+                        0
+                    } else {
+                        self.writer.next_frame + 1
+                    },
+                );
+            return if is_torn {
+                self.vfs.remove_file(&path).map_err(failed)
+            } else {
+                Err(damaged(&path, 0))
+            };
         };
         if is_first {
             self.writer.next_frame = header.first_frame;
@@ -168,7 +215,15 @@ impl<'a> Reading<'a> {
                 Item::Entry(entry, stored) => {
                     let position = (position + stored.offset) as u64;
                     let (n_bytes, checksum) = (stored.n_bytes, stored.checksum);
-                    self.entry(&entry, Place { segment: number, position, n_bytes, checksum });
+                    self.entry(
+                        &entry,
+                        Place {
+                            segment: number,
+                            position,
+                            n_bytes,
+                            checksum,
+                        },
+                    );
                 }
             }
         }
@@ -188,7 +243,10 @@ impl<'a> Reading<'a> {
         }
         if entry.index > self.state.last_index() + 1 {
             self.hole = Some(entry.index - 1);
-            self.state.reset(Position { index: entry.index - 1, term: 0 });
+            self.state.reset(Position {
+                index: entry.index - 1,
+                term: 0,
+            });
         }
         self.state.append(std::slice::from_ref(entry));
         self.state.written(entry.index, &[place]);
@@ -211,11 +269,25 @@ impl<'a> Reading<'a> {
             file.set_len(position as u64).map_err(failed)?;
         }
         // Its header too: of a segment's first frame they are one write.
-        let from = if last_frame == SEGMENT_HEADER_BYTES { 0 } else { last_frame };
-        file.write_all_at(&bytes[from..position], from as u64).map_err(failed)?;
+        let from = if last_frame == SEGMENT_HEADER_BYTES {
+            0
+        } else {
+            last_frame
+        };
+        file.write_all_at(&bytes[from..position], from as u64)
+            .map_err(failed)?;
         file.sync().map_err(failed)?;
-        let reserved = if is_clean { bytes.len() as u64 } else { position as u64 };
-        self.writer.tail = Some(Tail { number, file, position: position as u64, reserved });
+        let reserved = if is_clean {
+            bytes.len() as u64
+        } else {
+            position as u64
+        };
+        self.writer.tail = Some(Tail {
+            number,
+            file,
+            position: position as u64,
+            reserved,
+        });
         Ok(())
     }
 
@@ -236,11 +308,20 @@ impl<'a> Reading<'a> {
                 term: state.hard_state.term.max(position.term),
                 commit: position.index,
                 // A vote is of its term only.
-                vote: if state.hard_state.term >= position.term { state.hard_state.vote } else { 0 },
+                vote: if state.hard_state.term >= position.term {
+                    state.hard_state.vote
+                } else {
+                    0
+                },
                 ..raft::eraftpb::HardState::default()
             });
             let members = Some(members.clone());
-            let batch = Batch { reset: Some(position), hard_state, members, entries: Vec::new() };
+            let batch = Batch {
+                reset: Some(position),
+                hard_state,
+                members,
+                entries: Vec::new(),
+            };
             self.writer.append(self.vfs, &batch)?;
             state.reset(position);
             state.hard_state = batch.hard_state.unwrap_or_default();
@@ -255,5 +336,8 @@ impl<'a> Reading<'a> {
 }
 
 fn damaged(path: &Path, position: usize) -> WriteError {
-    WriteError::other(format!("open {}: damaged at byte {position}, and not torn by a crash", path.display()))
+    WriteError::other(format!(
+        "open {}: damaged at byte {position}, and not torn by a crash",
+        path.display()
+    ))
 }

@@ -48,22 +48,40 @@ fn decode(bytes: &Bytes) -> Option<StoredSnapshot> {
     }
     let fields = body.slice(MAGIC.len()..);
     let mut reader = FieldReader::new(&fields);
-    let position = Position { index: reader.u64()?, term: reader.u64()? };
-    let members = Members { index: reader.u64()?, conf_state: reader.conf_state()? };
+    let position = Position {
+        index: reader.u64()?,
+        term: reader.u64()?,
+    };
+    let members = Members {
+        index: reader.u64()?,
+        conf_state: reader.conf_state()?,
+    };
     let n_bytes = usize::try_from(reader.u64()?).ok()?;
     let data = (reader.remaining() == n_bytes).then(|| fields.slice(reader.position()..))?;
-    Some(StoredSnapshot { position, members, data })
+    Some(StoredSnapshot {
+        position,
+        members,
+        data,
+    })
 }
 
 /// Writes a snapshot durably, but not yet under its name.
-pub(in crate::raft) fn write_beside(vfs: &dyn Vfs, beside: &Path, snapshot: &StoredSnapshot) -> io::Result<()> {
+pub(in crate::raft) fn write_beside(
+    vfs: &dyn Vfs,
+    beside: &Path,
+    snapshot: &StoredSnapshot,
+) -> io::Result<()> {
     let file = vfs.open(beside, Open::Truncate)?;
     file.write_all_at(&encode(snapshot), 0)?;
     file.sync()
 }
 
 /// Makes a snapshot the first thing in a folder.
-pub(in crate::raft) fn plant(vfs: &dyn Vfs, folder: &Path, snapshot: &StoredSnapshot) -> io::Result<()> {
+pub(in crate::raft) fn plant(
+    vfs: &dyn Vfs,
+    folder: &Path,
+    snapshot: &StoredSnapshot,
+) -> io::Result<()> {
     vfs.create_folders(folder)?;
     let path = adopted_path(folder, snapshot.position);
     let beside = path.with_extension("new");
@@ -79,16 +97,23 @@ pub(in crate::raft) fn remove_older(vfs: &dyn Vfs, folder: &Path, index: u64) ->
         tracing::warn!(%error, folder = %folder.display(), "older snapshots stay");
         Vec::new()
     });
-    listed.iter().filter(|path| older(path)).try_for_each(|path| match vfs.remove_file(path) {
-        // Whoever wrote it, and was interrupted, removes it too.
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-        removed => removed,
-    })
+    listed
+        .iter()
+        .filter(|path| older(path))
+        .try_for_each(|path| match vfs.remove_file(path) {
+            // Whoever wrote it, and was interrupted, removes it too.
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            removed => removed,
+        })
 }
 
 /// The latest snapshot in the folder that is whole.
 pub(super) fn latest(vfs: &dyn Vfs, folder: &Path) -> io::Result<StoredSnapshot> {
-    let mut paths: Vec<_> = vfs.list(folder)?.into_iter().filter(|path| index_of(path).is_some()).collect();
+    let mut paths: Vec<_> = vfs
+        .list(folder)?
+        .into_iter()
+        .filter(|path| index_of(path).is_some())
+        .collect();
     // The names are padded, so their order is that of the indexes.
     paths.sort();
     for path in paths.iter().rev() {

@@ -12,7 +12,10 @@ use super::{adopted_path, remove_older, write_beside};
 use crate::core::write_error::WriteError;
 use crate::disk::{Fault, Operation, SimulatedDisk, Vfs, sync_folder};
 
-const LIMITS: LogBytes = LogBytes { segment: 700, recent: 300 };
+const LIMITS: LogBytes = LogBytes {
+    segment: 700,
+    recent: 300,
+};
 
 fn folder() -> PathBuf {
     PathBuf::from("/raft/g")
@@ -34,7 +37,11 @@ impl Model {
     }
 
     fn term(&self, index: u64) -> u64 {
-        if index == self.base.index { self.base.term } else { self.entries[at(index - self.base.index - 1)].term }
+        if index == self.base.index {
+            self.base.term
+        } else {
+            self.entries[at(index - self.base.index - 1)].term
+        }
     }
 
     fn append(&mut self, batch: &Batch) {
@@ -65,7 +72,11 @@ fn model_of(recovered: &Recovered) -> Model {
     let (base, last_index) = view.with(|state| (state.base, state.last_index()));
     let entries = view.read(base.index + 1, last_index + 1, u64::MAX);
     assert_eq!(view.read_error(), None);
-    assert_eq!(entries.len() as u64, last_index - base.index, "every entry can be read");
+    assert_eq!(
+        entries.len() as u64,
+        last_index - base.index,
+        "every entry can be read"
+    );
     view.with(|state| Model {
         base,
         entries,
@@ -90,17 +101,36 @@ fn any_act(model: &Model, random: &mut Random) -> Act {
     match random.below(10) {
         0..7 => Act::Append(any_batch(model, random)),
         7 if model.snapshot.index > model.base.index => {
-            let index = model.base.index + 1 + random.below(model.snapshot.index - model.base.index);
-            Act::Compact(Position { index, term: model.term(index) })
+            let index =
+                model.base.index + 1 + random.below(model.snapshot.index - model.base.index);
+            Act::Compact(Position {
+                index,
+                term: model.term(index),
+            })
         }
         8 if committed > model.snapshot.index => {
             let index = committed - random.below(committed - model.snapshot.index);
-            Act::Adopt(stored(Position { index, term: model.term(index) }, model.members.clone()))
+            Act::Adopt(stored(
+                Position {
+                    index,
+                    term: model.term(index),
+                },
+                model.members.clone(),
+            ))
         }
         9 if random.chance(40) => {
-            let position = Position { index: model.last_index() + 1 + random.below(20), term: model.hard_state.term };
-            let members = Members { index: position.index, ..model.members.clone() };
-            let hard_state = HardState { commit: position.index, ..model.hard_state.clone() };
+            let position = Position {
+                index: model.last_index() + 1 + random.below(20),
+                term: model.hard_state.term,
+            };
+            let members = Members {
+                index: position.index,
+                ..model.members.clone()
+            };
+            let hard_state = HardState {
+                commit: position.index,
+                ..model.hard_state.clone()
+            };
             let batch = Batch {
                 reset: Some(position),
                 hard_state: Some(hard_state),
@@ -114,26 +144,46 @@ fn any_act(model: &Model, random: &mut Random) -> Act {
 }
 
 fn stored(position: Position, members: Members) -> StoredSnapshot {
-    StoredSnapshot { position, members, data: Bytes::from_static(b"state") }
+    StoredSnapshot {
+        position,
+        members,
+        data: Bytes::from_static(b"state"),
+    }
 }
 
 fn any_batch(model: &Model, random: &mut Random) -> Batch {
     let (committed, last) = (model.hard_state.commit, model.last_index());
     let term = model.hard_state.term + u64::from(random.chance(30));
     // Entries that are not committed may give way to those of a later term.
-    let replaced = if term > model.hard_state.term { random.below(last - committed + 1) } else { 0 };
+    let replaced = if term > model.hard_state.term {
+        random.below(last - committed + 1)
+    } else {
+        0
+    };
     let first = last + 1 - replaced;
     let n_entries = random.below(5);
-    let entries: Vec<Entry> = (first..first + n_entries).map(|index| any_entry(index, term, random)).collect();
-    let new_last = if entries.is_empty() { last } else { first + n_entries - 1 };
+    let entries: Vec<Entry> = (first..first + n_entries)
+        .map(|index| any_entry(index, term, random))
+        .collect();
+    let new_last = if entries.is_empty() {
+        last
+    } else {
+        first + n_entries - 1
+    };
     let commit = committed + random.below(new_last - committed + 1);
     let hard_state = random.chance(70) || term > model.hard_state.term;
-    let members = random
-        .chance(10)
-        .then(|| Members { index: commit, conf_state: ConfState::from((vec![1, 2, 3 + random.below(3)], Vec::new())) });
+    let members = random.chance(10).then(|| Members {
+        index: commit,
+        conf_state: ConfState::from((vec![1, 2, 3 + random.below(3)], Vec::new())),
+    });
     Batch {
         reset: None,
-        hard_state: hard_state.then(|| HardState { term, vote: random.below(4), commit, ..HardState::default() }),
+        hard_state: hard_state.then(|| HardState {
+            term,
+            vote: random.below(4),
+            commit,
+            ..HardState::default()
+        }),
         members: members.filter(|members| members.index > model.members.index),
         entries,
     }
@@ -141,7 +191,12 @@ fn any_batch(model: &Model, random: &mut Random) -> Batch {
 
 fn any_entry(index: u64, term: u64, random: &mut Random) -> Entry {
     let n_bytes = at(random.below(300));
-    Entry { index, term, data: Bytes::from(vec![random.below(256) as u8; n_bytes]), ..Entry::default() }
+    Entry {
+        index,
+        term,
+        data: Bytes::from(vec![random.below(256) as u8; n_bytes]),
+        ..Entry::default()
+    }
 }
 
 /// Does it on the disk as the driver does.
@@ -182,9 +237,21 @@ fn act_on_model(model: &mut Model, act: &Act) {
 fn is_allowed(found: &Model, before: &Model, after: &Model) -> bool {
     // A commit index is only as good as the log and the snapshot behind it.
     let same = |model: &Model| {
-        let commit = model.hard_state.commit.min(found.last_index()).max(found.base.index).max(found.snapshot.index);
-        let hard_state = HardState { commit, ..model.hard_state.clone() };
-        Model { hard_state, snapshot: found.snapshot, ..model.clone() } == *found
+        let commit = model
+            .hard_state
+            .commit
+            .min(found.last_index())
+            .max(found.base.index)
+            .max(found.snapshot.index);
+        let hard_state = HardState {
+            commit,
+            ..model.hard_state.clone()
+        };
+        Model {
+            hard_state,
+            snapshot: found.snapshot,
+            ..model.clone()
+        } == *found
     };
     let snapshot_fits = found.snapshot == before.snapshot || found.snapshot == after.snapshot;
     snapshot_fits && (same(before) || same(after))
@@ -199,13 +266,32 @@ fn open(disk: &SimulatedDisk) -> Recovered {
 fn run(seed: u64) {
     let mut random = Random::from_seed(seed);
     let disk = SimulatedDisk::default();
-    disk.create_folders(Path::new("/raft")).expect("no fault is set");
-    let mut model = Model { hard_state: HardState { term: 1, ..HardState::default() }, ..Model::default() };
+    disk.create_folders(Path::new("/raft"))
+        .expect("no fault is set");
+    let mut model = Model {
+        hard_state: HardState {
+            term: 1,
+            ..HardState::default()
+        },
+        ..Model::default()
+    };
     let mut writer = open(&disk).writer;
-    writer.append(&disk, &Batch { hard_state: Some(model.hard_state.clone()), ..Batch::default() }).expect("no fault");
+    writer
+        .append(
+            &disk,
+            &Batch {
+                hard_state: Some(model.hard_state.clone()),
+                ..Batch::default()
+            },
+        )
+        .expect("no fault");
     for round in 0..8 {
         let fault = Fault::always(Operation::AnyWrite, "", 5).nth(1 + random.below(60));
-        disk.fail(if random.chance(30) { fault.short() } else { fault });
+        disk.fail(if random.chance(30) {
+            fault.short()
+        } else {
+            fault
+        });
         let (before, after) = loop {
             let before = model.clone();
             let act = any_act(&model, &mut random);
@@ -229,7 +315,11 @@ fn run(seed: u64) {
         disk.power_off(&mut random);
         disk.power_on();
         let recovered = open(&disk);
-        assert_eq!(model_of(&recovered), found, "seed {seed}, round {round}: not durable after the start");
+        assert_eq!(
+            model_of(&recovered),
+            found,
+            "seed {seed}, round {round}: not durable after the start"
+        );
         (model, writer) = (found, recovered.writer);
     }
 }
@@ -243,11 +333,20 @@ fn a_log_is_what_was_acknowledged_after_any_crash() {
 
 /// A log with three segments, all full.
 fn long_log(disk: &SimulatedDisk) -> LogWriter {
-    disk.create_folders(Path::new("/raft")).expect("no fault is set");
+    disk.create_folders(Path::new("/raft"))
+        .expect("no fault is set");
     let mut writer = open(disk).writer;
     for index in 1..=8 {
-        let entry = Entry { index, term: 1, data: Bytes::from(vec![7; 150]), ..Entry::default() };
-        let batch = Batch { entries: vec![entry], ..Batch::default() };
+        let entry = Entry {
+            index,
+            term: 1,
+            data: Bytes::from(vec![7; 150]),
+            ..Entry::default()
+        };
+        let batch = Batch {
+            entries: vec![entry],
+            ..Batch::default()
+        };
         writer.append(disk, &batch).expect("no fault is set");
     }
     writer
@@ -255,7 +354,10 @@ fn long_log(disk: &SimulatedDisk) -> LogWriter {
 
 fn refusal(disk: &SimulatedDisk) -> String {
     let vfs: Arc<dyn Vfs> = Arc::new(disk.clone());
-    recover(&vfs, &folder(), LIMITS).err().map(|error| error.to_string()).unwrap_or_default()
+    recover(&vfs, &folder(), LIMITS)
+        .err()
+        .map(|error| error.to_string())
+        .unwrap_or_default()
 }
 
 #[test]
@@ -268,7 +370,10 @@ fn a_changed_byte_in_the_middle_is_refused_and_not_cut_off() {
             bytes[at] ^= 0x55;
         });
         let refusal = refusal(&disk);
-        assert!(refusal.contains("damaged") || at == 690, "segment {segment}, byte {at}: {refusal:?}");
+        assert!(
+            refusal.contains("damaged") || at == 690,
+            "segment {segment}, byte {at}: {refusal:?}"
+        );
     }
 }
 
@@ -277,8 +382,13 @@ fn a_missing_segment_is_refused() {
     for segment in [1, 2] {
         let disk = SimulatedDisk::default();
         long_log(&disk);
-        disk.remove_file(&super::segment_path(&folder(), segment)).expect("it is there");
-        assert!(refusal(&disk).contains("missing"), "segment {segment}: {:?}", refusal(&disk));
+        disk.remove_file(&super::segment_path(&folder(), segment))
+            .expect("it is there");
+        assert!(
+            refusal(&disk).contains("missing"),
+            "segment {segment}: {:?}",
+            refusal(&disk)
+        );
     }
 }
 
@@ -289,5 +399,10 @@ fn an_entry_that_rots_is_an_error_of_the_read() {
     let recovered = open(&disk);
     disk.corrupt(&super::segment_path(&folder(), 1), |bytes| bytes[200] ^= 1);
     assert_eq!(recovered.view.read(1, 9, u64::MAX), Vec::new());
-    assert!(recovered.view.read_error().is_some_and(|error| error.to_string().contains("damaged")));
+    assert!(
+        recovered
+            .view
+            .read_error()
+            .is_some_and(|error| error.to_string().contains("damaged"))
+    );
 }

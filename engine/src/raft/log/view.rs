@@ -61,7 +61,10 @@ pub(in crate::raft) struct LogState {
 
 impl LogState {
     pub(super) fn new(recent_bytes_max: usize) -> Self {
-        Self { recent_bytes_max, ..Self::default() }
+        Self {
+            recent_bytes_max,
+            ..Self::default()
+        }
     }
 
     pub(in crate::raft) fn last_index(&self) -> u64 {
@@ -80,7 +83,10 @@ impl LogState {
     /// Appends entries; those from the first one's index on give way.
     pub(in crate::raft) fn append(&mut self, entries: &[Entry]) {
         let Some(first) = entries.first() else { return };
-        let kept = first.index.checked_sub(self.base.index + 1).expect("committed entries are never replaced");
+        let kept = first
+            .index
+            .checked_sub(self.base.index + 1)
+            .expect("committed entries are never replaced");
         assert!(kept <= self.slots.len() as u64, "the log has no holes");
         let n_replaced = self.slots.len() - usize::try_from(kept).expect("no more than there are");
         self.slots.truncate(self.slots.len() - n_replaced);
@@ -88,20 +94,28 @@ impl LogState {
             let replaced = self.recent.pop_back().expect("no more than there are");
             self.recent_bytes -= bytes_of(&replaced);
         }
-        self.slots.extend(entries.iter().map(|entry| Slot { term: entry.term, place: None }));
+        self.slots.extend(entries.iter().map(|entry| Slot {
+            term: entry.term,
+            place: None,
+        }));
         self.recent_bytes += entries.iter().map(bytes_of).sum::<usize>();
         self.recent.extend(entries.iter().cloned());
     }
 
     /// Records where entries from this index on were written, and lets go of what need not stay in memory.
     pub(in crate::raft) fn written(&mut self, first_index: u64, places: &[Place]) {
-        let skipped = usize::try_from(first_index - self.base.index - 1).expect("the log fits into memory");
+        let skipped =
+            usize::try_from(first_index - self.base.index - 1).expect("the log fits into memory");
         for (slot, place) in self.slots.iter_mut().skip(skipped).zip(places) {
             slot.place = Some(*place);
         }
         while self.recent_bytes > self.recent_bytes_max {
             let first_recent = self.slots.len() - self.recent.len();
-            if self.slots.get(first_recent).is_none_or(|slot| slot.place.is_none()) {
+            if self
+                .slots
+                .get(first_recent)
+                .is_none_or(|slot| slot.place.is_none())
+            {
                 return;
             }
             let forgotten = self.recent.pop_front().expect("its bytes were counted");
@@ -152,7 +166,11 @@ pub(in crate::raft) struct LogView {
 
 impl LogView {
     pub(super) fn new(state: LogState, vfs: Arc<dyn Vfs>, folder: &Path) -> Self {
-        Self { state: Arc::new(Mutex::new(state)), vfs, folder: folder.to_owned() }
+        Self {
+            state: Arc::new(Mutex::new(state)),
+            vfs,
+            folder: folder.to_owned(),
+        }
     }
 
     /// Looks at the state, or changes it.
@@ -171,7 +189,11 @@ impl LogView {
         if old.is_empty() {
             return entries;
         }
-        match old.into_iter().map(|(index, place)| self.fetch(index, place)).collect::<Result<Vec<_>, _>>() {
+        match old
+            .into_iter()
+            .map(|(index, place)| self.fetch(index, place))
+            .collect::<Result<Vec<_>, _>>()
+        {
             Ok(mut fetched) => {
                 fetched.append(&mut entries);
                 fetched
@@ -187,22 +209,38 @@ impl LogView {
     fn fetch(&self, index: u64, place: Place) -> Result<Entry, WriteError> {
         let path = segment_path(&self.folder, place.segment);
         let mut buffer = vec![0; place.n_bytes];
-        let read = self.vfs.open(&path, Open::Read).and_then(|file| file.read_at(&mut buffer, place.position));
+        let read = self
+            .vfs
+            .open(&path, Open::Read)
+            .and_then(|file| file.read_at(&mut buffer, place.position));
         read.map_err(|error| WriteError::io("read", &path, &error))?;
         let intact = crc32c::crc32c(&buffer) == place.checksum;
-        let entry = FieldReader::new(&Bytes::from(buffer)).entry().filter(|entry| intact && entry.index == index);
-        entry.ok_or_else(|| WriteError::other(format!("read {}: entry {index} is damaged", path.display())))
+        let entry = FieldReader::new(&Bytes::from(buffer))
+            .entry()
+            .filter(|entry| intact && entry.index == index);
+        entry.ok_or_else(|| {
+            WriteError::other(format!("read {}: entry {index} is damaged", path.display()))
+        })
     }
 }
 
 /// What of `low..high` is in memory, and where the older ones are, within the limit.
-fn select(state: &LogState, low: u64, high: u64, bytes_max: u64) -> (Vec<Entry>, Vec<(u64, Place)>) {
+fn select(
+    state: &LogState,
+    low: u64,
+    high: u64,
+    bytes_max: u64,
+) -> (Vec<Entry>, Vec<(u64, Place)>) {
     let (mut entries, mut old, mut n_bytes) = (Vec::new(), Vec::new(), 0);
     let first_recent = state.first_recent();
     for index in low..high {
-        let position = |first: u64| usize::try_from(index - first).expect("the log fits into memory");
+        let position =
+            |first: u64| usize::try_from(index - first).expect("the log fits into memory");
         let recent = (index >= first_recent).then(|| &state.recent[position(first_recent)]);
-        let place = state.slots.get(position(state.base.index + 1)).and_then(|slot| slot.place);
+        let place = state
+            .slots
+            .get(position(state.base.index + 1))
+            .and_then(|slot| slot.place);
         n_bytes += match (recent, place) {
             (Some(entry), _) => bytes_of(entry) as u64,
             (None, Some(place)) => place.n_bytes as u64,
@@ -222,7 +260,9 @@ fn select(state: &LogState, low: u64, high: u64, bytes_max: u64) -> (Vec<Entry>,
 
 impl Storage for LogView {
     fn initial_state(&self) -> raft::Result<RaftState> {
-        Ok(self.with(|state| RaftState::new(state.hard_state.clone(), state.members.conf_state.clone())))
+        Ok(self.with(|state| {
+            RaftState::new(state.hard_state.clone(), state.members.conf_state.clone())
+        }))
     }
 
     fn entries(
@@ -240,7 +280,11 @@ impl Storage for LogView {
 
     fn term(&self, index: u64) -> raft::Result<u64> {
         let (term, base) = self.with(|state| (state.term(index), state.base));
-        let missing = if index < base.index { StorageError::Compacted } else { StorageError::Unavailable };
+        let missing = if index < base.index {
+            StorageError::Compacted
+        } else {
+            StorageError::Unavailable
+        };
         term.ok_or_else(|| missing.into())
     }
 
@@ -267,7 +311,10 @@ fn on_the_wire(stored: &StoredSnapshot, members: &Members) -> Snapshot {
     let mut data = BytesMut::with_capacity(8 + stored.data.len());
     data.put_u64_le(members.index);
     data.extend_from_slice(&stored.data);
-    let mut snapshot = Snapshot { data: data.freeze(), ..Snapshot::default() };
+    let mut snapshot = Snapshot {
+        data: data.freeze(),
+        ..Snapshot::default()
+    };
     let metadata = snapshot.mut_metadata();
     metadata.index = stored.position.index;
     metadata.term = stored.position.term;
@@ -280,10 +327,18 @@ impl StoredSnapshot {
     pub(in crate::raft) fn from_wire(snapshot: &Snapshot) -> Result<Self, WriteError> {
         let metadata = snapshot.get_metadata();
         let index = FieldReader::new(&snapshot.data).u64();
-        let index = index.ok_or_else(|| WriteError::other(format!("snapshot {}: undecodable", metadata.index)))?;
+        let index = index.ok_or_else(|| {
+            WriteError::other(format!("snapshot {}: undecodable", metadata.index))
+        })?;
         Ok(Self {
-            position: Position { index: metadata.index, term: metadata.term },
-            members: Members { index, conf_state: metadata.get_conf_state().clone() },
+            position: Position {
+                index: metadata.index,
+                term: metadata.term,
+            },
+            members: Members {
+                index,
+                conf_state: metadata.get_conf_state().clone(),
+            },
             data: snapshot.data.slice(8..),
         })
     }

@@ -30,7 +30,10 @@ pub(in crate::raft) struct Batch {
 
 impl Batch {
     pub(in crate::raft) fn is_empty(&self) -> bool {
-        self.reset.is_none() && self.hard_state.is_none() && self.members.is_none() && self.entries.is_empty()
+        self.reset.is_none()
+            && self.hard_state.is_none()
+            && self.members.is_none()
+            && self.entries.is_empty()
     }
 }
 
@@ -58,7 +61,11 @@ pub(in crate::raft) struct LogWriter {
 
 impl LogWriter {
     /// Appends a batch and syncs it: where its entries stand.
-    pub(in crate::raft) fn append(&mut self, vfs: &dyn Vfs, batch: &Batch) -> Result<Vec<Place>, WriteError> {
+    pub(in crate::raft) fn append(
+        &mut self,
+        vfs: &dyn Vfs,
+        batch: &Batch,
+    ) -> Result<Vec<Place>, WriteError> {
         let mut places = Vec::with_capacity(batch.entries.len());
         let mut rest = batch.entries.as_slice();
         let mut frame = frame_of(batch);
@@ -71,7 +78,11 @@ impl LogWriter {
                     break;
                 }
             }
-            let last_index = batch.entries.len().checked_sub(rest.len() + 1).map(|at| batch.entries[at].index);
+            let last_index = batch
+                .entries
+                .len()
+                .checked_sub(rest.len() + 1)
+                .map(|at| batch.entries[at].index);
             let (segment, position) = self.write(vfs, frame, last_index)?;
             self.remember(batch);
             places.extend(stored.iter().map(|stored| Place {
@@ -99,24 +110,35 @@ impl LogWriter {
     }
 
     /// Moves the log's beginning behind this position and removes the segments that are not needed any more.
-    pub(in crate::raft) fn compact(&mut self, vfs: &dyn Vfs, base: Position) -> Result<(), WriteError> {
+    pub(in crate::raft) fn compact(
+        &mut self,
+        vfs: &dyn Vfs,
+        base: Position,
+    ) -> Result<(), WriteError> {
         let mut frame = FrameWriter::new();
         frame.base(base);
         let (current, _) = self.write(vfs, frame, None)?;
         self.base = base;
-        let unneeded =
-            |(number, last_index): (&u64, &u64)| (*number < current && *last_index <= base.index).then_some(*number);
+        let unneeded = |(number, last_index): (&u64, &u64)| {
+            (*number < current && *last_index <= base.index).then_some(*number)
+        };
         let removable: Vec<u64> = self.segments.iter().map_while(unneeded).collect();
         for number in removable {
             let path = segment_path(&self.folder, number);
-            vfs.remove_file(&path).map_err(|error| WriteError::io("remove", &path, &error))?;
+            vfs.remove_file(&path)
+                .map_err(|error| WriteError::io("remove", &path, &error))?;
             self.segments.remove(&number);
         }
         Ok(())
     }
 
     /// Writes and syncs a frame: the segment, and the frame's position in it.
-    fn write(&mut self, vfs: &dyn Vfs, frame: FrameWriter, last_index: Option<u64>) -> Result<(u64, u64), WriteError> {
+    fn write(
+        &mut self,
+        vfs: &dyn Vfs,
+        frame: FrameWriter,
+        last_index: Option<u64>,
+    ) -> Result<(u64, u64), WriteError> {
         let fits = |tail: &Tail| tail.position + frame.n_bytes() as u64 <= self.segment_bytes;
         if !self.tail.as_ref().is_some_and(fits) {
             self.roll(vfs)?;
@@ -127,12 +149,20 @@ impl LogWriter {
         let position = tail.position;
         let end = position + bytes.len() as u64;
         if end > tail.reserved {
-            let reserved = (end * 2).max(end + RESERVED_BYTES_MIN).min(self.segment_bytes.max(end));
-            tail.file.reserve(reserved).map_err(|error| WriteError::io("reserve", &path, &error))?;
+            let reserved = (end * 2)
+                .max(end + RESERVED_BYTES_MIN)
+                .min(self.segment_bytes.max(end));
+            tail.file
+                .reserve(reserved)
+                .map_err(|error| WriteError::io("reserve", &path, &error))?;
             tail.reserved = reserved;
         }
-        tail.file.write_all_at(&bytes, position).map_err(|error| WriteError::io("write", &path, &error))?;
-        tail.file.sync().map_err(|error| WriteError::io("sync", &path, &error))?;
+        tail.file
+            .write_all_at(&bytes, position)
+            .map_err(|error| WriteError::io("write", &path, &error))?;
+        tail.file
+            .sync()
+            .map_err(|error| WriteError::io("sync", &path, &error))?;
         tail.position = end;
         self.next_frame += 1;
         let number = tail.number;
@@ -143,24 +173,40 @@ impl LogWriter {
 
     /// Begins a new segment. Its first frame repeats what the log needs besides its entries.
     fn roll(&mut self, vfs: &dyn Vfs) -> Result<(), WriteError> {
-        let number = self.segments.last_key_value().map_or(1, |(number, _)| number + 1);
+        let number = self
+            .segments
+            .last_key_value()
+            .map_or(1, |(number, _)| number + 1);
         let path = segment_path(&self.folder, number);
         let mut preamble = FrameWriter::new();
         preamble.base(self.base);
         preamble.hard_state(&self.hard_state);
         preamble.members(&self.members);
-        let header = SegmentHeader { number, first_frame: self.next_frame };
+        let header = SegmentHeader {
+            number,
+            first_frame: self.next_frame,
+        };
         let bytes = [header.encode(), preamble.finish(self.next_frame)].concat();
-        let file = self.create(vfs, number, &bytes).map_err(|error| WriteError::io("create", &path, &error))?;
+        let file = self
+            .create(vfs, number, &bytes)
+            .map_err(|error| WriteError::io("create", &path, &error))?;
         self.next_frame += 1;
         self.segments.insert(number, 0);
         let position = bytes.len() as u64;
-        self.tail = Some(Tail { number, file, position, reserved: position });
+        self.tail = Some(Tail {
+            number,
+            file,
+            position,
+            reserved: position,
+        });
         Ok(())
     }
 
     fn create(&self, vfs: &dyn Vfs, number: u64, bytes: &[u8]) -> io::Result<Arc<dyn VfsFile>> {
-        assert!(bytes.len() > SEGMENT_HEADER_BYTES, "a segment never begins empty");
+        assert!(
+            bytes.len() > SEGMENT_HEADER_BYTES,
+            "a segment never begins empty"
+        );
         let file = vfs.open(&segment_path(&self.folder, number), Open::Truncate)?;
         file.write_all_at(bytes, 0)?;
         file.sync()?;

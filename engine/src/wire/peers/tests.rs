@@ -15,28 +15,86 @@ fn group() -> GroupName {
 }
 
 fn append_message() -> Message {
-    let entry = Entry { term: 3, index: 8, data: Bytes::from_static(b"an entry"), ..Entry::default() };
-    let mut message = Message { to: 2, from: 1, term: 3, log_term: 2, index: 7, commit: 6, ..Message::default() };
+    let entry = Entry {
+        term: 3,
+        index: 8,
+        data: Bytes::from_static(b"an entry"),
+        ..Entry::default()
+    };
+    let mut message = Message {
+        to: 2,
+        from: 1,
+        term: 3,
+        log_term: 2,
+        index: 7,
+        commit: 6,
+        ..Message::default()
+    };
     message.set_msg_type(MessageType::MsgAppend);
     message.set_entries(vec![entry.clone(), Entry { index: 9, ..entry }].into());
     message
 }
 
 fn peer_frames() -> Vec<PeerFrame> {
-    let publish = Publish { subject: "a".to_owned(), payload: vec![1; 50], ..Publish::default() };
+    let publish = Publish {
+        subject: "a".to_owned(),
+        payload: vec![1; 50],
+        ..Publish::default()
+    };
     vec![
-        PeerFrame::Raft { group: group(), message: Box::new(append_message()) },
-        PeerFrame::Raft { group: group(), message: Box::default() },
-        PeerFrame::Proposal { group: group(), data: Bytes::from_static(b"entry") },
-        PeerFrame::Proposal { group: group(), data: Bytes::new() },
-        PeerFrame::Request { id: 9, request: Box::new(Request::Publish(publish)) },
-        PeerFrame::Request { id: u64::MAX, request: Box::new(Request::StreamNames) },
-        PeerFrame::Response { id: 9, response: Box::new(Response::Done) },
-        PeerFrame::CatchupRequest { id: 1, stream: "S".to_owned(), created_ns: 2, index: 7, first_seq: 3, last_seq: 4 },
-        PeerFrame::CatchupMessages { id: 1, messages: vec![Bytes::from_static(b"m"), Bytes::new()], next_seq: 5 },
-        PeerFrame::CatchupRefused { id: 1, reason: "not the leader".to_owned() },
-        PeerFrame::Whole { stream: "S".to_owned(), group: group(), applied: 7 },
-        PeerFrame::Heartbeat { partitions: vec![("topic".to_owned(), 0), (String::new(), u32::MAX)] },
+        PeerFrame::Raft {
+            group: group(),
+            message: Box::new(append_message()),
+        },
+        PeerFrame::Raft {
+            group: group(),
+            message: Box::default(),
+        },
+        PeerFrame::Proposal {
+            group: group(),
+            data: Bytes::from_static(b"entry"),
+        },
+        PeerFrame::Proposal {
+            group: group(),
+            data: Bytes::new(),
+        },
+        PeerFrame::Request {
+            id: 9,
+            request: Box::new(Request::Publish(publish)),
+        },
+        PeerFrame::Request {
+            id: u64::MAX,
+            request: Box::new(Request::StreamNames),
+        },
+        PeerFrame::Response {
+            id: 9,
+            response: Box::new(Response::Done),
+        },
+        PeerFrame::CatchupRequest {
+            id: 1,
+            stream: "S".to_owned(),
+            created_ns: 2,
+            index: 7,
+            first_seq: 3,
+            last_seq: 4,
+        },
+        PeerFrame::CatchupMessages {
+            id: 1,
+            messages: vec![Bytes::from_static(b"m"), Bytes::new()],
+            next_seq: 5,
+        },
+        PeerFrame::CatchupRefused {
+            id: 1,
+            reason: "not the leader".to_owned(),
+        },
+        PeerFrame::Whole {
+            stream: "S".to_owned(),
+            group: group(),
+            applied: 7,
+        },
+        PeerFrame::Heartbeat {
+            partitions: vec![("topic".to_owned(), 0), (String::new(), u32::MAX)],
+        },
     ]
 }
 
@@ -73,10 +131,17 @@ fn a_cut_body_is_refused_or_is_a_shorter_proposal() {
     for peer_frame in peer_frames() {
         let frame = frame_of(&peer_frame);
         for cut in 0..frame.body.len() {
-            let read = peer_frame_of(&Frame { body: frame.body.slice(..cut), ..frame.clone() });
+            let read = peer_frame_of(&Frame {
+                body: frame.body.slice(..cut),
+                ..frame.clone()
+            });
             // The data of a proposal is all that is left: what it is, its own decoder says.
             let is_shorter = matches!(read, Ok(PeerFrame::Proposal { .. }));
-            assert!(read.is_err() || is_shorter, "kind {:#04x} cut at {cut}", frame.kind);
+            assert!(
+                read.is_err() || is_shorter,
+                "kind {:#04x} cut at {cut}",
+                frame.kind
+            );
         }
     }
 }
@@ -95,16 +160,31 @@ fn no_bytes_make_the_reader_panic() {
             }
         }
         body.truncate(body.len() - random.below(3).min(body.len() as u64) as usize);
-        let kind = if random.chance(10) { random.below(256) as u8 } else { frame.kind };
-        let read = peer_frame_of(&Frame { kind, number: 1, body: body.into() });
-        let is_an_answer = matches!(read, Ok(_) | Err(WireError::Body { .. } | WireError::Kind(_)));
+        let kind = if random.chance(10) {
+            random.below(256) as u8
+        } else {
+            frame.kind
+        };
+        let read = peer_frame_of(&Frame {
+            kind,
+            number: 1,
+            body: body.into(),
+        });
+        let is_an_answer = matches!(
+            read,
+            Ok(_) | Err(WireError::Body { .. } | WireError::Kind(_))
+        );
         assert!(is_an_answer);
     }
 }
 
 #[test]
 fn greetings_have_no_place_among_frames() {
-    let frame = Frame { kind: super::super::hello::HELLO, number: 0, body: Bytes::new() };
+    let frame = Frame {
+        kind: super::super::hello::HELLO,
+        number: 0,
+        body: Bytes::new(),
+    };
     assert_eq!(peer_frame_of(&frame), Err(WireError::Kind(1)));
 }
 

@@ -6,7 +6,8 @@ use interlock_sync::random::Random;
 
 use super::{put_request, put_response, request_of, response_of};
 use crate::api::{
-    AckKind, Delivery, Expectations, Fetch, FetchEnd, Message, MessageAt, PubAck, Publish, Request, Response,
+    AckKind, Delivery, Expectations, Fetch, FetchEnd, Message, MessageAt, PubAck, Publish, Request,
+    Response,
 };
 use crate::core::api_error::ApiError;
 use crate::core::config::{ConsumerConfig, StreamConfig};
@@ -23,7 +24,11 @@ fn frame_of(bytes: &[u8]) -> Frame {
 }
 
 fn publications() -> Vec<Publish> {
-    let plain = Publish { subject: "orders.1".to_owned(), payload: vec![7; 300], ..Publish::default() };
+    let plain = Publish {
+        subject: "orders.1".to_owned(),
+        payload: vec![7; 300],
+        ..Publish::default()
+    };
     let expect = Expectations {
         stream: Some("ORDERS".to_owned()),
         last_seq: Some(0),
@@ -34,43 +39,115 @@ fn publications() -> Vec<Publish> {
         headers: b"NATS/1.0\r\n\r\n".to_vec(),
         msg_id: Some("id".to_owned()),
         expect,
-        batch: Some(BatchPart { id: "b".to_owned(), seq: 3, commit: true }),
+        batch: Some(BatchPart {
+            id: "b".to_owned(),
+            seq: 3,
+            commit: true,
+        }),
         ..plain.clone()
     };
-    let open_batch = Publish { batch: Some(BatchPart { id: "b".to_owned(), seq: 1, commit: false }), ..plain.clone() };
+    let open_batch = Publish {
+        batch: Some(BatchPart {
+            id: "b".to_owned(),
+            seq: 1,
+            commit: false,
+        }),
+        ..plain.clone()
+    };
     vec![Publish::default(), plain, full, open_batch]
 }
 
 fn requests() -> Vec<Request> {
     let names = || ("ORDERS".to_owned(), "D".to_owned());
-    let config =
-        StreamConfig { name: "ORDERS".to_owned(), max_age: Some(Duration::from_millis(1500)), ..Default::default() };
-    let ack = |kind| Request::Ack { stream: names().0, consumer: names().1, seq: 300, kind };
-    let fetch = Fetch { batch: 500, expires: Duration::from_secs(30) };
+    let config = StreamConfig {
+        name: "ORDERS".to_owned(),
+        max_age: Some(Duration::from_millis(1500)),
+        ..Default::default()
+    };
+    let ack = |kind| Request::Ack {
+        stream: names().0,
+        consumer: names().1,
+        seq: 300,
+        kind,
+    };
+    let fetch = Fetch {
+        batch: 500,
+        expires: Duration::from_secs(30),
+    };
     let mut requests: Vec<Request> = publications().into_iter().map(Request::Publish).collect();
-    requests.extend([AckKind::Ack, AckKind::Nak(Duration::from_nanos(1)), AckKind::Progress, AckKind::Term].map(ack));
+    requests.extend(
+        [
+            AckKind::Ack,
+            AckKind::Nak(Duration::from_nanos(1)),
+            AckKind::Progress,
+            AckKind::Term,
+        ]
+        .map(ack),
+    );
     requests.extend([
-        Request::Fetch { stream: names().0, consumer: names().1, fetch },
+        Request::Fetch {
+            stream: names().0,
+            consumer: names().1,
+            fetch,
+        },
         Request::StreamCreate(config.clone()),
         Request::StreamUpdate(config),
         Request::StreamNames,
-        Request::StreamMove { stream: names().0, peers: vec![ServerId(1), ServerId(u64::MAX)] },
-        Request::StreamPurge { stream: names().0, filter: Some("a.>".to_owned()), keep: 1 },
-        Request::MessageGet { stream: names().0, at: MessageAt::Next { from: 9, filter: None } },
-        Request::MessageGetDirect { stream: names().0, at: MessageAt::LastOf("a".to_owned()) },
-        Request::ConsumerCreate { stream: names().0, config: ConsumerConfig::default() },
+        Request::StreamMove {
+            stream: names().0,
+            peers: vec![ServerId(1), ServerId(u64::MAX)],
+        },
+        Request::StreamPurge {
+            stream: names().0,
+            filter: Some("a.>".to_owned()),
+            keep: 1,
+        },
+        Request::MessageGet {
+            stream: names().0,
+            at: MessageAt::Next {
+                from: 9,
+                filter: None,
+            },
+        },
+        Request::MessageGetDirect {
+            stream: names().0,
+            at: MessageAt::LastOf("a".to_owned()),
+        },
+        Request::ConsumerCreate {
+            stream: names().0,
+            config: ConsumerConfig::default(),
+        },
     ]);
     requests
 }
 
 fn responses() -> Vec<Response> {
-    let message = Message { seq: 1, time_ns: 2, subject: "s".to_owned(), headers: vec![1], payload: vec![2; 200] };
-    let delivery = Delivery { message: message.clone(), consumer_seq: 3, n_deliveries: 4, n_pending: 5 };
-    let ack = PubAck { stream: "ORDERS".to_owned(), seq: 77, ..PubAck::default() };
+    let message = Message {
+        seq: 1,
+        time_ns: 2,
+        subject: "s".to_owned(),
+        headers: vec![1],
+        payload: vec![2; 200],
+    };
+    let delivery = Delivery {
+        message: message.clone(),
+        consumer_seq: 3,
+        n_deliveries: 4,
+        n_pending: 5,
+    };
+    let ack = PubAck {
+        stream: "ORDERS".to_owned(),
+        seq: 77,
+        ..PubAck::default()
+    };
     vec![
         Response::Done,
         Response::Published(ack.clone()),
-        Response::Published(PubAck { duplicate: true, batch_count: Some(12), ..ack }),
+        Response::Published(PubAck {
+            duplicate: true,
+            batch_count: Some(12),
+            ..ack
+        }),
         Response::Message(message),
         Response::Fetched(vec![], FetchEnd::ServerShutdown),
         Response::Fetched(vec![delivery.clone(), delivery], FetchEnd::Full),
@@ -121,13 +198,24 @@ fn responses_come_back() {
 fn a_body_that_is_cut_or_goes_on_is_refused() {
     for frame in frames() {
         let read = |body: bytes::Bytes| {
-            let changed = Frame { body, ..frame.clone() };
+            let changed = Frame {
+                body,
+                ..frame.clone()
+            };
             request_of(&changed).is_err() || response_of(&changed).is_err()
         };
         for cut in 0..frame.body.len() {
-            assert!(read(frame.body.slice(..cut)), "kind {:#04x} cut at {cut}", frame.kind);
+            assert!(
+                read(frame.body.slice(..cut)),
+                "kind {:#04x} cut at {cut}",
+                frame.kind
+            );
         }
-        assert!(read([&frame.body[..], &[0]].concat().into()), "kind {:#04x} goes on", frame.kind);
+        assert!(
+            read([&frame.body[..], &[0]].concat().into()),
+            "kind {:#04x} goes on",
+            frame.kind
+        );
     }
 }
 
@@ -151,9 +239,16 @@ fn no_bytes_make_a_reader_panic() {
             let at = random.below(body.len() as u64) as usize;
             body[at] = random.below(256) as u8;
         }
-        let frame = Frame { kind, number: round, body: body.into() };
+        let frame = Frame {
+            kind,
+            number: round,
+            body: body.into(),
+        };
         let (request, response) = (request_of(&frame), response_of(&frame));
-        assert!(!matches!((request, response), (Ok(Some(_)), Ok(Some(_)))), "one kind is one thing");
+        assert!(
+            !matches!((request, response), (Ok(Some(_)), Ok(Some(_)))),
+            "one kind is one thing"
+        );
     }
 }
 
@@ -164,7 +259,14 @@ fn unknown_flags_are_refused() {
     let frame = frame_of(&bytes);
     for flags in [1 << 7, 1 << 6] {
         let body = [&[flags], &frame.body[1..]].concat().into();
-        assert!(request_of(&Frame { body, ..frame.clone() }).is_err(), "flags {flags:#x}");
+        assert!(
+            request_of(&Frame {
+                body,
+                ..frame.clone()
+            })
+            .is_err(),
+            "flags {flags:#x}"
+        );
     }
 }
 
@@ -172,11 +274,23 @@ fn unknown_flags_are_refused() {
 #[test]
 fn the_page_shows_the_bytes_of_a_publication() {
     let page = include_str!("../../../../docs/engine/protocol.md");
-    let block = page.split("```text\n").nth(1).and_then(|rest| rest.split("```").next()).unwrap();
-    let columns = block.lines().map(|line| line.split("  ").next().unwrap_or_default());
-    let shown: Vec<u8> =
-        columns.flat_map(str::split_whitespace).map(|byte| u8::from_str_radix(byte, 16).unwrap()).collect();
-    let publish = Publish { subject: "a".to_owned(), payload: b"hello".to_vec(), ..Publish::default() };
+    let block = page
+        .split("```text\n")
+        .nth(1)
+        .and_then(|rest| rest.split("```").next())
+        .unwrap();
+    let columns = block
+        .lines()
+        .map(|line| line.split("  ").next().unwrap_or_default());
+    let shown: Vec<u8> = columns
+        .flat_map(str::split_whitespace)
+        .map(|byte| u8::from_str_radix(byte, 16).unwrap())
+        .collect();
+    let publish = Publish {
+        subject: "a".to_owned(),
+        payload: b"hello".to_vec(),
+        ..Publish::default()
+    };
     let mut bytes = Vec::new();
     put_request(&mut bytes, 1, &Request::Publish(publish));
     assert_eq!(shown, bytes);

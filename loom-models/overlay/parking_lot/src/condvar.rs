@@ -48,7 +48,9 @@ impl WaitTimeoutResult {
 impl Condvar {
     /// One that nobody waits for.
     pub const fn new() -> Self {
-        Self { queue: std::sync::OnceLock::new() }
+        Self {
+            queue: std::sync::OnceLock::new(),
+        }
     }
 
     fn queue(&self) -> &Queue {
@@ -62,14 +64,22 @@ impl Condvar {
     }
 
     /// Waits as long as the condition holds.
-    pub fn wait_while<T: ?Sized>(&self, guard: &mut MutexGuard<'_, T>, mut condition: impl FnMut(&mut T) -> bool) {
+    pub fn wait_while<T: ?Sized>(
+        &self,
+        guard: &mut MutexGuard<'_, T>,
+        mut condition: impl FnMut(&mut T) -> bool,
+    ) {
         while condition(&mut **guard) {
             self.wait(guard);
         }
     }
 
     /// Waits until it is notified or the time is over.
-    pub fn wait_for<T: ?Sized>(&self, guard: &mut MutexGuard<'_, T>, duration: Duration) -> WaitTimeoutResult {
+    pub fn wait_for<T: ?Sized>(
+        &self,
+        guard: &mut MutexGuard<'_, T>,
+        duration: Duration,
+    ) -> WaitTimeoutResult {
         let waiter = self.join();
         let (late, queue) = (Arc::clone(&waiter), Arc::clone(self.queue()));
         let alarm = shuttle::future::spawn(async move {
@@ -88,7 +98,11 @@ impl Condvar {
     }
 
     /// Waits until it is notified or the moment has come.
-    pub fn wait_until<T: ?Sized>(&self, guard: &mut MutexGuard<'_, T>, moment: Instant) -> WaitTimeoutResult {
+    pub fn wait_until<T: ?Sized>(
+        &self,
+        guard: &mut MutexGuard<'_, T>,
+        moment: Instant,
+    ) -> WaitTimeoutResult {
         self.wait_for(guard, moment.saturating_duration_since(Instant::now()))
     }
 
@@ -119,7 +133,11 @@ impl Condvar {
     /// Wakes one that waits; whether there was one.
     pub fn notify_one(&self) -> bool {
         shuttle::thread::yield_now();
-        let first = self.queue().lock().unwrap_or_else(PoisonError::into_inner).pop_front();
+        let first = self
+            .queue()
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .pop_front();
         first.inspect(|waiter| waiter.wake()).is_some()
     }
 
@@ -134,8 +152,15 @@ impl Condvar {
     /// Joins those who wait, before the lock is given up: what is notified from then on is not missed.
     fn join(&self) -> Arc<Waiter> {
         let (is_woken, is_late) = (AtomicBool::new(false), AtomicBool::new(false));
-        let waiter = Arc::new(Waiter { thread: shuttle::thread::current(), is_woken, is_late });
-        self.queue().lock().unwrap_or_else(PoisonError::into_inner).push_back(Arc::clone(&waiter));
+        let waiter = Arc::new(Waiter {
+            thread: shuttle::thread::current(),
+            is_woken,
+            is_late,
+        });
+        self.queue()
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .push_back(Arc::clone(&waiter));
         waiter
     }
 }

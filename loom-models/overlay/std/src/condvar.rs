@@ -58,7 +58,9 @@ impl Drop for Alarm {
 impl Condvar {
     /// One that nobody waits for.
     pub const fn new() -> Self {
-        Self { untimed: OnceLock::new() }
+        Self {
+            untimed: OnceLock::new(),
+        }
     }
 
     fn untimed(&self) -> &Arc<Untimed> {

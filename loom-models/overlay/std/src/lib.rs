@@ -17,7 +17,8 @@ pub mod sync {
     pub use ::std::sync::*;
 
     pub use shuttle::sync::{
-        Barrier, BarrierWaitResult, Mutex, MutexGuard, Once, OnceState, RwLock, RwLockReadGuard, RwLockWriteGuard,
+        Barrier, BarrierWaitResult, Mutex, MutexGuard, Once, OnceState, RwLock, RwLockReadGuard,
+        RwLockWriteGuard,
     };
 
     pub use crate::condvar::{Condvar, WaitTimeoutResult};
@@ -28,8 +29,8 @@ pub mod sync {
         pub use ::std::sync::atomic::*;
 
         pub use shuttle::sync::atomic::{
-            AtomicBool, AtomicI8, AtomicI16, AtomicI32, AtomicI64, AtomicIsize, AtomicPtr, AtomicU8, AtomicU16,
-            AtomicU32, AtomicU64, AtomicUsize, fence,
+            AtomicBool, AtomicI8, AtomicI16, AtomicI32, AtomicI64, AtomicIsize, AtomicPtr,
+            AtomicU8, AtomicU16, AtomicU32, AtomicU64, AtomicUsize, fence,
         };
     }
 
@@ -38,7 +39,9 @@ pub mod sync {
 
         pub use ::std::sync::mpsc::*;
 
-        pub use shuttle::sync::mpsc::{IntoIter, Iter, Receiver, Sender, SyncSender, TryIter, channel, sync_channel};
+        pub use shuttle::sync::mpsc::{
+            IntoIter, Iter, Receiver, Sender, SyncSender, TryIter, channel, sync_channel,
+        };
     }
 }
 
@@ -48,8 +51,8 @@ pub mod thread {
     pub use ::std::thread::*;
 
     pub use shuttle::thread::{
-        Builder, JoinHandle, LocalKey, Scope, ScopedJoinHandle, Thread, ThreadId, current, park, scope, spawn,
-        yield_now,
+        Builder, JoinHandle, LocalKey, Scope, ScopedJoinHandle, Thread, ThreadId, current, park,
+        scope, spawn, yield_now,
     };
 
     /// Parks until somebody unparks this thread, or the time is over on the execution's clock.

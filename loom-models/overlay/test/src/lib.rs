@@ -13,11 +13,20 @@ pub fn test(_: TokenStream, item: TokenStream) -> TokenStream {
     let Some(name) = name(&function).filter(|_| !has_to_panic(&attributes)) else {
         return [plain, attributes, function].into_iter().collect();
     };
-    let call = stream(&format!("::std::interlock::overlaid(|| ::std::interlock::ended_well({name}()));"));
+    let call = stream(&format!(
+        "::std::interlock::overlaid(|| ::std::interlock::ended_well({name}()));"
+    ));
     let body = [function, call].into_iter().collect();
-    let head = [TokenTree::from(Ident::new("fn", Span::call_site())), name.into()];
-    let head = head.into_iter().chain([Group::new(Delimiter::Parenthesis, TokenStream::new()).into()]);
-    let wrapped = head.chain([TokenTree::from(Group::new(Delimiter::Brace, body))]).collect();
+    let head = [
+        TokenTree::from(Ident::new("fn", Span::call_site())),
+        name.into(),
+    ];
+    let head = head
+        .into_iter()
+        .chain([Group::new(Delimiter::Parenthesis, TokenStream::new()).into()]);
+    let wrapped = head
+        .chain([TokenTree::from(Group::new(Delimiter::Brace, body))])
+        .collect();
     [plain, attributes, wrapped].into_iter().collect()
 }
 
@@ -37,7 +46,10 @@ fn has_to_panic(attributes: &TokenStream) -> bool {
 fn split(item: TokenStream) -> (TokenStream, TokenStream) {
     let mut tokens = item.into_iter().peekable();
     let mut attributes = Vec::new();
-    while tokens.peek().is_some_and(|token| matches!(token, TokenTree::Punct(sign) if sign.as_char() == '#')) {
+    while tokens
+        .peek()
+        .is_some_and(|token| matches!(token, TokenTree::Punct(sign) if sign.as_char() == '#'))
+    {
         // The sign, and its brackets.
         attributes.extend(tokens.next());
         attributes.extend(tokens.next());

@@ -16,7 +16,8 @@ pub mod time {
     pub use shuttle_tokio_impl::time::*;
 
     pub use interlock_sync::time::{
-        Instant, Interval, MissedTickBehavior, Sleep, interval, interval_at, sleep, sleep_until, timeout,
+        Instant, Interval, MissedTickBehavior, Sleep, interval, interval_at, sleep, sleep_until,
+        timeout,
     };
 
     pub mod error {

@@ -31,7 +31,9 @@ fn bound_in(tokens: &[TokenTree], found: &mut Vec<String>) {
             TokenTree::Punct(punct) if punct.as_char() == '=' && is(rest.first(), ">") => {
                 names(arm_before(&tokens[..at]), found);
             }
-            TokenTree::Group(group) => bound_in(&group.stream().into_iter().collect::<Vec<_>>(), found),
+            TokenTree::Group(group) => {
+                bound_in(&group.stream().into_iter().collect::<Vec<_>>(), found)
+            }
             _ => {}
         }
     }
@@ -40,21 +42,26 @@ fn bound_in(tokens: &[TokenTree], found: &mut Vec<String>) {
 /// The pattern of a match arm, from the one before it to its `if` or `=>`.
 fn arm_before(tokens: &[TokenTree]) -> &[TokenTree] {
     let is_end = |token: &TokenTree| {
-        is(Some(token), ",") || matches!(token, TokenTree::Group(group) if group.delimiter() == Delimiter::Brace)
+        is(Some(token), ",")
+            || matches!(token, TokenTree::Group(group) if group.delimiter() == Delimiter::Brace)
     };
     let start = tokens.iter().rposition(is_end).map_or(0, |at| at + 1);
     until(&tokens[start..], &["if"])
 }
 
 fn until<'a>(tokens: &'a [TokenTree], ends: &[&str]) -> &'a [TokenTree] {
-    let end = tokens.iter().position(|token| ends.iter().any(|end| is(Some(token), end)));
+    let end = tokens
+        .iter()
+        .position(|token| ends.iter().any(|end| is(Some(token), end)));
     &tokens[..end.unwrap_or(tokens.len())]
 }
 
 fn is(token: Option<&TokenTree>, expected: &str) -> bool {
     match token {
         Some(TokenTree::Ident(ident)) => ident == expected,
-        Some(TokenTree::Punct(punct)) => expected.len() == 1 && expected.starts_with(punct.as_char()),
+        Some(TokenTree::Punct(punct)) => {
+            expected.len() == 1 && expected.starts_with(punct.as_char())
+        }
         _ => false,
     }
 }
@@ -63,7 +70,9 @@ fn is(token: Option<&TokenTree>, expected: &str) -> bool {
 fn begins_closure(tokens: &[TokenTree], at: usize) -> bool {
     match at.checked_sub(1).map(|before| &tokens[before]) {
         None => true,
-        Some(TokenTree::Punct(punct)) => matches!(punct.as_char(), ',' | '=' | '>' | ';' | '&' | '!' | ':'),
+        Some(TokenTree::Punct(punct)) => {
+            matches!(punct.as_char(), ',' | '=' | '>' | ';' | '&' | '!' | ':')
+        }
         Some(TokenTree::Ident(word)) => word == "move" || word == "async" || word == "return",
         Some(_) => false,
     }
@@ -75,22 +84,32 @@ fn names(pattern: &[TokenTree], found: &mut Vec<String>) {
         match token {
             TokenTree::Ident(ident) => {
                 let name = ident.to_string();
-                let is_variable = name.starts_with(|c: char| c.is_lowercase() || c == '_') && name != "_";
-                let is_word =
-                    matches!(name.as_str(), "mut" | "ref" | "box" | "true" | "false" | "self" | "crate" | "super");
+                let is_variable =
+                    name.starts_with(|c: char| c.is_lowercase() || c == '_') && name != "_";
+                let is_word = matches!(
+                    name.as_str(),
+                    "mut" | "ref" | "box" | "true" | "false" | "self" | "crate" | "super"
+                );
                 let of_caller = at > 0 && is(pattern.get(at - 1), "$");
                 // A path, a call of a macro, or a struct or variant in lower case.
                 let goes_on = match pattern.get(at + 1) {
-                    Some(TokenTree::Punct(punct)) => punct.as_char() == '!' || punct.as_char() == ':',
+                    Some(TokenTree::Punct(punct)) => {
+                        punct.as_char() == '!' || punct.as_char() == ':'
+                    }
                     Some(TokenTree::Group(_)) => true,
                     _ => false,
                 };
-                let is_in_path = at > 0 && is(pattern.get(at - 1), ":") && at > 1 && is(pattern.get(at - 2), ":");
+                let is_in_path = at > 0
+                    && is(pattern.get(at - 1), ":")
+                    && at > 1
+                    && is(pattern.get(at - 2), ":");
                 if is_variable && !is_word && !of_caller && !goes_on && !is_in_path {
                     found.push(name);
                 }
             }
-            TokenTree::Group(group) => names(&group.stream().into_iter().collect::<Vec<_>>(), found),
+            TokenTree::Group(group) => {
+                names(&group.stream().into_iter().collect::<Vec<_>>(), found)
+            }
             _ => {}
         }
     }
@@ -112,15 +131,30 @@ pub(crate) fn use_of(tokens: &[TokenTree], at: usize, in_struct: bool) -> Use {
     let next = tokens.get(at + 1);
     let is_member = is(before(1), ".") && !is(before(2), ".");
     let is_in_path = is(before(1), ":") && is(before(2), ":");
-    let is_joint =
-        |token: Option<&TokenTree>| matches!(token, Some(TokenTree::Punct(punct)) if punct.spacing() == Spacing::Joint);
-    if is_member || is_in_path || is(before(1), "$") || is(before(1), "'") || is(next, "!") && !is_joint(next) {
+    let is_joint = |token: Option<&TokenTree>| matches!(token, Some(TokenTree::Punct(punct)) if punct.spacing() == Spacing::Joint);
+    if is_member
+        || is_in_path
+        || is(before(1), "$")
+        || is(before(1), "'")
+        || is(next, "!") && !is_joint(next)
+    {
         return Use::Other;
     }
     if is(next, ":") {
-        let binds = ["let", "mut", "ref", "|"].iter().any(|word| is(before(1), word));
-        return if binds && !is_joint(next) { Use::Variable } else { Use::Other };
+        let binds = ["let", "mut", "ref", "|"]
+            .iter()
+            .any(|word| is(before(1), word));
+        return if binds && !is_joint(next) {
+            Use::Variable
+        } else {
+            Use::Other
+        };
     }
-    let stands_alone = (before(1).is_none() || is(before(1), ",")) && (next.is_none() || is(next, ","));
-    if in_struct && stands_alone { Use::Shorthand } else { Use::Variable }
+    let stands_alone =
+        (before(1).is_none() || is(before(1), ",")) && (next.is_none() || is(next, ","));
+    if in_struct && stands_alone {
+        Use::Shorthand
+    } else {
+        Use::Variable
+    }
 }

@@ -25,8 +25,8 @@ pub(crate) type Bindings = BTreeMap<String, Bound>;
 
 /// Operators of more than one character: one token tree each.
 const OPERATORS: &[&str] = &[
-    "<<=", ">>=", "...", "..=", "&&", "||", "<<", ">>", "+=", "-=", "*=", "/=", "%=", "^=", "&=", "|=", "==", "!=",
-    ">=", "<=", "->", "=>", "::", "..", "<-",
+    "<<=", ">>=", "...", "..=", "&&", "||", "<<", ">>", "+=", "-=", "*=", "/=", "%=", "^=", "&=",
+    "|=", "==", "!=", ">=", "<=", "->", "=>", "::", "..", "<-",
 ];
 
 /// The first rule that the arguments fit, with what its variables stand for.
@@ -35,7 +35,8 @@ pub(crate) fn first_match(rules: &Rules, arguments: TokenStream) -> Option<(&Rul
         for rule in &rules.0 {
             let attempt = input.fork();
             let mut bindings = Bindings::new();
-            let is_match = all(&rule.matcher, &attempt, &mut bindings).is_ok() && attempt.is_empty();
+            let is_match =
+                all(&rule.matcher, &attempt, &mut bindings).is_ok() && attempt.is_empty();
             if is_match {
                 input.advance_to(&attempt);
                 return Ok((rule, bindings));
@@ -95,14 +96,25 @@ fn is_same(expected: &TokenTree, found: &TokenTree) -> bool {
 }
 
 /// Takes as many as fit. What a failed attempt has read is given back, the separator in front of it too.
-fn repeated(repeat: &Repeat<Matcher>, input: ParseStream<'_>, bindings: &mut Bindings) -> syn::Result<()> {
-    let mut columns: BTreeMap<&String, Vec<Bound>> = repeat.names.iter().map(|name| (name, Vec::new())).collect();
+fn repeated(
+    repeat: &Repeat<Matcher>,
+    input: ParseStream<'_>,
+    bindings: &mut Bindings,
+) -> syn::Result<()> {
+    let mut columns: BTreeMap<&String, Vec<Bound>> =
+        repeat.names.iter().map(|name| (name, Vec::new())).collect();
     let mut n_times = 0_usize;
     while !(input.is_empty() || repeat.at_most_once && n_times == 1) {
         let attempt = input.fork();
         let mut inner = Bindings::new();
-        let separators = if n_times == 0 { &[] } else { repeat.separator.as_slice() };
-        let matched = separators.iter().try_for_each(|separator| token(separator, &attempt));
+        let separators = if n_times == 0 {
+            &[]
+        } else {
+            repeat.separator.as_slice()
+        };
+        let matched = separators
+            .iter()
+            .try_for_each(|separator| token(separator, &attempt));
         let matched = matched.and_then(|()| all(&repeat.inner, &attempt, &mut inner));
         // What takes nothing would be taken for ever.
         if matched.is_err() || attempt.cursor() == input.cursor() {
@@ -119,7 +131,11 @@ fn repeated(repeat: &Repeat<Matcher>, input: ParseStream<'_>, bindings: &mut Bin
     if repeat.at_least_once && n_times == 0 {
         return Err(input.error("at least one"));
     }
-    bindings.extend(columns.into_iter().map(|(name, column)| (name.clone(), Bound::Many(column))));
+    bindings.extend(
+        columns
+            .into_iter()
+            .map(|(name, column)| (name.clone(), Bound::Many(column))),
+    );
     Ok(())
 }
 
@@ -148,7 +164,11 @@ fn fragment(kind: Fragment, input: ParseStream<'_>) -> syn::Result<Bound> {
         Fragment::Ty => drop(input.parse::<syn::Type>()?),
     }
     let tokens = between(start, input.cursor()).ok_or_else(|| input.error("not on a token"))?;
-    let has_plus = || tokens.iter().any(|token| matches!(token, TokenTree::Punct(punct) if punct.as_char() == '+'));
+    let has_plus = || {
+        tokens
+            .iter()
+            .any(|token| matches!(token, TokenTree::Punct(punct) if punct.as_char() == '+'))
+    };
     let is_whole = match kind {
         Fragment::Expr => tokens.len() > 1,
         Fragment::Ty => has_plus(),
@@ -170,7 +190,11 @@ fn between(start: Cursor<'_>, end: Cursor<'_>) -> Option<Vec<TokenTree>> {
 }
 
 fn any_token(input: ParseStream<'_>) -> syn::Result<TokenTree> {
-    input.step(|cursor| cursor.token_tree().ok_or_else(|| cursor.error("nothing is left")))
+    input.step(|cursor| {
+        cursor
+            .token_tree()
+            .ok_or_else(|| cursor.error("nothing is left"))
+    })
 }
 
 /// To its `;` or its `{..}`. It is parsed where it goes to, not here as well.
@@ -180,14 +204,20 @@ fn item(input: ParseStream<'_>) -> syn::Result<()> {
         let token = any_token(input)?;
         let ends = match &token {
             TokenTree::Punct(punct) => punct.as_char() == ';',
-            TokenTree::Group(group) => group.delimiter() == Delimiter::Brace && !ends_at_semicolon(&piece),
+            TokenTree::Group(group) => {
+                group.delimiter() == Delimiter::Brace && !ends_at_semicolon(&piece)
+            }
             _ => false,
         };
-        let is_whole_item =
-            piece.is_empty() && matches!(&token, TokenTree::Group(group) if group.delimiter() == Delimiter::None);
+        let is_whole_item = piece.is_empty()
+            && matches!(&token, TokenTree::Group(group) if group.delimiter() == Delimiter::None);
         piece.push(token);
         if is_whole_item || ends {
-            return if piece.len() > 1 || is_whole_item { Ok(()) } else { Err(input.error("no item")) };
+            return if piece.len() > 1 || is_whole_item {
+                Ok(())
+            } else {
+                Err(input.error("no item"))
+            };
         }
     }
     Err(input.error("no end of the item"))
@@ -211,7 +241,9 @@ fn statement(input: ParseStream<'_>) -> syn::Result<()> {
 
 /// One token tree: an operator of several characters is one, and so is a lifetime.
 fn token_tree(input: ParseStream<'_>) -> syn::Result<()> {
-    let TokenTree::Punct(first) = any_token(input)? else { return Ok(()) };
+    let TokenTree::Punct(first) = any_token(input)? else {
+        return Ok(());
+    };
     if first.as_char() == '\'' {
         any_token(input)?;
         return Ok(());
@@ -227,7 +259,9 @@ fn token_tree(input: ParseStream<'_>) -> syn::Result<()> {
         is_joint = punct.spacing() == Spacing::Joint;
         cursor = rest;
     }
-    let operator = OPERATORS.iter().find(|operator| written.starts_with(*operator));
+    let operator = OPERATORS
+        .iter()
+        .find(|operator| written.starts_with(*operator));
     for _ in 1..operator.map_or(1, |operator| operator.len()) {
         any_token(input)?;
     }

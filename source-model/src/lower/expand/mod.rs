@@ -97,7 +97,10 @@ impl Default for Expander {
 
 impl Expander {
     pub(crate) fn of(macros: FileMacros) -> Expander {
-        Expander { macros, ..Expander::default() }
+        Expander {
+            macros,
+            ..Expander::default()
+        }
     }
 
     pub(crate) fn has_macros(&self) -> bool {
@@ -141,13 +144,24 @@ impl Expander {
         let line = "\n".repeat(definition.start.line.saturating_sub(1) as usize);
         let column = " ".repeat(definition.start.column.saturating_sub(1) as usize);
         let tokens: TokenStream = [&line, &column, &*definition.text].concat().parse().ok()?;
-        let Some(TokenTree::Group(all)) = tokens.clone().into_iter().next() else { return None };
+        let Some(TokenTree::Group(all)) = tokens.clone().into_iter().next() else {
+            return None;
+        };
         add_origin(all.span());
-        self.origins.push(if is_own { None } else { Some(definition.file.to_string_lossy().into_owned()) });
+        self.origins.push(if is_own {
+            None
+        } else {
+            Some(definition.file.to_string_lossy().into_owned())
+        });
         Rules::parse(tokens)
     }
 
-    fn make(&mut self, call: &syn::Macro, found: &Found, position: Position) -> Result<TokenStream, Option<String>> {
+    fn make(
+        &mut self,
+        call: &syn::Macro,
+        found: &Found,
+        position: Position,
+    ) -> Result<TokenStream, Option<String>> {
         let rules = self.rules(&found.definition, found.is_own).ok_or(None)?;
         let (rule, bindings) = matching::first_match(&rules, call.tokens.clone()).ok_or(None)?;
         self.n_expansions += 1;
@@ -161,7 +175,9 @@ impl Expander {
             Failure::Mismatch => None,
             Failure::TooLarge => {
                 self.tokens_left = 0;
-                Some(format!("expansions of more than {MAX_TOKENS} tokens in one file"))
+                Some(format!(
+                    "expansions of more than {MAX_TOKENS} tokens in one file"
+                ))
             }
         })
     }
@@ -183,18 +199,26 @@ impl Lowerer {
         let found = self.expander.find(call, site)?;
         let depth = outer.as_ref().map_or(0, |outer| outer.depth) + 1;
         if depth > MAX_DEPTH {
-            self.give_up(call, site, format!("macros expanded within macros more than {MAX_DEPTH} times"));
+            self.give_up(
+                call,
+                site,
+                format!("macros expanded within macros more than {MAX_DEPTH} times"),
+            );
             return None;
         }
         let tokens = match self.expander.make(call, &found, position) {
             Ok(tokens) => tokens,
             Err(reason) => {
-                reason.into_iter().for_each(|reason| self.give_up(call, site, reason));
+                reason
+                    .into_iter()
+                    .for_each(|reason| self.give_up(call, site, reason));
                 return None;
             }
         };
-        let nesting = outer.as_ref().map_or(0, |outer| outer.nesting) + nesting_of(&tokens, MAX_NESTING);
-        let too_deep = (nesting >= MAX_NESTING).then(|| format!("brackets nested deeper than {MAX_NESTING}"));
+        let nesting =
+            outer.as_ref().map_or(0, |outer| outer.nesting) + nesting_of(&tokens, MAX_NESTING);
+        let too_deep =
+            (nesting >= MAX_NESTING).then(|| format!("brackets nested deeper than {MAX_NESTING}"));
         if let Some(reason) = too_deep.or_else(|| too_long(&tokens)) {
             self.give_up(call, site, reason);
             return None;
@@ -204,7 +228,13 @@ impl Lowerer {
             0 if position == Position::Code => self.expander.number(macro_range(call)),
             outermost => outermost,
         };
-        let outer = self.expander.enter(Some(Rc::new(Expansion { site, call, depth, nesting, krate })));
+        let outer = self.expander.enter(Some(Rc::new(Expansion {
+            site,
+            call,
+            depth,
+            nesting,
+            krate,
+        })));
         let result = read(self, tokens);
         self.expander.enter(outer);
         result
@@ -212,14 +242,23 @@ impl Lowerer {
 
     /// Where a call, or what it came out of, stands in the file.
     fn site_of(&self, call: &syn::Macro) -> TextRange {
-        self.expander.within.as_ref().map_or_else(|| macro_range(call), |outer| outer.site)
+        self.expander
+            .within
+            .as_ref()
+            .map_or_else(|| macro_range(call), |outer| outer.site)
     }
 
     /// One gap for a call in the text, whatever it leads to.
     fn give_up(&mut self, call: &syn::Macro, site: TextRange, reason: String) {
         if self.expander.given_up.replace(site) != Some(site) {
-            let reason = format!("`{}!` is not expanded to its end: {reason}", macro_name(call));
-            self.gaps.push(Gap { range: site, reason });
+            let reason = format!(
+                "`{}!` is not expanded to its end: {reason}",
+                macro_name(call)
+            );
+            self.gaps.push(Gap {
+                range: site,
+                reason,
+            });
         }
     }
 }
@@ -239,12 +278,21 @@ fn nesting_of(tokens: &TokenStream, limit: usize) -> usize {
 /// Why an expansion that does not nest deep is still more than the parser's recursion takes.
 fn too_long(tokens: &TokenStream) -> Option<String> {
     let mut n_left = SMALL;
-    if is_small(tokens, &mut n_left) { None } else { nesting::too_deep(&tokens.to_string()) }
+    if is_small(tokens, &mut n_left) {
+        None
+    } else {
+        nesting::too_deep(&tokens.to_string())
+    }
 }
 
 fn is_small(tokens: &TokenStream, n_left: &mut usize) -> bool {
     tokens.clone().into_iter().all(|token| {
         *n_left = n_left.saturating_sub(1);
-        *n_left > 0 && if let TokenTree::Group(group) = &token { is_small(&group.stream(), n_left) } else { true }
+        *n_left > 0
+            && if let TokenTree::Group(group) = &token {
+                is_small(&group.stream(), n_left)
+            } else {
+                true
+            }
     })
 }

@@ -94,22 +94,34 @@ type Tokens<'a> = Peekable<Cloned<Iter<'a, TokenTree>>>;
 impl Rules {
     /// Reads the rules with the brackets around them. `None` for a form that is not known, such as a new fragment kind.
     pub(crate) fn parse(definition: TokenStream) -> Option<Rules> {
-        let Some(TokenTree::Group(all)) = definition.into_iter().next() else { return None };
+        let Some(TokenTree::Group(all)) = definition.into_iter().next() else {
+            return None;
+        };
         let tokens: Vec<TokenTree> = all.stream().into_iter().collect();
         let mut tokens = tokens.iter().cloned().peekable();
         let mut rules = Vec::new();
         while tokens.peek().is_some() {
-            let TokenTree::Group(matcher) = tokens.next()? else { return None };
+            let TokenTree::Group(matcher) = tokens.next()? else {
+                return None;
+            };
             (is_punct(tokens.next(), '=') && is_punct(tokens.next(), '>')).then_some(())?;
-            let TokenTree::Group(template) = tokens.next()? else { return None };
+            let TokenTree::Group(template) = tokens.next()? else {
+                return None;
+            };
             if tokens.peek().is_some() && !is_punct(tokens.next(), ';') {
                 return None;
             }
             let matcher = matchers(matcher.stream())?;
             let mut names = Vec::new();
             matcher_names(&matcher, &mut names);
-            let scope = Scope { variables: names, locals: locals(template.stream()) };
-            rules.push(Rule { matcher, template: scope.templates(template.stream(), false)? });
+            let scope = Scope {
+                variables: names,
+                locals: locals(template.stream()),
+            };
+            rules.push(Rule {
+                matcher,
+                template: scope.templates(template.stream(), false)?,
+            });
         }
         Some(Rules(rules))
     }
@@ -136,9 +148,14 @@ fn matchers(stream: TokenStream) -> Option<Vec<Matcher>> {
                     if !is_punct(tokens.next(), ':') {
                         return None;
                     }
-                    let Some(TokenTree::Ident(kind)) = tokens.next() else { return None };
+                    let Some(TokenTree::Ident(kind)) = tokens.next() else {
+                        return None;
+                    };
                     let kind = Fragment::named(&kind.to_string())?;
-                    Matcher::Fragment { name: name.to_string(), kind }
+                    Matcher::Fragment {
+                        name: name.to_string(),
+                        kind,
+                    }
                 }
                 _ => return None,
             },
@@ -173,7 +190,9 @@ impl Scope {
         let mut all = Vec::new();
         loop {
             let at = tokens.len() - rest.len();
-            let Some(token) = rest.next() else { return Some(all) };
+            let Some(token) = rest.next() else {
+                return Some(all);
+            };
             all.push(match token {
                 TokenTree::Punct(punct) if punct.as_char() == '$' => self.after_dollar(punct, &mut rest)?,
                 TokenTree::Group(group) => {
@@ -208,7 +227,11 @@ impl Scope {
                 let (text, span) = (name.to_string(), name.span());
                 if text == "crate" || self.variables.contains(&text) {
                     rest.next();
-                    return Some(if text == "crate" { Template::Crate(span) } else { Template::Variable(text) });
+                    return Some(if text == "crate" {
+                        Template::Crate(span)
+                    } else {
+                        Template::Variable(text)
+                    });
                 }
                 // A variable of a macro that this one defines.
                 Some(Template::Token(TokenTree::Punct(dollar)))
@@ -225,7 +248,10 @@ fn template_names(templates: &[Template], names: &mut Vec<String>) {
             Template::Variable(name) => names.push(name.clone()),
             Template::Group(_, inner) => template_names(inner, names),
             Template::Repeat(repeat) => names.extend(repeat.names.iter().cloned()),
-            Template::Token(_) | Template::Local(_) | Template::Shorthand(_) | Template::Crate(_) => {}
+            Template::Token(_)
+            | Template::Local(_)
+            | Template::Shorthand(_)
+            | Template::Crate(_) => {}
         }
     }
 }
@@ -242,9 +268,17 @@ fn repeat<T>(inner: Vec<T>, names: Vec<String>, tokens: &mut Tokens<'_>) -> Opti
         // `$(..)+*`: an operator that another follows is a separator.
         let another = matches!(tokens.peek(), Some(TokenTree::Punct(next)) if matches!(next.as_char(), '*' | '+'));
         match operator {
-            Some(found @ ('*' | '+' | '?')) if !(separator.is_empty() && another && found != '*') => {
+            Some(found @ ('*' | '+' | '?'))
+                if !(separator.is_empty() && another && found != '*') =>
+            {
                 let (at_least_once, at_most_once) = (found == '+', found == '?');
-                return Some(Repeat { inner, separator, at_least_once, at_most_once, names });
+                return Some(Repeat {
+                    inner,
+                    separator,
+                    at_least_once,
+                    at_most_once,
+                    names,
+                });
             }
             _ if separator.len() < 3 => separator.push(token),
             _ => return None,

@@ -19,15 +19,24 @@ impl Lowerer {
         if !stmts.iter().any(|stmt| self.is_known_macro(stmt)) {
             return None;
         }
-        let mut spliced = Spliced { stmts: Vec::new(), within: Vec::new() };
+        let mut spliced = Spliced {
+            stmts: Vec::new(),
+            within: Vec::new(),
+        };
         let n_before = self.expander.n_expansions;
         self.splice(stmts.to_vec(), &mut spliced);
         (self.expander.n_expansions > n_before).then_some(spliced)
     }
 
     fn is_known_macro(&self, stmt: &syn::Stmt) -> bool {
-        let syn::Stmt::Macro(call) = stmt else { return false };
-        self.expander.has_name_of(&call.mac) && self.expander.find(&call.mac, self.site_of(&call.mac)).is_some()
+        let syn::Stmt::Macro(call) = stmt else {
+            return false;
+        };
+        self.expander.has_name_of(&call.mac)
+            && self
+                .expander
+                .find(&call.mac, self.site_of(&call.mac))
+                .is_some()
     }
 
     fn splice(&mut self, stmts: Vec<syn::Stmt>, into: &mut Spliced) {
@@ -64,7 +73,9 @@ fn statements(tokens: TokenStream, semi: Option<syn::Token![;]>) -> Option<Vec<s
     let mut stmts = syn::Block::parse_within.parse2(tokens).ok()?;
     match (stmts.last_mut(), semi) {
         (Some(syn::Stmt::Expr(_, end @ None)), Some(semi)) => *end = Some(semi),
-        (Some(syn::Stmt::Macro(call)), Some(semi)) if call.semi_token.is_none() => call.semi_token = Some(semi),
+        (Some(syn::Stmt::Macro(call)), Some(semi)) if call.semi_token.is_none() => {
+            call.semi_token = Some(semi)
+        }
         _ => {}
     }
     Some(stmts)

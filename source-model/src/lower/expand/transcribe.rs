@@ -35,14 +35,22 @@ pub(crate) fn transcribe(
     bindings: &Bindings,
     transcription: &mut Transcription<'_>,
 ) -> Result<TokenStream, Failure> {
-    let view: View<'_> = bindings.iter().map(|(name, bound)| (name.as_str(), bound)).collect();
+    let view: View<'_> = bindings
+        .iter()
+        .map(|(name, bound)| (name.as_str(), bound))
+        .collect();
     let mut tokens = Vec::new();
     transcription.all(&rule.template, &view, &mut tokens)?;
     Ok(tokens.into_iter().collect())
 }
 
 impl Transcription<'_> {
-    fn all(&mut self, templates: &[Template], view: &View<'_>, into: &mut Vec<TokenTree>) -> Result<(), Failure> {
+    fn all(
+        &mut self,
+        templates: &[Template],
+        view: &View<'_>,
+        into: &mut Vec<TokenTree>,
+    ) -> Result<(), Failure> {
         for template in templates {
             match template {
                 Template::Token(token) => {
@@ -84,11 +92,15 @@ impl Transcription<'_> {
 
 impl Transcription<'_> {
     fn own(&self, name: &Ident) -> Ident {
-        self.mark.map_or_else(|| name.clone(), |expansion| marked(name, expansion))
+        self.mark
+            .map_or_else(|| name.clone(), |expansion| marked(name, expansion))
     }
 
     fn spend(&mut self, n_tokens: usize) -> Result<(), Failure> {
-        *self.tokens_left = self.tokens_left.checked_sub(n_tokens).ok_or(Failure::TooLarge)?;
+        *self.tokens_left = self
+            .tokens_left
+            .checked_sub(n_tokens)
+            .ok_or(Failure::TooLarge)?;
         Ok(())
     }
 
@@ -102,7 +114,12 @@ impl Transcription<'_> {
         into.push(TokenTree::Ident(Ident::new(krate.as_str(), span)));
     }
 
-    fn repeat(&mut self, repeat: &Repeat<Template>, view: &View<'_>, into: &mut Vec<TokenTree>) -> Result<(), Failure> {
+    fn repeat(
+        &mut self,
+        repeat: &Repeat<Template>,
+        view: &View<'_>,
+        into: &mut Vec<TokenTree>,
+    ) -> Result<(), Failure> {
         let columns: Vec<(&str, &Vec<Bound>)> = repeat
             .names
             .iter()
@@ -111,7 +128,10 @@ impl Transcription<'_> {
                 _ => None,
             })
             .collect();
-        let n_times = columns.first().map(|(_, column)| column.len()).ok_or(Failure::Mismatch)?;
+        let n_times = columns
+            .first()
+            .map(|(_, column)| column.len())
+            .ok_or(Failure::Mismatch)?;
         if columns.iter().any(|(_, column)| column.len() != n_times) {
             return Err(Failure::Mismatch);
         }
@@ -149,7 +169,13 @@ fn push_bound(tokens: &[TokenTree], is_whole: bool, into: &mut Vec<TokenTree>) {
 
 fn n_tokens(token: &TokenTree) -> usize {
     match token {
-        TokenTree::Group(group) => 1 + group.stream().into_iter().map(|inner| n_tokens(&inner)).sum::<usize>(),
+        TokenTree::Group(group) => {
+            1 + group
+                .stream()
+                .into_iter()
+                .map(|inner| n_tokens(&inner))
+                .sum::<usize>()
+        }
         _ => 1,
     }
 }

@@ -15,12 +15,20 @@ const BLOCK_BYTES: usize = 4096;
 const N_BLOCKS: u64 = 4096;
 
 /// Measures it.
-pub(crate) fn measure(plan: &Plan<'_>, folder: &Path, print: &mut impl FnMut(Row)) -> io::Result<()> {
+pub(crate) fn measure(
+    plan: &Plan<'_>,
+    folder: &Path,
+    print: &mut impl FnMut(Row),
+) -> io::Result<()> {
     if !plan.wants(NAME) {
         return Ok(());
     }
     let path = folder.join("fdatasync.tmp");
-    let file = OpenOptions::new().create(true).truncate(true).write(true).open(&path)?;
+    let file = OpenOptions::new()
+        .create(true)
+        .truncate(true)
+        .write(true)
+        .open(&path)?;
     for block in 0..N_BLOCKS {
         file.write_all_at(&[0; BLOCK_BYTES], block * BLOCK_BYTES as u64)?;
     }

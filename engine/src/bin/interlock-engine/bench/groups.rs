@@ -18,15 +18,35 @@ pub(crate) fn name(what: &str, window: usize) -> String {
 }
 
 /// Measures them.
-pub(crate) async fn measure(plan: &Plan<'_>, args: &BenchArgs, print: &mut impl FnMut(Row)) -> anyhow::Result<()> {
-    let load = |window| Load { window, entry_bytes: SIZE, duration: plan.duration() };
-    for window in WINDOWS.into_iter().filter(|window| plan.wants(&name(ALONE, *window))) {
-        print(row(ALONE, window, &alone(load(window)).context("raft refuses its configuration")?));
+pub(crate) async fn measure(
+    plan: &Plan<'_>,
+    args: &BenchArgs,
+    print: &mut impl FnMut(Row),
+) -> anyhow::Result<()> {
+    let load = |window| Load {
+        window,
+        entry_bytes: SIZE,
+        duration: plan.duration(),
+    };
+    for window in WINDOWS
+        .into_iter()
+        .filter(|window| plan.wants(&name(ALONE, *window)))
+    {
+        print(row(
+            ALONE,
+            window,
+            &alone(load(window)).context("raft refuses its configuration")?,
+        ));
     }
-    for window in WINDOWS.into_iter().filter(|window| plan.wants(&name(IN_PROCESS, *window))) {
+    for window in WINDOWS
+        .into_iter()
+        .filter(|window| plan.wants(&name(IN_PROCESS, *window)))
+    {
         let folder = args.dir.join(format!("groups-{window}"));
         super::empty(&folder)?;
-        let measured = group(&folder, load(window)).await.context("a group in this process")?;
+        let measured = group(&folder, load(window))
+            .await
+            .context("a group in this process")?;
         print(row(IN_PROCESS, window, &measured));
     }
     Ok(())

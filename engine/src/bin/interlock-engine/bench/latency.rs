@@ -12,7 +12,10 @@ pub(crate) struct Latency(Histogram<u64>);
 
 impl Latency {
     pub(crate) fn new() -> Self {
-        Self(Histogram::new_with_bounds(1, MAX_US, 3).expect("these bounds and digits are the histogram's own example"))
+        Self(
+            Histogram::new_with_bounds(1, MAX_US, 3)
+                .expect("these bounds and digits are the histogram's own example"),
+        )
     }
 
     pub(crate) fn record(&mut self, latency: Duration) {
@@ -40,7 +43,14 @@ mod tests {
         for us in 1..=100 {
             latency.record(Duration::from_micros(us));
         }
-        assert_eq!((latency.count(), latency.percentile_us(50.0), latency.percentile_us(99.0)), (100, 50, 99));
+        assert_eq!(
+            (
+                latency.count(),
+                latency.percentile_us(50.0),
+                latency.percentile_us(99.0)
+            ),
+            (100, 50, 99)
+        );
         latency.record(Duration::from_secs(3600));
         assert!(latency.percentile_us(100.0) >= 60_000_000);
     }

@@ -22,7 +22,11 @@ const WARM_UP: Duration = Duration::from_millis(500);
 const SYNCS: &str = "interlock_disk_syncs_total";
 
 /// Measures them, one cluster of processes for each number of replicas.
-pub(crate) async fn measure(plan: &Plan<'_>, args: &BenchArgs, print: &mut impl FnMut(Row)) -> anyhow::Result<()> {
+pub(crate) async fn measure(
+    plan: &Plan<'_>,
+    args: &BenchArgs,
+    print: &mut impl FnMut(Row),
+) -> anyhow::Result<()> {
     for replicas in [1, 3] {
         let wanted: Vec<(usize, usize)> = SIZES
             .into_iter()
@@ -35,7 +39,11 @@ pub(crate) async fn measure(plan: &Plan<'_>, args: &BenchArgs, print: &mut impl 
         let folder = args.dir.join(format!("r{replicas}"));
         super::empty(&folder)?;
         let nodes = lay_out(u16::from(replicas), &folder, args.port, true)?;
-        let supervision = Supervision { log: "error".to_owned(), restarts: false, is_told: false };
+        let supervision = Supervision {
+            log: "error".to_owned(),
+            restarts: false,
+            is_told: false,
+        };
         let cluster = Cluster::start(nodes, &supervision);
         let measured = rows(plan, &cluster, replicas, &wanted, print).await;
         cluster.stop().await;
@@ -60,17 +68,31 @@ async fn rows(
     let client = cluster.client(Duration::from_secs(20));
     for (size, window) in wanted {
         let stream = format!("B{size}-{window}");
-        let config = StreamConfig { name: stream.clone(), replicas, ..StreamConfig::default() };
-        client.create_stream(config).await.with_context(|| format!("stream {stream}"))?;
+        let config = StreamConfig {
+            name: stream.clone(),
+            replicas,
+            ..StreamConfig::default()
+        };
+        client
+            .create_stream(config)
+            .await
+            .with_context(|| format!("stream {stream}"))?;
         let client = at_leader(cluster, &client, &stream).await?;
         publish_for(&client, &stream, *size, *window, WARM_UP).await?;
         let before = syncs(cluster).await;
-        let (latency, elapsed) = publish_for(&client, &stream, *size, *window, plan.duration()).await?;
-        let n_syncs = syncs(cluster).await.zip(before).map(|(after, before)| after - before);
+        let (latency, elapsed) =
+            publish_for(&client, &stream, *size, *window, plan.duration()).await?;
+        let n_syncs = syncs(cluster)
+            .await
+            .zip(before)
+            .map(|(after, before)| after - before);
         let mut row = Row::new(name(replicas, *size, *window), &latency, elapsed);
         row.syncs_per_message = n_syncs.map(|n_syncs| n_syncs / latency.count().max(1) as f64);
         print(row);
-        client.delete_stream(&stream).await.with_context(|| format!("stream {stream}"))?;
+        client
+            .delete_stream(&stream)
+            .await
+            .with_context(|| format!("stream {stream}"))?;
     }
     Ok(())
 }
@@ -78,7 +100,10 @@ async fn rows(
 /// A client of the stream's leader, as clients of streams choose theirs.
 async fn at_leader(cluster: &Cluster, client: &Client, stream: &str) -> anyhow::Result<Client> {
     let leader = client.stream_info(stream).await?.cluster.leader;
-    let node = cluster.nodes.iter().find(|node| leader.is_some_and(|leader| leader.0 == u64::from(node.number)));
+    let node = cluster
+        .nodes
+        .iter()
+        .find(|node| leader.is_some_and(|leader| leader.0 == u64::from(node.number)));
     let node = node.with_context(|| format!("stream {stream} has no leader"))?;
     let mut options = interlock_engine::client::ClientOptions::new(vec![node.clients.clone()]);
     options.timeout = Duration::from_secs(20);
@@ -102,15 +127,24 @@ async fn publish_for(
     window: usize,
     duration: Duration,
 ) -> anyhow::Result<(Latency, Duration)> {
-    let publish = Publish { subject: stream.to_owned(), payload: vec![b'x'; size], ..Publish::default() };
+    let publish = Publish {
+        subject: stream.to_owned(),
+        payload: vec![b'x'; size],
+        ..Publish::default()
+    };
     let mut waiting: VecDeque<(Instant, Answer)> = VecDeque::with_capacity(window);
     let (begun, mut latency) = (Instant::now(), Latency::new());
     loop {
         let goes_on = begun.elapsed() < duration;
         while goes_on && waiting.len() < window {
-            waiting.push_back((Instant::now(), client.begin(Request::Publish(publish.clone())).await?));
+            waiting.push_back((
+                Instant::now(),
+                client.begin(Request::Publish(publish.clone())).await?,
+            ));
         }
-        let Some((sent, answer)) = waiting.pop_front() else { break };
+        let Some((sent, answer)) = waiting.pop_front() else {
+            break;
+        };
         answer.published().await?;
         latency.record(sent.elapsed());
     }

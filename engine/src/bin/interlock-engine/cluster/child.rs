@@ -69,10 +69,19 @@ pub(crate) async fn supervise(node: Node, supervision: Supervision, quit: Token)
 fn start(node: &Node, supervision: &Supervision) -> anyhow::Result<(Child, Option<ChildStdin>)> {
     let program = std::env::current_exe().context("this program's own path is not known")?;
     let mut command = Command::new(program);
-    command.arg("serve").arg("--config").arg(&node.config).arg("--end-with-stdin").arg("--log").arg(&supervision.log);
+    command
+        .arg("serve")
+        .arg("--config")
+        .arg(&node.config)
+        .arg("--end-with-stdin")
+        .arg("--log")
+        .arg(&supervision.log);
     // A group of its own: a terminal's interrupt reaches this process only, which then ends its children in order.
     command.process_group(0).kill_on_drop(true);
-    command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped());
+    command
+        .stdin(Stdio::piped())
+        .stdout(Stdio::null())
+        .stderr(Stdio::piped());
     let mut child = command.spawn().context("failed to start a process")?;
     let pid = child.id().unwrap_or(0);
     supervision.tell(&format!("s{} runs as process {pid}", node.number));
@@ -125,8 +134,17 @@ mod tests {
     #[test]
     fn ends_are_told_apart() {
         assert_eq!(how_it_ended(&ExitStatus::from_raw(0)), "has ended");
-        assert_eq!(how_it_ended(&ExitStatus::from_raw(1 << 8)), "has ended with exit code 1");
-        assert_eq!(how_it_ended(&ExitStatus::from_raw(9)), "was killed (signal 9)");
-        assert_eq!(how_it_ended(&ExitStatus::from_raw(15)), "was ended by signal 15");
+        assert_eq!(
+            how_it_ended(&ExitStatus::from_raw(1 << 8)),
+            "has ended with exit code 1"
+        );
+        assert_eq!(
+            how_it_ended(&ExitStatus::from_raw(9)),
+            "was killed (signal 9)"
+        );
+        assert_eq!(
+            how_it_ended(&ExitStatus::from_raw(15)),
+            "was ended by signal 15"
+        );
     }
 }

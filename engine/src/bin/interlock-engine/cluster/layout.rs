@@ -9,7 +9,8 @@ use anyhow::Context;
 const PEERS_ABOVE: u16 = 100;
 const HTTP_ABOVE: u16 = 200;
 /// Elections in well under a second: fit for processes on one machine.
-const QUICK: &str = "\n[timing]\ntick_ms = 25\nheartbeat_ms = 100\nelection_min_ms = 400\nelection_max_ms = 900\n";
+const QUICK: &str =
+    "\n[timing]\ntick_ms = 25\nheartbeat_ms = 100\nelection_min_ms = 400\nelection_max_ms = 900\n";
 
 /// One node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,13 +28,22 @@ pub(crate) struct Node {
 }
 
 /// Makes the folders, and writes the configurations: anew each time, since they say where this cluster listens.
-pub(crate) fn lay_out(n_nodes: u16, folder: &Path, port: u16, is_quick: bool) -> anyhow::Result<Vec<Node>> {
-    let nodes: Vec<Node> = (1..=n_nodes).map(|number| node(number, folder, port)).collect();
+pub(crate) fn lay_out(
+    n_nodes: u16,
+    folder: &Path,
+    port: u16,
+    is_quick: bool,
+) -> anyhow::Result<Vec<Node>> {
+    let nodes: Vec<Node> = (1..=n_nodes)
+        .map(|number| node(number, folder, port))
+        .collect();
     for node in &nodes {
         let parent = node.config.parent().unwrap_or(folder);
-        std::fs::create_dir_all(parent).with_context(|| format!("failed to make {}", parent.display()))?;
+        std::fs::create_dir_all(parent)
+            .with_context(|| format!("failed to make {}", parent.display()))?;
         let text = configuration(node, &nodes, is_quick);
-        std::fs::write(&node.config, text).with_context(|| format!("failed to write {}", node.config.display()))?;
+        std::fs::write(&node.config, text)
+            .with_context(|| format!("failed to write {}", node.config.display()))?;
     }
     Ok(nodes)
 }
@@ -50,8 +60,15 @@ fn node(number: u16, folder: &Path, port: u16) -> Node {
 }
 
 fn configuration(node: &Node, nodes: &[Node], is_quick: bool) -> String {
-    let mut text = format!("server = {}\ncluster = \"local\"\ndata = \"data\"\n\n[listen]\n", node.number);
-    for (key, address) in [("clients", &node.clients), ("peers", &node.peers), ("http", &node.http)] {
+    let mut text = format!(
+        "server = {}\ncluster = \"local\"\ndata = \"data\"\n\n[listen]\n",
+        node.number
+    );
+    for (key, address) in [
+        ("clients", &node.clients),
+        ("peers", &node.peers),
+        ("http", &node.http),
+    ] {
         let _infallible = writeln!(text, "{key} = \"{address}\"");
     }
     if nodes.len() > 1 {
@@ -75,17 +92,26 @@ mod tests {
     #[test]
     fn the_configurations_are_valid_and_differ() {
         for is_quick in [false, true] {
-            let nodes: Vec<_> = (1..=3).map(|number| node(number, Path::new("dir"), 7401)).collect();
+            let nodes: Vec<_> = (1..=3)
+                .map(|number| node(number, Path::new("dir"), 7401))
+                .collect();
             for node in &nodes {
-                let config = Config::parse(&configuration(node, &nodes, is_quick), &node.config).unwrap();
+                let config =
+                    Config::parse(&configuration(node, &nodes, is_quick), &node.config).unwrap();
                 assert_eq!(config.server, u64::from(node.number));
                 assert_eq!(config.servers().len(), 3);
-                assert_eq!(config.data, Path::new("dir").join(format!("s{}", node.number)).join("data"));
+                assert_eq!(
+                    config.data,
+                    Path::new("dir")
+                        .join(format!("s{}", node.number))
+                        .join("data")
+                );
             }
             assert_eq!(nodes[2].http, "127.0.0.1:7603");
         }
         let alone = [node(1, Path::new("dir"), 7401)];
-        let config = Config::parse(&configuration(&alone[0], &alone, false), &alone[0].config).unwrap();
+        let config =
+            Config::parse(&configuration(&alone[0], &alone, false), &alone[0].config).unwrap();
         assert!(config.others().is_empty());
     }
 }
