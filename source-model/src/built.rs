@@ -1,7 +1,9 @@
-//! What lowering yields for the functions of each file, encoded: a control-flow graph exists only while it is solved.
+//! The encoded control-flow graphs of each file's functions. A graph is only decoded while it is
+//! being solved.
 //!
-//! The bytes are kept by the cache. They depend on the file, and on what inference reads of others: their signatures and
-//! the bodies of accessors, but no other body and no place. So after an edit within one body the others are known.
+//! The cache stores the bytes. They depend on the file itself and on the signatures and accessor
+//! bodies of other files, but not on other bodies or source locations. An edit inside one body
+//! therefore leaves the other files' entries valid.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,7 +25,7 @@ use crate::sources::Sources;
 use crate::span::{FileId, Span, TextRange};
 use crate::types::FnId;
 
-/// A lowered body, its graph encoded.
+/// A lowered body with its graph in encoded form.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct BuiltBody {
     pub(crate) id: BodyId,
@@ -35,26 +37,26 @@ pub(crate) struct BuiltBody {
     pub(crate) is_to_panic: bool,
     pub(crate) has_loop: bool,
     pub(crate) runs_forever: bool,
-    /// The bodies that it may run, in the order of its operations.
+    /// The bodies that this body may run, in the order of its operations.
     pub(crate) callees: Box<[BodyId]>,
-    /// What polling the future that it returns runs.
+    /// The body that runs when the returned future is polled.
     pub(crate) yields: Option<BodyId>,
-    /// What is constructed in it.
+    /// The objects that the body constructs.
     pub(crate) made: Box<[Construction]>,
     graph: Code<RawBody>,
 }
 
-/// What lowering yields for one file.
+/// The lowered bodies and coverage counts of one file.
 #[derive(Default, Serialize, Deserialize)]
 struct BuiltFile {
     bodies: Vec<BuiltBody>,
     tally: Tally,
 }
 
-/// What lowering yields for a workspace.
+/// The lowered bodies and coverage counts of a workspace.
 #[derive(Default)]
 pub(crate) struct Built {
-    /// In order of their ids.
+    /// All bodies, sorted by id.
     pub(crate) bodies: Vec<BuiltBody>,
     pub(crate) tally: Tally,
     /// The bytes of each file, for the cache.
@@ -118,24 +120,28 @@ fn callees(body: &RawBody) -> Box<[BodyId]> {
     callees.into()
 }
 
-/// Lowers the functions of every file that no earlier run has lowered under the same index.
+/// Lowers the functions of every file, reusing the results that an earlier run cached for the same
+/// index.
 pub(crate) fn build(index: &Index, sources: &Sources) -> Built {
     let mut by_file: BTreeMap<FileId, Vec<FnId>> = BTreeMap::new();
     for (at, data) in index.fns.iter().enumerate() {
         if !data.is_model && data.def.body.is_some() {
-            // Not the file of its place: that may be one that defines a macro.
+            // Use the module's file, because the function's span may be in a file that defines a
+            // macro.
             by_file
                 .entry(index.module(data.module).file)
                 .or_default()
                 .push(FnId(position(at)));
         }
     }
+
     let digest = sources.digest();
     let files: Vec<_> = by_file.into_iter().collect();
     let built: Vec<_> = files
         .into_par_iter()
         .map(|(file, fns)| file_built(index, sources, digest, file, &fns))
         .collect();
+
     let mut all = Built::default();
     all.bodies
         .reserve_exact(built.iter().map(|(_, _, file)| file.bodies.len()).sum());

@@ -1,4 +1,4 @@
-//! Drop glue: which `Drop` implementations of the workspace run when a value of a type goes.
+//! Drop glue: the workspace's `Drop` implementations that run when a value of a type is dropped.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -8,28 +8,32 @@ use serde::{Deserialize, Serialize};
 use crate::index::{Index, Mentions, Shape};
 use crate::types::{FnId, Ty, TypeId};
 
-/// More implementations than this behind one type are cut off: it is a container of everything.
+/// The maximum number of `Drop` implementations tracked per type. A type with more is a catch-all
+/// container.
 const MAX_GLUE: usize = 8;
-/// How deep type arguments are searched.
+/// The maximum depth to which type arguments are searched.
 const MAX_DEPTH: u32 = 4;
 
-/// A `Drop` implementation that runs when a value goes.
+/// A `Drop` implementation that runs when a value is dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub(crate) struct Glue {
     pub(crate) function: FnId,
-    /// The value is behind an `Arc` or `Rc`: it goes only with the last of them.
+    /// `true` if the value is behind an `Arc` or `Rc`, so it is only dropped with the last
+    /// reference.
     pub(crate) shared: bool,
-    /// It is there: every value of the type has it, or this value was seen to get it. What an enum, a collection or an
-    /// `Arc` may hold is not there until somebody puts it in.
+    /// `true` if the `Drop` is known to apply: every value of the type contains it, or this value
+    /// was seen to receive it. The content of an enum, collection or `Arc` is not present until
+    /// code stores it.
     pub(crate) present: bool,
 }
 
-/// What is searched of a type.
+/// The state of a search for drop glue in a type.
 #[derive(Clone, Copy, Debug)]
 struct Search {
     shared: bool,
     present: bool,
-    /// Only what references and `Weak`s lead to, and whether one has been met.
+    /// If `Some`, only types behind references and `Weak`s count. The value is `true` once the
+    /// search has passed one.
     behind: Option<bool>,
     depth: u32,
 }
@@ -64,7 +68,8 @@ pub(crate) struct DropGlue {
 }
 
 impl DropGlue {
-    /// Starts at the types that implement `Drop` and goes outwards to the types whose fields own them.
+    /// Computes the glue of all types, starting at those that implement `Drop` and propagating to
+    /// the types whose fields own them.
     pub(crate) fn of(index: &Index, mentions: &Mentions) -> DropGlue {
         let mut glue = DropGlue::default();
         let mut open: Vec<TypeId> = Vec::new();
@@ -86,6 +91,7 @@ impl DropGlue {
                 open.push(ty);
             }
         }
+
         while let Some(inner) = open.pop() {
             open.extend(
                 mentions
@@ -96,7 +102,7 @@ impl DropGlue {
         glue
     }
 
-    /// Collects the glue of a type's fields; whether there is more than before.
+    /// Adds the glue of a type's fields to the type. Returns `true` if any was new.
     fn extend(&mut self, index: &Index, ty: TypeId) -> bool {
         let mut found: Vec<Glue> = self
             .by_type
@@ -107,6 +113,7 @@ impl DropGlue {
         let data = index.type_data(ty);
         let mut scope = crate::infer::TypeScope::of_module(data.module);
         index.declare_params(data.generics(), &mut scope);
+
         for field in data
             .fields()
             .filter(|field| index.predicate_holds(data.module, field.cfg.as_ref()))
@@ -117,6 +124,7 @@ impl DropGlue {
             };
             self.collect(index, &index.lower(&field.ty, &scope), search, &mut found);
         }
+
         found.truncate(MAX_GLUE);
         let more = found.len() > before;
         if more {
@@ -189,12 +197,13 @@ impl DropGlue {
         }
     }
 
-    /// What runs when a value of the type goes.
+    /// Returns the `Drop` implementations that run when a value of the type is dropped.
     pub(crate) fn of_type(&self, index: &Index, ty: &Ty) -> Vec<Glue> {
         self.found(index, ty, Search::OWNED)
     }
 
-    /// What runs when something goes that was taken or copied out of what a value only refers to.
+    /// Returns the `Drop` implementations of values that can be taken or cloned from behind the
+    /// references and `Weak`s in `ty`.
     pub(crate) fn behind(&self, index: &Index, ty: &Ty) -> Vec<Glue> {
         self.found(
             index,

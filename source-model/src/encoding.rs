@@ -1,7 +1,8 @@
-//! Files and their code, encoded: what they say in a tenth of the memory of its tree, decoded while it is looked at.
+//! A compact encoding of files and their code. It takes a tenth of the memory of the tree and is
+//! decoded on demand.
 //!
-//! Names are numbers in a table of their file, and lines are differences: the same code has the same bytes wherever in
-//! its file it stands. The pack of the cache holds the same bytes.
+//! Names are indices into a per-file table and line numbers are deltas, so the same code has the
+//! same bytes anywhere in its file. The cache's pack stores the same bytes.
 
 use std::cell::RefCell;
 use std::fmt;
@@ -19,7 +20,8 @@ use crate::names::Name;
 use crate::span::{LineCol, TextRange};
 use crate::values::only_value;
 
-/// What the code of one file shares: its names, complete once the file is read, and the bytes that it was decoded from.
+/// The data shared by all code of one file: its name table, which is complete once the file is
+/// lowered, and the bytes that it was decoded from.
 #[derive(Debug, Default)]
 struct FileCode {
     names: OnceLock<Box<[Name]>>,
@@ -29,22 +31,22 @@ struct FileCode {
 /// Code in encoded form.
 #[derive(Clone)]
 pub struct Code<T> {
-    /// From its first to its last token.
+    /// The range from the code's first to its last token.
     pub range: TextRange,
-    /// Whether it is a block that is nothing but its value.
+    /// `true` if the code is a block that consists only of its value.
     is_value: bool,
-    /// True if it is more than that, and is read all the same where it is called.
+    /// `true` if the code is more than a value, but is still read when its callers are analysed.
     is_shown: bool,
     file: Arc<FileCode>,
     bytes: CodeBytes,
     of: PhantomData<fn() -> T>,
 }
 
-/// Where the bytes of code are.
+/// The storage of a piece of code's bytes.
 #[derive(Clone)]
 enum CodeBytes {
     Own(Box<[u8]>),
-    /// A part of the file's bytes.
+    /// A slice of the file's bytes.
     OfFile {
         start: u32,
         length: u32,
@@ -55,7 +57,7 @@ enum CodeBytes {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct EncodedFile(Arc<[u8]>);
 
-/// What encoding remembers from one value to the next.
+/// The encoder state that carries over from one value to the next.
 #[derive(Default)]
 struct Encoding {
     numbers: FxHashMap<Name, u32>,
@@ -63,18 +65,20 @@ struct Encoding {
     file: Arc<FileCode>,
     /// The line that the next range is relative to.
     line: u32,
-    /// Places, and bodies that are neither a value nor shown, are left out.
+    /// If `true`, source locations are omitted, as are bodies that are neither `is_value` nor
+    /// `is_shown`.
     only_signatures: bool,
 }
 
 thread_local! {
-    /// Of the file that this thread reads.
+    /// The encoder state of the file that this thread is lowering.
     static ENCODING: RefCell<Encoding> = RefCell::default();
-    /// What this thread decodes code of, and the line that the next range is relative to.
+    /// The file whose code this thread is decoding, and the line that the next range is relative
+    /// to.
     static DECODING: RefCell<Option<(Arc<FileCode>, u32)>> = const { RefCell::new(None) };
 }
 
-/// Runs what reads one file; the code that it encodes shares one table of names.
+/// Runs `read` in the context of one file. All code that it encodes shares one name table.
 pub(crate) fn in_file<T>(read: impl FnOnce() -> T) -> T {
     let outer = ENCODING.replace(Encoding::default());
     let result = read();
@@ -83,7 +87,7 @@ pub(crate) fn in_file<T>(read: impl FnOnce() -> T) -> T {
     result
 }
 
-/// Decodes what was encoded within one file.
+/// Decodes bytes that were encoded in the context of `file`.
 fn decode_in<T: DeserializeOwned>(file: Arc<FileCode>, line: u32, bytes: &[u8]) -> Option<T> {
     let outer = DECODING.replace(Some((file, line)));
     let decoded = postcard::from_bytes(bytes);
@@ -91,18 +95,20 @@ fn decode_in<T: DeserializeOwned>(file: Arc<FileCode>, line: u32, bytes: &[u8]) 
     decoded.ok()
 }
 
-/// Encodes a value whose code belongs to no other file.
+/// Encodes the result of `make` with its own name table. The value must not contain code of another
+/// file.
 pub(crate) fn encode_part<T: Serialize>(make: impl FnOnce() -> T) -> Arc<[u8]> {
     in_file(|| part(&make())).into()
 }
 
-/// Decodes what `encode_part` made. Its code stays in the same bytes.
+/// Decodes the output of `encode_part`. Nested code is not copied and keeps referring to `bytes`.
 pub(crate) fn decode_part<T: DeserializeOwned>(bytes: &Arc<[u8]>) -> Option<T> {
     let part = postcard::from_bytes::<Part<'_>>(bytes).ok()?;
     decode_in(Arc::new(FileCode::of(&part, bytes)), 0, part.bytes.0)
 }
 
-/// The digest of what code elsewhere can see of items: everything but places, and bodies that are neither a value nor shown.
+/// Returns a digest of the parts of `items` that other code can depend on. It excludes source
+/// locations, and bodies that are neither `is_value` nor `is_shown`.
 pub(crate) fn signature(items: &[Item]) -> Key {
     let bytes = in_file(|| {
         ENCODING.with_borrow_mut(|encoding| encoding.only_signatures = true);
@@ -111,7 +117,7 @@ pub(crate) fn signature(items: &[Item]) -> Key {
     blake3::hash(&bytes).into()
 }
 
-/// A value with the names that it uses.
+/// An encoded value with its name table.
 #[derive(Serialize, Deserialize)]
 struct Part<'a> {
     #[serde(borrow)]
@@ -121,10 +127,10 @@ struct Part<'a> {
 }
 
 impl EncodedFile {
-    /// Encodes the file that this thread reads.
+    /// Encodes the file that this thread is lowering.
     pub(crate) fn of(ir: &FileIr) -> EncodedFile {
         let items = part(&ir.items);
-        // No name is new from here on, and the signature looks into the code of values.
+        // Freeze the name table now, because computing the signature decodes some bodies.
         ENCODING.with_borrow(|encoding| {
             encoding
                 .file
@@ -150,7 +156,7 @@ impl EncodedFile {
         &self.0
     }
 
-    /// What is known of the file without its items; `None` when the bytes mean nothing.
+    /// Decodes the file's metadata without its items. Returns `None` if the bytes are invalid.
     pub(crate) fn outline(&self) -> Option<Outline> {
         let (outline, _) = postcard::take_from_bytes::<Part<'_>>(&self.0).ok()?;
         decode_in(
@@ -160,7 +166,7 @@ impl EncodedFile {
         )
     }
 
-    /// The items of the file. Bytes that mean nothing are no items.
+    /// Decodes the items of the file. Invalid bytes yield no items.
     pub(crate) fn items(&self) -> Vec<Item> {
         let items = postcard::take_from_bytes::<Part<'_>>(&self.0)
             .ok()
@@ -197,13 +203,14 @@ impl FileCode {
     }
 }
 
-/// Code that has a place.
+/// Code that has a source range.
 pub trait Placed {
-    /// From its first to its last token.
+    /// Returns the range from the first to the last token.
     fn range(&self) -> TextRange;
-    /// Whether it is a block that is nothing but its value.
+    /// Returns `true` if the code is a block that consists only of its value.
     fn is_value(&self) -> bool;
-    /// True if it is more than that, and is read all the same where it is called.
+    /// Returns `true` if the code is more than a value, but is still read when its callers are
+    /// analysed.
     fn is_shown(&self) -> bool {
         false
     }
@@ -228,14 +235,15 @@ impl Placed for Expr {
         self.range
     }
 
-    /// The flags that types declare are known to whoever chooses such a type.
+    /// A `bool` literal counts, because callers that choose a type can depend on its `bool`
+    /// constants.
     fn is_value(&self) -> bool {
         matches!(self.kind, ExprKind::Literal(Literal::Bool(_)))
     }
 }
 
 impl Code<Expr> {
-    /// Whether it says `true` or `false`, and nothing else.
+    /// Returns the value if the expression is just the literal `true` or `false`.
     pub(crate) fn flag(&self) -> Option<bool> {
         match self.is_value.then(|| self.decode())?.kind {
             ExprKind::Literal(Literal::Bool(value)) => Some(value),
@@ -245,7 +253,7 @@ impl Code<Expr> {
 }
 
 impl<T: Placed + Serialize> Code<T> {
-    /// Encodes code of the file that this thread reads.
+    /// Encodes code of the file that this thread is lowering.
     pub(crate) fn of(code: &T) -> Code<T> {
         let range = code.range();
         let file = ENCODING.with_borrow_mut(|encoding| {
@@ -265,7 +273,7 @@ impl<T: Placed + Serialize> Code<T> {
 }
 
 impl<T: Default + DeserializeOwned> Code<T> {
-    /// The code. Bytes that mean nothing are code that does nothing.
+    /// Decodes the code. Invalid bytes yield empty code.
     #[must_use]
     pub fn decode(&self) -> T {
         let decoded = decode_in(Arc::clone(&self.file), self.range.start.line, self.bytes());
@@ -275,7 +283,7 @@ impl<T: Default + DeserializeOwned> Code<T> {
 }
 
 impl Code<Block> {
-    /// Makes it a part of its file's signature.
+    /// Makes the body part of its file's signature.
     pub(crate) fn show(&mut self) {
         self.is_shown = true;
     }
@@ -284,17 +292,18 @@ impl Code<Block> {
         self.is_shown
     }
 
-    /// The block, where it is more than a value and code elsewhere may depend on it.
+    /// Returns the block if it is more than a value and other code may depend on it.
     pub(crate) fn shown(&self) -> Option<Block> {
         self.is_shown.then(|| self.decode())
     }
 
-    /// The value of a block that is nothing but its value.
+    /// Returns the block's value if the block consists of nothing else.
     pub(crate) fn only_value(&self) -> Option<Expr> {
         self.value_and_scope().map(|(value, _)| value)
     }
 
-    /// The same, with the block scope of the items that the block declares.
+    /// Returns the block's value, if the block consists of nothing else, and the block scope of the
+    /// items that it declares.
     pub(crate) fn value_and_scope(&self) -> Option<(Expr, Option<u32>)> {
         let block = self.is_value.then(|| self.decode())?;
         Some((*block.tail?, block.scope))
@@ -357,14 +366,14 @@ impl<'de, T> Deserialize<'de> for Code<T> {
     }
 }
 
-/// Where a part of the file's bytes is.
+/// Returns the position of `part` within the file's bytes, if it is a slice of them.
 fn place_in(file: &[u8], part: &[u8]) -> Option<CodeBytes> {
     let start = part.as_ptr().addr().checked_sub(file.as_ptr().addr())?;
     let (start, length) = (u32::try_from(start).ok()?, u32::try_from(part.len()).ok()?);
     (start as usize + part.len() <= file.len()).then_some(CodeBytes::OfFile { start, length })
 }
 
-/// Bytes, read and written as one piece.
+/// A byte slice that is serialised in one piece.
 struct Bytes<'a>(&'a [u8]);
 
 impl Serialize for Bytes<'_> {
@@ -403,7 +412,8 @@ impl<'de> Deserialize<'de> for Name {
     }
 }
 
-/// A range as it is encoded: its line is relative to that of the range before it, its end to its start.
+/// An encoded range. Its line is relative to the previous range, and its end line to its start
+/// line.
 #[derive(Serialize, Deserialize)]
 struct Relative {
     lines_down: i32,

@@ -1,4 +1,5 @@
-//! The facts that lints, the lock graph and claims ask for: bodies, their points, and what is held there.
+//! The facts that lints, the lock graph and claims query: bodies, their points and the guards held
+//! at each point.
 
 use std::sync::Arc;
 
@@ -9,7 +10,7 @@ use crate::ir::Name;
 use crate::locks::{Acquisition, BodyId};
 use crate::span::Span;
 
-/// What kind of body it is.
+/// The kind of a body.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize,
 )]
@@ -28,92 +29,100 @@ pub enum BodyKind {
 /// The facts of one body.
 #[derive(Clone, Debug)]
 pub struct Body {
-    /// Its identity.
+    /// The body's id.
     pub id: BodyId,
-    /// Path of the function it is or stands in, as `crate_name::module::Type::function`.
+    /// The path of the function that is or contains this body, such as
+    /// `crate_name::module::Type::function`.
     pub item: Name,
-    /// What it is.
+    /// The kind of body.
     pub kind: BodyKind,
-    /// The body that it stands in, for closures and async blocks.
+    /// The enclosing body, for closures and async blocks.
     pub parent: Option<BodyId>,
-    /// The function with its signature, or the closure or block.
+    /// The span of the function including its signature, or of the closure or block.
     pub span: Span,
-    /// Whether it is test code.
+    /// `true` if the body is test code.
     pub is_test: bool,
-    /// Whether it stands in a test that is to panic (`#[should_panic]`), maybe within the very call that it looks at.
+    /// `true` if the body is in a `#[should_panic]` test, where the expected panic may come from
+    /// the very call under test.
     pub is_to_panic: bool,
-    /// Points in evaluation order: acquisitions, calls, await points, spawns, drops of futures and handles.
+    /// Points in evaluation order: acquisitions, calls, await points, spawns, drops of futures and
+    /// handles.
     pub points: Vec<Point>,
 }
 
 /// A program point of interest and the guards held there.
 #[derive(Clone, Debug)]
 pub struct Point {
-    /// Where it is.
+    /// The source location of the point.
     pub span: Span,
-    /// What happens.
+    /// The event at the point.
     pub kind: PointKind,
-    /// The held set just before it happens, in order of acquisition.
+    /// The guards held just before the event, in order of acquisition.
     pub held: Vec<Held>,
-    /// Whether the point can be reached again from itself: it stands in a loop.
+    /// `true` if the point is inside a loop, so that it can be reached repeatedly.
     pub in_loop: bool,
 }
 
 /// A guard that is held at a point.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Held {
-    /// Its acquisition, with the lock as this body names it.
+    /// The guard's acquisition, with the lock expressed in terms of this body.
     pub acquisition: Arc<Acquisition>,
-    /// Whether it is held on every path to the point.
+    /// `true` if the guard is held on every path to the point.
     pub must: bool,
     /// The variable that owns the guard; `None` for a temporary.
     pub variable: Option<Name>,
-    /// Calls through which the guard came out of other functions, outermost first; empty for a direct acquisition.
+    /// The calls through which other functions returned the guard, outermost first. Empty for a
+    /// direct acquisition.
     pub chain: Vec<ChainStep>,
-    /// The construct that alone keeps a temporary alive here: nothing that the code can use borrows of the guard.
+    /// The construct that keeps this temporary guard alive needlessly: no value that the code can
+    /// use borrows from the guard.
     pub extended_by: Option<Construct>,
-    /// The construct that keeps a temporary alive here, whether it needs it or not.
+    /// The construct that keeps this temporary guard alive, whether or not the guard is needed.
     pub kept_by: Option<Kept>,
-    /// Which argument of the call there it is, if it is moved into that.
+    /// The guard's argument position, if it is moved into the call at the point.
     pub argument: Option<u32>,
 }
 
-/// How long a construct keeps a temporary.
+/// A construct that keeps a temporary alive, and for how long.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Kept {
     /// The construct.
     pub construct: Construct,
-    /// The line on which it ends.
+    /// The line on which the construct ends.
     pub until_line: u32,
 }
 
-/// A construct that keeps the temporaries of an expression in it.
+/// A construct that keeps the temporaries of one of its operands alive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Construct {
-    /// The scrutinee of `match`, through its arms.
+    /// A `match` keeps its scrutinee's temporaries alive through all arms.
     Match,
-    /// The scrutinee of `match`, through an arm that binds nothing of what it borrows.
+    /// A `match` keeps its scrutinee's temporaries alive through an arm that binds no borrow of
+    /// them.
     Arm,
-    /// The scrutinee of `if let`, or of a `let` in a match guard, through the branches.
+    /// An `if let`, or a `let` in a match guard, keeps its scrutinee's temporaries alive through
+    /// the branches.
     IfLet,
-    /// The scrutinee of `if let`, through its `else`, before 2024: the pattern that borrows did not match.
+    /// Before edition 2024, an `if let` keeps its scrutinee's temporaries alive through the `else`,
+    /// where the borrowing pattern did not match.
     Else,
-    /// The scrutinee of `while let`, through the body.
+    /// A `while let` keeps its scrutinee's temporaries alive through the loop body.
     WhileLet,
-    /// The head of `for`, through the loop.
+    /// A `for` loop keeps the iterated expression's temporaries alive until it ends.
     For,
-    /// An argument, while the function runs.
+    /// A call keeps an argument's temporaries alive while the function runs.
     Argument,
-    /// A receiver, while the method runs.
+    /// A method call keeps the receiver's temporaries alive while the method runs.
     Receiver,
-    /// The tail of a block, while the variables of the block are dropped.
+    /// A block keeps its tail expression's temporaries alive while its variables are dropped.
     Tail,
 }
 
-/// A call on the way from a body to an acquisition.
+/// One call in the call chain from a body to an acquisition.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ChainStep {
-    /// The call.
+    /// The source location of the call.
     pub span: Span,
     /// Path of the function that contains the call.
     pub item: Name,
@@ -121,109 +130,114 @@ pub struct ChainStep {
     pub callee: Name,
 }
 
-/// What happens at a point.
+/// The event that happens at a point.
 #[derive(Clone, Debug)]
 pub enum PointKind {
     /// A lock is acquired here.
     Acquire(Arc<Acquisition>),
     /// A function, closure or polled future of the workspace, or of an outside crate, runs here.
     Call(Call),
-    /// The task may suspend here; the point is the whole expression. An `.await` of what is surely ready at once has none.
+    /// The task may suspend here. The point spans the whole expression. An `.await` that is known
+    /// to be ready immediately has no point.
     Await {
-        /// Where the keyword stands, or the macro that polls: a long chain begins lines above the place where it waits.
+        /// The location of the `await` keyword or the polling macro. A long method chain may start
+        /// several lines earlier.
         at: Span,
     },
     /// A task or thread starts here.
     Spawn(Spawn),
-    /// A guard is acquired here only for `_` to drop it at the end of the statement.
+    /// A guard is acquired here and bound to `_`, so it is dropped at the end of the statement.
     GuardDiscarded(Held),
-    /// A future made by an `async fn` is dropped here and was never polled.
+    /// A future created by an `async fn` is dropped here without having been polled.
     FutureDropped {
-        /// Path of the function that made it.
+        /// The path of the function that created the future.
         callee: Name,
-        /// Where it was made.
+        /// The location where the future was created.
         made: Span,
     },
     /// A task handle is dropped here and was never joined, awaited, aborted or stored.
     HandleDropped {
-        /// Its spawn.
+        /// The spawn that returned the handle.
         spawn: Spawn,
-        /// Where the task was spawned.
+        /// The location where the task was spawned.
         spawned: Span,
-        /// The variable that held it, as `_task`.
+        /// The variable that held the handle, such as `_task`.
         variable: Option<Name>,
     },
 }
 
-/// What a call may run.
+/// A call and its possible targets.
 #[derive(Clone, Debug)]
 pub struct Call {
-    /// The name as written, for people.
+    /// The callee's name as written, for display.
     pub name: Name,
-    /// Canonical path of the callee where it is known, also outside the workspace (`tokio::time::sleep`).
+    /// Canonical path of the callee where it is known, also outside the workspace
+    /// (`tokio::time::sleep`).
     pub path: Option<Name>,
     /// Bodies of the workspace that may run.
     pub targets: Vec<BodyId>,
-    /// How the target is known.
+    /// The way in which the target was resolved.
     pub dispatch: Dispatch,
-    /// Whether a timeout ends the call: nothing that it waits for is waited for without end.
+    /// `true` if the call runs under a timeout, so none of its waits lasts forever.
     pub is_bounded: bool,
-    /// The branch of a `join!` or the like that it is.
+    /// The branch of a `join!` or similar combinator that the call runs in.
     pub branch: Option<Branch>,
-    /// Bodies of the workspace that the callee, which is not known, may run when it likes, on any thread.
+    /// Workspace bodies passed to an unknown callee, which may run them at any time and on any
+    /// thread.
     pub handed: Box<[BodyId]>,
 }
 
-/// One of several futures that a task polls by turns: each of them goes on while the others wait.
+/// One of several futures that a task polls concurrently. Each can make progress while the others
+/// wait.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Branch {
-    /// Which of the joins of its body they belong to.
+    /// The number of the join within its body.
     pub join: u16,
-    /// Which of them it is.
+    /// The index of the branch within the join.
     pub at: u16,
 }
 
 impl Branch {
-    /// The position of what stands for any number of branches.
+    /// The index that represents any number of branches.
     pub(crate) const MANY: u16 = u16::MAX;
 
-    /// Whether both are polled by turns.
+    /// Returns `true` if the two branches are polled concurrently.
     pub(crate) fn is_beside(self, other: Branch) -> bool {
         self.join == other.join && (self.at != other.at || self.at == Branch::MANY)
     }
 }
 
-/// How a call's target is known.
+/// The way in which a call's target was resolved.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Dispatch {
     /// One function of the workspace.
     Direct,
     /// One of several implementations of a trait.
     Trait,
-    /// The `Drop` implementation of a value that goes here.
+    /// The `Drop` implementation of a value that is dropped here.
     Drop,
     /// A function outside the workspace.
     Outside,
-    /// Not known.
+    /// The target is unknown.
     Unknown,
 }
 
 /// A started task or thread.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Spawn {
-    /// The function that starts it, as `tokio::spawn`.
+    /// The spawning function, such as `tokio::spawn`.
     pub function: Name,
     /// The body that runs, when it is known.
     pub body: Option<BodyId>,
-    /// What its handle yields.
+    /// The kind of value that the task's handle yields.
     pub output: TaskOutput,
-    /// Whether the body contains a loop without an exit of its own (`loop` without `break` or `return`).
+    /// `true` if the body contains an infinite loop: a `loop` without `break` or `return`.
     pub runs_forever: bool,
-    /// Whether it contains any loop.
+    /// `true` if the body contains any loop.
     pub loops: bool,
 }
 
-/// What a task's output says about a dropped handle.
+/// The kind of a task's output, which determines what is lost if its handle is dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum TaskOutput {
     /// `()` or `!`.
@@ -232,34 +246,37 @@ pub enum TaskOutput {
     Result,
     /// Any other value.
     Value,
-    /// Not known.
+    /// The output type is unknown.
     Unknown,
 }
 
 /// An acquisition that happens at a point: directly, or within a call.
 #[derive(Clone, Debug)]
 pub struct Effect {
-    /// The acquisition, with the lock as the point's body names it.
+    /// The acquisition, with the lock expressed in terms of the point's body.
     pub acquisition: Arc<Acquisition>,
     /// The calls from the point to the acquisition, outermost first; empty for a direct one.
     pub chain: Vec<ChainStep>,
-    /// Whether a call on the way has several possible targets, or an assumption of its own.
+    /// The assumption that the effect depends on, for example because a call in the chain has
+    /// several possible targets.
     pub assumed: Option<Assumption>,
     /// Path of the function that contains the acquisition.
     pub item: Name,
-    /// One bit for each argument of the call whose guard has ended before.
+    /// One bit for each argument of the call whose guard is released before the acquisition.
     pub ended: u32,
 }
 
 impl Effect {
-    /// Whether a guard that is held at the point is still there: a callee may have dropped one that it was given.
+    /// Returns `true` if a guard held at the point is still held at the acquisition. A callee may
+    /// have dropped a guard that was passed to it.
     #[must_use]
     pub fn is_under(&self, held: &Held) -> bool {
         held.argument
             .is_none_or(|argument| self.ended & bit(argument) == 0)
     }
 
-    /// Where the body comes to it: the acquisition, or the call that leads there.
+    /// Returns the effect's location in the point's body: the acquisition itself, or the call that
+    /// leads to it.
     #[must_use]
     pub fn begins_at(&self) -> Span {
         self.chain
@@ -268,19 +285,19 @@ impl Effect {
     }
 }
 
-/// What a derived fact rests on besides resolved source.
+/// An assumption that a derived fact depends on, in addition to the resolved source.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Assumption {
     /// One of several implementations of a trait runs.
     TraitDispatch,
-    /// A value that is dropped leads to the object, and is the last reference where it is shared.
+    /// A dropped value refers to the same object and, if it is shared, is the last reference.
     Dropped,
-    /// What implements a trait with a method that gives a guard is a lock.
+    /// The implementor of a trait with a guard-returning method is a lock.
     TraitLock,
 }
 
 impl Assumption {
-    /// What is assumed, as a lower-case fragment.
+    /// Returns a description of the assumption, as a lower-case fragment.
     #[must_use]
     pub fn text(self) -> &'static str {
         match self {
@@ -294,7 +311,7 @@ impl Assumption {
 }
 
 impl Acquisition {
-    /// What it rests on besides resolved source.
+    /// Returns the assumption that the acquisition depends on, if any.
     #[must_use]
     pub fn assumption(&self) -> Option<Assumption> {
         self.assumed.then_some(Assumption::TraitLock)

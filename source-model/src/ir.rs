@@ -1,6 +1,7 @@
-//! The intermediate representation of one file: small, `Send`, without any syntax tree behind it.
+//! The intermediate representation (IR) of one file. It is small, `Send` and independent of the
+//! syntax tree.
 //!
-//! It keeps what types, guard scopes and held sets need, in evaluation order, and nothing else.
+//! It keeps only the information needed for types, guard scopes and held sets, in evaluation order.
 //! Long because it is a flat list of node types, each a few lines.
 
 use std::sync::Arc;
@@ -15,12 +16,12 @@ use crate::span::TextRange;
 pub(crate) use crate::encoding::Code;
 pub use crate::names::Name;
 
-/// Everything one file says.
+/// The IR of one source file.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct FileIr {
     /// The items of the file, in order.
     pub items: Vec<Item>,
-    /// What could not be read.
+    /// The parts of the file that could not be parsed.
     pub gaps: Vec<Gap>,
     /// Number of lines.
     pub n_lines: u32,
@@ -30,16 +31,18 @@ pub struct FileIr {
     pub directives: Vec<Directive>,
     /// Macro calls whose arguments could not be read as expressions.
     pub n_macros_unread: u32,
-    /// The files that places of macro definitions are in, by their origin less one; `None` for the file itself.
+    /// The files that contain the expanded macro definitions, indexed by a location's origin minus
+    /// one. `None` is this file.
     pub origins: Vec<Option<String>>,
-    /// The calls in code that places of macro definitions are shown at, by their number less one.
+    /// The macro call sites at which locations inside macro definitions are reported, indexed by
+    /// call number minus one.
     pub(crate) calls: Vec<TextRange>,
 }
 
-/// What is known of a file without its items.
+/// The metadata of a file, without its items.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Outline {
-    /// What could not be read.
+    /// The parts of the file that could not be parsed.
     pub gaps: Vec<Gap>,
     /// Number of lines.
     pub n_lines: u32,
@@ -49,13 +52,15 @@ pub struct Outline {
     pub directives: Vec<Directive>,
     /// Macro calls whose arguments could not be read as expressions.
     pub n_macros_unread: u32,
-    /// The files that places of macro definitions are in, by their origin less one; `None` for the file itself.
+    /// The files that contain the expanded macro definitions, indexed by a location's origin minus
+    /// one. `None` is this file.
     pub origins: Vec<Option<String>>,
-    /// The calls in code that places of macro definitions are shown at, by their number less one.
+    /// The macro call sites at which locations inside macro definitions are reported, indexed by
+    /// call number minus one.
     pub(crate) calls: Vec<TextRange>,
-    /// The `mod x;` items, within the modules and blocks that hold them.
+    /// The `mod x;` items, nested in their enclosing modules and blocks.
     pub(crate) modules: Vec<Item>,
-    /// The digest of what code elsewhere can see of its items.
+    /// A digest of the parts of the file's items that are visible to other code.
     pub(crate) signature: Key,
 }
 
@@ -107,50 +112,53 @@ fn modules_among(items: &[Item]) -> Vec<Item> {
             kind,
         })
     });
+
     outlined.collect()
 }
 
 /// A part of a file that was not analysed, and why.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Gap {
-    /// Where the unread part is.
+    /// The range of the unanalysed part.
     pub range: TextRange,
-    /// Why it was not read, as a lower-case fragment.
+    /// The reason why the part was not analysed, as a lower-case fragment.
     pub reason: String,
 }
 
 /// A comment `// interlock: <text>` and the code it applies to.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Directive {
-    /// The comment itself.
+    /// The range of the comment.
     pub range: TextRange,
     /// The text after `interlock:`, trimmed.
     pub text: String,
-    /// The line of code it applies to: its own when code precedes it there, else the next line with code.
+    /// The line that the directive applies to: its own line if code precedes the comment, otherwise
+    /// the next line with code.
     pub line: u32,
-    /// The item that starts on that line, when the comment stands above one: it then applies to the whole item.
+    /// The item that starts on that line, if the comment is above one. The directive then applies
+    /// to the whole item.
     pub item: Option<TextRange>,
 }
 
-/// An item: a named thing of a module, impl or trait.
+/// An item of a module, impl or trait.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Item {
-    /// Its name; empty for `impl`, `use` and block scopes.
+    /// The item's name. Empty for `impl`, `use` and block scopes.
     pub name: Name,
-    /// The whole item with its attributes.
+    /// The range of the whole item, including its attributes.
     pub range: TextRange,
-    /// Its predicate: the conjunction of its `#[cfg]` attributes.
+    /// The conjunction of the item's `#[cfg]` attributes.
     pub cfg: Option<CfgExpr>,
-    /// Whether it is `pub`, for everybody.
+    /// `true` if the item is unrestricted `pub`.
     pub is_public: bool,
     /// Other attributes that the analysis reads (`acquire`, `guard`, `must_use`, `test`, ...).
     pub attrs: Vec<Attr>,
-    /// What it is.
+    /// The kind of item, with its definition.
     pub kind: ItemKind,
 }
 
 impl Item {
-    /// The items directly within it.
+    /// Returns the item's direct children.
     pub(crate) fn members(&self) -> &[Item] {
         match &self.kind {
             ItemKind::Module {
@@ -164,7 +172,8 @@ impl Item {
     }
 }
 
-/// An attribute `#[name(arg, arg = "x")]`: its last path segment and its comma-separated arguments as text.
+/// An attribute `#[name(arg, arg = "x")]`: its last path segment and its comma-separated arguments
+/// as text.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Attr {
     /// Last segment of the attribute's path.
@@ -173,17 +182,17 @@ pub struct Attr {
     pub args: Vec<Name>,
 }
 
-/// What an item is.
+/// The kind of an item, with its definition.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum ItemKind {
     /// `mod name { .. }` or `mod name;`.
     Module {
-        /// The inline items, `None` when the module is a file of its own.
+        /// The inline items, or `None` if the module is in a separate file.
         items: Option<Vec<Item>>,
         /// `#[path = ".."]`.
         path: Option<String>,
     },
-    /// `use a::{b, c as d, e::*};`, one entry a leaf.
+    /// `use a::{b, c as d, e::*};`, with one entry per leaf.
     Use(Vec<UseLeaf>),
     /// `extern crate name as alias;` (the item's name is the alias or the name).
     ExternCrate(Name),
@@ -191,7 +200,8 @@ pub enum ItemKind {
     Struct(Arc<StructDef>),
     /// `enum`.
     Enum(Arc<EnumDef>),
-    /// `type X<..> = ..;`, also an associated type of an impl or trait (`ty` is `Infer` when there is none).
+    /// `type X<..> = ..;`, also an associated type of an impl or trait (`ty` is `Infer` when there
+    /// is none).
     Alias(Arc<AliasDef>),
     /// `trait`.
     Trait(Arc<TraitDef>),
@@ -201,11 +211,11 @@ pub enum ItemKind {
     Fn(Arc<FnDef>),
     /// `static` or `const`.
     Static(Arc<StaticDef>),
-    /// The items declared within one block of a function body; `Block::scope` names it by `id`.
+    /// The items declared in one block of a function body. `Block::scope` refers to it by `id`.
     BlockScope {
-        /// Identity within the file.
+        /// The scope's id, unique within the file.
         id: u32,
-        /// The items of the block, further block scopes among them.
+        /// The items of the block, including nested block scopes.
         items: Vec<Item>,
     },
 }
@@ -215,11 +225,11 @@ pub enum ItemKind {
 pub struct UseLeaf {
     /// The path; the part before `::*` for a glob. `self` at the end is removed.
     pub path: Vec<Name>,
-    /// The name it is imported under (`_` for `as _`); empty for a glob.
+    /// The imported name: `_` for `as _`, and empty for a glob.
     pub alias: Name,
-    /// Whether the leaf is `*`.
+    /// `true` if the leaf is `*`.
     pub glob: bool,
-    /// Whether the path starts with `::`.
+    /// `true` if the path starts with `::`.
     pub absolute: bool,
 }
 
@@ -228,7 +238,7 @@ pub struct UseLeaf {
 pub struct Generics {
     /// Type parameters in order.
     pub params: ThinVec<GenericParam>,
-    /// Names of constants that are parameters.
+    /// The names of the const generic parameters.
     pub consts: ThinVec<Name>,
     /// `where` predicates on anything but a plain parameter.
     pub predicates: ThinVec<(TypeRef, Vec<TypeRef>)>,
@@ -237,11 +247,12 @@ pub struct Generics {
 /// A type parameter.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct GenericParam {
-    /// Its name.
+    /// The parameter's name.
     pub name: Name,
-    /// Its trait bounds; each is a `TypeRef::Path` or `TypeRef::Fn`. `'static` appears as a path `'static`.
+    /// The parameter's trait bounds, each a `TypeRef::Path` or `TypeRef::Fn`. `'static` appears as
+    /// the path `'static`.
     pub bounds: Vec<TypeRef>,
-    /// Its default.
+    /// The default type.
     pub default: Option<TypeRef>,
 }
 
@@ -257,13 +268,13 @@ pub struct StructDef {
 /// A field of a struct or variant.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Field {
-    /// Name, or index as text.
+    /// The field's name, or its index as text.
     pub name: Name,
     /// Declared type.
     pub ty: TypeRef,
-    /// Its predicate.
+    /// The field's `cfg` predicate.
     pub cfg: Option<CfgExpr>,
-    /// The declaration.
+    /// The range of the declaration.
     pub range: TextRange,
 }
 
@@ -279,9 +290,9 @@ pub struct EnumDef {
 /// A variant of an enum.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Variant {
-    /// Its name.
+    /// The variant's name.
     pub name: Name,
-    /// Its fields.
+    /// The variant's fields.
     pub fields: Vec<Field>,
 }
 
@@ -323,7 +334,7 @@ pub struct ImplDef {
 pub struct StaticDef {
     /// Declared type.
     pub ty: TypeRef,
-    /// Whether it is a `const`.
+    /// `true` for a `const`.
     pub is_const: bool,
     /// The initialiser.
     pub init: Option<Code<Expr>>,
@@ -340,31 +351,31 @@ pub struct FnDef {
     pub params: Vec<Param>,
     /// Return type; `()` when not written. For an `async fn` the type of the output.
     pub ret: TypeRef,
-    /// Whether it is an `async fn`.
+    /// `true` for an `async fn`.
     pub is_async: bool,
     /// The body; `None` for a declaration.
     pub body: Option<Code<Block>>,
-    /// The function's name in the source.
+    /// The range of the function's name.
     pub name_range: TextRange,
 }
 
-/// A receiver.
+/// The `self` parameter of a method.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct SelfParam {
-    /// `self`, `&self` or `&mut self`.
+    /// `true` for `&self` and `&mut self`.
     pub by_ref: bool,
-    /// Whether it is `&mut self`.
+    /// `true` for `&mut self`.
     pub mutable: bool,
-    /// `self: Arc<Self>`.
+    /// The explicit type, as in `self: Arc<Self>`.
     pub ty: Option<TypeRef>,
 }
 
 /// A parameter.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Param {
-    /// Its pattern.
+    /// The parameter's pattern.
     pub pat: Pat,
-    /// Its declared type; `Infer` in a closure without one.
+    /// The declared type, or `Infer` for a closure parameter without one.
     pub ty: TypeRef,
 }
 
@@ -412,7 +423,7 @@ pub struct PathRef {
     pub segments: Vec<Segment>,
     /// `<T>::a::b`: the type `T` (the segments follow it).
     pub qself: Option<Box<TypeRef>>,
-    /// Whether it starts with `::`.
+    /// `true` if the path starts with `::`.
     pub absolute: bool,
 }
 
@@ -428,7 +439,7 @@ pub struct Segment {
 }
 
 impl Segment {
-    /// A segment without arguments.
+    /// Creates a segment without arguments.
     pub(crate) fn plain(name: Name) -> Segment {
         Segment {
             name,
@@ -441,7 +452,7 @@ impl Segment {
 /// A block.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Block {
-    /// From brace to brace.
+    /// The range from the opening to the closing brace.
     pub range: TextRange,
     /// Statements in order.
     pub stmts: Vec<Stmt>,
@@ -451,14 +462,14 @@ pub struct Block {
     pub scope: Option<u32>,
 }
 
-/// A statement. Items of a block stand in its block scope.
+/// A statement. Items declared in a block are stored in its block scope instead.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Stmt {
-    /// The statement with its semicolon.
+    /// The range of the statement, including its semicolon.
     pub range: TextRange,
-    /// Its predicate.
+    /// The statement's `cfg` predicate.
     pub cfg: Option<CfgExpr>,
-    /// What it is.
+    /// The kind of statement.
     pub kind: StmtKind,
 }
 
@@ -475,7 +486,7 @@ pub struct LetStmt {
     pub otherwise: Option<Block>,
 }
 
-/// What a statement is.
+/// The kind of a statement.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum StmtKind {
     /// `let PAT: TY = INIT else { .. };`
@@ -487,20 +498,20 @@ pub enum StmtKind {
 /// An expression.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Expr {
-    /// The whole expression.
+    /// The range of the whole expression.
     pub range: TextRange,
-    /// What it is.
+    /// The kind of expression.
     pub kind: ExprKind,
 }
 
-/// What an expression is. Parentheses and groups are transparent.
+/// The kind of an expression. Parentheses and invisible groups are removed.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub enum ExprKind {
     /// A path: a local, an item, a variant.
     Path(PathRef),
     /// `base.name`.
     Field {
-        /// What the field is read from.
+        /// The expression whose field is accessed.
         base: Box<Expr>,
         /// The field.
         name: Name,
@@ -511,7 +522,7 @@ pub enum ExprKind {
         receiver: Box<Expr>,
         /// The method.
         method: Name,
-        /// From the method's name to the closing parenthesis.
+        /// The range from the method's name to the closing parenthesis.
         call_range: TextRange,
         /// Turbofish types.
         turbofish: Vec<TypeRef>,
@@ -520,7 +531,7 @@ pub enum ExprKind {
     },
     /// `callee(args)`.
     Call {
-        /// What is called.
+        /// The called expression.
         callee: Box<Expr>,
         /// Arguments.
         args: Vec<Expr>,
@@ -535,14 +546,14 @@ pub enum ExprKind {
     Deref(Box<Expr>),
     /// `!base`, `-base`, `yield base`.
     Unary {
-        /// Which.
+        /// The operator.
         op: UnaryOp,
         /// The operand.
         base: Box<Expr>,
     },
     /// A binary operator other than assignment.
     Binary {
-        /// Which.
+        /// The operator.
         op: BinaryOp,
         /// Left side.
         left: Box<Expr>,
@@ -558,7 +569,7 @@ pub enum ExprKind {
     },
     /// `left += right` and the like.
     AssignOp {
-        /// Which.
+        /// The operator.
         op: BinaryOp,
         /// Left side.
         left: Box<Expr>,
@@ -574,7 +585,7 @@ pub enum ExprKind {
     },
     /// `if cond { .. } else ..`.
     If {
-        /// The condition, with `Let` inside.
+        /// The condition, which may contain `Let` expressions.
         cond: Box<Expr>,
         /// The then block.
         then: Block,
@@ -610,7 +621,7 @@ pub enum ExprKind {
         label: Option<Name>,
         /// The pattern.
         pat: Pat,
-        /// What is iterated.
+        /// The iterated expression.
         iter: Box<Expr>,
         /// The body.
         body: Block,
@@ -624,7 +635,7 @@ pub enum ExprKind {
     },
     /// `async { .. }`, `async move { .. }`.
     Async {
-        /// Whether it captures by move.
+        /// `true` for `async move`.
         is_move: bool,
         /// The block.
         block: Arc<Block>,
@@ -651,7 +662,7 @@ pub enum ExprKind {
         path: PathRef,
         /// Fields in written order.
         fields: Vec<(Name, Expr)>,
-        /// The base.
+        /// The base expression after `..`.
         rest: Option<Box<Expr>>,
     },
     /// `(a, b)`; `()` is the empty tuple.
@@ -662,17 +673,17 @@ pub enum ExprKind {
     Repeat {
         /// The element.
         value: Box<Expr>,
-        /// How many.
+        /// The number of elements.
         count: Box<Expr>,
     },
     /// `base[index]`.
     Index {
-        /// What is indexed.
+        /// The indexed expression.
         base: Box<Expr>,
         /// The index.
         index: Box<Expr>,
     },
-    /// `a..b`, both optional, in order.
+    /// `a..b`, with the bounds that are present, in order.
     Range(Vec<Expr>),
     /// `expr as T`.
     Cast {
@@ -697,11 +708,11 @@ pub enum UnaryOp {
     Not,
     /// `-`
     Neg,
-    /// `yield`: what it does to the generator is not modelled.
+    /// `yield`. Its effect on the generator is not modelled.
     Yield,
-    /// `{}` of a format string shows it.
+    /// The operand is formatted with `{}` in a format string.
     Display,
-    /// `{:?}` of a format string shows it.
+    /// The operand is formatted with `{:?}` in a format string.
     Debug,
 }
 
@@ -740,7 +751,7 @@ pub enum BinaryOp {
     Shr,
 }
 
-/// The kinds of literals that types tell apart.
+/// The kinds of literals that the analysis distinguishes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Literal {
     /// `"..."`, `c"..."`
@@ -749,7 +760,7 @@ pub enum Literal {
     Bytes,
     /// `true`, `false`
     Bool(bool),
-    /// `1`: a semaphore with one permit is a lock.
+    /// `1`, distinguished because a semaphore with one permit acts as a lock.
     One,
     /// Another number, or a character.
     Scalar,
@@ -758,7 +769,7 @@ pub enum Literal {
 /// A closure.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ClosureDef {
-    /// The whole closure.
+    /// The range of the whole closure.
     pub range: TextRange,
     /// Parameters.
     pub params: Vec<Param>,
@@ -766,9 +777,9 @@ pub struct ClosureDef {
     pub ret: TypeRef,
     /// The body.
     pub body: Expr,
-    /// Whether it is an async closure.
+    /// `true` for an async closure.
     pub is_async: bool,
-    /// Whether it captures by move.
+    /// `true` for a `move` closure.
     pub is_move: bool,
 }
 
@@ -777,11 +788,11 @@ pub struct ClosureDef {
 pub struct Arm {
     /// The pattern.
     pub pat: Pat,
-    /// The guard, with `Let` inside for `if let` guards.
+    /// The match guard, which contains `Let` expressions for `if let` guards.
     pub guard: Option<Expr>,
     /// The body.
     pub body: Expr,
-    /// Its predicate.
+    /// The arm's `cfg` predicate.
     pub cfg: Option<CfgExpr>,
 }
 
@@ -790,17 +801,18 @@ pub struct Arm {
 pub enum Pat {
     /// `_`
     Wild,
-    /// `name`, `ref mut name @ sub`. A plain upper-case name that resolves to a constant or variant is also written so.
+    /// `name` or `ref mut name @ sub`. A single identifier that resolves to a constant or variant
+    /// is also lowered to this.
     Bind {
         /// The name.
         name: Name,
-        /// Whether it is bound by reference.
+        /// `true` for a `ref` binding.
         by_ref: bool,
-        /// Whether it is `mut`.
+        /// `true` for a `mut` binding.
         mutable: bool,
         /// `@ sub`.
         sub: Option<Box<Pat>>,
-        /// Where the name stands.
+        /// The range of the name.
         range: TextRange,
     },
     /// `(a, b, ..)`; `Rest` marks `..`.
@@ -840,7 +852,7 @@ pub enum Pat {
 pub struct MacroCall {
     /// The macro's path.
     pub path: Vec<Name>,
-    /// Its arguments, as far as they could be read.
+    /// The macro's arguments, as far as they could be parsed.
     pub args: MacroArgs,
 }
 
@@ -849,13 +861,13 @@ pub struct MacroCall {
 pub enum MacroArgs {
     /// Expressions in order: `format!`, `assert!`, `vec!`, `join!`, tracing's `key = %value`.
     Exprs(Vec<Expr>),
-    /// Statements: an unknown macro around a block of code.
+    /// Statements: a block of code passed to an unknown macro.
     Block(Block),
-    /// `select!`: tokio's and futures'.
+    /// The branches of tokio's or futures' `select!`.
     Select(Vec<SelectBranch>),
     /// `matches!(expr, pat if guard)`, `assert_matches!`.
     Matches(Box<Arm>, Box<Expr>),
-    /// The tokens could not be read as any of these; counted as unread.
+    /// The tokens match none of the other forms. The call is counted as unread.
     Unread,
 }
 

@@ -1,4 +1,4 @@
-//! What a lock is: its class, the path that reached it, its family, and one acquisition of it.
+//! Types that describe a lock: its class, its access path, its family and its acquisitions.
 
 use std::fmt;
 use std::sync::Arc;
@@ -8,9 +8,9 @@ use serde::{Deserialize, Serialize};
 use crate::ir::Name;
 use crate::span::Span;
 
-/// All locks made at one declaration (lockdep's lock class).
+/// All locks created at one declaration (lockdep's lock class).
 ///
-/// Names are paths from the crate root, as `crate_name::module::Type`.
+/// Names are paths from the crate root, such as `crate_name::module::Type`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum LockClass {
     /// A field of a type.
@@ -24,7 +24,7 @@ pub enum LockClass {
     Static(Name),
     /// A local variable.
     Local {
-        /// Path of the function that declares it.
+        /// The path of the function that declares the variable.
         function: Name,
         /// The variable.
         name: Name,
@@ -38,7 +38,7 @@ pub enum LockClass {
     },
     /// An element of a collection of locks.
     Element(Arc<LockClass>),
-    /// What a function returns, where its body does not say which lock that is.
+    /// The result of a function whose body does not show which lock it returns.
     Accessor(Name),
 }
 
@@ -57,32 +57,33 @@ impl fmt::Display for LockClass {
 }
 
 impl LockClass {
-    /// Whether the class names one declaration, not an element or an unknown result.
+    /// Returns `true` if the class names one declaration, as opposed to an element or an unknown
+    /// function result.
     #[must_use]
     pub fn is_declaration(&self) -> bool {
         !matches!(self, LockClass::Element(_) | LockClass::Accessor(_))
     }
 }
 
-/// Where an access path starts.
+/// The start of an access path.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Root {
     /// A parameter of a body; `self` is parameter 0 of a method.
     Param {
-        /// The body that declares it.
+        /// The body that declares the parameter.
         body: BodyId,
-        /// Its position.
+        /// The parameter's position.
         index: u32,
-        /// Its name, for people.
+        /// The parameter's name, for display.
         name: Name,
     },
-    /// A local variable; `binding` tells shadowed ones apart.
+    /// A local variable. `binding` distinguishes shadowed variables.
     Local {
-        /// The body that declares it.
+        /// The body that declares the variable.
         body: BodyId,
-        /// Which binding of the body.
+        /// The number of the binding within the body.
         binding: u32,
-        /// Its name, for people.
+        /// The variable's name, for display.
         name: Name,
     },
     /// A static, by path.
@@ -94,29 +95,31 @@ pub enum Root {
 pub enum Projection {
     /// `.field`
     Field(Name),
-    /// `[..]`, or an element met by iteration or lookup.
+    /// `[..]`, or an element reached by iteration or lookup.
     Element,
-    /// What the lock guards, through a guard.
+    /// The data that a lock protects, reached through a guard.
     Guarded,
-    /// `.method()` of a function whose body does not say what it returns.
+    /// `.method()`, where the method's body does not show which place it returns.
     Call(Name),
-    /// `.method()` of a function that gives out one of its receiver's parts, the same one each time.
+    /// `.method()`, where the method returns the same part of its receiver each time.
     Getter(Name),
-    /// A struct made around this place, which its field of that name leads back to.
+    /// A struct that was built around this place. Its field with this name leads back to the place.
     Holder(Name),
 }
 
-/// How code reaches a lock: a root and projections. The class finds candidates, the path sets certainty.
+/// The expression by which code reaches a lock: a root and projections. The lock class finds
+/// candidate matches, and the access path sets their certainty.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct AccessPath {
-    /// Where it starts.
+    /// The start of the path.
     pub root: Root,
-    /// The steps from there.
+    /// The steps from the root.
     pub projections: Vec<Projection>,
 }
 
 impl AccessPath {
-    /// The path to a field; `None` for one that a struct made here got from elsewhere.
+    /// Returns the path to the field `name`. Returns `None` if the path ends in a `Holder` for
+    /// another field, whose value came from elsewhere.
     pub(crate) fn stepped_to(mut self, name: Name) -> Option<AccessPath> {
         match self.projections.last() {
             Some(Projection::Holder(own)) if *own == name => drop(self.projections.pop()),
@@ -126,12 +129,12 @@ impl AccessPath {
         Some(self)
     }
 
-    /// Whether it is that other path, or goes on from there.
+    /// Returns `true` if `other` is equal to, or a prefix of, this path.
     pub(crate) fn starts_with(&self, other: &AccessPath) -> bool {
         self.root == other.root && self.projections.starts_with(&other.projections)
     }
 
-    /// Whether two equal paths of this form surely reach one object.
+    /// Returns `true` if two equal paths of this form are certain to reach the same object.
     #[must_use]
     pub fn is_exact(&self) -> bool {
         self.projections.iter().all(|step| {
@@ -169,12 +172,13 @@ impl fmt::Display for AccessPath {
 pub struct BodyId {
     /// The function, by its position in the workspace's index.
     pub function: u32,
-    /// 0 for the function's own body, then its closures and async blocks in the order they are met.
+    /// 0 for the function's own body. Its closures and async blocks follow in lowering order.
     pub part: u32,
 }
 
 impl BodyId {
-    /// The future that a function returns: which of its bodies that runs is known once the function is lowered.
+    /// Returns a placeholder id for the future that a function returns. The actual body is only
+    /// known once the function is lowered.
     pub(crate) fn returned_by(function: u32) -> BodyId {
         BodyId {
             function,
@@ -183,16 +187,16 @@ impl BodyId {
     }
 }
 
-/// A lock as one piece of code names it.
+/// A reference to a lock from one piece of code.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct LockRef {
-    /// Its class.
+    /// The lock's class.
     pub class: LockClass,
-    /// How it was reached; `None` where that is not known.
+    /// The access path to the lock, or `None` if it is unknown.
     pub path: Option<AccessPath>,
 }
 
-/// Kinds of lock-like things.
+/// The kind of a lock-like type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum LockFamily {
     /// One holder at a time.
@@ -207,34 +211,34 @@ pub enum LockFamily {
     Cell,
 }
 
-/// How a lock is asked for.
+/// The access mode in which a lock is acquired.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Mode {
-    /// Beside other readers.
+    /// Shared with other readers.
     Shared,
-    /// Alone.
+    /// Excludes all other holders.
     Exclusive,
 }
 
-/// What waits when the lock is not free.
+/// The way in which an acquisition waits for a contended lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Wait {
-    /// The thread.
+    /// The thread blocks.
     Thread,
-    /// The task, at an await point.
+    /// The task suspends at an await point.
     Task,
-    /// Nothing: a `try_` call.
+    /// The acquisition does not wait, as with a `try_` call.
     Never,
 }
 
-/// Which part of a concurrent map an operation touches.
+/// The part of a concurrent map that an operation locks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Extent {
-    /// The whole lock; every lock but a map.
+    /// The whole lock. Used for every lock that is not a map.
     Whole,
     /// The shard of one key.
     Shard,
-    /// Every shard in turn, the current one held: iteration.
+    /// Iteration, which locks every shard in turn and holds the current one.
     Iteration,
 }
 
@@ -243,31 +247,35 @@ pub enum Extent {
 pub struct Acquisition {
     /// The lock.
     pub lock: LockRef,
-    /// Type of the lock, as `tokio::sync::Mutex`.
+    /// The type of the lock, such as `tokio::sync::Mutex`.
     pub lock_type: Name,
-    /// What it guards, where the workspace declares that type or trait, as `town::Depot` or `dyn town::Store`.
+    /// The guarded type or trait if the workspace declares it, such as `town::Depot` or
+    /// `dyn town::Store`.
     pub guarded: Option<Name>,
-    /// Its family.
+    /// The kind of lock.
     pub family: LockFamily,
-    /// How it is asked for.
+    /// Shared or exclusive access.
     pub mode: Mode,
-    /// What waits.
+    /// The way in which the acquisition waits if the lock is contended.
     pub wait: Wait,
-    /// Whether the guard blocks a thread: it must not live across an await point.
+    /// `true` if the guard belongs to a thread-blocking lock, so it must not live across an await
+    /// point.
     pub blocking_guard: bool,
-    /// Whether a thread that holds the lock in a compatible mode never waits here: re-entrant locks, readers that do
-    /// not queue behind a waiting writer.
+    /// `true` if a thread that already holds the lock in a compatible mode never waits here. This
+    /// applies to re-entrant locks, and to readers that do not queue behind a waiting writer.
     pub reentrant: bool,
-    /// Which part of a map.
+    /// The part of a map that is locked.
     pub extent: Extent,
-    /// The operation, as `lock` or `insert`.
+    /// The name of the operation, such as `lock` or `insert`.
     pub operation: Name,
-    /// No implementation of the trait that it is asked through is known to be a lock, or they differ.
+    /// `true` if the acquisition goes through a trait whose implementations are not known to be
+    /// locks, or disagree.
     pub assumed: bool,
-    /// Whether the lock is released when the call returns (no guard comes out).
+    /// `true` if the lock is released when the call returns, so there is no guard.
     pub momentary: bool,
-    /// From the method's name to the closing parenthesis.
+    /// The span from the method's name to the closing parenthesis.
     pub span: Span,
-    /// The same in the definition of the macro that it comes out of; `span` is the call then.
+    /// The span inside the macro definition, if the acquisition comes from a macro. `span` is then
+    /// the macro call.
     pub in_macro: Option<Span>,
 }

@@ -1,7 +1,8 @@
-//! `macro_rules!` definitions of the workspace, as text: where they stand, and which of them a file can name.
+//! The workspace's `macro_rules!` definitions as text, with their locations and the files that can
+//! use them.
 //!
-//! What a file is lowered to depends on its text and on the definitions of other files that it can name. They are
-//! found before any file is parsed, so that the key of a file's facts covers both.
+//! A file's IR depends on its own text and on the definitions that it can use from other files.
+//! Definitions are collected before any file is parsed, so that the file's cache key covers both.
 
 mod definitions;
 
@@ -17,56 +18,59 @@ use crate::project::{Package, Project};
 pub(crate) use definitions::{Definition, definitions};
 use definitions::{Mentions, called_names};
 
-/// The definitions of a workspace.
+/// The macro definitions of a workspace.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Macros {
     packages: Arc<[Member]>,
     by_name: BTreeMap<Name, Vec<Known>>,
-    /// What each package says about macros outside their definitions.
+    /// The `#[macro_use]` attributes of each package.
     mentions: FxHashMap<usize, Mentions>,
 }
 
-/// A definition and the package whose folder holds it.
+/// A definition and the package whose directory contains it.
 #[derive(Clone, Debug)]
 struct Known {
     definition: Arc<Definition>,
     home: usize,
 }
 
-/// A package, as far as macros are concerned.
+/// The information about a package that macro resolution needs.
 #[derive(Debug)]
 struct Member {
     folder: PathBuf,
     library: Option<Name>,
-    /// Names that paths may start with, and the packages of the workspace that they mean.
+    /// The extern crate names of the package's workspace dependencies, each with the dependency's
+    /// package index.
     externs: Vec<(Name, usize)>,
 }
 
-/// A definition that a file can name.
+/// A definition in another file that a file can use.
 #[derive(Clone, Debug)]
 pub(crate) struct Reachable {
     pub(crate) definition: Arc<Definition>,
-    /// The name of the definition's crate in the calling package; `None` for a definition of its own.
+    /// The calling package's name for the defining crate, or `None` if the definition is in the
+    /// same package.
     pub(crate) krate: Option<Name>,
-    /// Whether no import has to name it: one of the package's own, or under `#[macro_use] extern crate`.
+    /// `true` if the macro needs no import, because it is in the same package or under
+    /// `#[macro_use] extern crate`.
     pub(crate) is_used_whole: bool,
 }
 
-/// The definitions that one file can name.
+/// The macro definitions that one file can use.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct FileMacros {
-    /// Its own definitions, in order.
+    /// The file's own definitions, in order.
     pub(crate) own: Vec<Arc<Definition>>,
-    /// Those of other files, by name.
+    /// The definitions in other files, by name.
     pub(crate) others: FxHashMap<Name, Vec<Reachable>>,
-    /// The library of the file's package.
+    /// The library crate name of the file's package.
     pub(crate) library: Option<Name>,
-    /// The other crates of the workspace that the file's package depends on, as its paths name them.
+    /// The extern names of the workspace crates that the file's package depends on.
     pub(crate) externs: Vec<Name>,
 }
 
 impl FileMacros {
-    /// The definitions of a text that stands alone.
+    /// Collects the definitions of a standalone text.
     pub(crate) fn of_text(text: &str) -> FileMacros {
         FileMacros {
             own: definitions(text, Path::new("")),
@@ -78,7 +82,8 @@ impl FileMacros {
         self.own.is_empty() && self.others.is_empty()
     }
 
-    /// Everything outside the file that decides what its calls expand to.
+    /// Returns a description of everything outside the file that affects its macro expansions, for
+    /// the cache key.
     pub(crate) fn digest_input(&self) -> String {
         let mut names: Vec<&Name> = self.others.keys().collect();
         names.sort_unstable();
@@ -99,7 +104,8 @@ impl FileMacros {
 }
 
 impl Macros {
-    /// Reads the definitions of all files beside and below the roots of the project's targets.
+    /// Collects the definitions of all files in and below the directories of the project's target
+    /// roots.
     pub(crate) fn of(project: &Project) -> Macros {
         let packages: Arc<[Member]> = project
             .packages
@@ -110,6 +116,7 @@ impl Macros {
             packages,
             ..Macros::default()
         };
+
         let files: Vec<PathBuf> = files_of(project).into_iter().collect();
         let read = |path: &PathBuf| {
             let text = std::fs::read(path).ok()?;
@@ -119,6 +126,7 @@ impl Macros {
             (!found.is_empty() || !mentions.is_empty()).then_some((found, mentions))
         };
         let all: Vec<_> = files.par_iter().map(read).collect();
+
         for (path, found) in files.iter().zip(all) {
             let Some((found, mentions)) = found else {
                 continue;
@@ -132,7 +140,7 @@ impl Macros {
         macros
     }
 
-    /// These definitions with another text for one file.
+    /// Returns a copy in which the definitions of `file` are replaced by those in `text`.
     pub(crate) fn with_text(&self, file: &Path, text: &str) -> Macros {
         let mut macros = self.clone();
         for known in macros.by_name.values_mut() {
@@ -144,14 +152,14 @@ impl Macros {
         macros
     }
 
-    /// True if the workspace defines a macro of that name.
+    /// Returns `true` if the workspace defines a macro with this name.
     pub(crate) fn defines(&self, name: Name) -> bool {
         self.by_name
             .get(&name)
             .is_some_and(|known| !known.is_empty())
     }
 
-    /// Whether a file defines a macro.
+    /// Returns `true` if the file defines any macro.
     pub(crate) fn has_any_of(&self, file: &Path) -> bool {
         self.by_name
             .values()
@@ -168,7 +176,7 @@ impl Macros {
         }
     }
 
-    /// The package whose folder holds the file.
+    /// Returns the innermost package whose directory contains the file.
     fn package_of(&self, file: &Path) -> Option<usize> {
         let holding = self
             .packages
@@ -180,7 +188,7 @@ impl Macros {
             .map(|(position, _)| position)
     }
 
-    /// The definitions that a file can name, and those that these can name in turn.
+    /// Returns the definitions that a file can use, including those that these definitions call.
     pub(crate) fn of_file(&self, file: &Path, text: &str) -> FileMacros {
         let own = definitions(text, file);
         let mut macros = FileMacros {
@@ -190,9 +198,11 @@ impl Macros {
         let Some(package) = self.package_of(file).filter(|_| !self.by_name.is_empty()) else {
             return macros;
         };
+
         let member = &self.packages[package];
         macros.library = member.library;
         macros.externs = member.externs.iter().map(|(name, _)| *name).collect();
+
         let mut open: Vec<Name> = called_names(text).filter_map(Name::find).collect();
         let mut seen: FxHashSet<Name> = open.iter().copied().collect();
         while let Some(name) = open.pop() {
@@ -214,10 +224,12 @@ impl Macros {
                 macros.others.insert(name, reachable);
             }
         }
+
         macros
     }
 
-    /// How a file of `package` can name a definition of another file, if it can.
+    /// Returns the way in which a file of `package` can refer to a definition in another file, or
+    /// `None` if it cannot.
     fn reach(&self, package: usize, file: &Path, known: &Known) -> Option<Reachable> {
         let mentions = self.mentions.get(&package);
         let (definition, home) = (Arc::clone(&known.definition), known.home);
@@ -233,6 +245,7 @@ impl Macros {
                 is_used_whole: true,
             });
         }
+
         if !definition.is_exported {
             return None;
         }
@@ -272,9 +285,10 @@ fn member(project: &Project, package: &Package) -> Member {
     }
 }
 
-/// The `.rs` files beside and below the roots of targets, without what is below another of those folders twice.
+/// Returns the `.rs` files in and below the directories of the target roots. Nested directories are
+/// only searched once.
 fn files_of(project: &Project) -> BTreeSet<PathBuf> {
-    // The folder of a file that has no package may be anybody's.
+    // A standalone file's directory may contain unrelated code, so it is not searched.
     let (packages, single): (Vec<_>, Vec<_>) = project
         .packages
         .iter()
@@ -288,6 +302,7 @@ fn files_of(project: &Project) -> BTreeSet<PathBuf> {
         .flat_map(|package| &package.targets)
         .map(|target| target.root.clone())
         .collect();
+
     for folder in &folders {
         let is_below_another = folder
             .ancestors()
@@ -300,7 +315,8 @@ fn files_of(project: &Project) -> BTreeSet<PathBuf> {
     files
 }
 
-/// Whether a file's modules stand below those of the other, so that its `macro_rules!` are in their textual scope.
+/// Returns `true` if `file` is a descendant module of `above`, so that the `macro_rules!` of
+/// `above` are in its textual scope.
 fn is_above(above: &Path, file: &Path) -> bool {
     let Some(folder) = above.parent() else {
         return false;

@@ -1,4 +1,5 @@
-//! What each body does when it runs: acquisitions, also through calls, bottom-up over the call graph.
+//! Computes the summary of each body, bottom-up over the call graph: the acquisitions that it
+//! performs, directly or through calls.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -26,11 +27,11 @@ use crate::substitution::as_called;
 use crate::threads::Declared;
 use crate::types::FnId;
 
-/// Effects kept for one body; more are cut off and counted.
+/// The maximum number of effects stored per body. Further effects are cut off and counted.
 const MAX_EFFECTS: usize = 256;
-/// Bodies that are solved before their results are put away.
+/// The number of bodies solved in one parallel batch before their results are stored.
 const BODIES_AT_ONCE: usize = 512;
-/// Rounds over a recursive group of bodies.
+/// The maximum number of iterations over a group of mutually recursive bodies.
 const MAX_ROUNDS: usize = 8;
 
 /// A guard that a body returns.
@@ -47,52 +48,56 @@ pub(crate) struct Returned {
 struct Summary {
     entries: Vec<Entry>,
     returned: Vec<Returned>,
-    /// Parameters whose guard it returns: whether on every path, and where in its result.
+    /// The guard parameters that the body returns, as (parameter, returned on every path, position
+    /// in the result).
     handed_back: Vec<(u32, bool, Part)>,
     callbacks: Vec<Callback>,
-    /// Acquisitions under guards of which the callers decide what they are of.
+    /// Nested acquisitions whose locks are determined by the callers.
     orders: Vec<Order>,
-    /// `Drop` implementations of what it makes and hands out.
+    /// The `Drop` implementations of values that the body creates and returns.
     gives: Vec<FnId>,
-    /// It never returns, as a function that is yet to be written: what it would hand out is not known.
+    /// `true` if the body never returns, like an unimplemented function. Its returned resources are
+    /// then unknown.
     never_returns: bool,
-    /// A future that is ready as soon as it is polled: nothing in it suspends the task.
+    /// `true` for a future that completes on its first poll, because nothing in it suspends the
+    /// task.
     runs_through: bool,
 }
 
-/// What is handed over at a call that acquires something, and which of its effects can happen there.
+/// The argument places of a call that acquires a lock, and which of the callee's effects are
+/// feasible there.
 #[derive(Debug)]
 struct Handed {
     places: Box<[Place]>,
     feasible: Option<Box<Feasible>>,
 }
 
-/// The summaries of all bodies, and the points that they were made from.
+/// The summaries of all bodies, and the points that they were computed from.
 #[derive(Debug, Default)]
 pub(crate) struct Summaries {
     summaries: HashMap<BodyId, Box<Summary>>,
     items: HashMap<BodyId, Name>,
-    /// The points of each body, until someone takes them.
+    /// The points of each body, until `take_points` removes them.
     points: HashMap<BodyId, Vec<Point>>,
-    /// What is handed over at calls that acquire something.
+    /// The arguments of each call that acquires a lock, keyed by body and point index.
     args: HashMap<(BodyId, u32), Handed>,
     /// Bodies whose effects were cut off.
     pub(crate) truncated: BTreeSet<BodyId>,
-    /// What polling the future that a function returns runs.
+    /// For each function that returns a future, the body that polling the future runs.
     yields: HashMap<u32, BodyId>,
-    /// Acquisitions of functions that call themselves, as far as not every run comes to them.
+    /// Acquisitions in recursive functions that not every execution reaches.
     pub(crate) behind_branches: BTreeSet<Span>,
-    /// Acquisitions behind a flag that is set when it is asked for.
+    /// Acquisitions that are guarded by an atomic test-and-set flag.
     pub(crate) behind_flags: BTreeSet<Span>,
     /// Conditions that are switched off.
     pub(crate) ignored: Ignored,
     declared: Arc<Declared>,
 }
 
-/// Functions through which one hands on the future of another.
+/// The maximum number of functions through which a returned future is followed.
 const MAX_HANDED_ON: usize = 16;
 
-/// What solving a body yields, before it is put with the others.
+/// The result of solving one body, before it is stored in `Summaries`.
 struct Found {
     body: BodyId,
     summary: Summary,
@@ -102,7 +107,8 @@ struct Found {
 }
 
 impl Summaries {
-    /// Solves every body, callees first; those of a level side by side.
+    /// Solves every body, callees first. Bodies on the same level of the call graph are solved in
+    /// parallel.
     pub(crate) fn compute(
         bodies: &[BuiltBody],
         objects: &Objects,
@@ -114,12 +120,14 @@ impl Summaries {
             declared: Arc::clone(declared),
             ..Summaries::default()
         };
+
         for body in bodies {
             summaries.items.insert(body.id, body.item.clone());
             summaries
                 .yields
                 .extend(body.yields.map(|future| (body.id.function, future)));
         }
+
         for level in levels(bodies) {
             for alone in level.alone.chunks(BODIES_AT_ONCE) {
                 let found = alone
@@ -143,7 +151,8 @@ impl Summaries {
         self.kept(body.id, summary, is_cut_off, solved)
     }
 
-    /// Solves bodies that call each other until nothing is new.
+    /// Solves mutually recursive bodies until their summaries stop changing, or for at most
+    /// `MAX_ROUNDS`.
     fn solve_group(&mut self, group: Vec<RawBody>) {
         let mut solved: HashMap<BodyId, Solved> = HashMap::default();
         for _ in 0..MAX_ROUNDS {
@@ -157,6 +166,7 @@ impl Summaries {
                 break;
             }
         }
+
         for body in &group {
             self.behind_branches.extend(behind_branches(body));
             let summary = *self.summaries.get(&body.id).cloned().unwrap_or_default();
@@ -170,7 +180,7 @@ impl Summaries {
         }
     }
 
-    /// Adds what the points of a body do to its summary; whether that is new.
+    /// Adds the effects of a body's points to its summary. Returns `true` if the summary changed.
     fn summarise(&mut self, body: BodyId, solved: &Solved) -> bool {
         let before = *self.summaries.remove(&body).unwrap_or_default();
         let n_before = before.counts();
@@ -180,13 +190,15 @@ impl Summaries {
         changed
     }
 
-    /// The points of a body, and of its arguments those that an effect is seen through.
+    /// Keeps the parts of a solved body that are needed later: its points, and the arguments of
+    /// calls that have effects.
     fn kept(&self, body: BodyId, summary: Summary, is_cut_off: bool, mut solved: Solved) -> Found {
         let acquires = |target| {
             self.summaries
                 .get(target)
                 .is_some_and(|summary| !summary.entries.is_empty())
         };
+
         let mut args = Vec::new();
         for (at, point) in solved.points.iter().enumerate() {
             let PointKind::Call(call) = &point.kind else {
@@ -210,6 +222,7 @@ impl Summaries {
                 }));
             }
         }
+
         solved.points.shrink_to_fit();
         Found {
             body,
@@ -246,18 +259,19 @@ impl Summaries {
         if is_cut_off {
             self.truncated.insert(body);
         }
-        // What does nothing needs no summary.
+        // An empty summary is not stored.
         if summary.counts() != [0; 6] {
             summary.entries.shrink_to_fit();
             self.summaries.insert(body, Box::new(summary));
         }
     }
 
-    /// The body that a call runs: of a function's future the one that it turned out to be, if any of the workspace.
+    /// Resolves a call target to a body. A placeholder for a returned future resolves to the
+    /// future's body, or to `None` if that is not in the workspace.
     pub(crate) fn run_by(&self, target: BodyId) -> Option<BodyId> {
         let is_returned = |target: BodyId| target == BodyId::returned_by(target.function);
         let mut at = target;
-        // Functions may hand on each other's futures, in a circle at worst.
+        // Functions may return each other's futures, possibly in a cycle.
         for _ in 0..MAX_HANDED_ON {
             if !is_returned(at) {
                 return Some(at);
@@ -267,20 +281,22 @@ impl Summaries {
         None
     }
 
-    /// Whether a body is one of the workspace.
+    /// Returns `true` if the body belongs to the workspace.
     pub(crate) fn knows(&self, body: BodyId) -> bool {
         self.items.contains_key(&body)
     }
 
-    /// The points of a body, once.
+    /// Removes and returns the points of a body.
     pub(crate) fn take_points(&mut self, body: BodyId) -> Vec<Point> {
         self.points.remove(&body).unwrap_or_default()
     }
 
-    /// A summary with what the points of its body do, and whether that is more than is kept.
+    /// Returns `before` extended with the effects of the body's points, and `true` if a limit cut
+    /// it off.
     fn summarised(&self, body: BodyId, before: Summary, solved: &Solved) -> (Summary, bool) {
         let mut entries = Entries::of(before.entries);
         let mut under_guards: Vec<(&Point, u32)> = Vec::new();
+
         for (at, point) in solved.points.iter().enumerate() {
             let at = crate::index::position(at);
             let feasible = solved.feasible.get(&at);
@@ -313,6 +329,7 @@ impl Summaries {
                 _ => {}
             }
         }
+
         let mut entries = entries.entries;
         let is_cut_off = solved.is_cut_off || entries.len() > MAX_EFFECTS;
         entries.truncate(MAX_EFFECTS);
@@ -323,6 +340,7 @@ impl Summaries {
         {
             orders::note(&mut orders, body, point, wanted, &entries);
         }
+
         let summary = Summary {
             entries,
             returned: solved.returned.clone(),
@@ -336,7 +354,7 @@ impl Summaries {
         (summary, is_cut_off)
     }
 
-    /// The effects of a callee, as the caller sees them.
+    /// Returns the effects of a callee, translated to the caller.
     fn through<'a>(
         &'a self,
         from: BodyId,
@@ -357,6 +375,7 @@ impl Summaries {
             _ => None,
         };
         let callee = as_called(from, target);
+
         entries.iter().enumerate().filter_map(move |(at, entry)| {
             let at = crate::index::position(at);
             let needs = feasible.map_or_else(
@@ -385,13 +404,15 @@ impl Summaries {
         })
     }
 
-    /// Whether a `Drop` acquires a lock that is a part of the value: a guard of it would borrow that, so nobody has one.
+    /// Returns `true` if a `Drop` acquires a lock that is part of the dropped value. No guard of
+    /// that lock can exist, because it would borrow the value.
     fn is_own(&self, drop: BodyId, entry: &Entry) -> bool {
         let receiver = self.declared.exclusive(drop, &entry.acquisition.lock);
         self.asks_for_owners() && receiver.is_some_and(|receiver| receiver.is_part)
     }
 
-    /// The places that a call hands over, if it acquires anything.
+    /// Returns the argument places of the call at point `at`, or nothing if the call acquires no
+    /// lock.
     pub(crate) fn handed_over(&self, body: BodyId, at: u32) -> &[Place] {
         self.args
             .get(&(body, at))
@@ -406,7 +427,8 @@ impl Summaries {
             .unwrap_or_default()
     }
 
-    /// The guard of a parameter, if a body returns it: whether on every path, and where in its result.
+    /// If the body returns the guard of parameter `param`, returns whether it does so on every path
+    /// and the guard's position in the result.
     pub(crate) fn handed_back(&self, body: BodyId, param: u32) -> Option<(bool, Part)> {
         let found = self
             .summaries
@@ -417,7 +439,7 @@ impl Summaries {
         found.map(|(_, must, part)| (*must, *part))
     }
 
-    /// Where a body calls or polls its parameters, or those of an enclosing function.
+    /// Returns the body's calls and polls of its own parameters or those of an enclosing function.
     pub(crate) fn callbacks(&self, body: BodyId) -> &[Callback] {
         self.summaries
             .get(&body)
@@ -425,7 +447,7 @@ impl Summaries {
             .unwrap_or_default()
     }
 
-    /// Acquisitions of a body under guards, where its callers decide which locks these are.
+    /// Returns the body's nested acquisitions whose locks are determined by its callers.
     pub(crate) fn orders(&self, body: BodyId) -> &[Order] {
         self.summaries
             .get(&body)
@@ -433,7 +455,7 @@ impl Summaries {
             .unwrap_or_default()
     }
 
-    /// An acquisition of a body by its position.
+    /// Returns the acquisition at index `at` of a body's summary.
     pub(crate) fn acquisition(&self, body: BodyId, at: u32) -> Option<&Arc<Acquisition>> {
         self.summaries
             .get(&body)?
@@ -442,7 +464,8 @@ impl Summaries {
             .map(|entry| &entry.acquisition)
     }
 
-    /// Whether what comes out of one of the bodies may run that `Drop` implementation when it goes.
+    /// Returns `true` if dropping the result of one of the bodies may run the `Drop` implementation
+    /// `drop`.
     pub(crate) fn gives(&self, bodies: &[BodyId], drop: FnId) -> bool {
         let may_give = |summary: &Summary| summary.never_returns || summary.gives.contains(&drop);
         let given = |body: &BodyId| {
@@ -453,7 +476,8 @@ impl Summaries {
         !self.asks_for_owners() || bodies.iter().any(given)
     }
 
-    /// Whether polling these, and nothing else, surely suspends no task. Of none nothing is known.
+    /// Returns `true` if polling exactly these bodies never suspends the task. An empty list means
+    /// unknown and returns `false`.
     pub(crate) fn run_through(&self, polled: &[BodyId]) -> bool {
         let runs_through = |body: &BodyId| {
             self.summaries
@@ -463,19 +487,21 @@ impl Summaries {
         !polled.is_empty() && polled.iter().all(runs_through)
     }
 
-    /// True if no path through a body returns.
+    /// Returns `true` if no path through the body returns.
     pub(crate) fn never_returns(&self, body: BodyId) -> bool {
         self.summaries
             .get(&body)
             .is_some_and(|summary| summary.never_returns)
     }
 
-    /// Whether only the last owner of a value drops it.
+    /// Returns `true` if the `Owners` condition is on, so that only the last owner of a value drops
+    /// it.
     pub(crate) fn asks_for_owners(&self) -> bool {
         !self.ignored.has(Condition::Owners)
     }
 
-    /// What the effects of a body need, by their positions: of those that need anything.
+    /// Returns the preconditions of those effects of a body that have any, with each effect's
+    /// index.
     pub(crate) fn needs(&self, body: BodyId) -> impl Iterator<Item = (u32, &Needs)> {
         let entries = self
             .summaries
@@ -489,13 +515,14 @@ impl Summaries {
         needs.map(|(at, entry)| (crate::index::position(at), &entry.needs))
     }
 
-    /// Whether running a body acquires anything.
+    /// Returns `true` if running the body acquires any lock.
     pub(crate) fn acquires(&self, body: BodyId) -> bool {
         let body = self.run_by(body).and_then(|body| self.summaries.get(&body));
         body.is_some_and(|summary| !summary.entries.is_empty())
     }
 
-    /// Whether what a caller hands over and a branch shows keeps out what contradicts it.
+    /// Returns `true` if the `Paths` condition is on, so that effects are excluded if they
+    /// contradict a call's arguments or a branch condition.
     pub(crate) fn asks_for_paths(&self) -> bool {
         !self.ignored.has(Condition::Paths)
     }
@@ -504,7 +531,7 @@ impl Summaries {
         self.items.get(&body).cloned().unwrap_or_default()
     }
 
-    /// The acquisitions that happen at a point of a body, with their call chains.
+    /// Returns the acquisitions that happen at a point of a body, with their call chains.
     pub(crate) fn effects_at(&self, body: BodyId, at: u32, point: &Point) -> Vec<Effect> {
         let item = self.item(body);
         match &point.kind {
@@ -536,7 +563,7 @@ impl Summaries {
         }
     }
 
-    /// All acquisitions that running a body performs.
+    /// Returns all acquisitions that running a body performs.
     pub(crate) fn effects_of(&self, body: BodyId) -> Vec<Effect> {
         let Some(summary) = self.summaries.get(&body) else {
             return Vec::new();
@@ -550,6 +577,7 @@ impl Summaries {
     fn effect(&self, body: BodyId, acquisition: Arc<Acquisition>, mut way: Way) -> Effect {
         let mut chain = Vec::with_capacity(way.length as usize);
         let (mut at, ended) = (body, way.ended);
+
         while let Some((callee, next)) = way.next {
             chain.push(ChainStep {
                 span: way.span,
@@ -563,7 +591,7 @@ impl Summaries {
             else {
                 break;
             };
-            // A chain through a recursive group is cut rather than followed for ever.
+            // Cut off a chain through a recursive group, which could otherwise be endless.
             if chain.len() > 64 {
                 break;
             }
@@ -573,6 +601,7 @@ impl Summaries {
                 ..found.way
             };
         }
+
         let assumed = way.assumed.or(acquisition.assumption());
         Effect {
             acquisition,

@@ -1,4 +1,4 @@
-//! Acquisitions and spawns: what the curated models say of a call.
+//! Lowers calls that a library model marks as a lock acquisition or a task spawn.
 
 use crate::chosen::is_open;
 use crate::facts::{BodyKind, Spawn, TaskOutput};
@@ -29,13 +29,14 @@ impl Builder<'_> {
         self.note_traced(|call| {
             call.acquires = lock.map(|lock| (acquisition.clone(), lock.peeled().clone()))
         });
+
         let is_future = self.index.is_future(&ty);
         let output = if is_future {
             self.index.awaited(&ty)
         } else {
             ty.clone()
         };
-        // A wrapper that panics where it would have to wait gives a guard or nothing at all.
+        // A wrapper that panics instead of waiting always yields a guard when it returns.
         let is_sure = model.wraps.is_some() && !self.is_result(&output);
         let fallible = (model.is_try && !is_sure) || self.is_optional(&output);
         self.tally.n_calls_resolved += 1;
@@ -43,6 +44,7 @@ impl Builder<'_> {
             .iter()
             .skip(usize::from(site.receiver.is_some()))
             .for_each(|value| self.consume(value));
+
         if is_future {
             let pending = Some(Box::new(Pending::Acquire {
                 acquisition,
@@ -64,6 +66,7 @@ impl Builder<'_> {
                 ..Value::of(ty).at(place)
             };
         }
+
         self.extend_to = site.extend_to;
         let owner = self.owns(&output).then(|| self.new_temporary());
         self.extend_to = None;
@@ -73,7 +76,8 @@ impl Builder<'_> {
             .collect();
         let keeps = owner.filter(|_| !acquisition.momentary);
         self.acquire_around(acquisition, fallible, keeps, &closures, site.range);
-        // What a wrapper puts around the guard may run code when it goes.
+
+        // The type that a wrapper puts around the guard may have its own `Drop`.
         let is_around = model.wraps.is_some() && self.guard_model(&ty).is_none();
         let value = Value {
             owner,
@@ -86,7 +90,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Acquires, and runs closures that the operation calls while it holds the lock.
+    /// Emits an acquisition, and runs the closures that the operation calls while it holds the
+    /// lock.
     fn acquire_around(
         &mut self,
         acquisition: Acquisition,
@@ -146,6 +151,7 @@ impl Builder<'_> {
             .through
             .map(|through| through.guard)
             .or(model.wraps.map(|wrapped| wrapped.guard));
+
         let place = values
             .first()
             .map(|value| value.place.clone())
@@ -191,7 +197,8 @@ impl Builder<'_> {
             assumed: model.through.is_some_and(|through| through.is_assumed),
             momentary: match known_guard {
                 Some(_) => false,
-                // What the future yields stands in its own declaration.
+                // The future's output is named in the future type's declaration, not in this
+                // signature.
                 None if is_future && !data.is_async => self.guard_model(&output).is_none(),
                 None => !self.names_guard(data.module, &data.def.ret, 0),
             },
@@ -200,7 +207,7 @@ impl Builder<'_> {
         }
     }
 
-    /// The class of a lock at a place, or else a name for it.
+    /// Returns the lock class of the lock at `place`, or a synthetic class if the place has none.
     pub(super) fn lock_class(&self, place: &Place, lock: &Ty) -> LockClass {
         place
             .class
@@ -208,8 +215,9 @@ impl Builder<'_> {
             .unwrap_or_else(|| self.unplaced(lock.peeled()))
     }
 
-    /// The class of a lock that no declaration is known for: its type, within this function. One whose type the callers
-    /// choose is another lock for each of them.
+    /// Returns a synthetic class for a lock with no known declaration, named after its type and the
+    /// current function. If callers choose the type, the lock is treated like a parameter, so it
+    /// differs per caller.
     fn unplaced(&self, lock: &Ty) -> LockClass {
         let inner = lock
             .args()
@@ -225,7 +233,8 @@ impl Builder<'_> {
         LockClass::Accessor(format!("{}::{name}", self.item).into())
     }
 
-    /// A guard that is turned into one of another mode: what was held goes, and a writer waits for the other readers.
+    /// Lowers an upgrade or downgrade of a guard to `mode`, and returns the new guard's slot. The
+    /// old guard is released, and an upgrade waits for the other readers.
     pub(super) fn changed_guard(
         &mut self,
         given: &Value,
@@ -252,6 +261,7 @@ impl Builder<'_> {
                 ..(*acquisition).clone()
             },
         };
+
         self.op(Op::Consume { slot: from });
         let to = self.new_temporary();
         let token = self.new_token(Token::Guard {
@@ -277,6 +287,7 @@ impl Builder<'_> {
         let (body, output) = task.map_or((None, Ty::Unknown("spawned task")), |value| {
             self.task_of(value)
         });
+
         let spawn = Spawn {
             function: data.path.clone(),
             body,
@@ -287,6 +298,7 @@ impl Builder<'_> {
         if let Some(body) = body {
             self.hold_from_start(body);
         }
+
         let span = self.span(site.range);
         self.tally.n_calls_resolved += 1;
         values.iter().for_each(|value| self.consume(value));
@@ -294,10 +306,12 @@ impl Builder<'_> {
             spawn: Box::new(spawn.clone()),
             span,
         });
+
         let ty = self.index.result_type(data, scope, None);
         if !self.is_handle(&ty) {
             return Value::of(ty);
         }
+
         self.extend_to = site.extend_to;
         let slot = self.new_temporary();
         let token = self.new_token(Token::Handle {
@@ -311,7 +325,7 @@ impl Builder<'_> {
         }
     }
 
-    /// The body that a spawned future or closure runs, and what it yields.
+    /// Returns the body that a spawned future or closure runs, and its output type.
     fn task_of(&mut self, value: &Value) -> (Option<BodyId>, Ty) {
         let is_own = |place: &Place| {
             matches!(
@@ -324,8 +338,10 @@ impl Builder<'_> {
         };
         let is_given_locks =
             |call: &RawCall| call.through.is_none() && call.args.iter().any(is_own);
+
         let by_pending = match value.pending.as_deref() {
-            // What the task is given is known here: it runs as the only call of a block.
+            // The task's arguments are only known here, so wrap the call in a synthetic async
+            // block.
             Some(Pending::Call(call)) if call.targets.len() == 1 && is_given_locks(call) => {
                 let call = call.clone();
                 let id = self.enter(BodyKind::AsyncBlock, call.span);
@@ -343,6 +359,7 @@ impl Builder<'_> {
                 self.polling_body(value)
             }
         });
+
         match &value.ty {
             Ty::Future(future) => (by_pending.or(future.runs), future.output.clone()),
             Ty::Callable(callable) => (callable.body, callable.ret.clone()),
@@ -355,7 +372,8 @@ impl Builder<'_> {
             Ty::Never => TaskOutput::Unit,
             ty if ty.is_unit() => TaskOutput::Unit,
             Ty::Adt(id, _) if *id == self.index.well_known.result => match ty.arg(1) {
-                // `()` says nothing, and a channel's error only that the other end has gone.
+                // `()` carries no information, and a channel error only means that the other end is
+                // closed.
                 error if error.is_unit() || error == Ty::Never => TaskOutput::Value,
                 Ty::Adt(id, _) if self.index.is_model_type(id) && self.is_of_channel(id) => {
                     TaskOutput::Value

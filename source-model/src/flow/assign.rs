@@ -1,4 +1,4 @@
-//! Assignments: which side is evaluated first, and what becomes of the old value.
+//! Lowers assignments: the evaluation order of the two sides, and the drop of the old value.
 
 use crate::flow::build::{Builder, Local, Value};
 use crate::flow::exprs::position_name;
@@ -10,7 +10,8 @@ use crate::span::TextRange;
 use crate::types::Ty;
 
 impl Builder<'_> {
-    /// The right side is evaluated, and acquires, before the old value of the left side is dropped.
+    /// Lowers `left = right`. The right side is evaluated, including its acquisitions, before the
+    /// old value of the left side is dropped.
     pub(super) fn assign(&mut self, left: &Expr, right: &Expr) -> Value {
         let value = self.expr(right);
         self.assign_value(left, value, right);
@@ -18,7 +19,8 @@ impl Builder<'_> {
         Value::unit()
     }
 
-    /// `(a, b.c) = value` assigns part by part.
+    /// Assigns `value` to `left`. A destructuring assignment such as `(a, b.c) = value` is lowered
+    /// part by part.
     fn assign_value(&mut self, left: &Expr, value: Value, from: &Expr) {
         let value = self.guards_apart(value);
         let name = match &left.kind {
@@ -37,17 +39,19 @@ impl Builder<'_> {
                 }
                 return;
             }
-            // `_` takes nothing.
+            // `_` does not take ownership of the value.
             ExprKind::Opaque => return self.discard_value(&value, from),
             _ => None,
         };
+
         match name.and_then(|name| self.peek(&name).map(|local| (name, local))) {
             Some((name, local)) => self.assign_local(&name, local, value),
             None => self.assign_place(left, &value),
         }
     }
 
-    /// A field, element or referent takes the value over, if what it belongs to is known here.
+    /// Assigns to a field, element or dereference. The value's resources move to the slot of the
+    /// containing value, if this body tracks one.
     fn assign_place(&mut self, left: &Expr, value: &Value) {
         let place = self.expr(left);
         self.replaced(&place, Some(&value.place));
@@ -82,11 +86,13 @@ impl Builder<'_> {
             self.consume(&new);
             return;
         }
+
         self.drop_slots(&old.value);
         let slot = self.slot_for(name, &old, &new);
         if let Some(slot) = slot {
             self.assign_parts(&old.value, &new, slot);
         }
+
         let Some(local) = self
             .env
             .iter_mut()
@@ -98,7 +104,7 @@ impl Builder<'_> {
         if local.value.ty.is_unknown() {
             local.value.ty = new.ty;
         }
-        // The variable names another object from here on.
+        // The variable refers to a different object from here on.
         local.value.place.path = None;
         local.value.place.class = new.place.class.or_else(|| local.value.place.class.take());
         local.value.pending = new.pending;
@@ -110,13 +116,15 @@ impl Builder<'_> {
         }
     }
 
-    /// The slot of a variable that is assigned to. It lives as long as the variable, which may be declared further out.
+    /// Returns the slot of an assigned variable, creating one if needed. The slot lives as long as
+    /// the variable, which may be declared in an outer scope.
     fn slot_for(&mut self, name: &Name, old: &Local, new: &Value) -> Option<SlotId> {
         let known = old.value.slots().first().copied();
         known.or_else(|| new.may_own().then(|| self.slot_in(old.scope, Some(*name))))
     }
 
-    /// A slot for a variable that something is put into: a collection that was empty when it was declared.
+    /// Creates a slot for a variable that receives its first resource, such as a collection that
+    /// was empty when it was declared.
     pub(super) fn slot_to_fill(&mut self, receiver: &Expr) -> Option<SlotId> {
         let ExprKind::Path(path) = &receiver.kind else {
             return None;
@@ -141,7 +149,8 @@ impl Builder<'_> {
         Some(slot)
     }
 
-    /// Part by part where both sides have the part, else to one slot.
+    /// Moves `new` into `old` part by part where both have the part. Everything else moves to
+    /// `slot`.
     fn assign_parts(&mut self, old: &Value, new: &Value, slot: SlotId) {
         if let Some(from) = new.owner {
             self.op(Op::Move { from, to: slot });
@@ -156,7 +165,8 @@ impl Builder<'_> {
         }
     }
 
-    /// `a += b`: the right side first when both are numbers, else the left side is the receiver of a call.
+    /// Lowers `a += b`. If both operands are primitives, the right side is evaluated first.
+    /// Otherwise the left side comes first, as the receiver of a method call.
     pub(super) fn assign_op(
         &mut self,
         op: BinaryOp,
@@ -175,12 +185,14 @@ impl Builder<'_> {
         } else {
             [&left_side, &right_side]
         };
+
         self.switch_to(entry);
         for side in order {
             self.edge(side.first);
             self.switch_to(side.last);
         }
         self.continue_in_new();
+
         if let Some((_, method)) = binary_methods(op) {
             self.run_implicit(method, &[&left_side.value, &right_side.value], range);
         }
@@ -188,7 +200,8 @@ impl Builder<'_> {
         Value::unit()
     }
 
-    /// Lowers an operand into blocks of its own.
+    /// Lowers an operand into separate basic blocks, so that the caller can choose the evaluation
+    /// order.
     fn side(&mut self, operand: &Expr) -> Side {
         let first = self.new_block();
         self.switch_to(first);
@@ -201,12 +214,12 @@ impl Builder<'_> {
     }
 }
 
-/// Whether a place is reached through a guard.
+/// Returns `true` if the access path goes through a guard.
 fn is_guarded(path: &AccessPath) -> bool {
     path.projections.contains(&Projection::Guarded)
 }
 
-/// An operand, lowered: to be put in order.
+/// A lowered operand whose basic blocks are not yet linked into the graph.
 struct Side {
     first: u32,
     last: u32,

@@ -1,4 +1,5 @@
-//! Blocks and statements: which scope owns what they make, by edition.
+//! Lowers blocks and statements, and assigns their temporaries to drop scopes according to the
+//! edition.
 
 use rustc_hash::FxHashMap as HashMap;
 
@@ -13,7 +14,8 @@ use crate::span::TextRange;
 use crate::types::Ty;
 
 impl Builder<'_> {
-    /// A block in a scope of its own: locals die at its end; where the temporaries of its tail die depends on the edition.
+    /// Lowers a block in its own scope. Locals are dropped at the end of the block. The edition
+    /// decides when the temporaries of the tail expression are dropped.
     pub(crate) fn block(&mut self, block: &Block) -> Value {
         let outer = self.types.module;
         if let Some(scope) = block.scope.and_then(|id| self.index.block_scope(outer, id)) {
@@ -22,6 +24,7 @@ impl Builder<'_> {
         let extendable = self.extendable.take();
         self.push_scope(true);
         self.env.push(HashMap::default());
+
         let index = self.index;
         let is_on = |stmt: &&Stmt| index.predicate_holds(outer, stmt.cfg.as_ref());
         let last = block
@@ -41,13 +44,15 @@ impl Builder<'_> {
             Some(tail) => self.tail(tail, block.range, extendable),
             None => self.end_of_block(block),
         };
+
         self.env.pop();
         self.pop_scope();
         self.types.module = outer;
         value
     }
 
-    /// The value of a block without a tail: unit, or never when its last statement diverges.
+    /// Returns the value of a block without a tail expression: `()`, or `!` if the last statement
+    /// diverges.
     fn end_of_block(&self, block: &Block) -> Value {
         let diverges = block.stmts.last().is_some_and(|stmt| match &stmt.kind {
             StmtKind::Expr(expr) => crate::flow::control::diverges(expr),
@@ -62,8 +67,9 @@ impl Builder<'_> {
 
     fn tail(&mut self, tail: &Expr, block: TextRange, extendable: Option<usize>) -> Value {
         let outer = self.state().scopes.len() - 2;
-        // From 2024 on temporaries die before the locals; what the value owns moves out first.
-        // Before, they belong to the enclosing temporary scope and outlive the locals.
+        // Since edition 2024, tail temporaries are dropped before the locals, after the value's
+        // resources have moved out. In earlier editions they belong to the enclosing temporary
+        // scope and outlive the locals.
         let redirect = (self.edition < Edition::E2024).then_some(outer);
         self.push_scope(false);
         self.state_mut()
@@ -109,6 +115,7 @@ impl Builder<'_> {
             self.bind(pat, Value::of(declared));
             return;
         };
+
         let block = self
             .state()
             .scopes
@@ -128,6 +135,7 @@ impl Builder<'_> {
         if binds_by_ref && !is_place(init) {
             value = self.lift(value, block);
         }
+
         let Some(otherwise) = otherwise else {
             self.discard(pat, &value, init);
             self.bind(pat, value);
@@ -138,13 +146,15 @@ impl Builder<'_> {
             self.note_constant(pat);
             return;
         };
+
         let passed = self.new_block();
         let failed = self.new_block();
         self.edge(failed);
         self.edge(passed);
         self.switch_to(failed);
         self.absent(pat, &value);
-        // Temporaries of the statement die before the `else` block runs, and so do extended ones.
+        // The statement's temporaries, including extended ones, are dropped before the `else` block
+        // runs.
         let statement = self.state().scopes.len() - 1;
         self.drop_down_to(statement);
         let extended = self.state().scopes[block].slots[n_extended..].to_vec();
@@ -152,6 +162,7 @@ impl Builder<'_> {
             self.op(Op::Drop { slot });
         }
         self.block(otherwise);
+
         self.switch_to(passed);
         self.present(pat, &value);
         self.discard(pat, &value, init);
@@ -159,7 +170,8 @@ impl Builder<'_> {
     }
 }
 
-/// An expression under a `cfg` and without a semicolon: the value of its block where nothing behind it is on.
+/// Returns the expression of a statement that has a `cfg` and no semicolon. The expression is the
+/// block's value if no later statement is enabled.
 fn conditional_value(stmt: &Stmt) -> Option<&Expr> {
     let StmtKind::Expr(expr) = &stmt.kind else {
         return None;
@@ -167,7 +179,7 @@ fn conditional_value(stmt: &Stmt) -> Option<&Expr> {
     (stmt.cfg.is_some() && stmt.range.end == expr.range.end).then_some(expr)
 }
 
-/// Whether a pattern has a `ref` binding: its initialiser is borrowed then.
+/// Returns `true` if the pattern has a `ref` binding, which borrows the initialiser.
 pub(super) fn binds_by_ref(pat: &Pat) -> bool {
     match pat {
         Pat::Bind { by_ref, sub, .. } => *by_ref || sub.as_deref().is_some_and(binds_by_ref),
@@ -181,7 +193,7 @@ pub(super) fn binds_by_ref(pat: &Pat) -> bool {
     }
 }
 
-/// Whether an expression names something that lives on its own.
+/// Returns `true` if the expression is a path or a field of one, so that it needs no temporary.
 pub(super) fn is_place(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::Path(_) => true,

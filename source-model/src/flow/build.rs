@@ -1,6 +1,8 @@
-//! Lowers one function to control-flow graphs: its own, and one for each closure and async block in it.
+//! Lowers one function to control-flow graphs: one for its body, and one for each closure and async
+//! block in it.
 //!
-//! Types are inferred in the same walk, forwards. Guard scopes follow the rules of the package's edition.
+//! Types are inferred in the same forward pass. Guard scopes follow the rules of the package's
+//! edition.
 
 use std::collections::BTreeSet;
 
@@ -24,26 +26,29 @@ use crate::project::Edition;
 use crate::span::{FileId, Span, TextRange};
 use crate::types::{FnId, Ty};
 
-/// What an expression yields.
+/// The abstract value of a lowered expression: its type, its place and the resources that it owns.
 #[derive(Clone, Debug)]
 pub(crate) struct Value {
     pub(crate) ty: Ty,
     pub(crate) place: Place,
-    /// The slot that owns what this value owns, if it is moved.
+    /// The slot that holds the value's resources. Moving the value moves them out of this slot.
     pub(crate) owner: Option<SlotId>,
-    /// What polling it does, for a future.
+    /// The effect of polling the value, if it is a future.
     pub(crate) pending: Option<Box<Pending>>,
-    /// Parts that are known apart: of a tuple, array or struct expression, and of a variable bound to one.
+    /// Fields or elements that are tracked separately. Tuple, array and struct expressions have
+    /// them, and so do variables bound to such expressions.
     pub(crate) parts: Vec<(Name, Value)>,
-    /// The slot that owns what this value refers to.
+    /// The slot that this value borrows from, if it is a reference.
     pub(crate) lent: Option<SlotId>,
-    /// What an iterator runs when it is driven: the closures that its adapters were given, innermost first.
+    /// The calls that run when this iterator is consumed: the closures passed to its adapters,
+    /// innermost first.
     pub(crate) chain: Vec<RawCall>,
-    /// Futures that it holds or was made of: awaiting what comes of it runs them.
+    /// Futures that the value contains or was built from. They run when the value, or one derived
+    /// from it, is awaited.
     pub(crate) within: Vec<Pending>,
 }
 
-/// The effect of polling a future to its end.
+/// The effect of polling a future to completion.
 #[derive(Clone, Debug)]
 pub(crate) enum Pending {
     Call(RawCall),
@@ -86,22 +91,23 @@ impl Value {
 pub(crate) struct Local {
     pub(crate) value: Value,
     pub(crate) body: BodyId,
-    /// The scope of its body that drops it.
+    /// The index of the scope that drops the variable, within the declaring body.
     pub(crate) scope: usize,
-    /// Its position among the variables that may be flags.
+    /// The variable's index in `Builder::flags`, if it is a flag candidate.
     pub(crate) flag: Option<u32>,
 }
 
-/// Slots that are dropped together, in reverse order.
+/// A drop scope: slots that are dropped together, in reverse order.
 #[derive(Debug, Default)]
 pub(crate) struct Scope {
     pub(crate) slots: Vec<SlotId>,
     pub(crate) is_block: bool,
-    /// Temporaries belong to that scope instead: the tail of a block before edition 2024.
+    /// The outer scope that owns this scope's temporaries instead. Used for the tail expression of
+    /// a block before edition 2024.
     pub(crate) redirect: Option<usize>,
 }
 
-/// Where `break` and `continue` go.
+/// The jump targets of `break` and `continue` for one loop or labelled block.
 #[derive(Clone, Debug)]
 pub(crate) struct LoopFrame {
     pub(crate) label: Option<Name>,
@@ -113,14 +119,15 @@ pub(crate) struct LoopFrame {
     pub(crate) has_break: bool,
 }
 
-/// What a closure or async block uses of an enclosing body.
+/// A slot of an enclosing body that a closure or async block captures.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Capture {
     pub(crate) body: BodyId,
     pub(crate) slot: SlotId,
-    /// The slot that stands for it in the closure.
+    /// The slot that represents the captured slot inside the closure.
     pub(crate) own: SlotId,
-    /// Whether running the closure moves it on: it is captured by value, and the closure runs once.
+    /// `true` if the closure moves the captured value out, which means that it captures by value
+    /// and runs only once.
     pub(crate) moves_out: bool,
 }
 
@@ -144,7 +151,7 @@ impl Capture {
     }
 }
 
-/// The body being lowered.
+/// The state of one body while it is being lowered.
 #[derive(Debug)]
 pub(crate) struct State {
     pub(crate) id: BodyId,
@@ -162,14 +169,15 @@ pub(crate) struct State {
     pub(crate) has_loop: bool,
     pub(crate) runs_forever: bool,
     pub(crate) n_joins: u16,
-    /// Slots of enclosing bodies that this body names, with the slots that stand for them here.
+    /// The slots captured from enclosing bodies, each with the slot that represents it in this
+    /// body.
     pub(crate) captures: Vec<((BodyId, SlotId), SlotId)>,
     /// The type of the first `return` value.
     pub(crate) returned: Option<Ty>,
     pub(crate) made: Vec<Construction>,
-    /// Slots that own a value together with one of its fields.
+    /// Slots that are shared by a value and one of its fields.
     pub(crate) with_fields: Vec<SlotId>,
-    /// A closure or block that takes what it uses.
+    /// `true` for a `move` closure or `async move` block.
     pub(crate) takes: bool,
 }
 
@@ -189,27 +197,29 @@ pub(crate) struct Builder<'a> {
     pub(crate) n_parts: u32,
     pub(crate) n_bindings: u32,
     pub(crate) tally: Tally,
-    /// The expression being lowered is the operand of `.await`.
+    /// `true` if the expression being lowered is the operand of `.await`.
     pub(crate) awaiting: bool,
-    /// The block scope that a borrow in this position would extend its operand to: the initialiser of a `let`.
+    /// The block scope to which a borrow at this position would extend its operand's lifetime. Set
+    /// inside the initialiser of a `let`.
     pub(crate) extendable: Option<usize>,
-    /// The block scope that the temporary of this expression is extended to.
+    /// The block scope to which the current expression's temporary is extended.
     pub(crate) extend_to: Option<usize>,
-    /// Closures that move something out of what they captured: the first call ends them.
+    /// Closures that move out of their captures, and are therefore consumed by the first call.
     pub(crate) once: BTreeSet<BodyId>,
-    /// Closures and blocks that borrow from the bodies around them.
+    /// Closures and async blocks that borrow from enclosing bodies.
     pub(crate) bound: BTreeSet<BodyId>,
     /// Guards that were moved into closures and async blocks.
     pub(crate) moved_in: Vec<MovedIn>,
-    /// The object that the closure being lowered builds and is given.
+    /// The object that the current closure both constructs and receives, as in `Arc::new_cyclic`.
     pub(crate) building: Option<Building>,
-    /// What each closure yields.
+    /// The place that each closure returns.
     pub(crate) yielded: HashMap<BodyId, Place>,
-    /// What variables that are conditions show, by their binding: where they are false, and where they are true.
+    /// The facts implied by each variable that stores a condition, keyed by binding:
+    /// `[if false, if true]`.
     pub(crate) conditions: HashMap<u32, [Vec<Fact>; 2]>,
-    /// The variables that may be flags.
+    /// The variables that are candidates for tracking as boolean flags.
     pub(crate) flags: Vec<Candidate>,
-    /// Kept for audits alone.
+    /// The expression trace. Only recorded for audits.
     pub(crate) trace: Option<Trace>,
 }
 
@@ -246,7 +256,7 @@ impl<'a> Builder<'a> {
 
     // ---- bodies ----
 
-    /// Starts a body; what follows is lowered into it.
+    /// Starts a new body. Code is lowered into it until the matching `leave`.
     pub(crate) fn enter(&mut self, kind: BodyKind, span: Span) -> BodyId {
         let id = BodyId {
             function: self.function,
@@ -285,13 +295,14 @@ impl<'a> Builder<'a> {
         id
     }
 
-    /// Ends the body that was entered last and returns what it captured of enclosing bodies.
+    /// Finishes the innermost body and returns its captures.
     pub(crate) fn leave(&mut self) -> Vec<Capture> {
         self.pop_scope();
         self.pop_scope();
         let exit = self.state().exit;
         self.goto(exit);
         self.env.pop();
+
         let mut state = self.states.pop().expect("a body was entered");
         self.keep_flags(&mut state.blocks);
         let parent = self.states.last().map(|state| state.id);
@@ -303,6 +314,7 @@ impl<'a> Builder<'a> {
         if captures.iter().any(|capture| capture.moves_out) {
             self.once.insert(state.id);
         }
+
         self.done.push(RawBody {
             id: state.id,
             item: self.item.clone(),
@@ -358,7 +370,8 @@ impl<'a> Builder<'a> {
         }
     }
 
-    /// Ends the current block with an edge and continues nowhere: what follows is unreachable until `switch_to`.
+    /// Ends the current block with a jump to `to`. Code lowered afterwards is unreachable until the
+    /// next `switch_to`.
     pub(crate) fn goto(&mut self, to: u32) {
         self.edge(to);
         let dead = self.new_block();
@@ -393,7 +406,8 @@ impl<'a> Builder<'a> {
         }
     }
 
-    /// Drops what scopes above `n_scopes` own, without leaving them: an edge out of them.
+    /// Emits drops for all scopes from index `n_scopes` on, without popping them. Used for jumps
+    /// out of those scopes.
     pub(crate) fn drop_down_to(&mut self, n_scopes: usize) {
         let slots: Vec<SlotId> = self.state().scopes[n_scopes..]
             .iter()
@@ -411,7 +425,7 @@ impl<'a> Builder<'a> {
             .any(|scope| !scope.slots.is_empty())
     }
 
-    /// A slot that the innermost block scope drops.
+    /// Creates a slot in the innermost block scope.
     pub(crate) fn new_slot(&mut self, name: Option<Name>) -> SlotId {
         let at = self
             .state()
@@ -422,7 +436,8 @@ impl<'a> Builder<'a> {
         self.slot_in(at, name)
     }
 
-    /// A temporary: dropped by the innermost scope, or by the block that extends it.
+    /// Creates a slot for a temporary. It is dropped by the innermost scope, or by the block that
+    /// extends its lifetime.
     pub(crate) fn new_temporary(&mut self) -> SlotId {
         let scopes = &self.state().scopes;
         let mut at = self
@@ -436,7 +451,8 @@ impl<'a> Builder<'a> {
         self.slot_in(at, None)
     }
 
-    /// Lowers in a temporary scope of its own; what the value owns survives it.
+    /// Runs `lower` in a new temporary scope. The resources of the resulting value move to the
+    /// enclosing scope.
     pub(crate) fn in_scope(&mut self, lower: impl FnOnce(&mut Self) -> Value) -> Value {
         let extendable = self.extendable.take();
         let outer = self.state().scopes.len() - 1;
@@ -493,7 +509,7 @@ impl<'a> Builder<'a> {
         Some(Local { value, ..found })
     }
 
-    /// A variable as the body that declares it sees it.
+    /// Looks up a variable as its declaring body sees it, without capturing it.
     pub(crate) fn peek(&self, name: &Name) -> Option<Local> {
         self.env
             .iter()

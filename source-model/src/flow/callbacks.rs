@@ -1,7 +1,9 @@
-//! Callbacks: what a caller hands over, and a callee calls or polls under its own guards.
+//! Callbacks: closures and futures that a caller passes to a callee, which calls or polls them
+//! while holding its own guards.
 //!
-//! A body's summary says where it calls its parameters and what it holds there. At a call that hands over a closure or
-//! future, this becomes a point of the caller, under the guards of both.
+//! A body's summary records each call of a parameter and the guards held there. At a call site that
+//! passes a closure or future, each such record becomes a point of the caller, with the guards of
+//! both bodies held.
 
 use crate::facts::{Call, ChainStep, Dispatch, Held, Point, PointKind};
 use crate::flow::closures::run_of;
@@ -11,12 +13,12 @@ use crate::locks::BodyId;
 use crate::substitution::{place_through, substitute};
 use crate::summaries::Summaries;
 
-/// Callbacks kept for one body; a function that calls its parameters at more places than this is generated.
+/// The maximum number of callbacks stored per body. Only generated code has more.
 const MAX_CALLBACKS: usize = 64;
-/// Callbacks that are handed down through more calls than this are not followed.
+/// The maximum number of calls through which a forwarded callback is followed.
 const MAX_CHAIN: usize = 8;
 
-/// A call or poll of a parameter, and what is held there.
+/// A call or poll of a parameter, with the guards held at that point.
 #[derive(Clone, Debug)]
 pub(crate) struct Callback {
     through: Through,
@@ -27,7 +29,7 @@ pub(crate) struct Callback {
 }
 
 impl Runnable {
-    /// The bodies that it may run.
+    /// Returns the bodies that calling or polling this value may run.
     pub(crate) fn bodies(&self) -> Vec<BodyId> {
         match self {
             Runnable::Body { call, poll } => call.iter().chain(poll).copied().collect(),
@@ -36,7 +38,7 @@ impl Runnable {
         }
     }
 
-    /// The call that calling or polling it is.
+    /// Returns the call that happens when `callback` calls or polls this value.
     fn run(&self, callback: &Callback, call: &RawCall) -> Option<RawCall> {
         let polls = callback.through.polls;
         let mut run = match self {
@@ -57,7 +59,8 @@ impl Runnable {
     }
 }
 
-/// Adds what a call does with the closures and futures that it is given, and the parameters that it calls.
+/// Records `call` as a callback if it invokes a parameter, and applies the callees' callbacks to
+/// the closures and futures that `call` passes.
 pub(super) fn run(
     body: &RawBody,
     summaries: &Summaries,
@@ -79,16 +82,17 @@ pub(super) fn run(
             },
         );
     }
+
     for target in &call.targets {
         for callback in summaries.callbacks(*target) {
             let inner = seen_by_caller(body, summaries, call, *target, callback, held());
             let param = callback.through.param;
-            // A closure calls a parameter of the function that it stands in.
+            // The callee is a closure that calls a parameter of its enclosing function.
             if param.body != *target {
                 add(solved, inner);
                 continue;
             }
-            // An iterator may run several.
+            // One argument may have several runnables, as an iterator chain does.
             for (_, runnable) in call.passed.iter().filter(|(at, _)| *at == param.index) {
                 hand_in((body, summaries), solved, runnable, &inner, call, in_loop);
             }
@@ -96,7 +100,8 @@ pub(super) fn run(
     }
 }
 
-/// What a callee does with something that it was handed.
+/// Applies a callee's callback to the argument `runnable`. A forwarded parameter becomes a callback
+/// of the caller, and anything else becomes a call point.
 fn hand_in(
     (body, summaries): (&RawBody, &Summaries),
     solved: &mut Solved,
@@ -149,7 +154,8 @@ fn hand_in(
     }
 }
 
-/// A callee's callback with the caller's places, under the guards of both.
+/// Translates a callee's callback to the caller: substitutes the caller's places and adds the
+/// caller's guards.
 fn seen_by_caller(
     body: &RawBody,
     summaries: &Summaries,
@@ -163,6 +169,7 @@ fn seen_by_caller(
         item: body.item.clone(),
         callee: summaries.item(target),
     };
+
     for inner in &callback.held {
         let acquisition = substitute(&inner.acquisition, &call.args, target);
         let chain = std::iter::once(step.clone())
@@ -179,6 +186,7 @@ fn seen_by_caller(
             argument: None,
         });
     }
+
     let args = callback
         .args
         .iter()
@@ -234,7 +242,7 @@ pub(super) fn public_call(call: &RawCall, summaries: &Summaries) -> Call {
         .iter()
         .filter_map(|target| summaries.run_by(*target))
         .collect();
-    // A function of a library that is called by its name as a value has no body here.
+    // A library function that is passed by name has no body in the workspace.
     let known: Vec<BodyId> = targets
         .iter()
         .copied()

@@ -1,4 +1,4 @@
-//! Who a call's path names: a function, a constructor, something outside.
+//! Resolves the path of a call to a function, a constructor or an external item.
 
 use std::sync::Arc;
 
@@ -9,12 +9,13 @@ use crate::methods::MethodMatch;
 use crate::resolve::Namespace;
 use crate::types::{FnId, TraitId, Ty, TypeId, segment_names};
 
-/// Who a call's path names.
+/// The item that the path of a call resolves to.
 pub(super) enum Callee {
     Function(FnId, Option<Ty>),
     TraitMethod(FnId, TraitId, Option<Ty>),
     Constructor(TypeId, Option<u32>),
-    /// A constructor that is not declared in the source: derived, or of an outside type.
+    /// A constructor function with no declaration in the source, because it is derived or belongs
+    /// to an external type.
     Made(Ty),
     Outside(Name),
     Unknown,
@@ -27,7 +28,8 @@ fn constructor_of(base: &Ty) -> Callee {
     }
 }
 
-/// `Type::new` of an outside crate yields the type; other functions yield what is not known.
+/// Classifies a call into an external crate. `Type::new` and similar are assumed to return `Type`,
+/// and other functions return an unknown type.
 fn outside_callee(path: &Name) -> Callee {
     let (head, last) = path.rsplit_once("::").unwrap_or(("", path));
     let names_type = head
@@ -56,6 +58,7 @@ impl Builder<'_> {
             };
             return self.associated_fn(base, &last.name);
         }
+
         let names = segment_names(path);
         let scoped = match names.first().map(Name::as_str) {
             Some("Self") => self.types.self_ty.clone(),
@@ -74,6 +77,7 @@ impl Builder<'_> {
                 }
             };
         }
+
         let Some(resolved) = self
             .index
             .resolve_path(self.types.module, path, Namespace::Values)
@@ -99,7 +103,8 @@ impl Builder<'_> {
         }
     }
 
-    /// The method that a call means. One of a trait that is not imported gives way to another of its name.
+    /// Resolves a method call. A method whose trait is not in scope loses to another method of the
+    /// same name.
     pub(super) fn method_in_scope(
         &self,
         receiver: &Ty,
@@ -108,6 +113,7 @@ impl Builder<'_> {
     ) -> Option<MethodMatch> {
         let index = self.index;
         let found = index.method_taking(receiver, name, n_args)?;
+
         let is_visible = |of_trait: TraitId| {
             !index.is_own_trait(of_trait)
                 || index
@@ -121,13 +127,15 @@ impl Builder<'_> {
                 .trait_impl_of(function)
                 .is_none_or(|data| data.of_trait.is_some_and(is_visible)),
         };
+
         let Some(doubted) = index
             .trait_impl_of(found.function)
             .filter(|_| !is_callable(found.function))
         else {
             return Some(found);
         };
-        // A trait that is not read may be in scope, unless the same type has that name from one that is.
+        // An unanalysed trait may be in scope, so keep its method unless a visible one has the same
+        // name and self type.
         let is_better = |other: &MethodMatch| match doubted.of_trait {
             Some(of_trait) => !index.imports_trait(self.types.module, of_trait),
             None => other.self_ty == found.self_ty,
@@ -138,7 +146,8 @@ impl Builder<'_> {
             .or(Some(found))
     }
 
-    /// False for `lock.read(|data| ..)`, where the lock's own `read` takes nothing: a trait that is not read has that method.
+    /// Returns `true` if the method can accept `args`. It is `false` for `lock.read(|data| ..)`
+    /// when the lock's own `read` takes no arguments: that call belongs to an unanalysed trait.
     pub(super) fn takes(&self, found: &MethodMatch, args: &[Expr]) -> bool {
         let data = self.index.fn_data(found.function);
         let is_closure = |arg: &Expr| matches!(arg.kind, ExprKind::Closure(_));
@@ -158,7 +167,7 @@ impl Builder<'_> {
         self.associated_fn(base, name)
     }
 
-    /// `Type::function`.
+    /// Resolves `Type::function`.
     fn associated_fn(&mut self, base: Ty, name: &Name) -> Callee {
         if let Some(found) = self.index.method(&base, name) {
             return match found.through_trait {
@@ -171,7 +180,7 @@ impl Builder<'_> {
                 Callee::Made(Ty::Outside(path, args))
             }
             Ty::Outside(path, _) => Callee::Outside(format!("{path}::{name}").into()),
-            // `#[derive(Default)]` and constructors that a macro wrote.
+            // `#[derive(Default)]` and macro-generated constructors.
             Ty::Adt(..) if is_constructor_name(name) => Callee::Made(base),
             Ty::Adt(ty, _) => {
                 Callee::Outside(format!("{}::{name}", self.index.type_data(ty).path).into())

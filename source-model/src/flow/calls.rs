@@ -1,4 +1,5 @@
-//! Calls: who is called, what it acquires or starts, which closures it runs, and what its result owns.
+//! Lowers calls: resolves the callee, and records its acquisitions, its spawns, the closures that
+//! it runs and the resources of its result.
 
 use crate::accessors::dereferenced;
 use crate::coverage::{Receiver, ReceiverKind};
@@ -21,7 +22,7 @@ use crate::types::{Bound, CallableTy, FnId, TraitId, Ty, TypeId};
 
 use std::sync::Arc;
 
-/// Methods without arguments whose receiver decides whether they acquire a lock.
+/// Names of argument-less methods that may acquire a lock, depending on the receiver's type.
 const LOCK_LIKE: &[&str] = &[
     "lock",
     "read",
@@ -45,10 +46,10 @@ const LOCK_LIKE: &[&str] = &[
     "write_arc",
 ];
 
-/// Why a call of a closure or function pointer that someone else gave has no target.
+/// The cause reported for an unresolved call of a closure or function pointer that was passed in.
 const HANDED_IN: &str = "closure or function pointer handed in";
 
-/// A call while it is being lowered.
+/// A call site that is being lowered.
 pub(super) struct Site<'a> {
     pub(super) function: FnId,
     pub(super) through_trait: Option<TraitId>,
@@ -90,6 +91,7 @@ impl Builder<'_> {
         let Some(found) = found else {
             return self.unmodelled_method(receiver, method, range, args, awaiting, extend_to);
         };
+
         let by_value = self.takes_self(&found);
         if !by_value {
             self.lend(&receiver);
@@ -103,13 +105,15 @@ impl Builder<'_> {
                 ..receiver.unowned()
             }
         } else {
-            // What the method gets is the object itself, not what it leads to: a guard is not what it guards.
+            // Only lend the slot if the method takes the receiver itself and not its `Deref`
+            // target: a guard is distinct from the guarded data.
             let is_own = same_head(&found.self_ty, receiver.ty.peeled());
             Value {
                 lent: receiver.owner.or(receiver.lent).filter(|_| is_own),
                 ..receiver.unowned()
             }
         };
+
         self.run(Site {
             function: found.function,
             through_trait: found.through_trait,
@@ -124,7 +128,7 @@ impl Builder<'_> {
         })
     }
 
-    /// The receiver at the place that the method is called on.
+    /// Returns the receiver with its place adjusted for the method call's auto-deref.
     fn dereferenced(&self, receiver: Value, found: Option<&MethodMatch>) -> Value {
         let Some(found) = found.filter(|found| found.n_derefs > 0) else {
             return receiver;
@@ -168,11 +172,12 @@ impl Builder<'_> {
             (None, Some(cause)) if found.is_none() => ReceiverKind::Unknown(cause.into()),
             _ => ReceiverKind::Other(self.index.show(&self.pointee(&receiver.ty, found)).into()),
         };
+
         let span = self.span(range);
         self.tally.receivers.push(Receiver { span, method, kind });
     }
 
-    /// The class of the lock whose guard a function of the workspace returns.
+    /// Returns the lock class behind the guard that a workspace method returns.
     fn wrapped_class(&self, receiver: &Value, found: &MethodMatch) -> Option<LockClass> {
         let data = self.index.fn_data(found.function);
         let returned =
@@ -189,7 +194,8 @@ impl Builder<'_> {
         crate::accessors::acquired(self.index, found.function, &args, 0)?.class
     }
 
-    /// The type that declares the method; where none does, what the receiver finally points to.
+    /// Returns the type that declares the method or, if no method was found, the receiver's final
+    /// `Deref` target.
     fn pointee(&self, receiver: &Ty, found: Option<&MethodMatch>) -> Ty {
         if let Some(found) = found {
             return found.self_ty.peeled().clone();
@@ -201,7 +207,7 @@ impl Builder<'_> {
             .unwrap_or_else(|| receiver.clone())
     }
 
-    /// A method that neither the workspace nor a model declares.
+    /// Lowers a call of a method that is declared neither in the workspace nor in a library model.
     fn unmodelled_method(
         &mut self,
         receiver: Value,
@@ -226,6 +232,7 @@ impl Builder<'_> {
         if method == "to_string" {
             self.show(DISPLAY, &receiver, range);
         }
+
         let _ = awaiting;
         self.extend_to = extend_to;
         let value = self.universal_method(&receiver, method);
@@ -233,7 +240,8 @@ impl Builder<'_> {
         if value.owner.is_none() {
             self.lend(&receiver);
         }
-        // A method that only wraps the future leaves it what it is.
+
+        // A method that only wraps a future has already preserved that future's pending effect.
         let own = value.pending.is_none().then_some(&receiver);
         let within = self.combined(method, own, &values);
         self.put_into(&receiver.place, method, &values);
@@ -253,18 +261,19 @@ impl Builder<'_> {
         }
     }
 
-    /// An argument of a function that is not known.
+    /// Lowers an argument of an unknown function, which is assumed to consume it.
     fn given_outside(&mut self, arg: &Expr, range: TextRange) -> Value {
         let value = self.operand(arg, Construct::Argument, range);
         self.consume(&value);
         value
     }
 
-    /// Methods that nearly every type has, by what they mean wherever they are declared.
+    /// Returns the result of a widespread method such as `clone` or `len`, judged by its name
+    /// alone.
     fn universal_method(&mut self, receiver: &Value, method: &str) -> Value {
         let peeled = receiver.ty.peeled().clone();
         match method {
-            // No guard can be cloned: the copy is of what it guards.
+            // Guards are not `Clone`, so this clones the guarded data.
             "clone" | "to_owned" if self.is_bare_guard(&peeled) => {
                 let guarded = self
                     .index
@@ -274,12 +283,12 @@ impl Builder<'_> {
             }
             "clone" | "to_owned" | "by_ref" | "borrow" | "as_ref" | "as_mut" | "borrow_mut"
             | "deref" | "into_iter" => Value::of(peeled).at(receiver.place.clone()),
-            // What `pin_project` makes: the fields of the pinned value.
+            // Generated by `pin_project`: the result has the fields of the pinned value.
             "project" | "project_ref" => {
                 let target = self.index.deref_step(&peeled).unwrap_or(peeled);
                 Value::of(Ty::reference(target)).at(receiver.place.clone())
             }
-            // What rayon makes of collections: threads run by turns what it is given.
+            // rayon's parallel iterators run their closures concurrently on several threads.
             "par_iter" | "par_iter_mut" | "into_par_iter" | "par_bridge" | "par_chunks"
             | "par_drain" => self.in_parallel(receiver),
             "to_string" => Value::of(self.index.string()),
@@ -288,7 +297,8 @@ impl Builder<'_> {
             {
                 Value::of(Ty::Scalar)
             }
-            // Extension traits that add context to an error keep the shape and what it owns.
+            // Extension methods that add context to an error or wrap a future keep the receiver's
+            // type and resources.
             "context" | "with_context" | "wrap_err" | "wrap_err_with" | "boxed" | "fuse"
             | "in_current_span" | "instrument" | "with_subscriber" => receiver.clone(),
             _ if matches!(peeled, Ty::Scalar) => Value::of(Ty::Scalar),
@@ -300,7 +310,8 @@ impl Builder<'_> {
         }
     }
 
-    /// The path of a method on a type that is known, but not its methods; or why there is none.
+    /// Returns the path of an undeclared method on a known type, or the reason why no path is
+    /// known.
     fn outside_path(&self, receiver: &Ty, method: &str) -> Result<Name, &'static str> {
         Ok(match receiver.peeled() {
             Ty::Unknown(cause) => return Err(cause),
@@ -315,7 +326,8 @@ impl Builder<'_> {
         })
     }
 
-    /// A call of something outside, by its path; or of something unknown, with the cause.
+    /// Emits a call of an external function if `path` is `Ok`, or of an unknown function with the
+    /// cause in `Err`.
     fn note_call(
         &mut self,
         range: TextRange,
@@ -330,12 +342,14 @@ impl Builder<'_> {
                 .callee
                 .get_or_insert(path.map_or(Called::Unknown, Called::Outside))
         });
+
         let dispatch = if path.is_ok() {
             Dispatch::Outside
         } else {
             Dispatch::Unknown
         };
         self.count(dispatch, span, path.err().unwrap_or_default());
+
         let call = RawCall {
             span,
             name,
@@ -356,7 +370,7 @@ impl Builder<'_> {
         });
     }
 
-    /// Counts a call, with why its target is unknown where it is.
+    /// Counts a call for the coverage. `cause` is recorded if the target is unknown.
     pub(super) fn count(&mut self, dispatch: Dispatch, span: Span, cause: &'static str) {
         match dispatch {
             Dispatch::Unknown => self.tally.unknown_calls.push((cause.into(), span)),
@@ -385,6 +399,7 @@ impl Builder<'_> {
             let value = self.expr(callee);
             return self.call_value(range, &value, args, Some(&path.segments[0].name));
         }
+
         let turbofish = path
             .segments
             .last()
@@ -408,6 +423,7 @@ impl Builder<'_> {
             awaiting,
             extend_to,
         };
+
         match self.callee(path) {
             Callee::Function(function, self_ty) => self.run(site(function, self_ty)),
             Callee::TraitMethod(function, of_trait, self_ty) => self.run(Site {
@@ -437,7 +453,7 @@ impl Builder<'_> {
         }
     }
 
-    /// A call through a value: a closure, a function pointer, a boxed callback.
+    /// Lowers a call of a value: a closure, function pointer or boxed callback.
     fn call_value(
         &mut self,
         range: TextRange,
@@ -453,6 +469,7 @@ impl Builder<'_> {
             .collect();
         values.iter().for_each(|value| self.consume(value));
         let places: Vec<Place> = values.iter().map(|value| value.place.clone()).collect();
+
         let Some(callable) = callable else {
             let cause = unknown_cause(&callee.ty)
                 .unwrap_or("call of a value that is not known to be a function");
@@ -465,6 +482,7 @@ impl Builder<'_> {
             );
             return Value::unknown("result of calling a value");
         };
+
         let span = self.span(range);
         let mut call = match (callable.body, self.through(callee, false)) {
             (Some(body), _) => run_of(body, span, places),
@@ -483,6 +501,7 @@ impl Builder<'_> {
         call.name = name.cloned().unwrap_or_else(|| "closure".into());
         call.passed = self.passed(&values);
         self.count(call.dispatch, span, HANDED_IN);
+
         let polled = Pending::Call(RawCall {
             through: self.through(callee, true),
             ..call.clone()
@@ -508,7 +527,8 @@ impl Builder<'_> {
         })
     }
 
-    /// A function outside the index: its arguments are evaluated, its effects are not known.
+    /// Lowers a call of a function that is not in the index. The arguments are evaluated, but the
+    /// function's effects are unknown.
     fn outside_call(
         &mut self,
         range: TextRange,
@@ -529,6 +549,7 @@ impl Builder<'_> {
             values.iter().map(|value| value.place.clone()).collect(),
             handed,
         );
+
         let within = self.combined(&name, None, &values);
         Value {
             within,
@@ -536,7 +557,8 @@ impl Builder<'_> {
         }
     }
 
-    /// `Some(x)`, `Wrapper(x)`: the result owns what its arguments owned.
+    /// Lowers a constructor call such as `Some(x)` or `Wrapper(x)`. The result takes over the
+    /// arguments' resources.
     fn construct(
         &mut self,
         range: TextRange,
@@ -553,13 +575,16 @@ impl Builder<'_> {
                 .collect(),
             (Shape::Enum(_), None) => Vec::new(),
         };
+
         let values: Vec<Value> = args.iter().map(|arg| self.expr(arg)).collect();
         let given: Vec<(TypeRef, Ty)> = fields
             .into_iter()
             .zip(values.iter().map(|value| value.ty.clone()))
             .collect();
         let made = self.index.made_of(ty, &given);
-        // `Some(x)` stands for `x`. A struct is another object, and its field leads to `x`.
+
+        // `Some(x)` has the same place as `x`. A struct is a distinct object whose field leads to
+        // `x`.
         let stands_for_it = variant.is_some() || self.index.is_model_type(ty);
         let place = match values.as_slice() {
             [only] if stands_for_it || self.index.is_wrapped_lock(ty, "0".into()) => {
@@ -571,9 +596,10 @@ impl Builder<'_> {
         let named: Vec<(Name, &Value)> =
             (0..values.len()).map(position_name).zip(&values).collect();
         let place = self.construct_of((ty, variant), &named, place, range);
+
         self.extend_to = extend_to;
         let owner = self.gather(&values, &made);
-        // A value that runs code when it goes is one of its own, whatever it was made of.
+        // A value with a `Drop` implementation needs a slot even if its arguments own nothing.
         let owner =
             owner.or_else(|| (!stands_for_it && self.owns(&made)).then(|| self.new_temporary()));
         self.extend_to = None;
@@ -583,7 +609,8 @@ impl Builder<'_> {
         }
     }
 
-    /// What a `for` loop iterates: a map yields its iterator, which holds a shard.
+    /// Returns the item value of a `for` loop over `value`. Iterating a concurrent map by reference
+    /// calls `iter`, which locks a shard.
     pub(crate) fn iterate(&mut self, value: Value, head: &Expr) -> Value {
         let item = self.index.iterated(&value.ty);
         let peeled = value.ty.peeled().clone();
@@ -612,15 +639,16 @@ impl Builder<'_> {
             });
             return self.item_of(iterator, item);
         }
+
         let place = match &peeled {
-            // An iterator already stands for its elements.
+            // An iterator's place already represents its elements.
             Ty::Dyn(_) | Ty::Param(..) => value.place.clone(),
             _ => element_of(&value.place),
         };
         self.item_of(Value { place, ..value }, item)
     }
 
-    /// The loop variable: the iterator stays where it is.
+    /// Returns the value of the loop variable. The iterator keeps its resources.
     fn item_of(&mut self, iterator: Value, item: Ty) -> Value {
         Value::of(item).at(iterator.place)
     }
@@ -637,7 +665,8 @@ fn universal(method: &str) -> bool {
     )
 }
 
-/// A bound of a crate that is not in the index: its methods are outside.
+/// Returns the path of the first bound whose trait is not in the index. Its methods count as
+/// external.
 fn outside_bound(bounds: &[Bound]) -> Option<&Name> {
     bounds
         .iter()

@@ -1,4 +1,5 @@
-//! What closures and async blocks take with them: a guard that moves in is held there, and no longer here.
+//! Captures of closures and async blocks. A guard that moves into one is held by that body instead
+//! of the enclosing body.
 
 use std::collections::BTreeSet;
 
@@ -12,13 +13,14 @@ use crate::types::Ty;
 #[derive(Debug)]
 pub(crate) struct MovedIn {
     into: BodyId,
-    /// The slot that it has there.
+    /// The guard's slot inside the closure or async block.
     slot: SlotId,
     guard: Token,
 }
 
 impl Builder<'_> {
-    /// What a closure or block captured: moved into it, or lent to it.
+    /// Moves or lends the captured slots to the closure or async block `into`. Returns the slot
+    /// that owns the moved resources, if any.
     pub(super) fn capture_into(
         &mut self,
         into: BodyId,
@@ -39,9 +41,11 @@ impl Builder<'_> {
                 moved.push(slot);
             }
         }
+
         if self.once.contains(&into) {
             self.hold_from_start(into);
         }
+
         if moved.is_empty() {
             return None;
         }
@@ -52,7 +56,8 @@ impl Builder<'_> {
         Some(owner)
     }
 
-    /// The guard that a slot may own, if all that was put into it so far is one.
+    /// Returns the guard in `slot`, if exactly one resource has flowed into the slot so far and it
+    /// is a guard.
     pub(super) fn only_guard_in(&self, slot: SlotId) -> Option<Token> {
         let ops = || {
             self.state()
@@ -61,6 +66,7 @@ impl Builder<'_> {
                 .flat_map(|block| &block.ops)
                 .map(|(op, _)| op)
         };
+
         let mut slots = BTreeSet::from([slot]);
         loop {
             let sources = ops().filter_map(|op| match op {
@@ -73,6 +79,7 @@ impl Builder<'_> {
             }
             slots.extend(more);
         }
+
         let mut acquired = ops().filter_map(|op| match op {
             Op::Acquire {
                 token,
@@ -90,7 +97,8 @@ impl Builder<'_> {
         matches!(token, Token::Guard { .. }).then(|| token.clone())
     }
 
-    /// Guards that moved into a body that runs apart, or that lets go of them, are held there from its start.
+    /// Marks the guards that moved into the body `into` as held from its entry. Used for bodies
+    /// that are spawned or that release the guards.
     pub(super) fn hold_from_start(&mut self, into: BodyId) {
         let (here, others) = std::mem::take(&mut self.moved_in)
             .into_iter()
@@ -109,7 +117,8 @@ impl Builder<'_> {
         }
     }
 
-    /// A closure that runs once, or a future of such a block, takes what it owns with it where it is run.
+    /// Consumes `value` at the point where it runs, if it is a closure or async block that moves
+    /// out of its captures.
     pub(super) fn hand_over(&mut self, value: &Value) {
         let of_call = match value.pending.as_deref() {
             Some(Pending::Call(call)) if call.targets.len() == 1 => Some(call.targets[0]),

@@ -1,4 +1,5 @@
-//! Iterator chains: adapters keep the closures that they are given, and who drives the chain runs them.
+//! Iterator chains. Adapters store their closures, and the closures run where the iterator is
+//! consumed ("driven").
 
 use crate::facts::BodyKind;
 use crate::flow::build::{Builder, Pending, Value};
@@ -12,8 +13,8 @@ use crate::span::{Span, TextRange};
 use crate::types::{Bound, Ty};
 
 impl Builder<'_> {
-    /// What a modelled function does with the closures and iterators that it is given: it runs them, or its result keeps
-    /// them.
+    /// Handles the closures and iterators passed to a library-model function. Runs those that the
+    /// function runs immediately, and returns the calls that its result defers.
     pub(super) fn run_given(
         &mut self,
         data: &FnData,
@@ -27,9 +28,10 @@ impl Builder<'_> {
             .and_then(|value| value.chain.first())
             .and_then(|call| call.branch);
         let branches = self.branches_of(&data.name, values.len());
+
         for (at, value) in values.iter().enumerate() {
             let chain = self.chain_of(value);
-            // An `async fn` drives it when it is polled.
+            // An `async fn` drives the iterator only when its future is polled.
             if !keeps && !data.is_async && self.drives_argument(data, value, at) {
                 self.drive(chain, span);
             } else if keeps || data.model.same {
@@ -50,10 +52,12 @@ impl Builder<'_> {
                 }
             }
         }
+
         kept
     }
 
-    /// An iterator whose items are handled on several threads at once.
+    /// Returns a parallel iterator over `collection`, whose closures run on several threads at
+    /// once.
     pub(super) fn in_parallel(&mut self, collection: &Value) -> Value {
         let of_trait = self.index.well_known.iterator;
         let item = ("Item".into(), self.index.iterated(&collection.ty));
@@ -78,7 +82,8 @@ impl Builder<'_> {
         }
     }
 
-    /// What driving an iterator runs: its closures, or what the caller gave.
+    /// Returns the calls that driving the iterator runs: its adapters' closures or, for a
+    /// parameter, a callback to the caller's iterator.
     pub(super) fn chain_of(&self, value: &Value) -> Vec<RawCall> {
         if !value.chain.is_empty() || !self.is_iterator(&value.ty) {
             return value.chain.clone();
@@ -90,7 +95,7 @@ impl Builder<'_> {
             .collect()
     }
 
-    /// Runs a chain here.
+    /// Emits the calls of an iterator chain at the current point.
     pub(super) fn drive(&mut self, chain: Vec<RawCall>, span: Span) {
         for call in chain {
             self.op(Op::Call {
@@ -100,7 +105,7 @@ impl Builder<'_> {
         }
     }
 
-    /// Iterators as what a callee may drive.
+    /// Returns the calls of an iterator argument as runnables that the callee may drive.
     pub(super) fn driven(&self, value: &Value) -> Vec<Runnable> {
         let runnable = |call: RawCall| match call.through {
             Some(through) => Runnable::Param(through.param),
@@ -109,7 +114,7 @@ impl Builder<'_> {
         self.chain_of(value).into_iter().map(runnable).collect()
     }
 
-    /// What driving the iterator runs that a function of the workspace returns.
+    /// Returns the calls that run when the iterator returned by a workspace function is driven.
     pub(super) fn returned_chain(&self, call: &RawCall, ty: &Ty) -> Vec<RawCall> {
         if call.targets.is_empty() || !self.is_iterator(ty) {
             return Vec::new();
@@ -126,13 +131,14 @@ impl Builder<'_> {
         }]
     }
 
-    /// Polling a future that was made of a closure calls the closure.
+    /// Returns the effect of polling a future that was built from a closure: a call of that
+    /// closure.
     pub(super) fn polled_chain(&self, chain: &[RawCall], ty: &Ty) -> Option<Box<Pending>> {
         let call = chain.first().filter(|_| self.index.is_future(ty))?;
         Some(Box::new(Pending::Call(call.clone())))
     }
 
-    /// The body that driving a returned chain runs.
+    /// Returns a body that runs all calls of a returned iterator chain, creating one if needed.
     pub(super) fn body_of_chain(&mut self, chain: Vec<RawCall>, span: Span) -> Option<BodyId> {
         match chain.as_slice() {
             [] => None,
@@ -153,7 +159,8 @@ impl Builder<'_> {
         }
     }
 
-    /// A method that is not known, on an iterator whose closures are: one of `Iterator` by its name drives it.
+    /// Handles an unresolved method on an iterator chain. Drives the chain if the name is that of a
+    /// consuming `Iterator` method, and otherwise returns the chain unchanged.
     pub(super) fn driven_by_name(
         &mut self,
         receiver: &Value,
@@ -169,7 +176,8 @@ impl Builder<'_> {
         Vec::new()
     }
 
-    /// Whether a modelled function keeps what it is given: it says so, or is declared to return an iterator.
+    /// Returns `true` if a library-model function stores its closures instead of running them: it
+    /// is marked lazy or returns an iterator.
     fn keeps_closures(&self, data: &FnData) -> bool {
         let returned = || {
             self.index
@@ -178,7 +186,8 @@ impl Builder<'_> {
         data.model.lazy || self.is_iterator(&returned())
     }
 
-    /// Whether a modelled function drives that argument: it is a method of iterators, or the parameter has a bound.
+    /// Returns `true` if a library-model function drives argument `at`: the receiver of an iterator
+    /// method, or a parameter with an iterator bound.
     fn drives_argument(&self, data: &FnData, value: &Value, at: usize) -> bool {
         let Some(at) = at.checked_sub(usize::from(data.def.self_param.is_some())) else {
             return match data.owner {
@@ -196,7 +205,7 @@ impl Builder<'_> {
         })
     }
 
-    /// Whether a type says that it is an iterator.
+    /// Returns `true` if the type's bounds or impls show that it is an iterator.
     pub(super) fn is_iterator(&self, ty: &Ty) -> bool {
         let known = &self.index.well_known;
         let iterates = |bound: &Bound| {

@@ -1,4 +1,4 @@
-//! Closures and async blocks: bodies of their own, with what they capture.
+//! Lowers closures and async blocks as separate bodies, with their captures.
 
 use crate::facts::{BodyKind, Branch, Dispatch};
 use crate::flow::build::{Builder, Pending, Value};
@@ -14,7 +14,8 @@ use crate::types::{CallableTy, FutureTy, Ty};
 use std::sync::Arc;
 
 impl Builder<'_> {
-    /// A closure: lowered here, run wherever it is called. `place` is what its first parameter leads to.
+    /// Lowers a closure into a new body, whose effects happen wherever the closure is called.
+    /// `place` is the place that its first parameter refers to.
     pub(crate) fn closure(
         &mut self,
         def: &ClosureDef,
@@ -29,6 +30,7 @@ impl Builder<'_> {
         };
         let id = self.enter(kind, span);
         self.state_mut().takes = def.is_move;
+
         for (at, param) in def.params.iter().enumerate() {
             let written = self.index.lower(&param.ty, &self.types);
             let known = expected
@@ -41,6 +43,7 @@ impl Builder<'_> {
             let place = self.closure_param_place(id, at, param, place);
             self.bind(&param.pat, Value::of(ty).at(place));
         }
+
         let declared = self.index.lower(&def.ret, &self.types);
         let value = self.in_scope(|builder| builder.expr(&def.body));
         self.keep_yielded(id, &value.place);
@@ -51,8 +54,10 @@ impl Builder<'_> {
         };
         let ret = crate::flow::exprs::merged(declared, self.finish_with(value));
         let ret = polls.map_or(ret.clone(), |body| polled_by(ret, body));
+
         let captures = self.leave();
         let owner = self.capture_into(id, &captures, def.is_move);
+
         let ret = match def.is_async {
             true => Ty::Future(Arc::new(FutureTy {
                 output: ret,
@@ -87,7 +92,7 @@ impl Builder<'_> {
         self.param_place(body, u32::try_from(at).unwrap_or(u32::MAX), &name)
     }
 
-    /// An async block: a future that runs the block when it is polled.
+    /// Lowers an async block into a new body, and returns a future that runs the body when polled.
     pub(crate) fn async_block(
         &mut self,
         range: TextRange,
@@ -97,12 +102,14 @@ impl Builder<'_> {
         let span = self.span(range);
         let id = self.enter(BodyKind::AsyncBlock, span);
         self.state_mut().takes = is_move;
+
         let value = self.block(block);
         let output = match &value.ty {
             Ty::Never => self.state().returned.clone().unwrap_or(Ty::Never),
             other => other.clone(),
         };
         self.move_to(&value, RESULT);
+
         let captures = self.leave();
         let owner = self.capture_into(id, &captures, is_move);
         let slot = owner.unwrap_or_else(|| self.new_temporary());
@@ -111,6 +118,7 @@ impl Builder<'_> {
             made: span,
         });
         self.op(Op::Make { token, slot });
+
         let pending = Some(Box::new(Pending::Call(run_of(id, span, Vec::new()))));
         let ty = Ty::Future(Arc::new(FutureTy {
             output,
@@ -123,13 +131,14 @@ impl Builder<'_> {
         }
     }
 
-    /// What polling a future of that type runs, where the type says it.
+    /// Returns the effect of polling a future of type `ty`, if the type identifies the future's
+    /// body.
     pub(crate) fn pending_of(&self, ty: &Ty, span: Span) -> Option<Box<Pending>> {
         self.future_in(ty)
             .map(|body| Box::new(Pending::Call(run_of(body, span, Vec::new()))))
     }
 
-    /// The body that polling a future runs, where its type says it.
+    /// Returns the body that a future of type `ty` runs, if the type identifies it.
     pub(super) fn future_in(&self, ty: &Ty) -> Option<BodyId> {
         self.index.derefs(ty).find_map(|at| match at {
             Ty::Future(future) => future.runs,
@@ -137,7 +146,7 @@ impl Builder<'_> {
         })
     }
 
-    /// What polling a future does that was given as a parameter.
+    /// Returns the effect of polling a future that is a parameter.
     pub(crate) fn pending_param(&self, value: &Value, span: Span) -> Option<Box<Pending>> {
         if !matches!(value.ty.peeled(), Ty::Future(_)) {
             return None;
@@ -150,7 +159,7 @@ impl Builder<'_> {
         ))))
     }
 
-    /// Runs a closure, function or callable parameter here.
+    /// Emits a call of a closure, function or callable parameter at the current point.
     pub(crate) fn run_here(&mut self, runnable: &Runnable, span: Span, branch: Option<Branch>) {
         if let Some(call) = call_of(runnable, span) {
             self.op(Op::Call {
@@ -162,7 +171,7 @@ impl Builder<'_> {
 
     // ---- what can be run later ----
 
-    /// What runs when someone calls or polls the value.
+    /// Returns the code that runs when the value is called or polled, if known.
     pub(crate) fn runnable(&self, value: &Value) -> Option<Runnable> {
         if let Some(callable) = self.callable(&value.ty) {
             let (call, poll) = (callable.body, body_of_future(&callable.ret));
@@ -179,7 +188,7 @@ impl Builder<'_> {
         }
     }
 
-    /// The arguments that a callee may run.
+    /// Returns the arguments that a callee may call or poll, with their positions.
     pub(crate) fn passed(&self, values: &[Value]) -> Vec<(u32, Runnable)> {
         let runnable = |(at, value)| {
             let own = self.runnable(value).into_iter();
@@ -190,7 +199,7 @@ impl Builder<'_> {
         values.iter().enumerate().flat_map(runnable).collect()
     }
 
-    /// The call or poll of a parameter.
+    /// Describes a call or poll of `value`, if the value is a parameter.
     pub(crate) fn through(&self, value: &Value, polls: bool) -> Option<Through> {
         param_of(&value.place).map(|param| Through { param, polls })
     }
@@ -218,7 +227,7 @@ pub(super) fn param_of(place: &Place) -> Option<ParamRef> {
     }
 }
 
-/// The call that calling a closure, function or callable parameter is.
+/// Builds the call of a closure, function or callable parameter. Returns `None` for a future.
 pub(super) fn call_of(runnable: &Runnable, span: Span) -> Option<RawCall> {
     match runnable {
         Runnable::Body {
@@ -236,7 +245,7 @@ pub(super) fn call_of(runnable: &Runnable, span: Span) -> Option<RawCall> {
     }
 }
 
-/// A call of a closure or async block.
+/// Builds a direct call of `body`, typically a closure or async block.
 pub(crate) fn run_of(body: BodyId, span: Span, args: Vec<Place>) -> RawCall {
     RawCall {
         span,
@@ -254,7 +263,7 @@ pub(crate) fn run_of(body: BodyId, span: Span, args: Vec<Place>) -> RawCall {
     }
 }
 
-/// A call or poll of a parameter.
+/// Builds a call or poll of a parameter.
 pub(crate) fn run_through(through: Through, span: Span, args: Vec<Place>) -> RawCall {
     RawCall {
         span,

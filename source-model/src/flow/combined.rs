@@ -1,4 +1,5 @@
-//! Futures made of others: whoever awaits what a function makes of futures and closures runs these.
+//! Future combinators. Awaiting a value that a function built from futures and closures runs those
+//! futures and closures.
 
 use crate::facts::{BodyKind, Branch};
 use crate::flow::build::{Builder, Pending, Value};
@@ -10,21 +11,22 @@ use crate::types::{CallableTy, FutureTy, Ty};
 
 use std::sync::Arc;
 
-/// Futures that are followed within one value; with more, the others are like these.
+/// The maximum number of futures tracked inside one value. Further futures are assumed to resemble
+/// these.
 const MAX_WITHIN: usize = 16;
 
-/// How a function runs the futures that it is given.
+/// The concurrency with which a function polls the futures passed to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Turns {
-    /// One after the other.
+    /// The futures run one after the other.
     Apart,
-    /// By turns, one of each argument.
+    /// The arguments are polled concurrently with each other, as in `join`.
     Arguments,
-    /// By turns, several of one argument.
+    /// Many futures from one argument are polled concurrently, as in `join_all`.
     Many,
 }
 
-/// What libraries call functions that run futures by turns.
+/// Classifies a combinator by the names that libraries commonly use.
 fn turns(name: &str) -> Turns {
     match name {
         "join_all"
@@ -44,7 +46,8 @@ fn turns(name: &str) -> Turns {
     }
 }
 
-/// Whether a function gives what it gets to somebody else, and does not run it.
+/// Returns `true` if the name suggests that the function stores or sends its arguments instead of
+/// running them.
 fn hands_over(name: &str) -> bool {
     ["send", "push", "insert"]
         .iter()
@@ -52,7 +55,8 @@ fn hands_over(name: &str) -> bool {
 }
 
 impl Builder<'_> {
-    /// What awaiting the result of a function runs of the values that it was given.
+    /// Returns the futures among the receiver and arguments that run when the function's result is
+    /// awaited.
     pub(super) fn combined(
         &mut self,
         name: &str,
@@ -60,7 +64,7 @@ impl Builder<'_> {
         args: &[Value],
     ) -> Vec<Pending> {
         let args = if hands_over(name) { &[] } else { args };
-        // What borrows nothing may be kept, and run by somebody else.
+        // A closure that borrows nothing may be stored and run elsewhere.
         let kept: Vec<u32> = self
             .handed(name, args)
             .into_iter()
@@ -78,6 +82,7 @@ impl Builder<'_> {
         if given.iter().all(Vec::is_empty) {
             return Vec::new();
         }
+
         let branches = self.branches_of(name, given.len());
         let mut all = Vec::new();
         for (at, pending) in given.into_iter().enumerate() {
@@ -90,11 +95,13 @@ impl Builder<'_> {
                 acquire => acquire,
             }));
         }
+
         all.truncate(MAX_WITHIN);
         all
     }
 
-    /// The futures that a collection is made of: whoever polls the collection polls them by turns.
+    /// Returns the futures that `collect` gathers from an iterator. Polling the collection polls
+    /// them concurrently.
     pub(super) fn collected(&mut self, name: &str, chain: &Value) -> Vec<Pending> {
         let item = self.index.iterated(&chain.ty);
         let Some(body) = self
@@ -110,7 +117,7 @@ impl Builder<'_> {
         })]
     }
 
-    /// Any number of branches of a further join.
+    /// Starts a new join and returns a branch that represents any number of its branches.
     pub(super) fn many(&mut self) -> Option<Branch> {
         self.new_join().next().map(|first| Branch {
             at: Branch::MANY,
@@ -118,7 +125,8 @@ impl Builder<'_> {
         })
     }
 
-    /// The branches that a function runs its arguments in, if it runs them by turns.
+    /// Returns the join branch of each argument, or nothing if the function does not poll its
+    /// arguments concurrently.
     pub(super) fn branches_of(&mut self, name: &str, n_args: usize) -> Vec<Branch> {
         match turns(name) {
             Turns::Apart => Vec::new(),
@@ -127,7 +135,7 @@ impl Builder<'_> {
         }
     }
 
-    /// The futures that a value is, holds or makes, as what polling them runs.
+    /// Returns the effects of polling the futures that the value is, contains or creates.
     pub(super) fn within(&self, value: &Value) -> Vec<Pending> {
         if !may_run(value) {
             return Vec::new();
@@ -136,6 +144,7 @@ impl Builder<'_> {
         if let Some(callable) = self.callable(&value.ty) {
             return self.made_by(value, &callable, span);
         }
+
         let runs = |pending: &&Pending| match pending {
             Pending::Call(call) => !call.targets.is_empty() || call.through.is_some(),
             Pending::Acquire { .. } => true,
@@ -151,6 +160,7 @@ impl Builder<'_> {
         if !within.is_empty() || value.ty.is_unknown() {
             return within;
         }
+
         if let Some(body) = self.future_in(&value.ty) {
             return vec![Pending::Call(run_of(body, span, Vec::new()))];
         }
@@ -163,7 +173,8 @@ impl Builder<'_> {
         within
     }
 
-    /// A closure that makes a future: both run where somebody awaits what the closure was given for.
+    /// Returns the calls for a closure that returns a future. Both the closure and its future run
+    /// when the combinator's result is awaited.
     fn made_by(&self, value: &Value, callable: &CallableTy, span: Span) -> Vec<Pending> {
         if let Some(poll) = body_of_future(&callable.ret) {
             let bodies = callable.body.into_iter().chain([poll]);
@@ -181,7 +192,7 @@ impl Builder<'_> {
             .collect()
     }
 
-    /// Runs what polling a future runs.
+    /// Emits the effect of polling a future.
     pub(super) fn run_pending(&mut self, pending: Pending, owner: Option<SlotId>) {
         match pending {
             Pending::Call(call) => self.op(Op::Call {
@@ -195,7 +206,8 @@ impl Builder<'_> {
         }
     }
 
-    /// The body that polls what a value holds, where its type does not say which one does.
+    /// Returns a body that polls the futures in `value`, creating one if needed. Used when the
+    /// value's type does not identify the body.
     pub(super) fn polling_body(&mut self, value: &Value) -> Option<BodyId> {
         let has_own = value.pending.is_some() || !value.within.is_empty();
         let within = if has_own {
@@ -203,6 +215,7 @@ impl Builder<'_> {
         } else {
             Vec::new()
         };
+
         match within.as_slice() {
             [] => None,
             [Pending::Call(call)]
@@ -215,7 +228,7 @@ impl Builder<'_> {
             }
             _ => {
                 let id = self.enter(BodyKind::AsyncBlock, self.state().span);
-                // What was made of them may wait for more than they do.
+                // The combinator may suspend even if the futures inside it do not.
                 self.note_unread();
                 within
                     .into_iter()
@@ -226,15 +239,18 @@ impl Builder<'_> {
         }
     }
 
-    /// Something is put into a variable: whoever awaits what comes out of that runs it.
+    /// Records futures that are pushed or inserted into a variable. They run when a value taken
+    /// from that variable is awaited.
     pub(super) fn put_into(&mut self, receiver: &Place, name: &str, values: &[Value]) {
         if receiver.path.is_none() || name.contains("send") || !hands_over(name) {
             return;
         }
+
         let within: Vec<Pending> = values.iter().flat_map(|value| self.within(value)).collect();
         if within.is_empty() {
             return;
         }
+
         let further = self.many();
         let own = self.state().id;
         let mut locals = self
@@ -245,7 +261,7 @@ impl Builder<'_> {
         let local =
             locals.find(|local| local.body == own && local.value.place.path == receiver.path);
         if let Some(local) = local.filter(|local| local.value.within.len() < MAX_WITHIN) {
-            // All that is in one collection is polled by turns.
+            // All futures in one collection are polled concurrently.
             let first = local.value.within.iter().find_map(|pending| match pending {
                 Pending::Call(call) => call.branch,
                 Pending::Acquire { .. } => None,
@@ -262,7 +278,8 @@ impl Builder<'_> {
     }
 }
 
-/// Whether a value may be, hold or make a future. It asks only for the value and its type, for it is asked of most values.
+/// Returns `true` if the value may be, contain or create a future. This is called for most values,
+/// so it only inspects the value and its type.
 pub(super) fn may_run(value: &Value) -> bool {
     let has_own = value.pending.is_some() || !value.within.is_empty() || !value.chain.is_empty();
     has_own || names_future(&value.ty)
@@ -281,7 +298,7 @@ fn names_future(ty: &Ty) -> bool {
     }
 }
 
-/// A type with the body that polling its future runs.
+/// Returns `ty` with `body` set as the body that its future runs.
 pub(super) fn polled_by(ty: Ty, body: BodyId) -> Ty {
     match ty {
         Ty::Future(future) => Ty::Future(Arc::new(FutureTy {
@@ -307,7 +324,7 @@ pub(super) fn polled_by(ty: Ty, body: BodyId) -> Ty {
     }
 }
 
-/// What a future does when it is polled under a timeout: no wait of it is for ever.
+/// Returns the effect of polling a future under a timeout, where no wait lasts forever.
 pub(super) fn bounded(mut pending: Pending) -> Pending {
     match &mut pending {
         Pending::Call(call) => call.is_bounded = true,

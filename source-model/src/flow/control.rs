@@ -1,4 +1,4 @@
-//! Control flow: branches, matches, loops, labelled blocks.
+//! Lowers control flow: branches, matches, loops and labelled blocks.
 
 use rustc_hash::FxHashMap as HashMap;
 
@@ -11,7 +11,8 @@ use crate::ir::{Arm, Block, Expr, ExprKind, Name, Pat, StmtKind};
 use crate::project::Edition;
 use crate::types::Ty;
 
-/// The value of several branches: the first that is known; what each owns goes to one slot.
+/// The merged value of several branches. The first known value is used, and the resources of all
+/// branches move to one slot.
 pub(crate) struct Joined {
     value: Option<Value>,
     slot: Option<SlotId>,
@@ -42,7 +43,7 @@ impl Builder<'_> {
             } => self.for_expr(label.as_ref(), pat, iter, body),
             ExprKind::Break { label, value } => self.break_expr(label.as_ref(), value.as_deref()),
             ExprKind::Continue { label } => self.continue_expr(label.as_ref()),
-            // A `let` outside a condition: the operand of `matches!`-like code.
+            // A `let` outside a condition, as in code similar to `matches!`.
             ExprKind::Let { expr, .. } => {
                 self.expr(expr);
                 Value::of(Ty::Scalar)
@@ -58,7 +59,7 @@ impl Builder<'_> {
         }
     }
 
-    /// Adds a branch that reaches the join.
+    /// Merges the value of one branch into `joined`.
     pub(crate) fn join(&mut self, joined: &mut Joined, value: Value) {
         if value.may_own() {
             let slot = *joined.slot.get_or_insert_with(|| self.new_temporary());
@@ -73,7 +74,7 @@ impl Builder<'_> {
             {
                 value.unowned()
             }
-            // `None` in one branch, and what it is an option of in another.
+            // Merge the types: one branch may be `None` while another shows the payload type.
             Some(known) => Value {
                 ty: merged(known.ty.clone(), value.ty),
                 ..known
@@ -84,7 +85,7 @@ impl Builder<'_> {
     pub(crate) fn finish_join(joined: Joined) -> Value {
         let mut value = joined.value.unwrap_or_else(Value::unit);
         if let Some(Pending::Call(call)) = value.pending.as_deref_mut() {
-            // Another branch may have made another future.
+            // Another branch may have created a different future.
             call.is_open = true;
         }
         Value {
@@ -102,11 +103,13 @@ impl Builder<'_> {
         let after = self.new_block();
         let failed = self.new_block();
         let outer = self.state().scopes.len() - 1;
+
         self.env.push(HashMap::default());
         self.push_scope(true);
         let first = self.state().extensions.len();
-        // Before 2024, temporaries of an `if let` belong to the enclosing scope, `else` included. Since then they go by turns
-        // with the variables: what a later part of the condition borrows from outlives it.
+        // Before edition 2024, the temporaries of an `if let` belong to the enclosing scope and
+        // live through the `else`. Since 2024 they are dropped interleaved with the bindings, so a
+        // value outlives the later parts of the condition that borrow from it.
         self.condition(
             cond,
             failed,
@@ -118,12 +121,14 @@ impl Builder<'_> {
             then.range,
             otherwise.map(|otherwise| otherwise.range),
         );
+
         let value = self.branch(extendable, |builder| builder.block(then));
         let value = self.lift(value, outer);
         self.pop_scope_of_branch(failed);
         self.env.pop();
         self.join(&mut joined, value);
         self.edge(after);
+
         self.switch_to(failed);
         match otherwise {
             Some(otherwise) => {
@@ -132,12 +137,14 @@ impl Builder<'_> {
             }
             None => self.join(&mut joined, Value::unit()),
         }
+
         self.edge(after);
         self.switch_to(after);
         Self::finish_join(joined)
     }
 
-    /// A branch in a scope of its own, where borrows extend their operands as they do outside of it.
+    /// Lowers a branch in its own scope. Borrows inside it extend temporary lifetimes as they would
+    /// outside.
     fn branch(
         &mut self,
         extendable: Option<usize>,
@@ -149,7 +156,8 @@ impl Builder<'_> {
         })
     }
 
-    /// Ends the scope of an `if let` from 2024 on: dropped after the then-block, and before the else-block.
+    /// Pops the scope of an `if let` or `while let`. Its slots are dropped both after the body and
+    /// at the start of the `failed` block, as in edition 2024.
     fn pop_scope_of_branch(&mut self, failed: u32) {
         let slots = self
             .state()
@@ -166,7 +174,8 @@ impl Builder<'_> {
         self.switch_to(current);
     }
 
-    /// A condition: continues where it holds, and goes to `failed` where it does not.
+    /// Lowers a condition. Control continues in the current block if it is true, and jumps to
+    /// `failed` otherwise.
     ///
     /// `temporaries` is the scope that owns the temporaries of a `let` scrutinee.
     fn condition(&mut self, cond: &Expr, failed: u32, temporaries: usize) {
@@ -201,8 +210,8 @@ impl Builder<'_> {
 
     // ---- match ----
 
-    /// Arms in order; the temporaries of the scrutinee live through all of them.
-    /// `match request.clone()` asks what `request` is. No lock has a clone, so both lead to the same ones.
+    /// Gives the scrutinee of `match request.clone()` the place of `request`, so that the arms
+    /// reveal facts about `request`. Locks cannot be cloned, so both values lead to the same locks.
     fn as_original(&mut self, scrutinee: &Expr, value: Value) -> Value {
         match &scrutinee.kind {
             ExprKind::MethodCall {
@@ -261,7 +270,7 @@ impl Builder<'_> {
         result
     }
 
-    /// A match guard: `if cond`, `if let ..`.
+    /// Lowers a match guard: `if cond` or `if let ..`.
     fn guard(&mut self, guard: &Expr) {
         let failed = self.new_block();
         let temporaries = self.state().scopes.len() - 1;
@@ -327,7 +336,8 @@ impl Builder<'_> {
         self.enter_loop(label, after, Some(head));
         self.edge(head);
         self.switch_to(head);
-        // Each turn is a scope: the scrutinee of `while let` is held through the body, and free after.
+        // Each iteration is a scope: a `while let` scrutinee lives through the body and is dropped
+        // after it.
         self.push_scope(true);
         let temporaries = self.state().scopes.len() - 1;
         self.env.push(HashMap::default());
@@ -347,17 +357,19 @@ impl Builder<'_> {
 
     fn for_expr(&mut self, label: Option<&Name>, pat: &Pat, iter: &Expr, body: &Block) -> Value {
         self.push_scope(true);
-        // Temporaries of the head live as long as the loop.
+        // Temporaries of the iterated expression live as long as the loop.
         let over = kept_over(iter.range, body.range, body.range.end);
         let head_value = self.operand(iter, Construct::For, over);
         if !matches!(head_value.ty, Ty::Ref(_)) && head_value.may_own() {
-            // The loop takes its head over.
+            // The loop takes ownership of the iterated value.
             let head = self.new_temporary();
             self.move_to(&head_value, head);
         }
+
         let iterator = self.looped(&head_value, iter.range);
         let chain = self.chain_of(&head_value);
         let iterated = self.iterate(head_value, iter);
+
         let after = self.new_block();
         let head = self.new_block();
         self.enter_loop(label, after, Some(head));
@@ -369,6 +381,7 @@ impl Builder<'_> {
         self.drive(chain, self.span(iter.range));
         self.edge(after);
         self.continue_in_new();
+
         self.push_scope(true);
         self.env.push(HashMap::default());
         self.learn_filled(iter);
@@ -377,6 +390,7 @@ impl Builder<'_> {
         self.env.pop();
         self.pop_scope();
         self.edge(head);
+
         self.leave_loop();
         self.switch_to(after);
         self.pop_scope();
@@ -442,14 +456,15 @@ impl Builder<'_> {
         }
     }
 
-    /// Control does not go on here: the process ends, or the thread panics. What unwinding drops is not followed.
+    /// Ends the current path because the process exits or the thread panics. Drops during unwinding
+    /// are not tracked.
     pub(crate) fn diverge(&mut self) -> Value {
         let dead = self.new_block();
         self.switch_to(dead);
         Value::of(Ty::Never)
     }
 
-    /// Moves the result of a body out, for closures whose body is an expression.
+    /// Moves `value` to the result slot of the current body and returns its type.
     pub(crate) fn finish_with(&mut self, value: Value) -> Ty {
         let ty = match &value.ty {
             Ty::Never => self.state().returned.clone().unwrap_or(Ty::Never),
@@ -460,7 +475,7 @@ impl Builder<'_> {
     }
 }
 
-/// Whether an expression statement never completes.
+/// Returns `true` if the expression never completes normally.
 pub(crate) fn diverges(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::Return(_) | ExprKind::Break { .. } | ExprKind::Continue { .. } => true,

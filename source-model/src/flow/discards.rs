@@ -1,4 +1,4 @@
-//! What `_` is given: the end of the statement drops it, and nobody can have used it.
+//! Values bound to `_`, which are dropped unused at the end of the statement.
 
 use crate::flow::build::{Builder, Value};
 use crate::flow::exprs::position_name;
@@ -8,7 +8,8 @@ use crate::span::Span;
 use crate::types::Ty;
 
 impl Builder<'_> {
-    /// Notes what a pattern leaves in the temporaries of its initialiser: the parts that it binds nothing of.
+    /// Records the parts of a `let` initialiser that the pattern does not bind. They stay in
+    /// temporaries.
     pub(super) fn discard(&mut self, pat: &Pat, value: &Value, init: &Expr) {
         match pat {
             Pat::Tuple(parts)
@@ -27,7 +28,7 @@ impl Builder<'_> {
         }
     }
 
-    /// Notes that a value is for `_`, where that value is a guard or may be one.
+    /// Records that a value is bound to `_`, if the value may be a guard.
     pub(super) fn discard_value(&mut self, value: &Value, init: &Expr) {
         if !self.may_be_guard(&value.ty) {
             return;
@@ -42,8 +43,8 @@ impl Builder<'_> {
         }
     }
 
-    /// The calls whose results become the value of an expression. What is made in an argument has served the call: a
-    /// guard that `Condvar::wait` is given.
+    /// Collects the calls whose results become the value of `expr`. Calls inside arguments are
+    /// skipped because their results are used, like a guard passed to `Condvar::wait`.
     fn calls_of(&self, expr: &Expr, into: &mut Vec<Span>) {
         match &expr.kind {
             ExprKind::MethodCall {
@@ -64,7 +65,8 @@ impl Builder<'_> {
         }
     }
 
-    /// A guard, or the `Result` or `Option` of one: not an error that carries a guard beside another value.
+    /// Returns `true` if the type is or wraps a guard, such as an `Option` or `Result` of one. A
+    /// guard that is only carried in a `Result`'s error does not count.
     pub(super) fn may_be_guard(&self, ty: &Ty) -> bool {
         let known = &self.index.well_known;
         match ty {

@@ -1,4 +1,5 @@
-//! Guards that are held on other paths only: what a branch shows here contradicts what it showed where they were acquired.
+//! Filters out guards that are only held on other paths, because the branch conditions at the
+//! current point contradict those at the acquisition.
 
 use std::borrow::Cow;
 
@@ -10,12 +11,13 @@ use crate::flow::known::Known;
 use crate::flow::owned::Owned;
 use crate::locks::Root;
 
-/// What was so where guards were acquired, by their tokens.
+/// The facts that held at each guard's acquisition, keyed by resource.
 #[derive(Debug, Default)]
 pub(crate) struct Elsewhere(HashMap<u32, Vec<Fact>>);
 
 impl Elsewhere {
-    /// Notes what is known where a guard is acquired, of what stays the same while the body runs.
+    /// Records the facts known at an acquisition, limited to values that stay constant while the
+    /// body runs.
     pub(crate) fn note(&mut self, body: &RawBody, op: &Op, known: &Known<'_>) {
         let Op::Acquire {
             token,
@@ -24,7 +26,7 @@ impl Elsewhere {
         else {
             return;
         };
-        // Each turn of a loop has its own variables.
+        // Local variables are rebound in each loop iteration, so only parameters are stable.
         let stays = |fact: &Fact| !body.has_loop || matches!(fact.place.root, Root::Param { .. });
         let facts: Vec<Fact> = known.at_start().filter(stays).collect();
         if !facts.is_empty() {
@@ -32,7 +34,8 @@ impl Elsewhere {
         }
     }
 
-    /// What is owned on the paths that come here.
+    /// Returns `owned` without the guards whose acquisition facts contradict the facts at the
+    /// current point.
     pub(crate) fn without<'a>(&self, owned: &'a Owned, known: &Known<'_>) -> Cow<'a, Owned> {
         if self.0.is_empty() {
             return Cow::Borrowed(owned);

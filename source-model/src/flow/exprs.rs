@@ -1,4 +1,4 @@
-//! Expressions other than calls and control flow.
+//! Lowers expressions other than calls and control flow.
 
 use crate::facts::Branch;
 use crate::flow::blocks::is_place;
@@ -18,7 +18,7 @@ use crate::types::{CallableTy, Ty, TypeId, segment_names};
 use std::sync::Arc;
 
 impl Builder<'_> {
-    /// Lowers an expression by its kind.
+    /// Lowers an expression according to its kind, without recording it in the trace.
     pub(super) fn untraced(&mut self, expr: &Expr) -> Value {
         let awaiting = std::mem::take(&mut self.awaiting);
         let extend_to = self.extend_to.take();
@@ -48,7 +48,8 @@ impl Builder<'_> {
                 self.extend_to = extend_to;
                 self.place_expr(expr)
             }
-            // The operand of a borrow in an extending position lives as long as the `let` block.
+            // The operand of a borrow in an extending position lives until the end of the block
+            // around the `let`.
             ExprKind::Ref(base) => self.borrow(base, extendable.or(extend_to)),
             ExprKind::Tuple(_)
             | ExprKind::Array(_)
@@ -70,7 +71,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Expressions whose operands are extending positions when they are in one.
+    /// Lowers a tuple, array, struct or cast expression. These pass temporary lifetime extension on
+    /// to their operands.
     fn aggregate(&mut self, expr: &Expr, extendable: Option<usize>) -> Value {
         match &expr.kind {
             ExprKind::Tuple(elems) => {
@@ -112,7 +114,8 @@ impl Builder<'_> {
         }
     }
 
-    /// An element of a new value: a variable moves into it here, whatever becomes of it.
+    /// Lowers an element of an aggregate. A variable used as an element is moved at this point,
+    /// even if the aggregate is never used.
     fn element(&mut self, elem: &Expr) -> Value {
         let value = self.expr(elem);
         if value.may_own() && is_place(elem) {
@@ -127,7 +130,7 @@ impl Builder<'_> {
             ExprKind::Unary { op, base } => {
                 let value = self.expr(base);
                 if *op == UnaryOp::Yield {
-                    // Whoever polls the generator gets it.
+                    // The yielded value moves to the code that polls the generator.
                     self.consume(&value);
                     let span = self.span(expr.range);
                     self.op(Op::Await {
@@ -175,7 +178,8 @@ impl Builder<'_> {
         Value::of(Ty::Never)
     }
 
-    /// `a && b`: each operand's temporaries die with it, and the right side may not run.
+    /// Lowers a binary operator. For `&&` and `||`, each operand drops its own temporaries and the
+    /// right side may be skipped.
     fn binary(&mut self, op: BinaryOp, left: &Expr, right: &Expr, range: TextRange) -> Value {
         let Some((method, _)) = binary_methods(op) else {
             self.in_scope(|builder| builder.expr(left));
@@ -198,7 +202,7 @@ impl Builder<'_> {
         for (at, elem) in elems.iter().enumerate() {
             self.extendable = extendable;
             let value = self.element(elem);
-            // A future or handle among others is somebody's to poll or join.
+            // Assume that a future or handle stored in an array is polled or joined later.
             self.lend(&value);
             if item.is_unknown() {
                 item = value.ty.clone();
@@ -226,6 +230,7 @@ impl Builder<'_> {
             self.extendable = extendable;
             values.push(self.element(expr));
         }
+
         let rest = rest.map(|rest| self.expr(rest));
         let ty = self.literal_type(path, fields, &values);
         let named: Vec<(Name, &Value)> =
@@ -242,6 +247,7 @@ impl Builder<'_> {
             Some(shape) => self.construct_of(shape, &named, place, range),
             None => place,
         };
+
         let mut parts = Vec::new();
         for ((name, _), value) in fields.iter().zip(values) {
             let declared = self
@@ -263,7 +269,9 @@ impl Builder<'_> {
             };
             parts.extend(rest.owner.is_some().then(|| ("..".into(), rest)));
         }
-        // What the type cannot own goes to someone else. If it runs a `Drop`, it has what that is about, and no more.
+
+        // Resources that the type cannot own count as consumed. Of those fields, only the ones that
+        // run a `Drop` stay tracked.
         let may_own = self.owns_at(&ty, 0);
         let is_kept =
             |part: &Value| may_own || !self.index.drops.of_type(self.index, &part.ty).is_empty();
@@ -271,6 +279,7 @@ impl Builder<'_> {
             parts.into_iter().partition(|(_, part)| is_kept(part));
         given.iter().for_each(|(_, part)| self.consume(part));
         let parts = kept;
+
         let owner = (parts.is_empty() && self.owns(&ty)).then(|| self.new_temporary());
         Value {
             owner,
@@ -280,7 +289,7 @@ impl Builder<'_> {
         .at(place)
     }
 
-    /// Sorts fields as their type declares them: they are dropped in that order.
+    /// Sorts fields into declaration order, which is also their drop order.
     fn in_declared_order(&self, ty: &Ty, parts: &mut [(Name, Value)]) {
         if let Ty::Adt(id, _) = ty {
             let data = self.index.type_data(*id);
@@ -288,7 +297,8 @@ impl Builder<'_> {
         }
     }
 
-    /// A field of a struct literal that owns something, or may come to.
+    /// Returns the tracked part for a field of a struct literal, if the field owns a resource or
+    /// may own one later.
     fn literal_part(&mut self, name: &Name, value: Value, declared: Ty) -> Option<(Name, Value)> {
         let ty = merged(declared, value.ty);
         let is_empty = value.owner.is_none() && value.parts.is_empty();
@@ -305,7 +315,8 @@ impl Builder<'_> {
         part.may_own().then_some((*name, part))
     }
 
-    /// The type of a struct literal: arguments that are not written are judged by the values of its fields.
+    /// Returns the type of a struct literal. Omitted type arguments are inferred from the field
+    /// values.
     fn literal_type(&self, path: &PathRef, fields: &[(Name, Expr)], values: &[Value]) -> Ty {
         let written = self.index.lower(&TypeRef::Path(path.clone()), &self.types);
         let Ty::Adt(id, args) = &written else {
@@ -314,6 +325,7 @@ impl Builder<'_> {
         if !args.iter().any(Ty::is_unknown) {
             return written;
         }
+
         let variant = path
             .segments
             .last()
@@ -328,6 +340,7 @@ impl Builder<'_> {
                     .unwrap_or_default()
             }
         };
+
         let given = fields.iter().zip(values).filter_map(|((name, _), value)| {
             let field = declared.iter().find(|field| field.name == *name)?;
             Some((field.ty.clone(), value.ty.clone()))
@@ -345,6 +358,7 @@ impl Builder<'_> {
         {
             return local.value;
         }
+
         let names = segment_names(path);
         if let Some(function) = self.named_function(path, &names) {
             return function;
@@ -357,6 +371,7 @@ impl Builder<'_> {
                     .unwrap_or(Ty::Unknown("Self outside an impl")),
             );
         }
+
         let Some(resolved) = self
             .index
             .resolve(self.types.module, &names, Namespace::Values)
@@ -366,7 +381,7 @@ impl Builder<'_> {
         self.value_of(&resolved.def, resolved.n_used == names.len())
     }
 
-    /// `Type::function` as a value: a callback by name.
+    /// Returns the value of a `Type::function` path, as used to pass a callback by name.
     fn named_function(&mut self, path: &PathRef, names: &[Name]) -> Option<Value> {
         if names.len() < 2 && path.qself.is_none() {
             return None;
@@ -412,7 +427,8 @@ impl Builder<'_> {
         }
     }
 
-    /// A unit struct or variant by its path, or the constructor of one with fields: a function.
+    /// Returns the value of a path to a struct or variant: the value itself if it has no fields,
+    /// otherwise its constructor function.
     fn constructor(&self, ty: TypeId, variant: Option<u32>) -> Value {
         let data = self.index.type_data(ty);
         let args = vec![Ty::Unknown("inferred type argument"); data.generics().params.len()];
@@ -433,7 +449,7 @@ impl Builder<'_> {
         })))
     }
 
-    /// The struct shape of a path in a pattern: the type and, for an enum, the variant.
+    /// Resolves a path in a pattern or struct literal to its type and, for an enum, its variant.
     pub(crate) fn shape_of(&self, path: &PathRef, scrutinee: &Ty) -> Option<(TypeId, Option<u32>)> {
         let names = segment_names(path);
         if names.first().is_some_and(|first| first == "Self")
@@ -444,6 +460,7 @@ impl Builder<'_> {
                 names.get(1).and_then(|name| self.variant_named(*ty, name)),
             ));
         }
+
         if let Some(resolved) = self
             .index
             .resolve(self.types.module, &names, Namespace::Values)
@@ -455,7 +472,8 @@ impl Builder<'_> {
                 _ => {}
             }
         }
-        // An enum whose path is not visible here: the scrutinee's type knows the variant's name.
+
+        // The path did not resolve, so look the variant up by name in the scrutinee's type.
         match scrutinee.peeled() {
             Ty::Adt(ty, _) => {
                 let variant = self.variant_named(*ty, names.last()?);
@@ -485,7 +503,8 @@ impl Builder<'_> {
         self.poll(value, expr.range, keyword_at_end(expr.range), None)
     }
 
-    /// Polls a future to its end, `at` a place within `range`: the task may suspend, and the future's effects happen.
+    /// Lowers polling a future to completion: emits an await point, then the future's effects. `at`
+    /// is the location of the await within `range`.
     pub(crate) fn poll(
         &mut self,
         value: Value,
@@ -502,6 +521,7 @@ impl Builder<'_> {
             at: self.span(at),
             polls: polled_alone(&value, range),
         });
+
         let owner = self.owns(&ty).then(|| self.new_temporary());
         let by_type = || {
             if value.within.is_empty() {
@@ -517,10 +537,11 @@ impl Builder<'_> {
             .into_iter()
             .collect::<Vec<_>>();
         polled.extend(value.within.iter().map(|within| (within.clone(), None)));
+
         for (pending, owner) in polled {
             match pending {
                 Pending::Call(mut call) => {
-                    // A future that was made elsewhere runs here.
+                    // The future was created elsewhere, but its effects happen at this await.
                     if !range.contains(call.span.range) {
                         call.span = span;
                     }
@@ -539,7 +560,8 @@ impl Builder<'_> {
                 }
             }
         }
-        // Awaiting takes the future, and drops it when it has run.
+
+        // Awaiting consumes the future and drops it on completion.
         self.consume(&value);
         Value {
             owner,
@@ -557,7 +579,7 @@ impl Builder<'_> {
             self.edge(failed);
             self.edge(passed);
             self.switch_to(failed);
-            // The error goes to the caller, and there is nothing else.
+            // On the error path, only the error is returned, so the slot owns nothing.
             value
                 .owner
                 .into_iter()
@@ -567,6 +589,7 @@ impl Builder<'_> {
             self.edge(exit);
             self.switch_to(passed);
         }
+
         let ty = match value.ty.peeled() {
             Ty::Unknown(cause) => Ty::Unknown(cause),
             other => other.arg(0),
@@ -584,14 +607,14 @@ impl Builder<'_> {
     }
 }
 
-/// `0`, `1`, ..: the name of a part by its position.
+/// Returns the field name for a tuple position: `0`, `1` and so on.
 pub(crate) fn position_name(at: usize) -> Name {
     const FEW: [&str; 8] = ["0", "1", "2", "3", "4", "5", "6", "7"];
     FEW.get(at)
         .map_or_else(|| at.to_string().into(), |name| (*name).into())
 }
 
-/// Fills what a written type leaves open from an inferred one.
+/// Returns the written type with its unknown parts filled in from the inferred type.
 pub(crate) fn merged(written: Ty, inferred: Ty) -> Ty {
     match (written, inferred) {
         (Ty::Unknown(_), inferred) => inferred,
@@ -606,7 +629,8 @@ pub(crate) fn merged(written: Ty, inferred: Ty) -> Ty {
                     });
             Ty::Adt(a, filled.collect())
         }
-        // A future or closure knows what it runs; the written bound does not.
+        // The inferred type of a future or closure identifies its body, and the written bound does
+        // not.
         (Ty::Future(_) | Ty::Callable(_), inferred @ (Ty::Future(_) | Ty::Callable(_))) => inferred,
         (written, _) => written,
     }
@@ -622,7 +646,8 @@ fn literal_type(literal: Literal) -> Ty {
 
 const AWAIT_LEN: u32 = "await".len() as u32;
 
-/// Where the keyword of `.. .await` stands. Of an expression that a macro awaits only the first token is known.
+/// Returns the range of the `await` keyword at the end of an await expression. If a macro awaits
+/// the expression, only its first token is known and is returned.
 fn keyword_at_end(range: TextRange) -> TextRange {
     let is_first_token =
         range.end.line == range.start.line && range.end.column <= range.start.column + AWAIT_LEN;

@@ -1,4 +1,5 @@
-//! Temporaries that outlive their purpose: the construct around an expression keeps what the expression no longer needs.
+//! Temporaries that live longer than needed because an enclosing construct, such as `match` or
+//! `if let`, keeps them alive.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,26 +12,29 @@ use crate::project::Edition;
 use crate::span::{LineCol, Span, TextRange};
 use crate::types::{Ty, TypeId};
 
-/// An expression whose temporaries live on through other code.
+/// An expression whose temporaries stay alive while other code runs.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Extension<P = Span> {
     pub(crate) construct: Construct,
     pub(crate) of: P,
     pub(crate) over: P,
-    /// What the construct binds may borrow of them; else nothing there needs them.
+    /// `true` if the construct's bindings may borrow from the temporaries. Otherwise nothing in the
+    /// construct needs them.
     pub(crate) is_needed: bool,
 }
 
 impl Extension {
-    /// Whether a guard that was acquired at `origin` is kept at `point` by this construct alone.
+    /// Returns `true` if this construct keeps a guard acquired at `origin` alive at `point`.
     pub(crate) fn keeps(&self, origin: Span, point: Span) -> bool {
         let is_kept_at = match self.construct {
-            // The arguments after it, the call itself and the await of it.
+            // The guard lives through the later arguments, the call itself and the await of its
+            // result.
             Construct::Argument | Construct::Receiver => {
                 let is_later = self.over.contains(point) && point.range.start >= self.of.range.end;
                 is_later || (point.contains(self.over) && !self.of.contains(point))
             }
-            // A value that is dropped at the end of the block was made before its tail.
+            // Drop points are located where the value was created, which for the block's locals is
+            // before the tail.
             Construct::Tail => self.over.contains(point) && point.range.end <= self.of.range.start,
             _ => self.over.contains(point),
         };
@@ -38,10 +42,11 @@ impl Extension {
     }
 }
 
-/// How far names of types are followed to see whether one borrows.
+/// The maximum depth to which field types are searched for borrows.
 const MAX_DEPTH: u32 = 3;
 
-/// Methods that lead on to what their receiver refers to, also where no model says what they return.
+/// Methods whose result may refer to their receiver, even if no library model declares their return
+/// type.
 const LEADS_ON: [&str; 8] = [
     "as_ref",
     "as_mut",
@@ -53,7 +58,7 @@ const LEADS_ON: [&str; 8] = [
     "into_iter",
 ];
 
-/// Types of the models that refer to what they were made of.
+/// Library-model types that borrow from the value that they were created from.
 const BORROWS: [&str; 10] = [
     "Arguments",
     "Context",
@@ -68,7 +73,8 @@ const BORROWS: [&str; 10] = [
 ];
 
 impl Builder<'_> {
-    /// Lowers an expression that stands in a construct, and notes what the construct keeps of it over `over`.
+    /// Lowers an operand of `construct`, and records an extension if the construct keeps the
+    /// operand's temporaries alive over the range `over` without needing them.
     pub(super) fn operand(&mut self, expr: &Expr, construct: Construct, over: TextRange) -> Value {
         let (value, has_temporaries) = self.with_temporaries(expr);
         if has_temporaries && self.hands_on(expr, &value.ty, construct) {
@@ -77,8 +83,8 @@ impl Builder<'_> {
         value
     }
 
-    /// Lowers the scrutinee of a `match` that ends at `end`: kept through all arms, or through those that bind nothing of
-    /// what it borrows.
+    /// Lowers the scrutinee of a `match` that ends at `end`. Records whether its temporaries are
+    /// kept needlessly through all arms, or only through arms that bind no borrow of them.
     pub(super) fn match_scrutinee(&mut self, expr: &Expr, arms: &[Arm], end: LineCol) -> Value {
         let (value, has_temporaries) = self.with_temporaries(expr);
         if !has_temporaries {
@@ -99,7 +105,8 @@ impl Builder<'_> {
         value
     }
 
-    /// Lowers the scrutinee of a `let` condition. `close_extensions` tells how far it is kept.
+    /// Lowers the scrutinee of a `let` condition. `close_extensions` later sets how long its
+    /// temporaries live.
     pub(super) fn let_scrutinee(&mut self, expr: &Expr, pat: &Pat) -> Value {
         let (value, has_temporaries) = self.with_temporaries(expr);
         if !has_temporaries {
@@ -121,7 +128,7 @@ impl Builder<'_> {
         value
     }
 
-    /// Lowers an expression, and tells whether it made temporaries.
+    /// Lowers an expression, and also returns `true` if it created temporaries.
     fn with_temporaries(&mut self, expr: &Expr) -> (Value, bool) {
         let before = self.state().slot_names.len();
         let value = self.expr(expr);
@@ -146,7 +153,8 @@ impl Builder<'_> {
         });
     }
 
-    /// Tells the extensions of `let` conditions, from `first` on, how far their construct reaches.
+    /// Completes the extensions of `let` conditions from index `first` on, by setting the range
+    /// that their construct covers.
     pub(super) fn close_extensions(
         &mut self,
         first: usize,
@@ -154,13 +162,14 @@ impl Builder<'_> {
         body: TextRange,
         otherwise: Option<TextRange>,
     ) {
-        // From 2024 on, an `else` is free of them.
+        // Since edition 2024, the temporaries are dropped before the `else` block.
         let last = otherwise
             .filter(|_| self.edition < Edition::E2024)
             .unwrap_or(body);
         let extensions = &mut self.state_mut().extensions;
         let is_open = |extension: &Extension<TextRange>| extension.over == TextRange::default();
         let mut noted = extensions.split_off(first);
+
         for open in noted.iter_mut().filter(|extension| is_open(extension)) {
             if open.construct == Construct::Else {
                 open.over = otherwise.unwrap_or_default();
@@ -169,12 +178,14 @@ impl Builder<'_> {
                 open.over = kept_over(open.of, body, last.end);
             }
         }
-        // An `else` that is not there keeps nothing.
+
+        // Drop the `Else` extensions if there is no `else` block.
         noted.retain(|extension| !is_open(extension));
         extensions.append(&mut noted);
     }
 
-    /// Extensions with their places. One that a macro began and its caller ended has none: it is left out.
+    /// Converts the ranges of extensions to spans. An extension that starts in a macro definition
+    /// and ends in its caller has no span and is omitted.
     pub(super) fn placed(&self, extensions: Vec<Extension<TextRange>>) -> Vec<Extension> {
         let place = |Extension {
                          construct,
@@ -192,7 +203,8 @@ impl Builder<'_> {
         extensions.into_iter().filter_map(place).collect()
     }
 
-    /// Whether what a pattern binds of an expression is on its own. Out of a place only copies can be bound, but by `ref`.
+    /// Returns `true` if the pattern's bindings do not borrow from the expression. Without `ref`,
+    /// bindings from a place expression can only be copies.
     fn needs_nothing(&self, expr: &Expr, pat: &Pat) -> bool {
         (is_place(expr) && !binds_by_ref(pat)) || self.binds_no_borrow(pat)
     }
@@ -208,15 +220,16 @@ impl Builder<'_> {
             | Pat::Or(parts) => parts.iter().all(|part| self.binds_no_borrow(part)),
             Pat::Struct { fields, .. } => fields.iter().all(|(_, pat)| self.binds_no_borrow(pat)),
             Pat::Typed(inner, _) => self.binds_no_borrow(inner),
-            // `&n` copies what the reference leads to.
+            // `&n` copies the referent.
             Pat::Ref(inner) => !binds_by_ref(inner),
             Pat::Wild | Pat::Path(_) | Pat::Literal | Pat::Rest => true,
         }
     }
 
-    /// Whether the value is on its own: nothing in it refers to a temporary of its expression.
+    /// Returns `true` if the value does not borrow from any temporary of its expression.
     fn hands_on(&self, expr: &Expr, ty: &Ty, construct: Construct) -> bool {
-        // A place is borrowed where it stands; an argument is copied or moved out of it.
+        // A place expression is borrowed in place, except that an argument is copied or moved out
+        // of it.
         let is_borrowed = is_place(expr) && construct != Construct::Argument;
         matches!(ty, Ty::Scalar) || (!is_borrowed && !leads_on(expr) && self.is_detached(ty, 0))
     }
@@ -229,13 +242,13 @@ impl Builder<'_> {
             Ty::Slice(item) => self.is_detached(item, depth + 1),
             Ty::Outside(_, args) => all(args),
             Ty::Adt(id, args) => !self.borrows(*id, 0) && all(args),
-            // `Box<dyn Job>` is a job; `impl Iterator` is likely to borrow.
+            // `Box<dyn Job>` owns its content, but a bare `impl Iterator` is likely to borrow.
             Ty::Dyn(_) => depth > 0,
             Ty::Unknown(_) | Ty::Ref(_) | Ty::Str | Ty::Future(_) | Ty::Callable(_) => false,
         }
     }
 
-    /// Whether a type refers to something else, as far as its declaration shows.
+    /// Returns `true` if the type's declaration shows that it borrows.
     fn borrows(&self, id: TypeId, depth: u32) -> bool {
         let data = self.index.type_data(id);
         if data.model.guard.is_some() {
@@ -274,10 +287,11 @@ impl Builder<'_> {
     }
 }
 
-/// From behind an expression to the end of the construct that keeps it, whose code begins with `body`.
+/// Returns the range from the end of the expression `of` to the `end` of the construct that keeps
+/// its temporaries alive. `body` is the construct's first block.
 pub(super) fn kept_over(of: TextRange, body: TextRange, end: LineCol) -> TextRange {
     let whole = TextRange { start: of.end, end };
-    // The expression may be a macro's argument, and the construct in its definition.
+    // The expression may be a macro argument while the construct is in the macro's definition.
     if whole.is_of_one_text() {
         whole
     } else {
@@ -288,7 +302,7 @@ pub(super) fn kept_over(of: TextRange, body: TextRange, end: LineCol) -> TextRan
     }
 }
 
-/// Whether an expression names a part of something, rather than making a value.
+/// Returns `true` for a place expression: a path, field access, dereference or index.
 fn is_place(expr: &Expr) -> bool {
     matches!(
         expr.kind,
@@ -296,7 +310,8 @@ fn is_place(expr: &Expr) -> bool {
     )
 }
 
-/// Whether the calls that made a value only led on to it.
+/// Returns `true` if the method chain contains a call from `LEADS_ON`, so that its result may
+/// borrow from the receiver.
 fn leads_on(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::MethodCall {

@@ -1,6 +1,7 @@
-//! Flags: `bool` variables that a body branches on, and that nothing changes but its own assignments.
+//! Flags: `bool` variables that a body branches on and that only the body's own assignments change.
 //!
-//! A guard that is still owned only where a flag is `false` is not held behind `if flag`.
+//! For example, a guard that is only still owned when a flag is `false` is not held inside
+//! `if flag`.
 
 use crate::flow::build::Builder;
 use crate::flow::graph::{BasicBlock, Op};
@@ -8,22 +9,22 @@ use crate::index::position;
 use crate::ir::{BinaryOp, Expr, ExprKind, Literal, Name, UnaryOp};
 use crate::types::Ty;
 
-/// Flags that are followed in one body.
+/// The maximum number of flags tracked per body.
 const MAX_FLAGS: usize = 32;
 
-/// The values of those flags that have a known one, a bit for each.
+/// The known values of a body's flags, as bit sets with one bit per flag.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Flags {
     known: u32,
     values: u32,
 }
 
-/// A variable that may be a flag.
+/// A variable that may qualify as a flag.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Candidate {
     is_mutable: bool,
     is_asked: bool,
-    /// A reference or a closure may change it.
+    /// `true` if a reference or a closure may change the variable.
     has_escaped: bool,
 }
 
@@ -37,7 +38,7 @@ impl Flags {
         self.values = self.values & !(1 << flag) | u32::from(value == Some(true)) << flag;
     }
 
-    /// The values that two paths agree on.
+    /// Returns the flag values on which two paths agree.
     pub(crate) fn common(self, other: Flags) -> Flags {
         let known = self.known & other.known & !(self.values ^ other.values);
         Flags {
@@ -48,7 +49,8 @@ impl Flags {
 }
 
 impl Builder<'_> {
-    /// Makes a candidate of the variable that was just declared, if its type allows.
+    /// Registers the variable that was just declared as a flag candidate, if its type may be
+    /// `bool`.
     pub(super) fn declare_flag(&mut self, name: &Name, is_mutable: bool) {
         let Some(local) = self.env.last_mut().and_then(|scope| scope.get_mut(name)) else {
             return;
@@ -65,7 +67,8 @@ impl Builder<'_> {
         }
     }
 
-    /// A variable gets a value: that of an expression, where it is written down.
+    /// Records an assignment to a flag candidate. The new value is only known if `to` is a `bool`
+    /// literal.
     pub(super) fn set_flag(&mut self, name: &Name, to: Option<&Expr>) {
         let value = match to.map(|to| &to.kind) {
             Some(ExprKind::Literal(Literal::Bool(value))) => Some(*value),
@@ -78,7 +81,7 @@ impl Builder<'_> {
         }
     }
 
-    /// Notes that an expression is borrowed.
+    /// Records that `expr` is borrowed, which disqualifies a mutable variable as a flag.
     pub(super) fn lend_flag(&mut self, expr: &Expr) {
         if let Some((flag, _)) = variable(expr).and_then(|name| self.flag_named(name)) {
             let candidate = &mut self.flags[flag as usize];
@@ -86,7 +89,7 @@ impl Builder<'_> {
         }
     }
 
-    /// The values that flags have where a condition holds, or where it fails.
+    /// Returns the flag values implied by `cond` evaluating to `holds`.
     pub(super) fn flags_shown(&self, cond: &Expr, holds: bool) -> Vec<(u32, bool)> {
         match &cond.kind {
             ExprKind::Unary {
@@ -116,7 +119,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Numbers the flags of a finished body from zero, and takes out what was said of other candidates.
+    /// Renumbers the flags of a finished body from zero, and removes the operations on candidates
+    /// that did not qualify.
     pub(super) fn keep_flags(&self, blocks: &mut [BasicBlock]) {
         let mut kept: Vec<u32> = Vec::new();
         for block in blocks {
@@ -140,14 +144,14 @@ impl Builder<'_> {
         }
     }
 
-    /// The candidate that a name stands for, and whether it is one of the current body.
+    /// Returns the flag candidate with this name, and `true` if it is declared in the current body.
     fn flag_named(&self, name: &Name) -> Option<(u32, bool)> {
         let local = self.env.iter().rev().find_map(|scope| scope.get(name))?;
         Some((local.flag?, local.body == self.state().id))
     }
 }
 
-/// The name that an expression consists of.
+/// Returns the name if the expression is a single identifier.
 pub(super) fn variable(expr: &Expr) -> Option<&Name> {
     match &expr.kind {
         ExprKind::Path(path) if path.qself.is_none() && path.segments.len() == 1 => {

@@ -1,4 +1,4 @@
-//! A function as a whole: its parameters, its block, and what it hands to its caller.
+//! Lowers a whole function: its parameters, its block and its return value.
 
 use crate::facts::BodyKind;
 use crate::flow::build::{Builder, Value};
@@ -8,7 +8,7 @@ use crate::flow::tally::Tally;
 use crate::index::{FnData, Index, Owner, position};
 use crate::types::{FnId, Ty};
 
-/// The graphs of a function, and the counts for the coverage.
+/// The control-flow graphs of a function, and its counts for the coverage.
 #[derive(Debug, Default)]
 pub(crate) struct BuiltFn {
     pub(crate) bodies: Vec<RawBody>,
@@ -34,6 +34,7 @@ impl Builder<'_> {
         } else {
             BodyKind::Function
         };
+
         self.enter(kind, data.span);
         self.parameters(data);
         let block = code.decode();
@@ -45,9 +46,11 @@ impl Builder<'_> {
         } else {
             value.chain.clone()
         };
+
         let ty = self.finish_with(value);
         self.leave();
         let chain = self.body_of_chain(chain, data.span);
+
         self.done.sort_by_key(|body| body.id.part);
         self.done[0].yields = self.future_in(&ty).or(chain);
         let declared = self.index.lower(&data.def.ret, &self.types);
@@ -73,6 +76,7 @@ impl Builder<'_> {
             index = 1;
         }
         debug_assert!(matches!(data.owner, Owner::Module) || self.types.self_ty.is_some());
+
         for param in &data.def.params {
             let ty = self.index.lower(&param.ty, &self.types);
             let name = crate::flow::patterns::first_name(&param.pat).unwrap_or_else(|| "_".into());
@@ -92,6 +96,7 @@ impl Builder<'_> {
             self.bind(&param.pat, value);
             index += 1;
         }
+
         for (at, name) in data.def.generics.consts.iter().enumerate() {
             let place = self.param_place(body, FIRST_CONST + position(at), name);
             self.declare(*name, Value::of(Ty::Scalar).at(place), None);

@@ -1,4 +1,4 @@
-//! What is known of values on a path: what a caller hands over, what a branch has shown, what was assigned.
+//! Facts about values on a path, derived from call arguments, branch conditions and assignments.
 
 use std::collections::BTreeSet;
 
@@ -17,20 +17,22 @@ use crate::locks::{AccessPath, BodyId, Projection, Root};
 use crate::resolve::Namespace;
 use crate::types::{Ty, TypeId, segment_names};
 
-/// Facts about places with more fields than this are not kept.
+/// The maximum number of field projections in a place that facts are tracked for.
 const MAX_FIELDS: usize = 3;
-/// Arms before a `_` that say what the value is not.
+/// The maximum number of arms before a `_` arm that are used to rule out values.
 const MAX_EXCLUDED: usize = 4;
-/// Types of which a value may be one; of more, nothing is said.
+/// The maximum number of alternative types in a claim. With more, the claim is dropped.
 const MAX_TYPES: usize = 8;
-/// The position of the first constant among the parameters of a function.
+/// The pseudo parameter index of a function's first const generic.
 pub(super) const FIRST_CONST: u32 = 1 << 16;
-/// The position of its first type parameter, whose constants are like fields.
+/// The pseudo parameter index of a function's first type parameter. Its associated constants are
+/// treated as fields.
 pub(super) const FIRST_TYPE: u32 = 1 << 17;
-/// The position of the first type parameter of its impl.
+/// The pseudo parameter index of the first type parameter of the function's impl.
 pub(super) const FIRST_OF_IMPL: u32 = 1 << 18;
 
-/// Answers of one kind exclude each other; constants with different names may be equal.
+/// The category of a claim. Different values of one kind exclude each other, except that
+/// differently named constants may be equal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 enum Kind {
     Option,
@@ -38,16 +40,17 @@ enum Kind {
     Bool,
     Variant,
     Constant,
-    /// A list has no elements.
+    /// The list is empty.
     Empty,
-    /// The type that is behind a trait.
+    /// The concrete type behind a trait object or generic parameter.
     Type,
-    /// The answer of a flag that was set in the same step, as `swap` gives it: who asks again hears another.
+    /// The result of an atomic test-and-set such as `swap`. Repeating the test gives a different
+    /// result.
     Taken,
 }
 
-/// What is said of a value: that it is, or is not, a variant, `true` or `false`, or a constant; or of which type it is, where
-/// `a::Ship|a::Tram` stands for one of both.
+/// A statement about a value: that it is, or is not, a given variant, `bool` or constant, or that
+/// it has a given type. The type `a::Ship|a::Tram` means either of the two.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub(crate) struct Claim {
     kind: Kind,
@@ -62,41 +65,43 @@ pub(crate) struct Fact {
     pub(crate) claim: Claim,
 }
 
-/// What a call says of the values that it hands over.
+/// The facts that a call site provides about its arguments.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Given {
-    /// Claims about arguments, by position, or about a field of one.
+    /// Claims about arguments or their fields, keyed by argument position and field name.
     pub(crate) claims: Vec<(u32, Option<Name>, Claim)>,
-    /// Of several implementations that may run: the function, and the type that it is for.
+    /// The candidate implementations of a trait call, each as its function and self type.
     pub(crate) choices: Vec<(u32, Name)>,
-    /// The type parameter of the caller that decides between these.
+    /// The caller's type parameter that selects among the candidate implementations.
     pub(crate) chooser: Option<AccessPath>,
-    /// Type parameters of the callee, by position, that are those of the caller.
+    /// The callee's type parameters, by position, that are bound to type parameters of the caller.
     pub(crate) types: Vec<(u32, AccessPath)>,
     /// One bit for each argument that the callee cannot change.
     pub(crate) kept: u32,
-    /// Guards that are moved into the callee: which argument, and what owns it until then.
+    /// The guards moved into the callee, each as its argument position and the slot that owns it
+    /// until the call.
     pub(crate) guards: Vec<(u32, SlotId)>,
-    /// Closures among the arguments whose guards come out of the call.
+    /// The closure arguments whose returned guards the call passes on in its result.
     pub(crate) yielding: Vec<BodyId>,
-    /// The result is of the very type that these yield.
+    /// `true` if the call's result has exactly the return type of the `yielding` closures.
     pub(crate) yields_as_is: bool,
 }
 
 impl Claim {
-    /// Whether it rests on a flag that was set when it was asked for.
+    /// Returns `true` if the claim comes from an atomic test-and-set.
     pub(crate) fn is_taken(&self) -> bool {
         self.kind == Kind::Taken
     }
 
-    /// Whether what it is said of holds nothing that could go, as far as that is known: a variant may hold nothing.
+    /// Returns `true` if the value may have nothing to drop: it is `None`, or a known enum variant,
+    /// which may have no payload.
     pub(crate) fn may_be_empty(&self) -> bool {
         self.holds
             && (self.kind == Kind::Variant || (self.kind == Kind::Option && self.value == "None"))
     }
 
     fn of(kind: Kind, value: &str, holds: bool) -> Claim {
-        // Of two answers one is the absence of the other.
+        // For two-valued kinds, normalise "not X" to the opposite value.
         let other = match value {
             _ if holds => None,
             "Some" => Some("None"),
@@ -119,7 +124,7 @@ impl Claim {
         Claim::of(Kind::Bool, if value { "true" } else { "false" }, true)
     }
 
-    /// That an option or result is `Some`, `None`, `Ok` or `Err`.
+    /// Creates the claim that an `Option` or `Result` is `Some`, `None`, `Ok` or `Err`.
     pub(crate) fn of_answer(answer: &str) -> Claim {
         Claim::of(
             if matches!(answer, "Some" | "None") {
@@ -132,12 +137,12 @@ impl Claim {
         )
     }
 
-    /// That a list is empty, or is not.
+    /// Creates the claim that a list is, or is not, empty.
     pub(crate) fn of_emptiness(is_empty: bool) -> Claim {
         Claim::of(Kind::Empty, "empty", is_empty)
     }
 
-    /// That a value is of a type.
+    /// Creates the claim that a value has the type at `path`.
     pub(crate) fn of_type(path: Name) -> Claim {
         Claim {
             kind: Kind::Type,
@@ -150,7 +155,7 @@ impl Claim {
         self.kind == Kind::Type
     }
 
-    /// Whether both cannot be true of one value.
+    /// Returns `true` if the two claims cannot both hold for one value.
     pub(crate) fn contradicts(&self, other: &Claim) -> bool {
         match (self.kind == other.kind, self.value == other.value) {
             (false, _) => false,
@@ -163,7 +168,7 @@ impl Claim {
         }
     }
 
-    /// Whether the other claim is true wherever this one is.
+    /// Returns `true` if `other` holds whenever this claim does.
     pub(crate) fn implies(&self, other: &Claim) -> bool {
         let is_among = || {
             self.types()
@@ -178,12 +183,12 @@ impl Claim {
             || (self.is_of_type() && other.is_of_type() && is_among())
     }
 
-    /// The types of which a value is one.
+    /// Returns the alternative types of a type claim.
     fn types(&self) -> impl Iterator<Item = &str> {
         self.value.as_str().split('|')
     }
 
-    /// What is true where one of two claims is.
+    /// Returns a claim that holds whenever either of the two claims does, if one can be expressed.
     pub(crate) fn either(&self, other: &Claim) -> Option<Claim> {
         if self == other || !self.is_of_type() || !other.is_of_type() {
             return (self == other).then_some(*self);
@@ -195,7 +200,7 @@ impl Claim {
 }
 
 impl Given {
-    /// What is said of an argument, or of the field that some steps lead to.
+    /// Returns the claims about an argument, or about the field of it that `steps` selects.
     pub(crate) fn claims<'a>(
         &'a self,
         argument: u32,
@@ -218,7 +223,8 @@ impl Given {
 }
 
 impl RawCall {
-    /// The call with the slot of its result: a guard that may come out again is there by now, unless it is held apart.
+    /// Sets the slots of the guards moved into the call. A single guard that may be returned has
+    /// already moved to `result`, and several guards are in their `apart` slots.
     pub(super) fn yielding(mut self, result: Option<SlotId>, apart: &[(u32, SlotId)]) -> RawCall {
         self.given.guards = match (self.given.guards.as_slice(), result) {
             ([(argument, _)], Some(slot)) => vec![(*argument, slot)],
@@ -229,7 +235,8 @@ impl RawCall {
 }
 
 impl Builder<'_> {
-    /// What a call says of its arguments, and which of them it leaves as they are.
+    /// Collects the facts that a call provides about its arguments, including which arguments it
+    /// cannot change.
     pub(super) fn given(
         &self,
         site: &Site<'_>,
@@ -252,8 +259,9 @@ impl Builder<'_> {
             .chain(self.constants(data, site.turbofish))
             .chain(self.types_given(data, values));
         let (chosen, types) = self.types_chosen(data, scope);
+
         let keeps_self = data.def.self_param.as_ref().is_some_and(|own| !own.mutable);
-        // Of other references the declaration does not say what may be done with them.
+        // For other reference parameters, the IR does not record whether they are mutable.
         let keeps = |(at, value): (usize, &Value)| match (at, &data.def.self_param) {
             (0, Some(_)) => keeps_self,
             _ => data.is_model || !matches!(value.ty, Ty::Ref(_)),
@@ -264,13 +272,16 @@ impl Builder<'_> {
             .take(32)
             .filter(|of| keeps(*of))
             .fold(0, |all, (at, _)| all | 1 << at);
+
         let choices = self.choices(targets);
         let chooser = site
             .self_ty
             .as_ref()
             .filter(|_| !choices.is_empty())
             .and_then(|ty| self.type_param(ty));
-        // Guards among several arguments that own something are held apart.
+
+        // If several arguments own resources, their guards get separate slots in `hold_apart`
+        // instead.
         let is_only = values
             .iter()
             .filter(|value| !value.slots().is_empty())
@@ -287,6 +298,7 @@ impl Builder<'_> {
                 .map(move |slot| (position(at), slot))
         });
         let guards = guards.collect();
+
         Given {
             claims: claimed.chain(chosen).collect(),
             choices,
@@ -298,7 +310,7 @@ impl Builder<'_> {
         }
     }
 
-    /// After an assignment: what the place is now, as far as the right side says it.
+    /// Records an assignment to `left`, with the new value if the right side shows it.
     pub(crate) fn note_assigned(&mut self, left: &Expr, right: Option<&Expr>) {
         if let Some(name) = variable(left) {
             self.set_flag(name, right);
@@ -314,7 +326,7 @@ impl Builder<'_> {
         });
     }
 
-    /// `slot.take()` leaves nothing behind, of which the next assignment could drop anything.
+    /// Records that `slot.take()` leaves `None` behind, so that the next assignment drops nothing.
     pub(super) fn note_taken(&mut self, from: &Value) {
         let place = self.asked_place(from).filter(|place| !is_plain(place));
         if let Some(place) = place {
@@ -327,14 +339,14 @@ impl Builder<'_> {
 
     // ---- what a condition or pattern shows ----
 
-    /// Notes what a condition shows where it holds, or where it fails.
+    /// Records the facts implied by `cond` evaluating to `holds`.
     pub(super) fn learn_if(&mut self, cond: &Expr, holds: bool) {
         let mut facts = Vec::new();
         self.shown(cond, holds, &mut facts);
         self.learn(facts);
     }
 
-    /// Notes what a pattern shows where it matched, or where it did not.
+    /// Records the fact implied by a pattern matching, or failing to match, a value.
     pub(super) fn learn_match(&mut self, pat: &Pat, value: &Value, matched: bool) {
         let Some(place) = self.asked_place(value) else {
             return;
@@ -348,12 +360,12 @@ impl Builder<'_> {
         );
     }
 
-    /// Whether a pattern says anything that is kept, where it matched or where it did not.
+    /// Returns `true` if matching the pattern against the value yields a tracked fact.
     pub(super) fn pattern_shows(&self, pat: &Pat, value: &Value) -> bool {
         self.asked_place(value).is_some() && self.claim_of_pattern(pat, &value.ty, true).is_some()
     }
 
-    /// Notes what an arm shows that takes the rest: the value is none of those before it.
+    /// Records the facts for a catch-all arm: the value matched none of the earlier arms.
     pub(super) fn learn_rest(&mut self, earlier: &[Arm], value: &Value) {
         let excluded = earlier
             .iter()
@@ -362,7 +374,7 @@ impl Builder<'_> {
         excluded.for_each(|arm| self.learn_match(&arm.pat, value, false));
     }
 
-    /// Whether a condition says anything that is kept.
+    /// Returns `true` if either outcome of the condition yields a tracked fact.
     pub(super) fn shows(&mut self, cond: &Expr) -> bool {
         let mut facts = Vec::new();
         self.shown(cond, true, &mut facts);
@@ -468,12 +480,12 @@ impl Builder<'_> {
         }
     }
 
-    /// What a comparison with something that is written down says of a place.
+    /// Returns the fact implied by comparing the place `asked` with a literal, variant or constant.
     fn compared(&mut self, asked: &Expr, with: &Expr, holds: bool) -> Option<Fact> {
         let value = self.read(asked)?;
         let place = plain_place(&value)?;
         let claim = self.claim_of(with, &value.ty)?;
-        // `tag == Some(1)` fails for `Some(2)`, too.
+        // `tag == Some(1)` is also false for `Some(2)`, so failure does not reveal the variant.
         let is_whole =
             holds || !matches!(with.kind, ExprKind::Call { .. } | ExprKind::Struct { .. });
         is_whole.then(|| Fact {
@@ -482,12 +494,13 @@ impl Builder<'_> {
         })
     }
 
-    /// Whether an expression asks for a flag and sets it in one step.
+    /// Returns `true` if the expression is an atomic test-and-set, such as `swap` or
+    /// `compare_exchange`.
     fn sets_flag(&self, expr: &Expr) -> bool {
         let ExprKind::MethodCall { method, args, .. } = &expr.kind else {
             return false;
         };
-        // Their last argument is an `Ordering`.
+        // The argument counts include the trailing `Ordering`s.
         let n_args = match method.as_str() {
             "swap" | "fetch_and" | "fetch_or" => 2,
             "compare_exchange" | "compare_exchange_weak" => 4,
@@ -496,8 +509,9 @@ impl Builder<'_> {
         args.len() == n_args
     }
 
-    /// A variable or field as it is read here, without evaluating anything. A variable that was made of a field is a copy
-    /// of what the field was, unless it is a reference.
+    /// Returns the value of a variable or field without emitting any operation. Returns `None` for
+    /// a variable initialised from a field, which is only a snapshot, unless it is a reference or
+    /// guard.
     pub(super) fn read(&mut self, expr: &Expr) -> Option<Value> {
         match &expr.kind {
             ExprKind::Path(path) if path.qself.is_none() && path.segments.len() == 1 => {
@@ -520,8 +534,8 @@ impl Builder<'_> {
         }
     }
 
-    /// The place of a value of which it is kept what a branch shows: a plain one, or one behind a guard whose old value
-    /// runs `Drop` implementations when another is put there.
+    /// Returns the value's place if branch facts are tracked for it. That is a plain place, or a
+    /// place behind a guard whose old value runs `Drop` implementations when overwritten.
     pub(super) fn asked_place(&self, value: &Value) -> Option<AccessPath> {
         let behind_guard = || {
             let path = value.place.path.as_ref()?;
@@ -540,7 +554,8 @@ impl Builder<'_> {
 
     // ---- what an expression or pattern is ----
 
-    /// What an argument or the right side of an assignment is, where it is written down.
+    /// Returns the claim for an argument or assigned expression that is a literal, variant,
+    /// constant or empty list.
     pub(super) fn claim_of(&self, expr: &Expr, ty: &Ty) -> Option<Claim> {
         match &expr.kind {
             ExprKind::Ref(base) => self.claim_of(base, ty),
@@ -558,7 +573,7 @@ impl Builder<'_> {
     }
 
     pub(super) fn claim_of_pattern(&self, pat: &Pat, ty: &Ty, matched: bool) -> Option<Claim> {
-        // A pattern within a variant may fail where the variant is right.
+        // A nested pattern may fail even though the variant matches.
         let is_whole = |parts: &[Pat]| matched || !parts.iter().any(|part| self.is_refutable(part));
         match pat {
             Pat::Ref(inner) | Pat::Typed(inner, _) => self.claim_of_pattern(inner, ty, matched),
@@ -626,7 +641,8 @@ impl Builder<'_> {
     }
 }
 
-/// The place of a value, if it is a parameter or variable, or a few fields from there: nobody changes that unseen.
+/// Returns the value's place if it is a parameter or variable with at most a few field projections.
+/// Such a place cannot change without the analysis seeing it.
 pub(super) fn plain_place(value: &Value) -> Option<AccessPath> {
     let path = value.place.path.as_ref()?;
     let is_field = |step: &Projection| matches!(step, Projection::Field(_));

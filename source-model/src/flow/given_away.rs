@@ -1,4 +1,5 @@
-//! Closures and functions that something outside of the workspace is given: another thread may run them.
+//! Closures and functions passed to code outside the workspace, which may run them on another
+//! thread.
 
 use std::sync::Arc;
 
@@ -36,8 +37,9 @@ impl Builder<'_> {
         Value::of(Ty::Callable(Arc::new(CallableTy { params, ret, body })))
     }
 
-    /// The arguments that a function outside may keep and run when it likes, by position: what borrows nothing. Where the
-    /// standard library has a method of that name which runs its closure at once, so does this one.
+    /// Returns the arguments, by position, that an external function may store and run at any time:
+    /// closures and functions that borrow nothing. If the standard library has a method of this
+    /// name that runs its closure immediately, the function is assumed to do the same.
     pub(super) fn handed(&self, name: &str, args: &[Value]) -> Vec<(u32, Runnable)> {
         let keeps = |(_, value): &(usize, &Value)| self.callable(&value.ty).is_some();
         let mut given = args.iter().enumerate().filter(keeps).peekable();
@@ -51,7 +53,8 @@ impl Builder<'_> {
             .collect()
     }
 
-    /// A variable of another body is used: closures between the two are bound to where it lives if they borrow it.
+    /// Records a use of a variable of the enclosing body `of`. Each closure in between that borrows
+    /// the variable cannot outlive that body.
     pub(super) fn note_borrow(&mut self, of: BodyId, ty: &Ty) {
         let between = self.states.iter().rev().take_while(|state| state.id != of);
         let borrowing: Vec<BodyId> = between
@@ -63,7 +66,8 @@ impl Builder<'_> {
 }
 
 impl Index {
-    /// True if `Iterator`, `Option` or `Result` have a method of that name: it keeps no closure beyond its result.
+    /// Returns `true` if `Iterator`, `Option` or `Result` has a method of this name. Such a method
+    /// does not store a closure anywhere but in its result.
     pub(crate) fn runs_at_once(&self, name: &str) -> bool {
         let known = &self.well_known;
         let has = |ty: TypeId| {

@@ -1,4 +1,5 @@
-//! The control-flow graph of one body: operations on guards, futures and handles, in evaluation order.
+//! The control-flow graph of one body: operations on guards, futures and handles, in evaluation
+//! order.
 
 use std::sync::Arc;
 
@@ -14,36 +15,37 @@ use crate::locks::{AccessPath, Acquisition, BodyId, LockClass};
 use crate::objects::Construction;
 use crate::span::Span;
 
-/// A place that can own guards, futures or handles: a variable or a temporary.
+/// A variable or temporary that can own guards, futures or task handles.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub(crate) struct SlotId(pub(crate) u32);
 
 /// The slot that a body's result is moved to.
 pub(crate) const RESULT: SlotId = SlotId(0);
 
-/// What an expression denotes, as far as lock identity goes.
+/// The location that an expression denotes, as far as it is needed to identify locks.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Place {
     pub(crate) path: Option<AccessPath>,
     pub(crate) class: Option<LockClass>,
 }
 
-/// Something whose drop matters.
+/// A resource: a tracked value whose drop matters.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Token {
-    /// A guard. `fallible`: it may be absent (`Option<Guard>`), until a pattern or `unwrap` has shown it.
+    /// A guard. If `fallible`, it may be absent (`Option<Guard>`) until a pattern or `unwrap` shows
+    /// that it is present.
     Guard {
         acquisition: Arc<Acquisition>,
         fallible: bool,
     },
-    /// A future that nobody has polled.
+    /// A future that has not been polled.
     Future { callee: Name, made: Span },
-    /// A guard that the function is given by a parameter.
+    /// A guard that the function receives as a parameter.
     Given { param: u32 },
     /// The handle of a task.
     Handle { spawn: Spawn, spawned: Span },
-    /// A value whose `Drop` implementations run when it goes, and where it was made. What is not known to be there is
-    /// there if one of the bodies that it came `out_of` hands it out.
+    /// A value that runs `Drop` implementations, and the location where it was created. Glue that
+    /// is not marked as present only counts if one of the `out_of` bodies returns it.
     Value {
         glue: Vec<Glue>,
         out_of: Vec<BodyId>,
@@ -52,7 +54,7 @@ pub(crate) enum Token {
 }
 
 impl Token {
-    /// The `Drop` implementations that run when it goes.
+    /// Returns the `Drop` implementations that run when the resource is dropped.
     pub(crate) fn glue(&self) -> &[Glue] {
         match self {
             Token::Value { glue, .. } => glue,
@@ -61,7 +63,7 @@ impl Token {
     }
 }
 
-/// A call: what may run, and on which places.
+/// A call in the control-flow graph, with its possible targets and the places of its arguments.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct RawCall {
     pub(crate) span: Span,
@@ -69,33 +71,35 @@ pub(crate) struct RawCall {
     pub(crate) path: Option<Name>,
     pub(crate) targets: Vec<BodyId>,
     pub(crate) dispatch: Dispatch,
-    /// Whether a timeout ends the call.
+    /// `true` if the call runs under a timeout.
     pub(crate) is_bounded: bool,
-    /// Whether something else than the targets may run: an implementation that is not in the workspace.
+    /// `true` if code other than `targets` may run, such as an implementation outside the
+    /// workspace.
     pub(crate) is_open: bool,
-    /// The branch of a `join!` or the like that it is.
+    /// The branch of a `join!` or similar combinator that the call runs in.
     pub(crate) branch: Option<Branch>,
     /// Places of the receiver and arguments, in order of the callee's parameters.
     pub(crate) args: Vec<Place>,
     /// Arguments that the callee may call or poll, by position.
     pub(crate) passed: Vec<(u32, Runnable)>,
-    /// The callee is a parameter: whoever calls this function says what runs.
+    /// Set if the callee is a parameter, in which case the caller of this function decides what
+    /// runs.
     pub(crate) through: Option<Through>,
-    /// What is known of the arguments.
+    /// The known facts about the arguments.
     pub(crate) given: Given,
 }
 
-/// Something that runs when someone calls or polls it.
+/// A value that runs code when it is called or polled.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Runnable {
-    /// A closure or function, and the future that calling it makes.
+    /// A closure or function, with the body of the future that it returns.
     Body {
         call: Option<BodyId>,
         poll: Option<BodyId>,
     },
-    /// A future, as the call that polling it is.
+    /// A future, represented by the call that polling it performs.
     Future(Box<RawCall>),
-    /// A parameter, handed on.
+    /// A forwarded parameter.
     Param(ParamRef),
 }
 
@@ -110,106 +114,118 @@ pub(crate) struct ParamRef {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub(crate) struct Through {
     pub(crate) param: ParamRef,
-    /// The future is polled; else the parameter is called.
+    /// `true` if the parameter is polled as a future, `false` if it is called.
     pub(crate) polls: bool,
 }
 
-/// An operation.
+/// An operation in a basic block.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Op {
     /// A lock is acquired. Without a slot it is released when the call returns.
     Acquire { token: u32, slot: Option<SlotId> },
-    /// A call runs; guards that it returns go to `result`.
+    /// A call. Guards that it returns move to `result`.
     Call {
         call: Box<RawCall>,
         result: Option<SlotId>,
     },
-    /// The task may suspend: where `polls` are all that it runs here, only if one of them does.
+    /// An await point. If `polls` is not empty, it lists all polled bodies, and the task only
+    /// suspends if one of them does.
     Await {
         span: Span,
         at: Span,
         polls: Box<[BodyId]>,
     },
-    /// Code that was not read: it may suspend the task.
+    /// Unanalysed code, which may suspend the task.
     Unread,
-    /// An expression of the trace begins; or it ends, with the slots that own its value.
+    /// The start of a traced expression or, if `owners` is set, its end with the slots that own its
+    /// value.
     Mark {
         expr: usize,
         owners: Option<Box<[SlotId]>>,
     },
     /// A task starts.
     Spawn { spawn: Box<Spawn>, span: Span },
-    /// A future or handle comes to be in a slot.
+    /// A resource is created in a slot, without acquiring a lock.
     Make { token: u32, slot: SlotId },
-    /// The content of `from` moves to `to`, which owned nothing that survives.
+    /// The content of `from` moves to `to`.
     Move { from: SlotId, to: SlotId },
-    /// One element of the content of `from` moves to `to`: which one is not known.
+    /// One unknown element of the content of `from` moves to `to`.
     MoveElement { from: SlotId, to: SlotId },
-    /// `to` owns what `from` has at a position of a tuple, and may own whatever has no known position.
+    /// `to` owns the resources of `from` at the tuple position `position`, and may own those whose
+    /// position is unknown.
     Share {
         from: SlotId,
         to: SlotId,
         position: Option<Position>,
     },
-    /// The content lies at a position of a tuple from here on; without one, anywhere in its value.
+    /// The slot's content is now at `position` of a tuple, or at an unknown position if that is
+    /// `None`.
     Pack {
         slot: SlotId,
         position: Option<Position>,
     },
-    /// The slot stands for the only element of its tuple that owns anything.
+    /// The slot now represents the only element of its tuple that owns a resource.
     Unpack { slot: SlotId },
-    /// A guard that a call was given moves to its result: `given` is the only callee, and which argument it was.
+    /// A guard passed to a call moves to the call's result. `given` is the callee, if there is only
+    /// one, and the argument position.
     HandBack {
         from: SlotId,
         to: SlotId,
         given: Option<(BodyId, u32)>,
     },
-    /// Values with a `Drop` have stayed with a callee: its result has room for their guards alone.
+    /// Removes values with a `Drop` from the slot. The callee kept them, because its result can
+    /// only hold guards.
     Shed { slot: SlotId },
-    /// A flag gets a value, or one that is not known.
+    /// A flag is assigned. `None` means an unknown value.
     SetFlag { flag: u32, value: Option<bool> },
-    /// A branch was taken that shows the value of a flag.
+    /// The branch taken implies the value of a flag.
     LearnFlag { flag: u32, value: bool },
-    /// The slot owns nothing on this path: the pattern or condition says so.
+    /// A pattern or condition shows that the slot is `None`. The path is infeasible if the slot
+    /// definitely owns a guard.
     Absent { slot: SlotId },
-    /// What the slot owns was cloned: from here on an `Arc` in it is not the last one. `is_shared`: the slot is one.
+    /// The slot's content was cloned, so an `Arc` in it is no longer the last reference.
+    /// `is_shared` is `true` if the slot itself is an `Arc` or `Rc`.
     Cloned { slot: SlotId, is_shared: bool },
-    /// The slot owns nothing on this path, which can be taken whatever is known of it: a result is an error.
+    /// The slot owns nothing on this path, for example because a `Result` is `Err`. Unlike
+    /// `Absent`, this never makes the path infeasible.
     Empty { slot: SlotId },
     /// The slot goes out of scope.
     Drop { slot: SlotId },
-    /// What was put elsewhere into a place, or into what a call works on, goes: unless it is known to be empty.
+    /// The old content of an overwritten place or cleared container is dropped, unless the place is
+    /// known to be empty. The content was stored by other code.
     DropOld {
         token: u32,
         place: Option<Box<AccessPath>>,
     },
-    /// The content is what `_` was given: nobody names it, and the end of the statement drops it. It came of `calls`.
+    /// The slot's content is bound to `_`, so it is dropped unused at the end of the statement.
+    /// `calls` are the calls that produced it.
     Discard { slot: SlotId, calls: Vec<Span> },
-    /// The content is handed to someone else: released here, and not lost.
+    /// Ownership of the content passes to other code. It is no longer held here, but does not count
+    /// as dropped.
     Consume { slot: SlotId },
-    /// A future or handle was polled, joined or lent; its drop means nothing.
+    /// A future or handle was polled, joined or borrowed, so its drop is not reported.
     Use { slot: SlotId },
-    /// A branch was taken that shows something of a value.
+    /// The branch taken implies a fact about a value.
     Learn { fact: Box<Fact> },
-    /// A place was assigned to, and what it is now, if the right side says it.
+    /// A place is assigned. `becomes` describes the new value, if the right side shows it.
     Assigned {
         place: Box<AccessPath>,
         becomes: Option<Claim>,
     },
-    /// The guard in the slot is there (a pattern matched, `unwrap` returned).
+    /// The guard in the slot is present, because a pattern matched or `unwrap` returned.
     Confirm { slot: SlotId },
-    /// A fallible guard in the slot is not there (the pattern did not match).
+    /// A fallible guard in the slot is absent, because the pattern did not match.
     Refute { slot: SlotId },
 }
 
-/// A straight run of operations.
+/// A straight-line sequence of operations.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct BasicBlock {
     pub(crate) ops: Vec<(Op, bool)>,
     pub(crate) successors: Vec<u32>,
 }
 
-/// A body, lowered.
+/// The control-flow graph of a body, before it is solved.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct RawBody {
     pub(crate) id: BodyId,
@@ -220,28 +236,30 @@ pub(crate) struct RawBody {
     pub(crate) is_test: bool,
     pub(crate) is_to_panic: bool,
     pub(crate) blocks: Vec<BasicBlock>,
-    /// Names of slots that are variables.
+    /// The variable name of each slot, or `None` for a temporary.
     pub(crate) slot_names: Vec<Option<Name>>,
     pub(crate) tokens: Vec<Token>,
-    /// Temporaries that outlive their purpose.
+    /// Expressions whose temporaries an enclosing construct keeps alive.
     pub(crate) extensions: Vec<Extension>,
     pub(crate) has_loop: bool,
     pub(crate) runs_forever: bool,
-    /// What polling the future that it returns runs.
+    /// The body that runs when the returned future is polled.
     pub(crate) yields: Option<BodyId>,
-    /// Whether its declared type has no room for a guard: what it holds ends with it.
+    /// `true` if the declared return type cannot hold a guard, so no guard escapes the body.
     pub(crate) keeps_guards: bool,
-    /// What is constructed in it.
+    /// The objects that the body constructs.
     pub(crate) made: Vec<Construction>,
 }
 
-/// The blocks that the first one leads to, each before its successors but for loops.
+/// Returns the reachable blocks in reverse postorder: each block precedes its successors, except
+/// along loop back edges.
 pub(super) fn reverse_postorder(body: &RawBody) -> Vec<u32> {
     let mut seen = vec![false; body.blocks.len()];
     let mut order = Vec::with_capacity(body.blocks.len());
     // Each entry: a block, and how many of its successors have been visited.
     let mut stack: Vec<(u32, usize)> = vec![(0, 0)];
     seen[0] = true;
+
     while let Some((block, visited)) = stack.pop() {
         match body.blocks[block as usize]
             .successors
@@ -258,6 +276,7 @@ pub(super) fn reverse_postorder(body: &RawBody) -> Vec<u32> {
             None => order.push(block),
         }
     }
+
     order.reverse();
     order
 }

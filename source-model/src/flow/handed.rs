@@ -1,4 +1,5 @@
-//! What is handed over or bound, and says more than one answer: struct expressions, lists, types, constants, conditions.
+//! Claims about arguments and bindings that go beyond a single variant: struct fields, lists,
+//! types, constants and stored conditions.
 
 use crate::flow::build::{Builder, Value};
 use crate::flow::given::{Claim, FIRST_CONST, FIRST_OF_IMPL, FIRST_TYPE, Fact, plain_place};
@@ -11,14 +12,14 @@ use crate::ir::{
 use crate::locks::{AccessPath, BodyId, Projection, Root};
 use crate::types::{FnId, Ty};
 
-/// Fields of one struct expression that are looked at.
+/// The maximum number of fields examined in one struct expression.
 const MAX_FIELDS: usize = 8;
 
 /// A claim about an argument, or about a field of it.
 type ArgumentClaim = (u32, Option<Name>, Claim);
 
 impl Builder<'_> {
-    /// What an expression is, as a whole and by its fields.
+    /// Returns the claims about an expression as a whole and about its fields.
     pub(super) fn claims_of(&self, expr: &Expr, ty: &Ty) -> Vec<(Option<Name>, Claim)> {
         let whole = self.claim_of(expr, ty).map(|claim| (None, claim));
         whole
@@ -41,10 +42,12 @@ impl Builder<'_> {
         }
     }
 
-    /// The constants that a call names: they are parameters after all others.
+    /// Returns claims for the `bool` constants that a call's turbofish selects. They are treated as
+    /// extra parameters after the real ones.
     pub(super) fn constants(&self, data: &FnData, turbofish: &[TypeRef]) -> Vec<ArgumentClaim> {
         let Generics { params, consts, .. } = &data.def.generics;
         let turbofish = if data.is_model { &[] } else { turbofish };
+
         let of_types = turbofish
             .iter()
             .take(params.len())
@@ -55,6 +58,7 @@ impl Builder<'_> {
                     .into_iter()
                     .map(move |(name, claim)| (FIRST_TYPE + position(at), Some(name), claim))
             });
+
         let given = turbofish
             .iter()
             .skip(params.len())
@@ -76,7 +80,7 @@ impl Builder<'_> {
         of_types.chain(given.filter_map(claim)).collect()
     }
 
-    /// The constants of a type that are `true` or `false`.
+    /// Returns claims for the `bool` associated constants of a type.
     fn constants_of(&self, ty: &Ty) -> Vec<(Name, Claim)> {
         let Ty::Adt(id, _) = ty else {
             return Vec::new();
@@ -88,7 +92,8 @@ impl Builder<'_> {
             .collect()
     }
 
-    /// `M::SYNC` of a type parameter: a field of what the caller chooses.
+    /// Returns the value of an associated constant of a type parameter, such as `M::SYNC`. It is
+    /// treated as a field of a pseudo parameter.
     pub(super) fn constant_of_type(&self, path: &PathRef) -> Option<Value> {
         let [ty, name] = path.segments.as_slice() else {
             return None;
@@ -108,7 +113,7 @@ impl Builder<'_> {
         Some(Value::of(Ty::Scalar).at(place))
     }
 
-    /// The types of arguments for which the function knows a trait alone.
+    /// Returns the concrete types of the arguments that the callee only knows by a trait.
     pub(super) fn types_given(&self, data: &FnData, values: &[Value]) -> Vec<ArgumentClaim> {
         if data.is_model {
             return Vec::new();
@@ -134,8 +139,8 @@ impl Builder<'_> {
             .collect()
     }
 
-    /// What a call says of the type parameters of a function and of its impl: the types that it chooses, and those that are
-    /// a parameter of the caller.
+    /// Returns the bindings of the type parameters of the callee and its impl: first those bound to
+    /// concrete types, then those bound to type parameters of the caller.
     pub(super) fn types_chosen(
         &self,
         data: &FnData,
@@ -160,7 +165,7 @@ impl Builder<'_> {
         (chosen, handed)
     }
 
-    /// The type parameters of a function and of its impl, with their positions.
+    /// Returns the type parameters of a function and its impl, with their pseudo parameter indices.
     fn type_params<'d>(
         &'d self,
         data: &'d FnData,
@@ -174,7 +179,8 @@ impl Builder<'_> {
             .map(|(param, at)| (at, param))
     }
 
-    /// The type parameter of this function or its impl that a type is.
+    /// Returns the access path for `ty` if it is a type parameter of the current function or its
+    /// impl.
     pub(super) fn type_param(&self, ty: &Ty) -> Option<AccessPath> {
         let Ty::Param(name, _) = ty.peeled() else {
             return None;
@@ -193,7 +199,7 @@ impl Builder<'_> {
         .path
     }
 
-    /// The type that a value is, or points to.
+    /// Returns the path of the struct or enum that `ty` is or points to.
     fn type_behind(&self, ty: &Ty) -> Option<Name> {
         let is_pointer = |ty: &Ty| match ty {
             Ty::Ref(_) => true,
@@ -206,7 +212,7 @@ impl Builder<'_> {
         }
     }
 
-    /// The types that the implementations among several are for.
+    /// Returns the self type of each target, if the call has several targets.
     pub(super) fn choices(&self, targets: &[BodyId]) -> Vec<(u32, Name)> {
         let of_type = |target: &BodyId| {
             let Owner::Impl(id) = self.index.fn_data(FnId(target.function)).owner else {
@@ -224,7 +230,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Notes what a variable is that nobody changes, and what it shows if it is a condition.
+    /// Records the facts about an immutable `let` binding: its value or, for a condition, the facts
+    /// that each outcome implies.
     pub(super) fn note_bound(&mut self, pat: &Pat, init: &Expr) {
         let Pat::Bind {
             name,
@@ -242,6 +249,7 @@ impl Builder<'_> {
         let Some(place) = plain_place(&value).filter(|place| own_binding(place).is_some()) else {
             return;
         };
+
         if is_condition(init) {
             let shown = [false, true].map(|holds| {
                 let mut facts = Vec::new();
@@ -255,6 +263,7 @@ impl Builder<'_> {
             }
             return;
         }
+
         let facts = self
             .claims_of(init, &value.ty)
             .into_iter()
@@ -266,7 +275,8 @@ impl Builder<'_> {
         self.learn(facts.collect());
     }
 
-    /// What `matches!` shows: the one variant that it asks for, or that the value is none of several.
+    /// Returns the facts implied by `matches!`: the value is the single variant tested, or is none
+    /// of the variants.
     pub(super) fn shown_by_patterns(
         &mut self,
         pat: &Pat,
@@ -283,12 +293,14 @@ impl Builder<'_> {
         } else {
             scrutinee
         };
+
         let Some(value) = self.read(scrutinee) else {
             return Vec::new();
         };
         let Some(place) = self.asked_place(&value) else {
             return Vec::new();
         };
+
         let claims = pats
             .iter()
             .take(MAX_FIELDS)
@@ -301,7 +313,7 @@ impl Builder<'_> {
             .collect()
     }
 
-    /// Within a loop over a list there is an element.
+    /// Records that a list is not empty inside a loop over it.
     pub(super) fn learn_filled(&mut self, iterated: &Expr) {
         let list = match &iterated.kind {
             ExprKind::MethodCall {
@@ -313,7 +325,7 @@ impl Builder<'_> {
         self.learn(fact.into_iter().collect());
     }
 
-    /// That a list is empty, or is not.
+    /// Returns the fact that `list` is, or is not, empty, if it is a tracked slice or `Vec`.
     pub(super) fn about_list(&mut self, list: &Expr, is_empty: bool) -> Option<Fact> {
         let value = self.read(list)?;
         let is_list = match value.ty.peeled() {
@@ -329,7 +341,8 @@ impl Builder<'_> {
     }
 }
 
-/// Whether a parameter of that type may be of any type with some trait.
+/// Returns `true` if a parameter of this type is generic or a trait object, so that the caller
+/// picks the concrete type.
 fn knows_trait(ty: &TypeRef, generics: &Generics) -> bool {
     match ty {
         TypeRef::Dyn(_) | TypeRef::ImplTrait(_) => true,
@@ -343,7 +356,7 @@ fn knows_trait(ty: &TypeRef, generics: &Generics) -> bool {
     }
 }
 
-/// The variable of a body that a place is.
+/// Returns the binding number if the place is a local variable without projections.
 pub(super) fn own_binding(place: &AccessPath) -> Option<u32> {
     match &place.root {
         Root::Local { binding, .. } if place.projections.is_empty() => Some(*binding),
@@ -369,7 +382,7 @@ fn is_condition(expr: &Expr) -> bool {
     }
 }
 
-/// `[]`, `vec![]`, `Vec::new()`.
+/// Returns `true` for `[]`, `vec![]` and `Vec::new()`.
 pub(super) fn is_empty_list(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::Array(elements) => elements.is_empty(),

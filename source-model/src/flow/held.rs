@@ -1,4 +1,4 @@
-//! What is held at a point, and which guards that a function was given have ended there.
+//! Computes the held set at a point, and which guard parameters have been released by then.
 
 use std::collections::BTreeMap;
 
@@ -8,20 +8,22 @@ use crate::flow::owned::Owned;
 use crate::flow::solve::Known;
 use crate::span::Span;
 
-/// Parameters that are told apart here; a function has fewer.
+/// The number of parameters that fit in the bit sets. Real functions have fewer.
 const MAX_PARAMS: u32 = 32;
 
-/// What became of the guards that a function was given, at one of its points.
+/// The state of a function's guard parameters at one point.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct GivenGuards {
-    /// One bit for each parameter whose guard has ended on every way there.
+    /// One bit for each parameter whose guard has been released on every path to the point.
     pub(crate) ended: u32,
-    /// Parameters whose guard is moved into the call there, and which argument it is.
+    /// The parameters whose guard moves into the call at the point, each with its argument
+    /// position.
     moved: Vec<(u32, u32)>,
 }
 
 impl GivenGuards {
-    /// The same for an acquisition within the call, where some of its arguments have ended.
+    /// Returns the bit set of parameters that are released at an acquisition inside the call, given
+    /// the arguments that the callee has released by then.
     pub(crate) fn within(&self, ended_arguments: u32) -> u32 {
         let moved = self
             .moved
@@ -31,12 +33,12 @@ impl GivenGuards {
     }
 }
 
-/// The bit of a parameter or argument.
+/// Returns the bit for a parameter or argument position, or 0 if it is out of range.
 pub(crate) fn bit(at: u32) -> u32 {
     if at < MAX_PARAMS { 1 << at } else { 0 }
 }
 
-/// The guards that are moved into a call, by the slots that own them.
+/// Returns the guards that `op` moves into a call, as argument positions and owning slots.
 fn moved_in(op: &Op) -> &[(u32, SlotId)] {
     match op {
         Op::Call { call, .. } => &call.given.guards,
@@ -44,7 +46,7 @@ fn moved_in(op: &Op) -> &[(u32, SlotId)] {
     }
 }
 
-/// What became of a function's own guards; `None` for one that is given none.
+/// Returns the state of the function's guard parameters before `op`, or `None` if it has none.
 pub(super) fn given(known: &[Known], state: &Owned, op: &Op) -> Option<GivenGuards> {
     let params = || {
         known
@@ -68,7 +70,7 @@ pub(super) fn given(known: &[Known], state: &Owned, op: &Op) -> Option<GivenGuar
     Some(GivenGuards { ended, moved })
 }
 
-/// The guards that slots own at a place, where an operation comes next.
+/// Returns the guards held at the location `at`. `next` is the operation that is about to run.
 pub(super) fn held(
     body: &RawBody,
     known: &[Known],
@@ -78,6 +80,7 @@ pub(super) fn held(
 ) -> Vec<Held> {
     let moved = next.map(moved_in).unwrap_or_default();
     let mut held: BTreeMap<u32, Held> = BTreeMap::new();
+
     for (slot, token, must) in state.iter() {
         let Known::Guard {
             acquisition, chain, ..
@@ -102,6 +105,7 @@ pub(super) fn held(
             .find(|(_, own)| *own == slot)
             .map(|(argument, _)| *argument));
     }
+
     let mut held: Vec<Held> = held.into_values().collect();
     for guard in held.iter_mut().filter(|guard| guard.variable.is_none()) {
         let origin = guard

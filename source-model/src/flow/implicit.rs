@@ -1,5 +1,6 @@
-//! Calls that nobody writes: operators, an index, the `next` of a loop, what shows a value in a text, as far as the
-//! workspace implements them. Those of other crates acquire no lock that the workspace knows of.
+//! Implicit calls: operators, indexing, the `next` of a `for` loop and formatting. Only workspace
+//! implementations are followed, because those of other crates acquire no lock that the workspace
+//! knows.
 
 use crate::accessors::dereferenced;
 use crate::facts::Dispatch;
@@ -20,7 +21,8 @@ const NEXT: TraitMethod = ("Iterator", "next");
 pub(super) const DISPLAY: TraitMethod = ("Display", "fmt");
 
 impl Builder<'_> {
-    /// Runs what the workspace implements of a trait for the first operand, and yields its result.
+    /// Emits a call of a trait method on the first operand and returns its result, if the workspace
+    /// implements it.
     pub(super) fn run_implicit(
         &mut self,
         method: TraitMethod,
@@ -40,6 +42,7 @@ impl Builder<'_> {
             .iter()
             .skip(usize::from(!takes_self))
             .for_each(|operand| self.consume(operand));
+
         let call = RawCall {
             span: self.span(range),
             name: data.name,
@@ -58,6 +61,7 @@ impl Builder<'_> {
             given: Given::default(),
         };
         self.count(call.dispatch, call.span, "");
+
         let owner = self.owns(&ty).then(|| self.new_temporary());
         self.op(Op::Call {
             call: Box::new(call),
@@ -69,7 +73,8 @@ impl Builder<'_> {
         })
     }
 
-    /// Runs what the workspace implements to show a value, or what a pointer or guard leads to.
+    /// Emits a call of the workspace's `Display` or `Debug` implementation for a value, looking
+    /// through pointers and guards.
     pub(super) fn show(&mut self, method: TraitMethod, value: &Value, range: TextRange) {
         let index = self.index;
         let is_own = |at: &Ty| matches!(at, Ty::Adt(id, _) if !index.is_model_type(*id));
@@ -79,7 +84,8 @@ impl Builder<'_> {
         }
     }
 
-    /// What a loop calls `next` of, if that is code of the workspace: its head, or what the head turns into.
+    /// Returns the iterator of a `for` loop, after `into_iter`, if the workspace implements its
+    /// `next`.
     pub(super) fn looped(&mut self, head: &Value, range: TextRange) -> Option<Value> {
         let own = Value {
             owner: None,
@@ -96,7 +102,7 @@ impl Builder<'_> {
         self.run_implicit(NEXT, &[iterator], range);
     }
 
-    /// The type of `left op right`.
+    /// Lowers the trait call of `left op right` and returns the result.
     pub(super) fn operated(
         &mut self,
         method: TraitMethod,
@@ -123,7 +129,8 @@ pub(super) fn unary_method(op: UnaryOp) -> Option<TraitMethod> {
     }
 }
 
-/// What an operator calls, and what its assigning form calls; `&&` and `||` are no calls.
+/// Returns the trait methods of a binary operator and of its compound assignment. `&&` and `||`
+/// have none.
 pub(super) fn binary_methods(op: BinaryOp) -> Option<(TraitMethod, TraitMethod)> {
     Some(match op {
         BinaryOp::And | BinaryOp::Or => return None,

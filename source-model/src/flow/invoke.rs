@@ -1,4 +1,5 @@
-//! Calls of functions that the index knows: arguments, closures, effects, and what the result owns.
+//! Lowers calls of functions in the index: their arguments, closures and effects, and the resources
+//! of their results.
 
 use crate::chosen::Chosen;
 use crate::facts::Construct;
@@ -17,7 +18,7 @@ use crate::places::{element_of, guarded};
 use crate::span::Span;
 use crate::types::{FnId, Ty};
 
-/// Methods that give a cell its content.
+/// Methods that store a value in a cell.
 const SETTERS: [&str; 5] = ["set", "replace", "insert", "store", "swap"];
 
 impl Builder<'_> {
@@ -37,11 +38,13 @@ impl Builder<'_> {
                 self_ty: site.self_ty.clone(),
             })
         });
+
         let mut scope = index.fn_scope(data, site.self_ty.as_ref());
         let generics = index.all_generics(data);
         for (param, written) in data.def.generics.params.iter().zip(site.turbofish) {
             scope.bind(&param.name, index.lower(written, &self.types));
         }
+
         let mut values = self.arguments(&site, &mut scope, &generics);
         if data.model.replaces && data.def.self_param.is_none() {
             self.reach_through_guard(data, &mut values, &mut scope);
@@ -56,10 +59,12 @@ impl Builder<'_> {
                 .for_each(|(_, value)| self.replaced(value, None));
         }
         self.fill_self(data, &mut scope);
+
         let model = data.model;
         if model.spawn {
             return self.spawn(&site, &values, &scope);
         }
+
         let callee = BodyId {
             function: site.function.0,
             part: 0,
@@ -73,6 +78,7 @@ impl Builder<'_> {
             ty = first.ty.peeled().clone();
         }
         let (class_place, model_place) = self.result_place(&site, &scope, &values, &ty);
+
         if let Some(acquire) = model.acquire {
             let place = guarded(class_place.unwrap_or(model_place));
             return self.run_acquire(&site, acquire, &values, ty, place);
@@ -87,7 +93,8 @@ impl Builder<'_> {
         if model.ends { self.ends(value) } else { value }
     }
 
-    /// `mem::take(&mut m.lock())` takes what the lock guards: there is no other guard to put in its place.
+    /// Redirects the first argument of `mem::take(&mut m.lock())` to the guarded data. The guard
+    /// itself cannot be meant, because no other guard is passed to replace it.
     fn reach_through_guard(&self, data: &FnData, values: &mut [Value], scope: &mut TypeScope) {
         let [first, others @ ..] = values else { return };
         let is_guard = |value: &Value| self.is_bare_guard(value.ty.peeled());
@@ -106,7 +113,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Fills the open arguments of `Self` with what the call's arguments have bound.
+    /// Fills in the unknown type arguments of `Self` from the bindings inferred from the call's
+    /// arguments.
     fn fill_self(&self, data: &FnData, scope: &mut TypeScope) {
         if let (Owner::Impl(id), Some(own @ Ty::Adt(..))) = (data.owner, &scope.self_ty)
             && own.args().iter().any(Ty::is_unknown)
@@ -121,7 +129,7 @@ impl Builder<'_> {
         }
     }
 
-    /// Evaluates arguments in order, telling closures the types of their parameters.
+    /// Lowers the arguments in order, passing the expected parameter types down to closures.
     fn arguments(
         &mut self,
         site: &Site<'_>,
@@ -137,6 +145,7 @@ impl Builder<'_> {
         } else {
             self.closure_place(site, data.model)
         };
+
         for (at, arg) in site.args.iter().enumerate() {
             // `Type::method(receiver, ..)`: the first argument is the receiver.
             let param = match (takes_self, site.receiver.is_some()) {
@@ -172,10 +181,11 @@ impl Builder<'_> {
             }
             values.push(value);
         }
+
         values
     }
 
-    /// What the first parameter of a closure argument leads to.
+    /// Returns the place that the first parameter of a closure argument refers to.
     fn closure_place(&self, site: &Site<'_>, model: FnModel) -> Place {
         let Some(receiver) = &site.receiver else {
             return Place::default();
@@ -190,7 +200,8 @@ impl Builder<'_> {
         }
     }
 
-    /// The place of a call's result: from the model, from an accessor's body, or the call itself.
+    /// Returns the place of a call's result, derived from the library model, from an accessor's
+    /// body or from the call itself.
     fn result_place(
         &self,
         site: &Site<'_>,
@@ -204,11 +215,12 @@ impl Builder<'_> {
             .first()
             .map(|value| value.place.clone())
             .unwrap_or_default();
+
         if let (true, [first, .., callback]) = (model.yields, values) {
             return (None, self.yielded_by(callback, first));
         }
         if model.take {
-            // It is no longer where it was taken from.
+            // The taken value is no longer reachable by its old access path.
             let taken = if model.element {
                 element_of(&first)
             } else {
@@ -233,11 +245,13 @@ impl Builder<'_> {
         if model.acquire.is_some() {
             return (None, first);
         }
-        // A lock by value is a new one: whoever gets it declares it.
+
+        // A lock returned by value is a new lock, so the place that receives it determines its
+        // class.
         if data.is_model || matches!(ty, Ty::Scalar | Ty::Str) || self.index.is_lock(ty) {
             return (None, Place::default());
         }
-        // A guard leads to its lock, whoever took it.
+        // A guard's place is derived from its lock, even if another function acquired it.
         if self.is_bare_guard(ty) {
             let args: Vec<_> = values
                 .iter()
@@ -247,6 +261,7 @@ impl Builder<'_> {
                 return (None, guarded(lock));
             }
         }
+
         let caller = self.index.fn_data(FnId(self.function));
         let chosen = Chosen {
             caller,
@@ -280,6 +295,7 @@ impl Builder<'_> {
         let made = (!is_same || self.takes_unseen(model, &values))
             .then(|| self.handed_out(site, &call, &values, &ty));
         self.note_clone(site, &values);
+
         let is_future = data.is_async;
         if is_future {
             self.tally.n_calls_resolved += 1;
@@ -294,16 +310,19 @@ impl Builder<'_> {
                 ..self.future(site, call, ty, place)
             };
         }
+
         let (pending, within) = self.polled_later(data, &values, &ty);
         self.note_content(data, &values);
         if !model.same {
-            // A future or handle that is given away is the callee's to poll or join.
+            // The callee becomes responsible for polling or joining a future or handle passed to
+            // it.
             values.iter().for_each(|value| self.lend(value));
         }
         let is_lazy = self.index.is_future(&ty)
             || (pending.is_none() && (within.is_empty() || !model.in_place));
         self.note_yielding(data, &values, &ty, &mut call.given);
         let apart = self.hold_apart(data, &mut values, &ty);
+
         self.extend_to = site.extend_to;
         self.let_go(site, &values, span);
         let mut owner = self.handed_on(data, values, &ty, span);
@@ -316,6 +335,7 @@ impl Builder<'_> {
         });
         self.extend_to = None;
         owner = owner.or(call_result);
+
         self.count(
             call.dispatch,
             call.span,
@@ -329,8 +349,9 @@ impl Builder<'_> {
         let returned = self
             .returned_future(&call, &ty)
             .or_else(|| self.polled_chain(&chain, &ty));
-        // An `async fn` runs nothing yet, even where its trait declares a function that returns a future. What is not
-        // awaited here is taken to run here: whoever gets the future may poll it by hand.
+        // Calling an `async fn` runs nothing yet, even if its trait declares a plain function that
+        // returns a future. A future that is not awaited here is still assumed to run here, because
+        // its receiver may poll it manually.
         let is_later = site.awaiting && returned.is_some();
         call.targets
             .retain(|target| !is_later || !self.is_async(*target));
@@ -338,6 +359,7 @@ impl Builder<'_> {
         if let (Some(token), Some(slot)) = (made, owner) {
             self.make_token(token, slot);
         }
+
         let pending = pending.or(returned);
         let value = Value {
             owner,
@@ -359,7 +381,7 @@ impl Builder<'_> {
         Value { pending, ..value }
     }
 
-    /// Ends what a modelled function drops, clears or takes out.
+    /// Emits the drops for values that a library-model function drops, clears or takes out.
     fn let_go(&mut self, site: &Site<'_>, values: &[Value], span: Span) {
         let model = self.index.fn_data(site.function).model;
         if model.drops {
@@ -376,7 +398,8 @@ impl Builder<'_> {
         }
     }
 
-    /// The slot of what a call's arguments owned and its result owns.
+    /// Returns the slot for the resources that move from a call's arguments to its result. The
+    /// other resources are consumed.
     fn handed_on(
         &mut self,
         data: &FnData,
@@ -394,18 +417,21 @@ impl Builder<'_> {
         if let Some(owner) = self.through_reference(data.model, &values) {
             return owner;
         }
-        // A guard that the closure of `lock.lock().map(f)` got comes out with what the closure yields. The one in the error of a
-        // poisoned lock counts as none.
+
+        // In `lock.lock().map(f)`, the guard only survives if the closure returns it. The guard
+        // inside a `PoisonError` is ignored.
         let result = if data.model.yields && self.is_lock_result(ty) {
             &ty.arg(0)
         } else {
             ty
         };
-        // A library's function may make another guard of one, but not out of nothing: `get(key).map(|entry| entry.clone())`.
+        // A library function may convert one guard into another, but only if its result can hold a
+        // guard, unlike `get(key).map(|entry| entry.clone())`.
         if data.is_model && !self.holds_no_guard(result) {
             return self.gather(&values, ty);
         }
-        // What `insert` is given stays there.
+
+        // A value passed to `insert` stays in the container.
         let stays = data.model.put && !data.model.take && !data.model.same;
         let (kept, given): (Vec<Value>, Vec<Value>) = values
             .into_iter()
@@ -414,7 +440,7 @@ impl Builder<'_> {
         self.gather(&kept, ty)
     }
 
-    /// What polling the future that a call returns does.
+    /// Returns the effect of polling the future that a call returns.
     fn returned_future(&self, call: &RawCall, ty: &Ty) -> Option<Box<Pending>> {
         let is_future =
             !call.targets.is_empty() && self.index.derefs(ty).any(|at| matches!(at, Ty::Future(_)));
@@ -439,7 +465,8 @@ impl Builder<'_> {
         self.index.fn_data(FnId(target.function)).is_async
     }
 
-    /// Whether a modelled function calls its argument rather than keeps it: the parameter has a bound that says so.
+    /// Returns `true` if a library-model function calls argument `at` instead of storing it, as
+    /// shown by an `Fn` bound on the parameter.
     pub(super) fn calls_argument(&self, data: &FnData, at: usize) -> bool {
         let at = at.checked_sub(usize::from(data.def.self_param.is_some()));
         let param = at.and_then(|at| data.def.params.get(at));
@@ -452,7 +479,8 @@ impl Builder<'_> {
         })
     }
 
-    /// What a modelled function does with the future that it is given, and what awaiting its result runs beside.
+    /// Returns the effects that a library-model function defers: the future that it polls in place,
+    /// and the other futures that awaiting its result runs.
     fn polled_later(
         &mut self,
         data: &FnData,
@@ -474,6 +502,7 @@ impl Builder<'_> {
                 true => self.combined_of(data, values, ty),
                 false => Vec::new(),
             };
+
         if !model.bounded {
             return (pending, within);
         }
@@ -483,7 +512,7 @@ impl Builder<'_> {
         )
     }
 
-    /// Notes what a collection or cell is given.
+    /// Records the values that a call stores in a collection or cell.
     fn note_content(&mut self, data: &FnData, values: &[Value]) {
         let [receiver, given @ ..] = values else {
             return;
@@ -499,7 +528,7 @@ impl Builder<'_> {
         }
     }
 
-    /// What awaiting the result of a modelled function runs.
+    /// Returns the futures that run when the result of a library-model function is awaited.
     fn combined_of(&mut self, data: &FnData, values: &[Value], ty: &Ty) -> Vec<Pending> {
         if !values.iter().any(may_run) {
             return Vec::new();
@@ -514,7 +543,7 @@ impl Builder<'_> {
         }
     }
 
-    /// `block_on(future)`: the future runs to its end within the call.
+    /// Lowers `block_on(future)`, which runs the future to completion inside the call.
     fn block_on(&mut self, mut value: Value, pending: Option<Box<Pending>>) -> Value {
         let owner = match value.owner {
             Some(slot) => Some(slot),
@@ -529,7 +558,7 @@ impl Builder<'_> {
         Value { owner, ..value }
     }
 
-    /// The future of an `async fn`: nothing happens until it is polled.
+    /// Returns the future for a call of an `async fn`. Its effects are deferred until it is polled.
     fn future(&mut self, site: &Site<'_>, call: RawCall, ty: Ty, place: Place) -> Value {
         let pending = Some(Box::new(Pending::Call(call.clone())));
         let is_future = !self.index.fn_data(site.function).is_rewritten;

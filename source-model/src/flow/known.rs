@@ -1,4 +1,4 @@
-//! What is known of values at each point of a body: facts that hold on every path to it.
+//! A dataflow analysis of the facts about values that hold on every path to each point of a body.
 
 use rustc_hash::FxHashMap as HashMap;
 
@@ -7,16 +7,18 @@ use crate::flow::graph::{Op, RawBody, RawCall};
 use crate::locks::{AccessPath, Projection};
 use crate::summaries::Summaries;
 
-/// Facts kept at one point, and places that are known to have changed; of a function with more, no more is known.
+/// The maximum number of facts, and of changed places, stored per point. Beyond that, nothing more
+/// is learned.
 const MAX_KNOWN: usize = 24;
 
-/// What is known at a point of a body.
+/// The facts that hold at a point of a body.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Known<'a> {
     facts: Vec<Item<'a>>,
-    /// Places that are no longer what they were when the body started.
+    /// Places that may have changed since the body's entry.
     changed: Vec<&'a AccessPath>,
-    /// The last call may have yielded something else than its first argument, at the same place: `x.filter(f)`.
+    /// The first argument of the last call, if the result shares its place but may be a different
+    /// value, as with `x.filter(f)`.
     derived: Option<&'a AccessPath>,
     is_full: bool,
 }
@@ -25,12 +27,13 @@ pub(crate) struct Known<'a> {
 struct Item<'a> {
     place: &'a AccessPath,
     claim: Claim,
-    /// It was so when the body started.
+    /// `true` if the fact already held at the body's entry.
     from_start: bool,
 }
 
 impl<'a> Known<'a> {
-    /// What holds at the entry of each block, if anything is acquired that could depend on it.
+    /// Returns the facts at the entry of each block, or an empty map if the body has no acquisition
+    /// that could depend on them.
     pub(crate) fn of_body(
         body: &'a RawBody,
         summaries: &Summaries,
@@ -51,7 +54,8 @@ impl<'a> Known<'a> {
         Known::of_blocks(body, order)
     }
 
-    /// What holds at the entry of each block; nothing where no branch or assignment says anything.
+    /// Computes the facts at the entry of each block. Returns an empty map if no branch or
+    /// assignment provides any.
     fn of_blocks(body: &'a RawBody, order: &[u32]) -> HashMap<u32, Known<'a>> {
         let says = |op: &Op| matches!(op, Op::Learn { .. } | Op::Assigned { .. });
         let mut entry: HashMap<u32, Known<'a>> = HashMap::default();
@@ -63,6 +67,7 @@ impl<'a> Known<'a> {
         {
             return entry;
         }
+
         entry.insert(0, Known::default());
         let mut changed = true;
         while changed {
@@ -84,10 +89,11 @@ impl<'a> Known<'a> {
                 }
             }
         }
+
         entry
     }
 
-    /// Keeps what holds on both paths; whether that is less than before.
+    /// Keeps only the facts that hold on both paths. Returns `true` if the state changed.
     fn join(&mut self, other: &Known<'a>) -> bool {
         let before = (
             self.facts.len(),
@@ -95,6 +101,7 @@ impl<'a> Known<'a> {
             self.derived,
             self.is_full,
         );
+
         let mut weakened = false;
         self.facts.retain_mut(|item| {
             let same = other
@@ -106,6 +113,7 @@ impl<'a> Known<'a> {
             item.from_start = from_start;
             same.is_some()
         });
+
         other
             .changed
             .iter()
@@ -125,7 +133,7 @@ impl<'a> Known<'a> {
     pub(crate) fn step(&mut self, op: &'a Op) {
         match op {
             Op::Learn { fact } => {
-                // What was read before a change may be a copy that is older than it.
+                // After the place has changed, the tested value may be a stale copy.
                 let is_read = !self.has_changed(&fact.place) && self.derived != Some(&fact.place);
                 if is_read || fact.claim.is_taken() {
                     self.add(Item {
@@ -193,12 +201,12 @@ impl<'a> Known<'a> {
         }
     }
 
-    /// Whether a place may be another than it was when the body started.
+    /// Returns `true` if the place may have changed since the body's entry.
     pub(crate) fn has_changed(&self, place: &AccessPath) -> bool {
         self.is_full || self.changed.iter().any(|changed| overlap(changed, place))
     }
 
-    /// What is known of a place.
+    /// Returns the claims that hold for a place.
     pub(crate) fn claims<'k>(
         &'k self,
         place: &'k AccessPath,
@@ -209,9 +217,9 @@ impl<'a> Known<'a> {
             .map(|item| &item.claim)
     }
 
-    /// What was so when the body started, on every path to here.
+    /// Returns the facts about the body's entry state that hold on every path to this point.
     pub(crate) fn at_start(&self) -> impl Iterator<Item = Fact> + '_ {
-        // What a lock guards may be another thing once the caller has it.
+        // Data behind a lock may differ from what the caller saw, so only plain places count.
         let items = self
             .facts
             .iter()
@@ -223,14 +231,15 @@ impl<'a> Known<'a> {
     }
 }
 
-/// Whether a path has only fields, which nobody changes unseen.
+/// Returns `true` if the path has only field projections, so that it cannot change without the
+/// analysis seeing it.
 pub(crate) fn is_plain(path: &AccessPath) -> bool {
     path.projections
         .iter()
         .all(|step| matches!(step, Projection::Field(_)))
 }
 
-/// Whether one place is the other, or a part of it.
+/// Returns `true` if the two places are equal or one contains the other.
 fn overlap(a: &AccessPath, b: &AccessPath) -> bool {
     a.root == b.root
         && a.projections
@@ -239,7 +248,7 @@ fn overlap(a: &AccessPath, b: &AccessPath) -> bool {
             .all(|(a, b)| a == b)
 }
 
-/// Methods whose result is there, or is that variant, exactly if their receiver is.
+/// Returns `true` for methods whose result has the same variant or emptiness as their receiver.
 fn keeps_shape(name: &str) -> bool {
     matches!(
         name,
@@ -264,7 +273,7 @@ fn keeps_shape(name: &str) -> bool {
     )
 }
 
-/// Operators and copies leave their operands as they are.
+/// Returns `true` for operators and copying methods, which do not change their operands.
 fn is_operator(name: &str) -> bool {
     matches!(
         name,

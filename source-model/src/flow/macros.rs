@@ -1,4 +1,4 @@
-//! Macro calls: their arguments are evaluated in order; `select!` and `join!` poll futures.
+//! Lowers macro calls. Arguments are evaluated in order, and `select!` and `join!` poll futures.
 
 use rustc_hash::FxHashMap as HashMap;
 
@@ -13,17 +13,19 @@ use crate::ir::{Arm, Expr, ExprKind, Literal, MacroArgs, MacroCall, Pat, SelectB
 use crate::span::TextRange;
 use crate::types::Ty;
 
-/// How far the temporaries of a macro's arguments live.
+/// The lifetime of the temporaries in a macro's arguments.
 enum ArgumentScope {
-    /// As those of a call's arguments: all to the end of the statement around the macro.
+    /// They live until the end of the enclosing statement, like those of call arguments.
     Expression,
-    /// The macro puts all arguments into one statement of its own.
+    /// They are dropped together at the end of the macro, which wraps all arguments in one
+    /// statement.
     Statement,
-    /// Each argument is in a statement of its own, or nobody knows: then nothing is said of one while another runs.
+    /// They are dropped after each argument. This is also the default for unknown macros, so that
+    /// one argument's guards are not assumed to be held during another.
     Each,
 }
 
-/// What the expansions of well-known macros do.
+/// Returns the temporary scope that a well-known macro gives its arguments.
 fn scope_of_arguments(name: &str) -> ArgumentScope {
     match name {
         "vec" | "smallvec" | "write" | "writeln" | "format_args" | "assert_eq" | "assert_ne"
@@ -55,7 +57,7 @@ impl Builder<'_> {
         match &call.args {
             MacroArgs::Exprs(exprs) => self.macro_exprs(expr, &name, exprs, extend_to),
             MacroArgs::Block(block) => {
-                // What the macro does with the value of the code is not known.
+                // The macro's use of the block's value is unknown.
                 let value = self.in_scope(|builder| builder.block(block));
                 self.consume(&value);
                 self.note_unread();
@@ -66,7 +68,8 @@ impl Builder<'_> {
             }
             MacroArgs::Select(branches) => self.choose(branches),
             MacroArgs::Matches(arm, scrutinee) => {
-                // Expands to a `match`: the scrutinee's temporaries live to the end of the enclosing scope.
+                // Expands to a `match`: the scrutinee's temporaries live to the end of the
+                // enclosing scope.
                 let value = self.expr(scrutinee);
                 let body = Expr {
                     range: expr.range,
@@ -102,6 +105,7 @@ impl Builder<'_> {
             self.assertion(condition, arguments, name == "ensure");
             return Value::unit();
         }
+
         let values = match scope_of_arguments(name) {
             ArgumentScope::Expression => self.together(exprs),
             ArgumentScope::Statement => self.apart(exprs),
@@ -113,6 +117,7 @@ impl Builder<'_> {
             }
             return self.diverge();
         }
+
         self.extend_to = extend_to;
         let is_plain = is_about_text(name, exprs) && !values.iter().any(may_run);
         let value = self.macro_value(name, values);
@@ -129,14 +134,16 @@ impl Builder<'_> {
         let mut values = Vec::new();
         for arg in exprs {
             let value = self.expr(arg);
-            // `format!` and its like take references. Others may move: a future or handle is theirs then.
+            // `format!` and similar macros borrow their arguments. Others may move them, and are
+            // then responsible for a future or handle.
             self.lend(&value);
             values.push(value);
         }
         values
     }
 
-    /// Arguments whose temporaries nothing outside of them sees, what they yield included. Variables keep what they own.
+    /// Lowers arguments in their own temporary scope, which also drops the argument values.
+    /// Variables keep their resources.
     fn apart(&mut self, exprs: &[Expr]) -> Vec<Value> {
         self.push_scope(false);
         let values = self.together(exprs);
@@ -144,8 +151,8 @@ impl Builder<'_> {
         values
     }
 
-    /// `assert!(condition, text, arguments)`: the arguments are evaluated where the condition fails, and then it panics.
-    /// `ensure!` returns an error there.
+    /// Lowers `assert!(condition, text, arguments)`. The arguments are only evaluated if the
+    /// condition fails, before the panic. `ensure!` returns an error instead of panicking.
     fn assertion(&mut self, condition: &Expr, arguments: &[Expr], returns: bool) {
         let failed = self.new_block();
         self.plain_condition(condition, failed);
@@ -161,7 +168,7 @@ impl Builder<'_> {
         self.switch_to(holds);
     }
 
-    /// The value of well-known macros.
+    /// Returns the value of a call of a well-known macro.
     fn macro_value(&mut self, name: &str, mut values: Vec<Value>) -> Value {
         let extend_to = self.extend_to.take();
         let index = self.index;
@@ -175,6 +182,7 @@ impl Builder<'_> {
                 let owner = self.gather(&values, &ty);
                 self.extend_to = None;
                 let within = values.iter().filter(|value| value.pending.is_some());
+
                 let within = within.flat_map(|value| self.within(value)).collect();
                 Value {
                     owner,
@@ -200,7 +208,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Futures that are made in one `let` statement: temporaries of making them end before any of them is polled.
+    /// Lowers the futures of a `join!` or `select!` as if created in one `let` statement. Their
+    /// temporaries are dropped before any future is polled.
     fn futures<'e>(
         &mut self,
         exprs: impl Iterator<Item = Option<&'e Expr>>,
@@ -214,8 +223,9 @@ impl Builder<'_> {
             futures.push(expr.map(|expr| (self.expr(expr), is_place(expr))));
         }
         self.extendable = None;
+
         let kept = |builder: &mut Self, (value, is_place): (Value, bool)| {
-            // A variable has its own scope.
+            // A variable stays in its own scope.
             if is_place {
                 value
             } else {
@@ -226,11 +236,12 @@ impl Builder<'_> {
             .into_iter()
             .map(|future| future.map(|future| kept(self, future)))
             .collect();
+
         self.pop_scope();
         futures
     }
 
-    /// The branches of a further join of this body.
+    /// Starts a new join in this body and returns its branches.
     pub(super) fn new_join(&mut self) -> impl Iterator<Item = Branch> + use<> {
         let state = self.state_mut();
         state.n_joins = state.n_joins.saturating_add(1);
@@ -238,7 +249,7 @@ impl Builder<'_> {
         (0..Branch::MANY).map(move |at| Branch { join, at })
     }
 
-    /// `join!(a, b)`: all futures are polled within this task.
+    /// Lowers `join!(a, b)`, which polls all futures within the current task.
     fn join_macro(&mut self, range: TextRange, exprs: &[Expr], is_try: bool) -> Value {
         let futures = self.futures(exprs.iter().map(Some), false);
         let branches = self.new_join();
@@ -246,6 +257,7 @@ impl Builder<'_> {
         let outputs: Vec<Value> = futures
             .map(|(future, branch)| self.poll(future, range, range, Some(branch)))
             .collect();
+
         if !is_try {
             let types: Vec<Ty> = outputs.iter().map(|output| output.ty.clone()).collect();
             let parts = outputs
@@ -258,6 +270,7 @@ impl Builder<'_> {
                 ..Value::of(Ty::Tuple(types.into()))
             };
         }
+
         let oks: Vec<Ty> = outputs.iter().map(|output| output.ty.arg(0)).collect();
         let ty = self
             .index
@@ -269,7 +282,8 @@ impl Builder<'_> {
         }
     }
 
-    /// `select!`: every future is made, one is polled to its end, and its handler runs.
+    /// Lowers `select!`: all futures are created, one is polled to completion, and its handler
+    /// runs.
     fn select(&mut self, range: TextRange, branches: &[SelectBranch]) -> Value {
         self.push_scope(false);
         let futures = self.futures(branches.iter().map(|branch| branch.future.as_ref()), true);
@@ -283,6 +297,7 @@ impl Builder<'_> {
             .map(|scope| scope.slots.clone())
             .unwrap_or_default();
         let span = self.span(range);
+
         let polled: Vec<_> = futures
             .iter()
             .flatten()
@@ -299,6 +314,7 @@ impl Builder<'_> {
             at: span,
             polls,
         });
+
         let mut joined = self.start_join();
         let outer = self.state().scopes.len() - 2;
         let after = self.new_block();
@@ -311,14 +327,16 @@ impl Builder<'_> {
             self.join(&mut joined, value);
             self.edge(after);
         }
+
         self.switch_to(after);
-        // The value of a handler outlives the futures.
+        // The handler's value outlives the futures.
         let value = self.lift(Self::finish_join(joined), outer);
         self.pop_scope();
         value
     }
 
-    /// One future is done. All of them, and what they borrowed, end before the handler runs.
+    /// Lowers the `select!` branch whose future completed. All futures, and the temporaries that
+    /// they borrow, are dropped before the handler runs.
     fn select_branch(
         &mut self,
         branch: &SelectBranch,
@@ -328,6 +346,7 @@ impl Builder<'_> {
         self.env.push(HashMap::default());
         let outer = self.state().scopes.len() - 1;
         self.push_scope(true);
+
         let output = future.map(|(future, at)| {
             let range = branch
                 .future
@@ -342,6 +361,7 @@ impl Builder<'_> {
         if let (Some(pat), Some(output)) = (&branch.pat, output) {
             self.bind(pat, output);
         }
+
         let value = self.in_scope(|builder| builder.expr(&branch.body));
         let value = self.lift(value, outer);
         self.pop_scope();

@@ -1,4 +1,4 @@
-//! The guards that are held before and behind each expression of a trace.
+//! The guards that are held before and after each expression of a trace.
 
 use std::sync::Arc;
 
@@ -7,14 +7,14 @@ use crate::flow::owned::Owned;
 use crate::flow::solve::Known;
 use crate::locks::Acquisition;
 
-/// The state at a mark that some path reaches.
+/// The held set at a reachable `Op::Mark`.
 #[derive(Clone, Debug)]
 pub(crate) struct Mark {
-    /// Position of the expression in its trace.
+    /// The index of the expression in its trace.
     pub(crate) expr: usize,
     /// The guards that are held on some path.
     pub(crate) held: Vec<Arc<Acquisition>>,
-    /// At the end of the expression, those of them that its value owns.
+    /// The held guards that the expression's value owns. Only set at the end of the expression.
     pub(crate) owned: Option<Vec<Arc<Acquisition>>>,
 }
 

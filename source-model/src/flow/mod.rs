@@ -1,4 +1,4 @@
-//! From the IR of a function to the guards held at each of its points.
+//! Computes the guards held at each point of a function from its IR.
 
 mod acquire;
 mod assign;

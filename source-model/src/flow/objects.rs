@@ -1,4 +1,5 @@
-//! Places of variables, and notes on what is constructed: which places the fields of a new object were given.
+//! Creates the places of variables, and records which places the fields of each new object are
+//! initialised from.
 
 use crate::chosen::Chosen;
 use crate::flow::build::{Builder, Value};
@@ -11,10 +12,10 @@ use crate::objects::{Construction, FieldSource};
 use crate::span::TextRange;
 use crate::types::{FnId, Ty, TypeId};
 
-/// An object that a closure builds and is given: `Arc::new_cyclic(|me| ..)`.
+/// An object that a closure both constructs and receives, as in `Arc::new_cyclic(|me| ..)`.
 #[derive(Clone, Debug)]
 pub(crate) struct Building {
-    /// The struct expression that makes it.
+    /// The struct expression that creates the object.
     pub(crate) literal: TextRange,
     pub(crate) path: AccessPath,
 }
@@ -58,12 +59,14 @@ impl Builder<'_> {
         }
     }
 
-    /// A place for an object that is made here and has no name yet. `label` is no name of a variable.
+    /// Creates a place for a new object that is not yet bound to a variable. `label` must not be a
+    /// valid variable name.
     pub(super) fn new_object(&mut self, label: &str) -> Place {
         self.new_local_place(&label.into())
     }
 
-    /// The object that a closure builds and is given.
+    /// Creates the place of the object that an `Arc::new_cyclic` closure both constructs and
+    /// receives.
     pub(super) fn object_to_build(&mut self, closure: Option<&Expr>) -> Place {
         let Some(ExprKind::Closure(def)) = closure.map(|closure| &closure.kind) else {
             return Place::default();
@@ -76,7 +79,7 @@ impl Builder<'_> {
         place
     }
 
-    /// Notes a struct or variant that is made of values, and finds a place for it.
+    /// Records the construction of a struct or variant from `fields`, and returns its place.
     pub(super) fn construct_of(
         &mut self,
         (ty, variant): (TypeId, Option<u32>),
@@ -87,6 +90,7 @@ impl Builder<'_> {
         if self.index.is_model_type(ty) || self.is_test {
             return place;
         }
+
         let given: Vec<FieldSource> = fields
             .iter()
             .filter_map(|(name, value)| self.field_source(*name, value))
@@ -98,13 +102,15 @@ impl Builder<'_> {
             }
             return place;
         }
+
         let built = self.building.take_if(|building| building.literal == range);
         let data = self.index.type_data(ty);
         let mut owner = data.path;
         if let (Shape::Enum(def), Some(variant)) = (&data.shape, variant) {
             owner = format!("{}::{}", data.path, def.variants[variant as usize].name).into();
         }
-        // Of several fields that lead somewhere none stands for the whole: it is an object of its own.
+
+        // If several fields have places, none can represent the struct, so it becomes a new object.
         let is_known = given.iter().any(|given| given.place.path.is_some());
         let place = if place.path.is_none() && is_known && variant.is_none() {
             self.new_object(&format!(
@@ -121,6 +127,7 @@ impl Builder<'_> {
             },
             None => place,
         };
+
         let object = own_binding(&place);
         self.state_mut().made.push(Construction::Object {
             owner,
@@ -130,7 +137,8 @@ impl Builder<'_> {
         place
     }
 
-    /// Notes which semaphores a struct expression makes with one permit, and which locks it makes to point to.
+    /// Records, for a struct expression, which semaphore fields start with one permit and which
+    /// `Arc` or `Rc` fields point to a new lock.
     pub(super) fn note_locks(
         &mut self,
         shape: Option<(TypeId, Option<u32>)>,
@@ -141,6 +149,7 @@ impl Builder<'_> {
             return;
         };
         let owner = self.index.type_data(ty).path;
+
         for ((name, expr), value) in fields.iter().zip(values) {
             if self.is_semaphore(&value.ty) {
                 let field = LockClass::Field {
@@ -166,7 +175,7 @@ impl Builder<'_> {
         }
     }
 
-    /// Whether a value is a semaphore, or a pointer to one.
+    /// Returns `true` if the type is a semaphore or a pointer to one.
     fn is_semaphore(&self, ty: &Ty) -> bool {
         match ty {
             Ty::Adt(id, args) if self.index.is_model_type(*id) => {
@@ -177,12 +186,12 @@ impl Builder<'_> {
         }
     }
 
-    /// What a field was given, if that may lead to a lock.
+    /// Returns the source of a field's initial value, if the value may lead to a lock.
     fn field_source(&self, name: Name, value: &Value) -> Option<FieldSource> {
         let is_lock = self.leads_to_lock(&value.ty);
         let is_open = value.ty.peeled().is_unknown() && value.place.path.is_some();
         let matters = is_lock || is_open || self.leads_on(&value.ty);
-        // An open type says nothing, and a place that nobody can name neither.
+        // A place without an access path cannot identify an object, so leave it out.
         let place = if value.place.path.is_some() {
             value.place.clone()
         } else {
@@ -195,7 +204,7 @@ impl Builder<'_> {
         })
     }
 
-    /// Whether a value is a lock, or a pointer to one.
+    /// Returns `true` if the type is a lock or a pointer to one.
     pub(super) fn leads_to_lock(&self, ty: &Ty) -> bool {
         match ty {
             Ty::Adt(id, args) if self.index.is_model_type(*id) => {
@@ -207,7 +216,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Whether a value is a lock, or a pointer, a collection or a part of one that has locks in it.
+    /// Returns `true` if the type is a lock, or a pointer, collection or other library type that
+    /// contains locks.
     pub(super) fn holds_lock(&self, ty: &Ty) -> bool {
         match ty {
             Ty::Adt(id, args) if self.index.is_model_type(*id) => {
@@ -218,7 +228,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Whether a value is, or points to, an object of the workspace.
+    /// Returns `true` if the type is, or points to, a workspace struct, a trait object or a type
+    /// parameter.
     fn leads_on(&self, ty: &Ty) -> bool {
         match ty {
             Ty::Adt(id, args) if self.index.is_model_type(*id) => {
@@ -231,7 +242,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Notes a call that makes an object, or that hands shared ones over, and finds a place for the result.
+    /// Records a call that creates an object or receives shared pointers, and returns the place of
+    /// its result.
     pub(super) fn construct_by(
         &mut self,
         function: FnId,
@@ -243,6 +255,7 @@ impl Builder<'_> {
         if data.is_model || self.is_test {
             return place;
         }
+
         let output = match ty {
             Ty::Future(future) => &future.output,
             other => other,
@@ -252,6 +265,7 @@ impl Builder<'_> {
         if !makes && !values.iter().any(hands_over) {
             return place;
         }
+
         let place = if makes {
             let label = format!("{}()", data.name);
             Place {
@@ -261,6 +275,7 @@ impl Builder<'_> {
         } else {
             place
         };
+
         let object = own_binding(&place).filter(|_| makes);
         let args = values.iter().map(|value| value.place.clone()).collect();
         self.state_mut().made.push(Construction::Call {
@@ -276,7 +291,8 @@ impl Builder<'_> {
         known.shares(id) || known.lends(id) || self.index.type_data(id).model.family.is_some()
     }
 
-    /// Notes that a place leads elsewhere from here on. Variables that share what it led to name that still.
+    /// Records that a place is overwritten. Variables that share ownership of the old value get a
+    /// fresh place, because they still refer to the old object.
     pub(super) fn replaced(&mut self, at: &Value, by: Option<&Place>) {
         let Some(path) = &at.place.path else { return };
         if let (Some(class @ LockClass::Field { .. }), false) = (&at.place.class, self.is_test)
@@ -288,6 +304,7 @@ impl Builder<'_> {
             };
             self.state_mut().made.push(made);
         }
+
         let mut env = std::mem::take(&mut self.env);
         for (name, local) in env.iter_mut().flatten() {
             let led = local
@@ -308,7 +325,8 @@ impl Builder<'_> {
         self.env = env;
     }
 
-    /// Notes that a cell or field gets a pointer to something that may lead to it: a back reference that is set late.
+    /// Records that a pointer is stored in a cell or field. It may be a back reference that is set
+    /// after construction.
     pub(super) fn note_put(&mut self, into: &Place, given: &Value) {
         let (Some(into), Some(path), false) = (&into.path, &given.place.path, self.is_test) else {
             return;
@@ -326,7 +344,7 @@ impl Builder<'_> {
         }
     }
 
-    /// The struct of the workspace that a pointer leads to.
+    /// Returns the path of the workspace struct that a pointer type points to.
     fn pointed_to(&self, ty: &Ty) -> Option<Name> {
         let Ty::Adt(id, args) = ty else { return None };
         match args.first() {
@@ -338,7 +356,7 @@ impl Builder<'_> {
         }
     }
 
-    /// Whether a value holds what it points to as one of several owners.
+    /// Returns `true` if the type is a shared pointer such as `Arc`, or an `Option` of one.
     fn shares(&self, ty: &Ty) -> bool {
         match ty {
             Ty::Adt(id, _) if self.is_pointer(*id) => true,
@@ -349,7 +367,8 @@ impl Builder<'_> {
         }
     }
 
-    /// The place that a closure yields, or a function that is given by its name, when it is given `first`.
+    /// Returns the place that a closure, or a function passed by name, returns when it is called
+    /// with `first`.
     pub(super) fn yielded_by(&self, callback: &Value, first: &Value) -> Place {
         let Some(body) = self
             .callable(&callback.ty)
@@ -358,6 +377,7 @@ impl Builder<'_> {
             // `Arc::clone`, `Weak::upgrade`.
             return first.place.clone();
         };
+
         match self.yielded.get(&body) {
             Some(place) => place.clone(),
             None if body.function != self.function => {
@@ -378,7 +398,7 @@ impl Builder<'_> {
         }
     }
 
-    /// Keeps the place that a closure yields, as the code around it names it.
+    /// Stores the place that a closure returns, as seen from the enclosing body.
     pub(super) fn keep_yielded(&mut self, closure: BodyId, place: &Place) {
         let is_own = place.path.as_ref().is_some_and(|path| match &path.root {
             Root::Param { body, .. } | Root::Local { body, .. } => *body == closure,
@@ -396,7 +416,7 @@ impl Builder<'_> {
         self.yielded.insert(closure, place);
     }
 
-    /// The ends of a channel: one object under two types.
+    /// Gives both ends of a new channel the same place, because they are one object with two types.
     pub(super) fn ends(&mut self, value: Value) -> Value {
         let Ty::Tuple(types) = &value.ty else {
             return value;
@@ -409,7 +429,8 @@ impl Builder<'_> {
         Value { parts, ..value }
     }
 
-    /// The ends of a channel under the name of the first variable that one is bound to.
+    /// Names the shared place of a channel's two ends after the first variable that binds one of
+    /// them.
     pub(super) fn named_ends(&self, value: &mut Value, variable: Option<Name>) {
         let Some(variable) = variable else { return };
         let (first, second) = (value.parts.first(), value.parts.get(1));
@@ -421,7 +442,7 @@ impl Builder<'_> {
         }
     }
 
-    /// Notes which object the function yields.
+    /// Records the object that the function returns.
     pub(super) fn yields_object(&mut self, place: &Place) {
         let leads = |path: &&AccessPath| {
             matches!(path.projections.last(), Some(Projection::Holder(_)))
@@ -438,7 +459,7 @@ impl Builder<'_> {
         }
     }
 
-    /// A place under the name of the variable that it is bound to, where it has none yet.
+    /// Names the place of a still unnamed object after the variable that it is bound to.
     pub(super) fn named_place(&self, variable: &Name, mut place: Place) -> Place {
         if let Some(AccessPath {
             root: Root::Local { name, .. },
@@ -459,7 +480,7 @@ impl Builder<'_> {
     }
 }
 
-/// `Semaphore::new(1)`, `Arc::new(Semaphore::new(1))`.
+/// Returns `true` for `Semaphore::new(1)` and `Arc::new(Semaphore::new(1))`.
 fn has_one_permit(expr: &Expr) -> bool {
     let ExprKind::Call { callee, args } = &expr.kind else {
         return false;
@@ -474,6 +495,7 @@ fn has_one_permit(expr: &Expr) -> bool {
             .nth(1)
             .is_some_and(|ty| ty.name == name)
     };
+
     match args.as_slice() {
         [
             Expr {
@@ -486,7 +508,7 @@ fn has_one_permit(expr: &Expr) -> bool {
     }
 }
 
-/// `Arc::new(RwLock::new(..))`
+/// Returns `true` for a newly created `Arc` or `Rc`, such as `Arc::new(RwLock::new(..))`.
 fn is_new(expr: &Expr) -> bool {
     let ExprKind::Call { callee, .. } = &expr.kind else {
         return false;
@@ -516,7 +538,7 @@ fn own_binding(place: &Place) -> Option<u32> {
     }
 }
 
-/// The struct expression that a body yields.
+/// Returns the range of the struct expression or call that a closure body evaluates to.
 pub(super) fn literal_of(expr: &Expr) -> Option<TextRange> {
     match &expr.kind {
         ExprKind::Struct { .. } | ExprKind::Call { .. } => Some(expr.range),

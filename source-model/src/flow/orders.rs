@@ -1,8 +1,9 @@
-//! Orders that a caller decides: a body acquires one lock under another, and which locks these are depends on what it is
-//! given.
+//! Lock orders that depend on the caller: a body acquires one lock while holding another, and its
+//! arguments determine which locks these are.
 //!
-//! Its summary has such places. At a call they become points of the caller, under the guards of both, where the caller's
-//! places stand for the parameters.
+//! The body's summary records these acquisitions. At each call site they become points of the
+//! caller, with the guards of both bodies held and the caller's places substituted for the
+//! parameters.
 
 use crate::effects::Entry;
 use crate::facts::{Call, ChainStep, Held, Point, PointKind};
@@ -13,20 +14,21 @@ use crate::locks::{BodyId, LockClass, LockRef, Root};
 use crate::substitution::{as_called, lock_through, substitute};
 use crate::summaries::Summaries;
 
-/// Orders kept for one body; a function with more is generated.
+/// The maximum number of orders stored per body. Only generated code has more.
 const MAX_ORDERS: usize = 16;
-/// Orders that are handed down through more calls than this are not followed.
+/// The maximum number of calls through which an order is propagated.
 const MAX_CHAIN: usize = 8;
 
-/// An acquisition under guards, as a body's callers may see it.
+/// An acquisition and the guards held during it, as exposed to the body's callers.
 #[derive(Clone, Debug)]
 pub(crate) struct Order {
     held: Vec<Held>,
-    /// The acquisition, by its position among the effects of the body.
+    /// The index of the acquisition among the body's effects.
     wanted: u32,
 }
 
-/// Adds the order of a point and one of the body's effects, if the callers decide which locks these are.
+/// Records the order between the guards held at `point` and the effect `wanted`, if callers
+/// determine which locks are involved.
 pub(crate) fn note(
     orders: &mut Vec<Order>,
     body: BodyId,
@@ -35,11 +37,12 @@ pub(crate) fn note(
     entries: &[Entry],
 ) {
     let entry = &entries[wanted as usize];
-    // The way that is known of it may be another one, without the guards.
+    // The effect's recorded call path may start at another point, where these guards are not held.
     let is_shown = entry.way.span == point.span;
     let is_open =
         |held: &Held| is_decided_by_callers(body, &held.acquisition.lock, &entry.acquisition.lock);
     let is_known = |order: &Order| order.wanted == wanted && order.held == point.held;
+
     if is_shown
         && orders.len() < MAX_ORDERS
         && point
@@ -55,7 +58,8 @@ pub(crate) fn note(
     }
 }
 
-/// Whether a caller tells what one of the locks is, or whether both are one.
+/// Returns `true` if the caller determines the class of either lock, or whether the two are the
+/// same lock.
 fn is_decided_by_callers(body: BodyId, held: &LockRef, wanted: &LockRef) -> bool {
     let param = |lock: &LockRef| match lock.path.as_ref().map(|path| &path.root) {
         Some(Root::Param {
@@ -74,7 +78,7 @@ fn is_decided_by_callers(body: BodyId, held: &LockRef, wanted: &LockRef) -> bool
         || (own != other && held.class == wanted.class)
 }
 
-/// Adds what a call makes of the orders of its callees.
+/// Adds a point to the caller for each order of the callees of `call`.
 pub(super) fn run(
     body: &RawBody,
     summaries: &Summaries,
@@ -97,6 +101,7 @@ pub(super) fn run(
             if lock.as_ref().unwrap_or(&wanted.lock).path.is_none() {
                 continue;
             }
+
             let step = ChainStep {
                 span: call.span,
                 item: body.item,
@@ -116,6 +121,7 @@ pub(super) fn run(
                     argument: None,
                 }
             }));
+
             let at = crate::index::position(solved.points.len());
             let kind = PointKind::Call(Call {
                 targets: vec![target],
@@ -134,7 +140,7 @@ pub(super) fn run(
     }
 }
 
-/// Sees to it that nothing but its own effect happens at each point that a call made of an order.
+/// Restricts each point that was created for a callee's order to that order's single effect.
 pub(super) fn tell_apart(call_at: usize, solved: &mut Solved) {
     let of_call = solved
         .feasible

@@ -1,4 +1,4 @@
-//! What each slot owns at a program point, and whether on every path to it.
+//! The dataflow state: the resources that each slot owns at a point, on some path or on every path.
 
 use std::collections::BTreeMap;
 
@@ -6,34 +6,34 @@ use crate::flow::flags::Flags;
 use crate::flow::graph::SlotId;
 use crate::flow::tuples::Part;
 
-/// Guards, futures and values that are followed at one point. A function that has more at once is generated.
+/// The maximum number of resources tracked at one point. Only generated code has more.
 const MAX_OWNED: usize = 128;
 
-/// The tokens that slots own.
+/// The resources that each slot owns.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Owned {
     holds: BTreeMap<(SlotId, u32), Hold>,
-    /// The flags on all paths.
+    /// The flag values that hold on all paths.
     flags: Flags,
 }
 
-/// The way in which a slot owns a token.
+/// The details of one slot's ownership of one resource.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Hold {
-    /// It does on every path.
+    /// `true` if the slot owns the resource on every path.
     pub(crate) must: bool,
     pub(crate) part: Part,
-    /// The flags on those paths on which it does.
+    /// The flag values on the paths where the slot owns the resource.
     flags: Flags,
 }
 
 impl Hold {
-    /// The same in another part of a value.
+    /// Returns this ownership with its position in the value set to `part`.
     pub(crate) fn at(self, part: Part) -> Hold {
         Hold { part, ..self }
     }
 
-    /// The same, where it may as well be somewhere else.
+    /// Returns this ownership weakened from *must* to *may*.
     pub(crate) fn unsure(self) -> Hold {
         Hold {
             must: false,
@@ -56,7 +56,7 @@ impl Hold {
 }
 
 impl Owned {
-    /// The tokens of a slot: `true` if it owns them on every path.
+    /// Returns the resources of a slot, each with `true` if the slot owns it on every path.
     pub(crate) fn by(&self, slot: SlotId) -> impl Iterator<Item = (u32, bool)> + '_ {
         self.holds(slot).map(|(token, hold)| (token, hold.must))
     }
@@ -73,12 +73,12 @@ impl Owned {
             .map(|((slot, token), hold)| (*slot, *token, hold.must))
     }
 
-    /// Whether something may be missing, because there was too much.
+    /// Returns `true` if the limit is reached, so that resources may be missing.
     pub(crate) fn is_full(&self) -> bool {
         self.holds.len() >= MAX_OWNED
     }
 
-    /// The slot owns the token from here on.
+    /// Makes the slot an owner of the resource, replacing any earlier entry for the pair.
     pub(crate) fn put(&mut self, slot: SlotId, token: u32, must: bool, part: Part) {
         self.insert(
             slot,
@@ -91,7 +91,8 @@ impl Owned {
         );
     }
 
-    /// The slot owns the token, too: what it owned for sure, it still does.
+    /// Makes the slot an owner of the resource, merging with any earlier entry. An earlier *must*
+    /// is preserved.
     pub(crate) fn add(&mut self, slot: SlotId, token: u32, hold: Hold) {
         let known = self.holds.get(&(slot, token));
         self.insert(
@@ -107,14 +108,14 @@ impl Owned {
         }
     }
 
-    /// Changes the way in which a slot owns each of its tokens.
+    /// Applies `change` to the ownership of each resource in a slot.
     pub(crate) fn change(&mut self, slot: SlotId, change: impl Fn(u32, &mut Hold)) {
         self.holds
             .range_mut((slot, 0)..=(slot, u32::MAX))
             .for_each(|((_, token), hold)| change(*token, hold));
     }
 
-    /// Takes all out of a slot.
+    /// Removes and returns all resources of a slot.
     pub(crate) fn take(&mut self, slot: SlotId) -> Vec<(u32, Hold)> {
         let taken: Vec<_> = self.holds(slot).collect();
         taken
@@ -127,7 +128,7 @@ impl Owned {
         self.holds.remove(&(slot, token));
     }
 
-    /// Lets go of what a slot owns, but for what is to stay.
+    /// Removes the slot's resources, except those for which `stays` returns `true`.
     pub(crate) fn keep(&mut self, slot: SlotId, stays: impl Fn(u32) -> bool) {
         let gone: Vec<u32> = self
             .by(slot)
@@ -137,7 +138,7 @@ impl Owned {
         gone.into_iter().for_each(|token| self.remove(slot, token));
     }
 
-    /// A flag gets a value, or one that is not known.
+    /// Assigns a flag. `None` means an unknown value.
     pub(crate) fn set_flag(&mut self, flag: u32, value: Option<bool>) {
         self.flags.set(flag, value);
         self.holds
@@ -145,15 +146,17 @@ impl Owned {
             .for_each(|hold| hold.flags.set(flag, value));
     }
 
-    /// A branch shows the value of a flag: what is owned only where it has the other one is not there.
+    /// Applies a branch on a flag: removes the resources that are only owned when the flag has the
+    /// opposite value.
     pub(crate) fn learn_flag(&mut self, flag: u32, value: bool) {
-        // What is owned on every path stays so behind a branch that is never taken.
+        // Resources owned on every path are kept, even in a branch that is never taken.
         self.holds
             .retain(|_, hold| hold.must || hold.flags.get(flag) != Some(!value));
         self.set_flag(flag, Some(value));
     }
 
-    /// Joins the state of another path; whether anything changed. Absent on one side means "not on every path".
+    /// Joins the state of another path, and returns `true` if anything changed. A resource that is
+    /// missing on one side becomes *may*.
     pub(crate) fn join(&mut self, other: &Owned) -> bool {
         let flags = self.flags.common(other.flags);
         let mut changed = std::mem::replace(&mut self.flags, flags) != flags;

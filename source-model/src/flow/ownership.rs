@@ -1,4 +1,4 @@
-//! Which types can own a guard, a future or a task handle.
+//! Decides which types can own a guard, a future or a task handle.
 
 use crate::drops::Glue;
 use crate::flow::build::{Builder, Value};
@@ -12,7 +12,8 @@ use crate::span::{Span, TextRange};
 use crate::types::{Ty, TypeId};
 
 impl Builder<'_> {
-    /// Moves what values own into one result, if its type can own it; else it is handed over.
+    /// Moves the resources of `values` into a new slot for a result of type `ty`. Resources that
+    /// the type cannot own are consumed.
     pub(super) fn gather(&mut self, values: &[Value], ty: &Ty) -> Option<SlotId> {
         let any = values.iter().any(Value::may_own);
         if !any || !self.owns(ty) {
@@ -30,34 +31,39 @@ impl Builder<'_> {
         Some(slot)
     }
 
-    /// Whether a result can hold what a value owns: a guard only where its type may have one. What becomes of a future in a
-    /// struct is not followed: somebody has it from here on.
+    /// Returns `true` if a result of this type can hold the value's resources. A guard needs a type
+    /// that may contain one. A future stored in a struct is not tracked further and counts as
+    /// consumed.
     pub(super) fn can_keep(&self, result: &Ty, value: &Value) -> bool {
         let is_known = !self.owns_at(&value.ty, 0) || self.owns_at(result, 0);
         is_known && (self.guard_model(&value.ty).is_none() || self.index.may_hold_guard(result))
     }
 
-    /// Whether a value of the type can own a guard, a future or a task handle.
+    /// Returns `true` if a value of the type can own a guard, a future, a task handle or a value
+    /// with drop glue.
     pub(crate) fn owns(&self, ty: &Ty) -> bool {
         self.owns_at(ty, 0) || !self.index.drops.of_type(self.index, ty).is_empty()
     }
 
-    /// A value that was made here and runs `Drop` implementations when it goes.
+    /// Tracks a newly constructed value as a resource, if dropping it runs `Drop` implementations.
     pub(crate) fn made(&mut self, value: Value, range: TextRange) -> Value {
         let mut glue = self.index.drops.of_type(self.index, &value.ty);
         if glue.is_empty() {
             return value;
         }
+
         let mut value = value;
         let slot = value.owner.unwrap_or_else(|| self.new_temporary());
         if value.owner.is_none() {
-            // Its parts are known apart. What runs when the whole goes runs before theirs.
+            // The fields are tracked separately. The value's own `Drop` runs before theirs, so it
+            // comes first.
             let whole = Value {
                 owner: Some(slot),
                 ..Value::of(value.ty.clone())
             };
             value.parts.insert(0, ("..".into(), whole));
         }
+
         for glue in &mut glue {
             glue.present = self.is_own(*glue, &value.ty);
         }
@@ -72,14 +78,15 @@ impl Builder<'_> {
         value
     }
 
-    /// Whether it is the type's own `Drop`, and not that of something in it.
+    /// Returns `true` if `glue` is the type's own `Drop` implementation and not that of a field.
     pub(super) fn is_own(&self, glue: Glue, ty: &Ty) -> bool {
         let Ty::Adt(id, _) = ty else { return false };
         let owner = self.index.fn_data(glue.function).owner;
         matches!(owner, Owner::Impl(at) if self.index.impls[at as usize].self_type == Some(*id))
     }
 
-    /// A value that came from elsewhere, with all that its type may hold.
+    /// Tracks a value that was created elsewhere, assuming that all drop glue of its type is
+    /// present.
     pub(crate) fn make_value(&mut self, ty: &Ty, slot: SlotId, made: Span) {
         let mut glue = self.index.drops.of_type(self.index, ty);
         glue.iter_mut().for_each(|glue| glue.present = true);
@@ -100,10 +107,12 @@ impl Builder<'_> {
         }
     }
 
-    /// What is dropped with the result of a call that was not in the arguments that it took over.
+    /// Returns the resource for the drop glue of a call's result, apart from the resources moved in
+    /// through the arguments.
     ///
-    /// A function of the workspace hands out what its body shows. One of a library hands out what its closures yield and
-    /// what the references lead to that it was given; a clone of an `Arc` is not the last one.
+    /// For a workspace function, the callee's body determines the glue. A library function returns
+    /// the glue of its closures' results and of the referents of its reference arguments. A clone
+    /// of an `Arc` is not the last reference.
     pub(super) fn handed_out(
         &self,
         site: &Site<'_>,
@@ -121,9 +130,11 @@ impl Builder<'_> {
                 made,
             };
         }
+
         let runnable = values.iter().filter_map(|value| self.runnable(value));
         let out_of: Vec<BodyId> = runnable.flat_map(|runnable| runnable.bodies()).collect();
-        // `insert` gives back what was there under the key: nothing, as a rule. What `map(f)` gives is what `f` does.
+        // `insert` returns the key's previous value, which is usually none. `map(f)` returns the
+        // result of `f`.
         let gives_back =
             (!data.model.put || data.model.take) && (!data.model.yields || out_of.is_empty());
         let lends_self = data
@@ -131,9 +142,10 @@ impl Builder<'_> {
             .self_param
             .as_ref()
             .is_some_and(|param| param.by_ref);
+
         for (at, value) in values.iter().enumerate().filter(|_| gives_back) {
             let lent = match &site.self_ty {
-                // What a guard or pointer leads to, and not that itself.
+                // Use the target of the guard or pointer, not the receiver itself.
                 Some(own) if at == 0 && lends_self && site.receiver.is_some() => {
                     Ty::reference(own.peeled().clone())
                 }
@@ -147,10 +159,12 @@ impl Builder<'_> {
                     .is_some_and(|known| !(is_clone(&site.name) && (known.shared || glue.shared)));
             }
         }
+
         Token::Value { glue, out_of, made }
     }
 
-    /// `list.clear()`, `list.retain(..)`: what was put in elsewhere goes.
+    /// Emits the drop of elements that other code stored, for calls such as `list.clear()` and
+    /// `list.retain(..)`.
     pub(super) fn drop_content(&mut self, site: &Site<'_>, values: &[Value], made: Span) {
         let data = self.index.fn_data(site.function);
         let lends_self = data
@@ -165,7 +179,7 @@ impl Builder<'_> {
         }
     }
 
-    /// What a place held until now, and got elsewhere, goes.
+    /// Emits the drop of a place's previous value, which other code stored.
     pub(super) fn drop_old(&mut self, old: &Value, made: Span) {
         let mut glue = self.index.drops.of_type(self.index, old.ty.peeled());
         if !glue.is_empty() {
@@ -182,7 +196,8 @@ impl Builder<'_> {
         }
     }
 
-    /// `self.step.take()`, `weak.upgrade()`: out comes what was put in elsewhere, or what nobody else may own.
+    /// Returns `true` if the call yields an untracked value: one stored by other code, as in
+    /// `self.step.take()`, or a possibly last reference, as in `weak.upgrade()`.
     pub(super) fn takes_unseen(&self, model: FnModel, values: &[Value]) -> bool {
         let Some(first) = values.first() else {
             return false;
@@ -192,7 +207,8 @@ impl Builder<'_> {
         is_weak || (model.take && first.lent.is_none() && !first.may_own())
     }
 
-    /// Notes that what the receiver or first argument of a `clone` owns has another owner from here on.
+    /// Records that the receiver or first argument of a `clone` now shares its resources with the
+    /// clone.
     pub(super) fn note_clone(&mut self, site: &Site<'_>, values: &[Value]) {
         let Some(first) = values.first().filter(|_| is_clone(&site.name)) else {
             return;
@@ -230,7 +246,7 @@ impl Builder<'_> {
         }
     }
 
-    /// True if a generic type of the workspace owns something by the arguments that it has here.
+    /// Returns `true` if a generic workspace type owns a guard with the type arguments in `ty`.
     fn has_owning_field(&self, id: TypeId, ty: &Ty, depth: u32) -> bool {
         let variants: Vec<Option<u32>> = match &self.index.type_data(id).shape {
             Shape::Struct(_) => vec![None],
@@ -245,7 +261,7 @@ impl Builder<'_> {
             .any(|(_, field)| self.guard_model(&field).is_some() && self.owns_at(&field, depth + 1))
     }
 
-    /// Whether a written type is a guard or contains one.
+    /// Returns `true` if a written type is or contains a guard.
     pub(super) fn names_guard(&self, module: ModuleId, ty: &TypeRef, depth: u32) -> bool {
         match ty {
             TypeRef::Path(path) => {
@@ -271,12 +287,12 @@ impl Builder<'_> {
         }
     }
 
-    /// A guard that is surely there: not inside an `Option` or `Result`.
+    /// Returns `true` if the type is a guard itself, not wrapped in an `Option` or `Result`.
     pub(crate) fn is_bare_guard(&self, ty: &Ty) -> bool {
         self.index.is_guard(ty)
     }
 
-    /// Whether every value of the type owns a guard.
+    /// Returns `true` if every value of the type owns a guard.
     pub(super) fn surely_owns(&self, ty: &Ty) -> bool {
         match ty {
             Ty::Tuple(parts) => parts.iter().any(|part| self.surely_owns(part)),
@@ -332,7 +348,8 @@ impl Builder<'_> {
         matches!(ty, Ty::Adt(id, args) if *id == self.index.well_known.result && args.len() == 2)
     }
 
-    /// Whether the error is that of a lock: what it holds is the guard all the same.
+    /// Returns `true` for a `Result` with a `PoisonError` or `TryLockError`, whose error also holds
+    /// the guard.
     pub(super) fn is_lock_result(&self, ty: &Ty) -> bool {
         let is_error = |ty: &Ty| match ty {
             Ty::Adt(id, _) => {
@@ -346,11 +363,11 @@ impl Builder<'_> {
         matches!(ty, Ty::Adt(id, args) if *id == self.index.well_known.result && args.get(1).is_some_and(is_error))
     }
 
-    /// Whether what an argument owns may be part of a result: by the types of the guards that each can own. A value that runs a
-    /// `Drop` when it goes may always be.
+    /// Returns `true` if an argument's resources may end up in the result, judging by the guard
+    /// types that each can own. A value with drop glue always may.
     pub(super) fn may_come_out(&self, value: &Value, result: &Ty) -> bool {
         let (mut given, mut returned) = (Vec::new(), Vec::new());
-        // A type of the workspace that keeps a guard may keep it in any of its fields.
+        // A workspace type that stores a guard may store it in any field.
         let is_known =
             self.guard_types(&value.ty, &mut given) && self.guard_types(result, &mut returned);
         let is_value =
@@ -358,8 +375,9 @@ impl Builder<'_> {
         !is_known || is_value || given.iter().any(|guard| returned.contains(guard))
     }
 
-    /// Whether a guard, future or handle that a value owns may lie in a part of it. `has_part` says whether a type has
-    /// that part itself: what the `Deref` of another one leads to is rarely in it, for a guard is not what it guards.
+    /// Returns `true` if a guard, future or handle owned by `whole` may be inside `part`.
+    /// `has_part` tests whether a type contains the part directly. A part reached through `Deref`
+    /// rarely holds the resource, because a guard is distinct from the guarded data.
     pub(super) fn may_lie_in(&self, part: &Ty, whole: &Ty, has_part: impl Fn(&Ty) -> bool) -> bool {
         if self.is_bare_guard(whole.peeled()) {
             return false;
@@ -377,18 +395,19 @@ impl Builder<'_> {
             || (self.owns_at(part, 0) && holder.is_none_or(|holder| has_part(&holder)))
     }
 
-    /// Whether no value of the type owns a guard.
+    /// Returns `true` if no value of the type owns a guard.
     pub(super) fn holds_no_guard(&self, ty: &Ty) -> bool {
         let mut guards = Vec::new();
         self.guard_types(ty, &mut guards) && guards.is_empty()
     }
 
-    /// True if a type is known throughout, and owns nothing but guards.
+    /// Returns `true` if the type is fully known and owns no resources other than guards.
     pub(super) fn is_only_guards(&self, ty: &Ty) -> bool {
         self.guard_types(ty, &mut Vec::new()) && self.index.drops.of_type(self.index, ty).is_empty()
     }
 
-    /// Collects the guard types that a type is made of; false when it may own others.
+    /// Collects the guard types contained in `ty`. Returns `false` if it may own other guards as
+    /// well.
     fn guard_types(&self, ty: &Ty, into: &mut Vec<TypeId>) -> bool {
         match ty {
             Ty::Adt(id, _) if self.is_bare_guard(ty) => {
@@ -405,7 +424,7 @@ impl Builder<'_> {
     }
 }
 
-/// Whether a method of that name yields a copy, and leaves the original where it is.
+/// Returns `true` if a method of this name returns a copy and leaves the original in place.
 fn is_clone(name: &str) -> bool {
     matches!(name, "clone" | "cloned" | "copied" | "to_owned")
 }

@@ -1,4 +1,4 @@
-//! Patterns: what they bind, and what moves into the bindings.
+//! Lowers patterns: declares their bindings and moves resources into them.
 
 use crate::flow::build::{Builder, Value};
 use crate::flow::exprs::position_name;
@@ -9,7 +9,7 @@ use crate::locks::{AccessPath, LockClass, Projection};
 use crate::places::element_of;
 use crate::types::{Ty, TypeId};
 
-/// The first name that a pattern binds.
+/// Returns the first name that a pattern binds.
 pub(crate) fn first_name(pat: &Pat) -> Option<Name> {
     match pat {
         Pat::Bind { name, .. } => Some(name.clone()),
@@ -24,7 +24,7 @@ pub(crate) fn first_name(pat: &Pat) -> Option<Name> {
 }
 
 impl Builder<'_> {
-    /// Binds a pattern that matches. What the value owns moves into the bindings.
+    /// Declares the bindings of a pattern that matched, and moves the value's resources into them.
     pub(crate) fn bind(&mut self, pat: &Pat, value: Value) {
         match pat {
             Pat::Bind {
@@ -107,6 +107,7 @@ impl Builder<'_> {
             place: self.named_place(name, value.place),
             ..value
         };
+
         let ty = if by_ref {
             Ty::reference(value.ty.clone())
         } else {
@@ -122,8 +123,9 @@ impl Builder<'_> {
         } else {
             value.lent.filter(|_| !mutable)
         };
+
         let place = Place {
-            // A mutable variable may come to name another object.
+            // A mutable variable may later refer to a different object.
             path: value
                 .place
                 .path
@@ -131,6 +133,7 @@ impl Builder<'_> {
                 .or(fresh.path),
             class: value.place.class.or(fresh.class),
         };
+
         self.declare(
             name.clone(),
             Value {
@@ -162,6 +165,7 @@ impl Builder<'_> {
         let mut value = self.unbundled(value, named);
         self.named_ends(&mut value, parts.iter().find_map(first_name));
         let value = &value;
+
         for (at, part) in parts.iter().enumerate() {
             // After `..` positions count from the end.
             let at = match rest {
@@ -176,7 +180,7 @@ impl Builder<'_> {
                 .unwrap_or_else(|| unknown_part(&value.ty));
             let place = self.field_place(&value.place, None, &name);
             let bound = match whole {
-                // A part of a variable is found at the variable.
+                // A part without its own place is reached through the variable.
                 Some(whole)
                     if whole.place == Place::default() && value.place != Place::default() =>
                 {
@@ -192,7 +196,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Fields of a struct or variant. The payload of `Some` and `Ok` is the object itself.
+    /// Binds the fields of a struct or variant pattern. The payload of `Some` and `Ok` has the same
+    /// place as the whole value.
     fn bind_fields(&mut self, path: &PathRef, fields: Vec<(Name, &Pat)>, value: &Value) {
         let shape = self.shape_of(path, &value.ty);
         let named = shape
@@ -208,7 +213,7 @@ impl Builder<'_> {
         }
     }
 
-    /// The fields of a struct or variant, with their types.
+    /// Returns the fields of a struct or variant, with their types.
     pub(super) fn fields_of(
         &self,
         ty: TypeId,
@@ -240,6 +245,7 @@ impl Builder<'_> {
             }
             _ => Vec::new(),
         };
+
         let known = self.index.well_known;
         let declared = self.index.declared_field(ty, &args, name, variant);
         let field_ty = declared.unwrap_or_else(|| unknown_part(&value.ty));
@@ -252,6 +258,7 @@ impl Builder<'_> {
                 Vec::new(),
             ),
         };
+
         let place = if ty == known.option || ty == known.result || self.index.is_model_type(ty) {
             value.place.clone()
         } else {
@@ -287,7 +294,7 @@ impl Builder<'_> {
         place
     }
 
-    /// Whether a pattern can fail to match.
+    /// Returns `true` if the pattern can fail to match.
     pub(crate) fn is_refutable(&self, pat: &Pat) -> bool {
         match pat {
             Pat::Wild | Pat::Rest => false,
@@ -300,7 +307,7 @@ impl Builder<'_> {
         }
     }
 
-    /// A plain name that is a constant or variant, such as `None`.
+    /// Returns `true` if an identifier in a pattern names a constant or variant, such as `None`.
     pub(crate) fn names_constant(&self, name: &Name) -> bool {
         name.starts_with(char::is_uppercase)
             && self

@@ -1,4 +1,5 @@
-//! What polls futures: macros, told from others of the same name by the path that leads to them, and what may suspend.
+//! Recognises code that may suspend a task, and tells macros that poll futures from others of the
+//! same name by their path.
 
 use rustc_hash::FxHashMap as HashMap;
 
@@ -13,7 +14,7 @@ use crate::locks::BodyId;
 use crate::span::TextRange;
 use crate::types::segment_names;
 
-/// Names that libraries give to macros which poll or pin futures, and others to macros of their own.
+/// Names of macros that poll or pin futures. Unrelated crates use the same names for other macros.
 const NAMES: [&str; 7] = [
     "join",
     "try_join",
@@ -24,7 +25,7 @@ const NAMES: [&str; 7] = [
     "select_biased",
 ];
 
-/// Crates whose macros of these names are about futures.
+/// Crates in which the macros in `NAMES` operate on futures.
 const OF_FUTURES: [&str; 8] = [
     "std",
     "core",
@@ -36,11 +37,11 @@ const OF_FUTURES: [&str; 8] = [
     "futures_concurrency",
 ];
 
-/// Crates whose `select!` makes a thread wait for a channel.
+/// Crates whose `select!` blocks the thread on channels.
 const OF_THREADS: [&str; 3] = ["crossbeam", "crossbeam_channel", "chan"];
 
-/// The functions and blocks that polling a value runs, if it surely runs nothing else: a future that the code in `range`
-/// itself makes.
+/// Returns all bodies that polling the value runs, or nothing if that is uncertain. It is only
+/// certain for a future created inside `range`.
 pub(super) fn polled_alone(value: &Value, range: TextRange) -> Box<[BodyId]> {
     match value.pending.as_deref() {
         Some(Pending::Call(call))
@@ -55,13 +56,14 @@ pub(super) fn polled_alone(value: &Value, range: TextRange) -> Box<[BodyId]> {
     }
 }
 
-/// What the names of macros that log or put a text together end with.
+/// Name suffixes of logging and formatting macros.
 const ABOUT_TEXT: [&str; 12] = [
     "debug", "error", "event", "format", "info", "ln", "log", "print", "trace", "warn", "warning",
     "write",
 ];
 
-/// Whether a macro that is given these is one that puts a text together, as those that log do.
+/// Returns `true` if the macro's name and a string literal argument suggest that it logs or formats
+/// text.
 pub(super) fn is_about_text(name: &str, exprs: &[Expr]) -> bool {
     is_named_as_text(name)
         && exprs
@@ -69,12 +71,13 @@ pub(super) fn is_about_text(name: &str, exprs: &[Expr]) -> bool {
             .any(|expr| matches!(expr.kind, ExprKind::Literal(Literal::Str)))
 }
 
-/// True for the name of a macro that logs or puts a text together.
+/// Returns `true` if the name is that of a logging or formatting macro.
 pub(crate) fn is_named_as_text(name: &str) -> bool {
     ABOUT_TEXT.iter().any(|end| name.ends_with(end))
 }
 
-/// Whether a function does nothing: it is yet to be written, or is there for another platform.
+/// Returns `true` if a function body does nothing, because it is unimplemented or a placeholder for
+/// another platform.
 fn is_stub(body: &Block) -> bool {
     let is_nothing = |expr: &Expr| matches!(&expr.kind, ExprKind::Tuple(parts) if parts.is_empty());
     let is_named = |path: &[Name], names: &[&str]| {
@@ -91,8 +94,9 @@ fn is_stub(body: &Block) -> bool {
         ExprKind::Macro(call) => is_named(&call.path, &["todo", "unimplemented"]),
         _ => is_nothing(expr),
     };
+
     let is_idle = |stmt: &Stmt| match &stmt.kind {
-        // A parameter that is not used.
+        // `let _ = param;` only silences an unused parameter.
         StmtKind::Let(stmt) => {
             matches!(
                 (&stmt.pat, &stmt.init),
@@ -107,13 +111,15 @@ fn is_stub(body: &Block) -> bool {
         }
         StmtKind::Expr(expr) => says_nothing(expr),
     };
+
     body.stmts.iter().all(is_idle) && body.tail.as_deref().is_none_or(says_nothing)
 }
 
 impl Builder<'_> {
-    /// Notes where a function may do more than its body says.
+    /// Marks the function as possibly suspending if it may do more than its body shows.
     pub(super) fn note_unseen(&mut self, data: &FnData, body: &Block) {
-        // A free function of one statement was made `async` for what it is to become, or stands for another platform's.
+        // A free function with one statement is probably `async` for future use, or to match
+        // another platform's version.
         let is_short = data.def.self_param.is_none()
             && body.stmts.len() + usize::from(body.tail.is_some()) <= 1;
         if data.is_rewritten || is_short || is_stub(body) {
@@ -121,7 +127,7 @@ impl Builder<'_> {
         }
     }
 
-    /// Notes code that was not read, and may have an await point in it.
+    /// Records unanalysed code, which may contain an await point.
     pub(super) fn note_unread(&mut self) {
         if matches!(
             self.state().kind,
@@ -131,8 +137,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Whether a macro with the name of one that polls or pins futures is that one. Where no path leads to it, the code
-    /// around decides: what polls stands in async code.
+    /// Returns `true` if a macro named like a futures macro really is one. If its crate is unknown,
+    /// it is assumed to be one only in async code.
     pub(super) fn is_of_futures(&self, call: &MacroCall) -> bool {
         let is_in_async = matches!(
             self.state().kind,
@@ -149,6 +155,7 @@ impl Builder<'_> {
                 .find(is_known)
                 .copied()
         };
+
         match self
             .index
             .home_of_macro(self.types.module, &call.path)
@@ -160,7 +167,7 @@ impl Builder<'_> {
         }
     }
 
-    /// Whether a call only has the name of a macro that polls or pins futures.
+    /// Returns `true` if the macro is named like a futures macro but is not one.
     pub(super) fn is_namesake(&self, call: &MacroCall) -> bool {
         let has_name = call
             .path
@@ -169,10 +176,11 @@ impl Builder<'_> {
         has_name && !self.is_of_futures(call)
     }
 
-    /// `select!` of channels: the thread waits until one operation can go on, then its handler runs.
+    /// Lowers a `select!` over channels. The thread blocks until one operation can proceed, then
+    /// runs its handler.
     pub(super) fn choose(&mut self, branches: &[SelectBranch]) -> Value {
         for operation in branches.iter().filter_map(|branch| branch.future.as_ref()) {
-            // `recv` and `send` are words of the macro.
+            // `recv` and `send` are macro syntax, not real calls.
             let operands = match &operation.kind {
                 ExprKind::Call { args, .. } => args.as_slice(),
                 _ => std::slice::from_ref(operation),
@@ -182,6 +190,7 @@ impl Builder<'_> {
                 self.consume(&value);
             }
         }
+
         let mut joined = self.start_join();
         let outer = self.state().scopes.len() - 1;
         let after = self.new_block();
@@ -193,6 +202,7 @@ impl Builder<'_> {
             self.join(&mut joined, value);
             self.edge(after);
         }
+
         self.switch_to(after);
         Self::finish_join(joined)
     }

@@ -1,4 +1,4 @@
-//! Whether an optional guard is there: what patterns and conditions say about it on each path.
+//! Tracks whether an optional guard is present on each path, based on patterns and conditions.
 
 use crate::facts::Branch;
 use crate::flow::build::{Builder, Value};
@@ -11,7 +11,8 @@ use crate::span::Span;
 use crate::types::Ty;
 
 impl Builder<'_> {
-    /// On a path where a pattern matched: the guard in `Some(..)` or `Ok(..)` is there.
+    /// Records the facts for the path where a pattern matched. A guard in `Some(..)` or `Ok(..)` is
+    /// present.
     pub(super) fn present(&mut self, pat: &Pat, value: &Value) {
         self.learn_match(pat, value, true);
         self.empty_if_matched(pat, value);
@@ -27,6 +28,7 @@ impl Builder<'_> {
             }
             _ => {}
         }
+
         let Some(slot) = value.owner.or(value.lent) else {
             return;
         };
@@ -38,7 +40,8 @@ impl Builder<'_> {
         }
     }
 
-    /// On a path where a pattern did not match: where it takes every `Some(..)`, there is nothing.
+    /// Records the facts for the path where a pattern did not match. If the pattern covers every
+    /// `Some(..)`, the value is empty.
     pub(super) fn absent(&mut self, pat: &Pat, value: &Value) {
         self.learn_match(pat, value, false);
         if self.takes_every_value(pat) && self.is_bare_without(value.ty.peeled()) {
@@ -49,15 +52,15 @@ impl Builder<'_> {
         }
     }
 
-    /// On a path where a value has no payload, a fallible guard is not there.
+    /// Records that a fallible guard is absent, on a path where the value has no payload.
     fn refute(&mut self, value: &Value) {
         if let Some(slot) = value.owner {
             self.op(Op::Refute { slot });
         }
     }
 
-    /// Whether a value without its payload owns nothing: an option, or a result whose error holds no guard. That of a
-    /// poisoned lock does.
+    /// Returns `true` if the type owns nothing when it is `None` or `Err`. This is `false` if the
+    /// error can hold a guard, as that of a poisoned lock does.
     fn is_bare_without(&self, ty: &Ty) -> bool {
         self.is_optional(ty) || (self.is_result(ty) && !self.may_hold_guard(&ty.arg(1)))
     }
@@ -81,7 +84,8 @@ impl Builder<'_> {
     }
 
     fn empty_slot(&mut self, slot: SlotId, ty: &Ty) {
-        // An option that surely holds something is never `None`. A model says of no result that it cannot fail.
+        // An `Option` that definitely holds a guard is never `None`, but no library model declares
+        // a `Result` infallible.
         self.op(if self.is_optional(ty) {
             Op::Absent { slot }
         } else {
@@ -89,7 +93,8 @@ impl Builder<'_> {
         });
     }
 
-    /// An edge to where a pattern did not match.
+    /// Branches on a refutable pattern: adds an edge to `failed` and continues on the path where it
+    /// matched.
     pub(super) fn failing_edge(&mut self, pat: &Pat, value: &Value, failed: u32) {
         if value.owner.or(value.lent).is_none() && !self.pattern_shows(pat, value) {
             self.edge(failed);
@@ -108,7 +113,8 @@ impl Builder<'_> {
         self.present(pat, value);
     }
 
-    /// An arm is reached: what its pattern, and the arms before it, say about the scrutinee.
+    /// Records the facts about the scrutinee on entry to an arm, from its pattern and the earlier
+    /// arms.
     pub(super) fn arm_reached(&mut self, arm: &Arm, earlier: &[Arm], value: &Value) {
         let is_rest = match &arm.pat {
             Pat::Wild => true,
@@ -120,6 +126,7 @@ impl Builder<'_> {
         if is_rest {
             self.learn_rest(earlier, value);
         }
+
         if names_absence(&arm.pat) || (is_rest && earlier.iter().any(|arm| self.takes_all(arm))) {
             self.learn_match(&arm.pat, value, true);
             if self.is_bare_without(value.ty.peeled()) {
@@ -131,6 +138,7 @@ impl Builder<'_> {
         } else {
             self.present(&arm.pat, value);
         }
+
         if is_rest {
             let taken: Vec<&Pat> = earlier
                 .iter()
@@ -145,7 +153,8 @@ impl Builder<'_> {
         arm.guard.is_none() && self.takes_every_value(&arm.pat)
     }
 
-    /// `Some(x)`, `Ok(_)`: fails only where there is no value.
+    /// Returns `true` for patterns such as `Some(x)` and `Ok(_)`, which only fail if there is no
+    /// payload.
     fn takes_every_value(&self, pat: &Pat) -> bool {
         match pat {
             Pat::TupleStruct { path, elems } => {
@@ -159,8 +168,9 @@ impl Builder<'_> {
         }
     }
 
-    /// `guard.unwrap_or_else(f)`, `or_else`, `map_or_else`: the first closure runs only where there is no guard, the second
-    /// only where there is one. False if it is another method, or nothing that owns a guard.
+    /// Lowers `guard.unwrap_or_else(f)`, `or_else` and `map_or_else`. The first closure only runs
+    /// if the guard is absent, and the second only if it is present. Returns `false` for other
+    /// methods, or if the receiver owns no guard.
     pub(super) fn run_alternative(&mut self, name: &str, values: &[Value], span: Span) -> bool {
         let [asked, otherwise, rest @ ..] = values else {
             return false;
@@ -168,9 +178,11 @@ impl Builder<'_> {
         if !matches!(name, "unwrap_or_else" | "or_else" | "map_or_else") || !self.may_lack(asked) {
             return false;
         }
+
         let [absent, present, after] = [self.new_block(), self.new_block(), self.new_block()];
         self.edge(absent);
         self.edge(present);
+
         self.switch_to(absent);
         if self.is_bare_without(asked.ty.peeled()) {
             self.empty(asked)
@@ -179,22 +191,25 @@ impl Builder<'_> {
         }
         self.run_if_callable(otherwise, span);
         self.edge(after);
+
         self.switch_to(present);
         rest.iter()
             .for_each(|closure| self.run_if_callable(closure, span));
         self.edge(after);
+
         self.switch_to(after);
         true
     }
 
-    /// Whether it is an option or result that owns what it may lack.
+    /// Returns `true` if the value is an `Option` or `Result` that owns a resource.
     fn may_lack(&self, value: &Value) -> bool {
         let known = self.index.well_known;
         let asked = matches!(value.ty.peeled(), Ty::Adt(id, _) if *id == known.option || *id == known.result);
         asked && value.owner.is_some()
     }
 
-    /// Runs a closure that an option or result is given: `tag.map(f)` runs it only where there is a tag.
+    /// Runs a closure passed to an `Option` or `Result` method under the matching condition. For
+    /// example, `tag.map(f)` only runs `f` if `tag` is `Some`.
     pub(super) fn run_where_asked(
         &mut self,
         data: &FnData,
@@ -243,7 +258,8 @@ impl Builder<'_> {
         }
     }
 
-    /// A condition with an edge to where it fails. `slot.is_some()` and its like say what is there on each side.
+    /// Lowers a boolean condition, with an edge to `failed`. Tests such as `slot.is_some()` record
+    /// on each branch whether the guard is present.
     pub(super) fn plain_condition(&mut self, cond: &Expr, failed: u32) {
         self.in_scope(|builder| builder.expr(cond));
         match self.last_constant() {
@@ -251,6 +267,7 @@ impl Builder<'_> {
             Some(false) => return self.goto(failed),
             None => {}
         }
+
         let asked = self.asked_slot(cond);
         let flags = [false, true].map(|holds| self.flags_shown(cond, holds));
         if asked.is_none() && flags.iter().all(Vec::is_empty) && !self.shows(cond) {
@@ -258,6 +275,7 @@ impl Builder<'_> {
             self.continue_in_new();
             return;
         }
+
         let [failing, holding] = [self.new_block(), self.new_block()];
         self.edge(failing);
         self.edge(holding);
@@ -283,7 +301,8 @@ impl Builder<'_> {
         }
     }
 
-    /// The variable or field whose presence a condition asks for, and the answer when the condition holds.
+    /// Returns the slot whose presence a condition tests, whether it is present if the condition is
+    /// true, and its type.
     fn asked_slot(&mut self, cond: &Expr) -> Option<(SlotId, bool, Ty)> {
         match &cond.kind {
             ExprKind::Unary {
@@ -303,7 +322,7 @@ impl Builder<'_> {
                 let value = self.place_value(receiver)?;
                 let slot = value.owner.or(value.lent)?;
                 let ty = value.ty.peeled().clone();
-                // Asked of a guard, it is a question to what is guarded.
+                // If the receiver is a guard, the test applies to the guarded data instead.
                 let known = self.index.well_known;
                 let is_asked =
                     matches!(ty, Ty::Adt(id, _) if id == known.option || id == known.result);
@@ -313,7 +332,7 @@ impl Builder<'_> {
         }
     }
 
-    /// The value of a variable or a field of one, without evaluating anything.
+    /// Returns the value of a variable or one of its fields, without evaluating anything.
     fn place_value(&mut self, expr: &Expr) -> Option<Value> {
         match &expr.kind {
             ExprKind::Path(path) => match path.segments.as_slice() {
@@ -336,7 +355,8 @@ fn last_name(path: &PathRef) -> &'static str {
         .unwrap_or_default()
 }
 
-/// `None`, `Err(..)`: a fallible guard is absent.
+/// Returns `true` for the patterns `None` and `Err(..)`, which imply that a fallible guard is
+/// absent.
 fn names_absence(pat: &Pat) -> bool {
     match pat {
         Pat::Bind {

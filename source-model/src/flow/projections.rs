@@ -1,4 +1,4 @@
-//! Parts of values: fields, dereferences, elements, and borrows of them.
+//! Lowers projections (fields, dereferences and indexing) and borrows.
 
 use crate::accessors::dereferenced;
 use crate::flow::blocks::is_place;
@@ -12,7 +12,8 @@ use crate::project::Edition;
 use crate::types::{Ty, TypeId};
 
 impl Builder<'_> {
-    /// Parts of a place: an extended place extends what it is a part of.
+    /// Lowers a field access, dereference or index. Extending the lifetime of a projection also
+    /// extends its base.
     pub(super) fn place_expr(&mut self, expr: &Expr) -> Value {
         match &expr.kind {
             ExprKind::Field { base, name } => {
@@ -37,11 +38,11 @@ impl Builder<'_> {
                     .index
                     .deref_step(&value.ty)
                     .unwrap_or_else(|| value.ty.clone());
-                // What is in a box can move out of it.
+                // The content of a `Box` can be moved out.
                 let owner = value
                     .owner
                     .filter(|_| self.is_box(&value.ty) && self.owns(&ty));
-                // A guard is not what it guards.
+                // Dereferencing a guard borrows the guarded data, not the guard's slot.
                 let lent = value
                     .owner
                     .or(value.lent)
@@ -71,7 +72,7 @@ impl Builder<'_> {
         }
     }
 
-    /// The operand of a borrow that is extended lives in the scope that it is extended to.
+    /// Lowers `&base`. If the borrow is extended, the operand lives in the scope `extend_to`.
     pub(super) fn borrow(&mut self, base: &Expr, extend_to: Option<usize>) -> Value {
         self.extend_to = extend_to;
         self.extendable = extend_to;
@@ -100,12 +101,14 @@ impl Builder<'_> {
         {
             return part.clone();
         }
+
         if let Ty::Unknown(cause) = base.ty.peeled() {
             return Value::of(Ty::Unknown(cause));
         }
         let Some((ty, owner)) = self.index.field(&base.ty, name) else {
             return Value::unknown("field of an outside type");
         };
+
         let at = dereferenced(self.index, &base.ty, base.place.clone(), 0, |at| {
             at.head() == owner
         });
@@ -118,6 +121,7 @@ impl Builder<'_> {
                 .with_fields
                 .extend(base.owner.into_iter().chain(lent));
         }
+
         if let Some(part) = part {
             return Value {
                 owner: part.owner,
@@ -138,7 +142,8 @@ impl Builder<'_> {
         field_of(self.index, base, owner, name)
     }
 
-    /// A field of a variable of an enclosing body: a closure captures that field alone.
+    /// Returns a field of a variable of an enclosing body. Since edition 2021, a closure captures
+    /// only that field.
     fn captured_field(&mut self, base: &Expr, name: &Name) -> Option<Value> {
         if self.edition < Edition::E2021 {
             return None;
@@ -181,7 +186,8 @@ impl Builder<'_> {
     }
 }
 
-/// Whether a value is made by the expression itself, so that its temporary can be chosen.
+/// Returns `true` if the expression builds its value itself, so that the value can be moved to an
+/// extended scope.
 fn is_made_here(expr: &Expr) -> bool {
     use ExprKind as E;
     matches!(

@@ -1,4 +1,5 @@
-//! Guards that come out of a call: the callee's own, those that it was given, and those that its closures yield.
+//! Guards that a call returns: those acquired by the callee, those passed to it, and those returned
+//! by its closure arguments.
 
 use std::collections::BTreeSet;
 
@@ -15,11 +16,13 @@ use crate::substitution::{as_called, substitute};
 use crate::summaries::Returned;
 use crate::types::Ty;
 
-/// A guard that came out of a call: its token, whether it surely did, and where it lies in the result.
+/// A guard returned by a call: its resource, `true` if it is returned on every path, and its
+/// position in the result.
 pub(super) type CameOut = (u32, bool, Part);
 
 impl Builder<'_> {
-    /// Gives each guard among several arguments a slot for the time of a call: the callee may end one and keep another.
+    /// Moves each guard argument to its own slot for the duration of a call, if several arguments
+    /// own resources. The callee may release one guard and return another.
     pub(super) fn hold_apart(
         &mut self,
         data: &FnData,
@@ -36,6 +39,7 @@ impl Builder<'_> {
         {
             return Vec::new();
         }
+
         let mut apart = Vec::new();
         for (at, value) in values.iter_mut().enumerate() {
             let comes_out = self.may_come_out(value, result) && self.can_keep(result, value);
@@ -51,7 +55,7 @@ impl Builder<'_> {
         apart
     }
 
-    /// A call, behind which the guards that were held apart move to its result.
+    /// Emits a call, then moves the guards in the `apart` slots to its result.
     pub(super) fn call_with(
         &mut self,
         call: RawCall,
@@ -77,7 +81,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Notes the closures whose guards a function of the workspace hands on: it returns a type that they choose.
+    /// Records the closure arguments whose guards a workspace function returns, because its return
+    /// type is derived from theirs.
     pub(super) fn note_yielding(
         &self,
         data: &FnData,
@@ -85,13 +90,14 @@ impl Builder<'_> {
         result: &Ty,
         given: &mut Given,
     ) {
-        // A guard that the declaration names may be one of the function's own.
+        // If the signature names a guard type, the function may acquire that guard itself.
         if data.is_model
             || self.guard_model(result).is_none()
             || self.names_guard(data.module, &data.def.ret, 0)
         {
             return;
         }
+
         let callables = values.iter().filter_map(|value| self.callable(&value.ty));
         let yielding: Vec<_> = callables
             .filter(|callable| self.wraps(result, &callable.ret))
@@ -104,7 +110,7 @@ impl Builder<'_> {
             .collect();
     }
 
-    /// True if a type is one with a guard, or has it by value.
+    /// Returns `true` if `inner` contains a guard, and `outer` is `inner` or contains it by value.
     fn wraps(&self, outer: &Ty, inner: &Ty) -> bool {
         let parts: &[Ty] = match outer {
             _ if outer == inner => return self.guard_model(inner).is_some(),
@@ -116,7 +122,8 @@ impl Builder<'_> {
         parts.iter().any(|part| self.wraps(part, inner))
     }
 
-    /// Notes what a call has made of the arguments that its result owns.
+    /// Updates the resources that moved from a call's arguments to its result: forgets their tuple
+    /// positions, and removes values that the result cannot hold.
     pub(super) fn rearrange(&mut self, data: &FnData, slot: SlotId, result: &Ty) {
         if self.guard_model(result).is_none() {
             return;
@@ -134,7 +141,7 @@ impl Builder<'_> {
 }
 
 impl Flow<'_> {
-    /// Guards that a call returns, as tokens of this body.
+    /// Returns the guards that a call returns, registered as resources of this body.
     pub(super) fn returned_by(&mut self, call: &RawCall, at: (u32, usize)) -> Vec<CameOut> {
         if let Some(tokens) = self.from_calls.get(&at) {
             return tokens.clone();
@@ -147,8 +154,9 @@ impl Flow<'_> {
         {
             tokens.extend(self.returned_from(target, call, &call.args, call.targets.len()));
         }
+
         for closure in &call.given.yielding {
-            // In a result of another type the guard may be missing, or lie anywhere.
+            // If the result has a different type, the guard may be absent or at any position.
             let yielded = self.returned_from(*closure, call, &[], call.given.yielding.len());
             let is_all = |must: bool| must && call.given.yields_as_is;
             let part = |part: Part| {
@@ -164,6 +172,7 @@ impl Flow<'_> {
                     .map(|(token, must, own)| (token, is_all(must), part(own))),
             );
         }
+
         self.from_calls.insert(at, tokens.clone());
         tokens
     }
@@ -179,7 +188,8 @@ impl Flow<'_> {
         for returned in self.summaries.returned(target) {
             let acquisition =
                 substitute(&returned.acquisition, args, as_called(self.body.id, target));
-            // A closure's guard comes by way of the function that was given the closure.
+            // The call chain of a closure's guard names the function that the closure was passed
+            // to.
             let given_to = call.path.filter(|_| call.given.yielding.contains(&target));
             let callee = given_to.unwrap_or_else(|| self.summaries.item(target));
             let step = ChainStep {
@@ -190,6 +200,7 @@ impl Flow<'_> {
             let chain = std::iter::once(step)
                 .chain(returned.chain.iter().cloned())
                 .collect();
+
             let by_choice = n_choices > 1;
             tokens.push((
                 position(self.known.len()),
@@ -206,7 +217,8 @@ impl Flow<'_> {
         tokens
     }
 
-    /// Moves a guard that a callee was given into its result, unless that has put others in its place.
+    /// Moves a guard argument into the call's result, unless the callee returns other guards
+    /// instead.
     pub(super) fn hand_back(
         &self,
         state: &mut Owned,

@@ -1,4 +1,5 @@
-//! The held sets of one body: a forward flow over its graph, may and must at once.
+//! Computes the held sets of one body, with a single forward dataflow pass for both *may* and
+//! *must*.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -26,13 +27,14 @@ use crate::span::Span;
 use crate::summaries::{Returned, Summaries};
 use crate::types::FnId;
 
-/// A token as the flow sees it: the body's own, or a guard that came out of a call.
+/// A resource as the solver tracks it: one of the body's own, or a guard returned by a call.
 #[derive(Clone, Debug)]
 pub(super) enum Known {
     Guard {
         acquisition: Arc<Acquisition>,
         fallible: bool,
-        /// One of several functions returns it, and another may run.
+        /// `true` if the guard comes from one of several possible callees, so another callee may
+        /// run instead.
         by_choice: bool,
         chain: Vec<ChainStep>,
     },
@@ -43,11 +45,11 @@ pub(super) enum Known {
     Handle {
         token: u32,
     },
-    /// A guard that the function was given.
+    /// A guard that the function receives as a parameter.
     Given {
         param: u32,
     },
-    /// The `Drop` implementations that run when it goes. `is_new`: it was made here, and not handed in.
+    /// A value with drop glue. `is_new` is `true` if it was created in this body and not passed in.
     Value {
         glue: Vec<Glue>,
         made: Span,
@@ -59,33 +61,35 @@ pub(super) enum Known {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Solved {
     pub(crate) points: Vec<Point>,
-    /// Places of the arguments of each call point, by position in `points`.
+    /// The argument places of each call point, keyed by index in `points`.
     pub(crate) args: HashMap<u32, Vec<Place>>,
     /// Guards that the body returns.
     pub(crate) returned: Vec<Returned>,
-    /// Parameters whose guard it returns: whether on every path, and where in its result.
+    /// The guard parameters that the body returns, as (parameter, returned on every path, position
+    /// in the result).
     pub(crate) handed_back: Vec<(u32, bool, Part)>,
     /// Calls and polls of parameters.
     pub(crate) callbacks: Vec<Callback>,
-    /// Whether there was more to follow than is followed.
+    /// `true` if a limit was reached, so that some resources were not tracked.
     pub(crate) is_cut_off: bool,
-    /// What is known at points that acquire or call, by position in `points`.
+    /// The feasibility facts at acquisitions and calls, keyed by index in `points`.
     pub(crate) feasible: HashMap<u32, Feasible>,
-    /// What became of the guards that the body was given, by position in `points`.
+    /// The state of the body's guard parameters, keyed by index in `points`.
     pub(crate) given: HashMap<u32, GivenGuards>,
-    /// `Drop` implementations of what the body makes and hands out.
+    /// The `Drop` implementations of values that the body creates and returns.
     pub(crate) gives: Vec<FnId>,
-    /// Points at which a single effect of a callee happens, until that is noted.
+    /// Points that represent a single effect of a callee, queued until `orders::tell_apart`
+    /// restricts them to it.
     pub(crate) alone: Vec<(u32, (BodyId, u32))>,
-    /// Whether any path returns. What a body without one would hand out is not known.
+    /// `true` if any path returns. Otherwise the body's returned resources are unknown.
     pub(crate) returns: bool,
-    /// It is a future that is ready as soon as it is polled.
+    /// `true` if the body is a future that completes on its first poll.
     pub(crate) runs_through: bool,
-    /// Of a graph with a trace.
+    /// The held sets at trace marks. Empty unless the graph was built with a trace.
     pub(crate) marks: Vec<Mark>,
 }
 
-/// Solves a body, given the summaries of what it calls.
+/// Solves a body, given the summaries of its callees.
 pub(crate) fn solve(body: &RawBody, summaries: &Summaries) -> Solved {
     let order = reverse_postorder(body);
     let mut flow = Flow {
@@ -139,14 +143,15 @@ pub(super) struct Flow<'a> {
     pub(super) body: &'a RawBody,
     pub(super) summaries: &'a Summaries,
     pub(super) known: Vec<Known>,
-    /// Tokens of guards returned by the call at (block, op).
+    /// The guards returned by each call, keyed by (block, operation index).
     pub(super) from_calls: HashMap<(u32, usize), Vec<CameOut>>,
 }
 
 impl Flow<'_> {
-    /// The state at the entry of each reachable block.
+    /// Computes the state at the entry of each reachable block.
     fn fixpoint(&mut self, order: &[u32]) -> HashMap<u32, Owned> {
         let mut entry: HashMap<u32, Owned> = HashMap::from_iter([(0, Owned::default())]);
+
         let mut changed = true;
         while changed {
             changed = false;
@@ -174,19 +179,21 @@ impl Flow<'_> {
                 }
             }
         }
+
         entry
     }
 
-    /// Applies an operation; whether the path goes on.
+    /// Applies an operation to the state. Returns `false` if the path is infeasible.
     fn step(&mut self, state: &mut Owned, op: &Op, at: (u32, usize)) -> bool {
         if let Op::Absent { slot } = op
             && state.by(*slot).any(|(token, must)| {
                 must && matches!(self.known[token as usize], Known::Guard { .. })
             })
         {
-            // Something is there on every path to here: this one is never taken.
+            // The slot holds a guard on every path, so this branch is never taken.
             return false;
         }
+
         let known = &self.known;
         match op {
             Op::Acquire {
@@ -256,10 +263,12 @@ impl Flow<'_> {
             | Op::DropOld { .. }
             | Op::Discard { .. } => {}
         }
+
         true
     }
 
-    /// A branch shows that something is there: what can only be this one is this one.
+    /// Applies a branch that shows the slot is not empty. Its only resource, or a fallible guard,
+    /// becomes *must*, unless it depends on which callee ran.
     fn confirm(&self, state: &mut Owned, slot: SlotId) {
         let is_only = state.by(slot).count() == 1;
         state.change(slot, |token, hold| {
@@ -291,6 +300,7 @@ impl Flow<'_> {
         let body = self.body;
         let facts = Facts::of_body(body, self.summaries, order);
         let mut elsewhere = Elsewhere::default();
+
         'blocks: for block in order {
             let Some(mut state) = entry.get(block).cloned() else {
                 continue;
@@ -317,6 +327,7 @@ impl Flow<'_> {
                     elsewhere.note(body, op, &known);
                     known.step(op);
                 }
+
                 self.note_drop(&state, op, *in_loop, &mut dropped, &mut used);
                 self.note_discard(&state, op, *in_loop, &mut solved);
                 if !self.step(&mut state, op, (*block, at)) {
@@ -328,6 +339,7 @@ impl Flow<'_> {
                 self.note_returned(&state, &mut solved, &mut used);
             }
         }
+
         solved.gives.sort_unstable();
         solved.gives.dedup();
         solved.points.extend(
@@ -339,7 +351,7 @@ impl Flow<'_> {
         solved
     }
 
-    /// Notes what is known at the points that an operation has made.
+    /// Records the feasibility facts for the points that `op` added, starting at index `first`.
     fn note_facts(&self, known: &Facts<'_>, op: &Op, first: usize, solved: &mut Solved) {
         for at in first..solved.points.len() {
             let mut feasible = Feasible::at(self.body.id, known);
@@ -412,6 +424,7 @@ impl Flow<'_> {
             Op::Spawn { spawn, span } => (*span, PointKind::Spawn(self.spawned(spawn))),
             _ => return,
         };
+
         let given = held::given(&self.known, state, op);
         solved
             .given
@@ -436,8 +449,8 @@ impl Flow<'_> {
         held::held(self.body, &self.known, state, at, None)
     }
 
-    /// Guards that an expression yields only for `_` to drop them. One that was acquired before, and only came out of
-    /// something here, has had its critical section.
+    /// Adds a point for each guard that an expression acquires only to bind it to `_`. A guard
+    /// acquired earlier is skipped, because its critical section has already run.
     fn note_discard(&self, state: &Owned, op: &Op, in_loop: bool, solved: &mut Solved) {
         let Op::Discard { slot, calls } = op else {
             return;
@@ -450,6 +463,7 @@ impl Flow<'_> {
             else {
                 continue;
             };
+
             let origin = chain.first().map_or(acquisition.span, |step| step.span);
             if !calls.contains(&origin) {
                 continue;
@@ -473,7 +487,7 @@ impl Flow<'_> {
         }
     }
 
-    /// Futures and handles that are dropped here, and those that someone has used.
+    /// Records the futures and handles that `op` drops, and those that it uses.
     fn note_drop(
         &self,
         state: &Owned,
@@ -503,7 +517,8 @@ impl Flow<'_> {
         }
     }
 
-    /// The `Drop` implementations that run when a slot goes out of scope, or a place gets another value.
+    /// Adds calls of the `Drop` implementations that run when a slot goes out of scope or a place
+    /// is overwritten.
     fn run_drops(
         &self,
         state: &Owned,
@@ -517,11 +532,13 @@ impl Flow<'_> {
                 .as_ref()
                 .is_some_and(|place| known.claims(place).any(Claim::may_be_empty))
         };
+
         let gone: Vec<u32> = match op {
             Op::Drop { slot } => state.by(*slot).map(|(token, _)| token).collect(),
             Op::DropOld { token, place } if !is_empty(place) => vec![*token],
             _ => return,
         };
+
         for token in gone {
             let Known::Value { glue, made, .. } = &self.known[token as usize] else {
                 continue;
@@ -575,7 +592,7 @@ impl Flow<'_> {
 fn move_element(state: &mut Owned, from: SlotId, to: SlotId) {
     let moved = state.take(from);
     for (token, hold) in &moved {
-        // One of several stays behind: the held set keeps it there as "may".
+        // The other elements stay behind, so the source keeps each resource as *may*.
         if moved.len() > 1 {
             state.add(from, *token, hold.unsure());
         }
@@ -587,7 +604,7 @@ fn is_fallible(known: &Known) -> bool {
     matches!(known, Known::Guard { fallible: true, .. })
 }
 
-/// Whether a value that was cloned goes on living in the clone.
+/// Returns `true` if a cloned value stays alive through its clone.
 fn has_other_owner(known: &Known, is_shared: bool) -> bool {
     matches!(known, Known::Value { glue, .. } if is_shared || glue.iter().all(|glue| glue.shared))
 }

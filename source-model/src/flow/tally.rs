@@ -1,4 +1,4 @@
-//! What is counted while functions are lowered.
+//! The coverage counts that are collected while functions are lowered.
 
 use crate::coverage::Receiver;
 use crate::ir::Name;

@@ -1,4 +1,4 @@
-//! The bodies that a call may run: one function, or what implements a trait's.
+//! Resolves the bodies that a call may run: one function, or the implementations of a trait method.
 
 use crate::facts::Dispatch;
 use crate::flow::build::{Builder, Value};
@@ -6,12 +6,14 @@ use crate::flow::calls::Site;
 use crate::locks::BodyId;
 use crate::types::{FnId, Ty};
 
-/// A trait method with more implementations than this gets no edges; it is counted instead. Of the calls that have more
-/// than eight in large public workspaces, nine in ten have no more than this.
+/// The maximum number of implementations that a trait call is resolved to. A call with more gets no
+/// edges and is counted as unknown. In large public workspaces, this covers nine in ten of the
+/// calls with more than eight implementations.
 const MAX_TARGETS: usize = 48;
 
 impl Builder<'_> {
-    /// The bodies that a call with these arguments may run, the receiver first where there is one.
+    /// Returns the bodies that a call may run, narrowed by the argument types. `values` starts with
+    /// the receiver, if any.
     pub(super) fn targets_for(&self, site: &Site<'_>, values: &[Value]) -> (Vec<BodyId>, Dispatch) {
         let data = self.index.fn_data(site.function);
         let (Some(self_ty), None, false) = (&site.self_ty, site.through_trait, data.is_model)
@@ -30,12 +32,13 @@ impl Builder<'_> {
         }
     }
 
-    /// The bodies that a call may run.
+    /// Returns the bodies that a call may run.
     pub(super) fn targets(&self, site: &Site<'_>) -> (Vec<BodyId>, Dispatch) {
         let data = self.index.fn_data(site.function);
         if data.is_model {
             return (Vec::new(), Dispatch::Outside);
         }
+
         let Some(of_trait) = site.through_trait else {
             let known = data.def.body.is_some();
             let targets = if known {
@@ -45,6 +48,7 @@ impl Builder<'_> {
             };
             return (targets, Dispatch::Direct);
         };
+
         let found = self.index.implementations(
             of_trait,
             site.function,

@@ -1,7 +1,7 @@
-//! Traces: every expression of a function with its value and its callee, as lowering met it.
+//! Traces: a record of every expression of a function with its value and callee, in lowering order.
 //!
-//! Only audits ask for one. A traced graph has a mark before and behind each expression, and lacks the branches that a
-//! constant condition never takes.
+//! Only audits request a trace. A traced graph has a mark before and after each expression, and
+//! omits branches that a constant condition never takes.
 
 use rustc_hash::FxHashMap as HashMap;
 
@@ -18,20 +18,21 @@ use crate::resolve::Namespace;
 use crate::span::{Span, TextRange};
 use crate::types::{FnId, TraitId, Ty};
 
-/// The first part number of the bodies in a static's initialiser: no function has as many.
+/// The first `BodyId::part` of the bodies in a static's initialiser. No function has this many
+/// bodies.
 const FIRST_PART_OF_STATIC: u32 = 1 << 24;
 
 /// The expressions and statements of one function, outer ones first.
 #[derive(Debug, Default)]
 pub(crate) struct Trace {
     pub(crate) exprs: Vec<Traced>,
-    /// Positions of those that are being lowered.
+    /// The indices of the expressions that are currently being lowered.
     open: Vec<usize>,
-    /// Variables that are `true` or `false` for good.
+    /// Immutable variables that are bound to a constant `bool`.
     constants: HashMap<Name, (Place, bool)>,
 }
 
-/// An expression or statement.
+/// An expression or statement in a trace.
 #[derive(Debug)]
 pub(crate) struct Traced {
     pub(crate) body: BodyId,
@@ -39,10 +40,11 @@ pub(crate) struct Traced {
     pub(crate) form: Form,
     pub(crate) value: Value,
     pub(crate) parent: Option<usize>,
-    /// In order of evaluation: the receiver of a method comes first, and so does the right side of an assignment.
+    /// The subexpressions in evaluation order. A method's receiver comes first, as does the right
+    /// side of an assignment.
     pub(crate) children: Vec<usize>,
     pub(crate) callee: Option<Called>,
-    /// The acquisition that it is, with the type of the lock.
+    /// The acquisition that the expression performs, with the type of the lock.
     pub(crate) acquires: Option<(Acquisition, Ty)>,
     pub(crate) constant: Option<bool>,
 }
@@ -89,9 +91,9 @@ pub(crate) enum Form {
     Exit,
     Literal(Option<bool>),
     Let,
-    /// An expression statement, with the predicate that holds for it.
+    /// An expression statement, with its enabled `cfg` predicate if it has one.
     Statement(Option<CfgExpr>),
-    /// A statement or arm whose predicate does not hold.
+    /// A statement or arm that is disabled by its `cfg` predicate.
     Off(CfgExpr),
     /// Syntax that is not modelled.
     Opaque,
@@ -101,15 +103,15 @@ pub(crate) enum Form {
 /// The callee of a call.
 #[derive(Clone, Debug)]
 pub(crate) enum Called {
-    /// A function of the workspace or of a model.
+    /// A function of the workspace or of a library model.
     Function {
         function: FnId,
         through_trait: Option<TraitId>,
         self_ty: Option<Ty>,
     },
-    /// The first child: a closure or function pointer.
+    /// A closure or function pointer, which is the call's first child.
     Value,
-    /// A function that is known by its path alone.
+    /// An external function of which only the path is known.
     Outside(Name),
     Unknown,
 }
@@ -122,7 +124,7 @@ pub(crate) fn trace_function(index: &Index, id: FnId) -> (Trace, Vec<RawBody>) {
     (builder.trace.unwrap_or_default(), builder.done)
 }
 
-/// The trace of a static's initialiser, which a function may be the first to run.
+/// Returns the trace of a static's initialiser, which the function `user` may be the first to run.
 pub(crate) fn trace_static(index: &Index, id: u32, user: FnId) -> Trace {
     let data = &index.statics[id as usize];
     let Some(init) = &data.def.init else {
@@ -148,7 +150,7 @@ impl Builder<'_> {
         )
     }
 
-    /// Runs `lower`, and notes its value where a trace is kept.
+    /// Runs `lower`, and records its value if a trace is being built.
     pub(super) fn traced(
         &mut self,
         range: TextRange,
@@ -169,6 +171,7 @@ impl Builder<'_> {
         let Some(trace) = &mut self.trace else { return };
         let (at, parent) = (trace.exprs.len(), trace.open.last().copied());
         let (value, children) = (Value::unit(), Vec::new());
+
         trace.exprs.push(Traced {
             body,
             span,
@@ -198,6 +201,7 @@ impl Builder<'_> {
         else {
             return;
         };
+
         let is_generic =
             !self.types.generics.is_empty() || matches!(self.types.self_ty, Some(Ty::Param(..)));
         let ty = if is_generic {
@@ -210,13 +214,14 @@ impl Builder<'_> {
             ..value.clone()
         };
         trace.exprs[at].constant = trace.constant_of(self.index, at);
+
         self.op(Op::Mark {
             expr: at,
             owners: Some(value.slots().into()),
         });
     }
 
-    /// Notes more of the expression that is being lowered.
+    /// Updates the trace entry of the expression that is being lowered.
     pub(super) fn note_traced(&mut self, note: impl FnOnce(&mut Traced)) {
         if let Some(trace) = &mut self.trace
             && let Some(at) = trace.open.last()
@@ -225,20 +230,21 @@ impl Builder<'_> {
         }
     }
 
-    /// Notes code that is left out.
+    /// Records code that is disabled by a `cfg` predicate.
     pub(super) fn note_off(&mut self, range: TextRange, predicate: Option<&CfgExpr>) {
         if let Some(predicate) = predicate {
             self.traced(range, |_| Form::Off(predicate.clone()), |_| Value::unit());
         }
     }
 
-    /// The constant that the expression lowered last is.
+    /// Returns the constant `bool` value of the last lowered expression, if it has one.
     pub(super) fn last_constant(&self) -> Option<bool> {
         let trace = self.trace.as_ref()?;
         trace.exprs[*trace.exprs[*trace.open.last()?].children.last()?].constant
     }
 
-    /// Fills what is open in the type of the expression lowered last from that of its variable.
+    /// Fills in the unknown parts of the last lowered expression's type from its variable's
+    /// declared type.
     pub(super) fn note_declared(&mut self, declared: &Ty) {
         if let Some(trace) = &mut self.trace
             && let Some(&at) = trace
@@ -251,7 +257,7 @@ impl Builder<'_> {
         }
     }
 
-    /// Notes a variable that was just bound to a constant.
+    /// Records a variable that was just bound to a constant.
     pub(super) fn note_constant(&mut self, pat: &Pat) {
         if let (
             Pat::Bind {
@@ -344,17 +350,17 @@ impl Builder<'_> {
 }
 
 impl Trace {
-    /// A variable of that name is declared: it is not the constant that an earlier one was.
+    /// Forgets the constant value of a variable that a new declaration shadows.
     pub(super) fn shadow(&mut self, name: Name) {
         self.constants.remove(&name);
     }
 
-    /// The expressions around one, from the inside out.
+    /// Returns the ancestors of an expression, innermost first.
     pub(crate) fn ancestors(&self, at: usize) -> impl Iterator<Item = usize> {
         std::iter::successors(self.exprs[at].parent, |at| self.exprs[*at].parent)
     }
 
-    /// An expression and all within it.
+    /// Returns an expression and all of its descendants.
     pub(crate) fn within(&self, at: usize) -> &[Traced] {
         let last =
             std::iter::successors(Some(at), |at| self.exprs[*at].children.last().copied()).last();
@@ -367,6 +373,7 @@ impl Trace {
             .children
             .iter()
             .map(|child| self.exprs[*child].constant);
+
         match expr.form {
             Form::Literal(value) => value,
             Form::Not => parts.next()?.map(|value| !value),
@@ -395,7 +402,8 @@ impl Trace {
     }
 }
 
-/// The type with the parameters that a callee left open, as in the result of `Vec::new()`, as unknown ones.
+/// Replaces type parameters that a callee left unbound, as in the result of `Vec::new()`, with
+/// unknown types.
 fn without_params(ty: &Ty) -> Ty {
     let all = |types: &[Ty]| types.iter().map(without_params).collect();
     match ty {

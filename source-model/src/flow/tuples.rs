@@ -1,4 +1,5 @@
-//! Tuples that one slot owns as a whole: each guard remembers its position, and comes out there again.
+//! Tuples that are owned by a single slot. Each guard remembers its position, so that destructuring
+//! finds it again.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,26 +10,26 @@ use crate::flow::owned::Owned;
 use crate::ir::Name;
 use crate::types::Ty;
 
-/// One element of a tuple of some length.
+/// An index into a tuple, with the tuple's length.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Position {
     at: u8,
     len: u8,
 }
 
-/// The positions that lead to a token in nested tuples, the outermost first, as far as they are known.
+/// The position of a resource in nested tuples, outermost first, as far as it is known.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Part([Option<Position>; 2]);
 
 impl Part {
     pub(crate) const UNKNOWN: Part = Part([None; 2]);
 
-    /// The same as seen from a tuple around it.
+    /// Returns the position relative to an enclosing tuple that holds the value at `position`.
     pub(super) fn within(self, position: Option<Position>) -> Part {
         Part([position, position.and(self.0[0])])
     }
 
-    /// The same as seen from the element that it is in.
+    /// Returns the position relative to the outermost element that contains the resource.
     pub(super) fn inner(self) -> Part {
         Part([self.0[1], None])
     }
@@ -44,7 +45,8 @@ impl Position {
     }
 }
 
-/// Gives a part of a value what is known to lie there, and what may.
+/// Gives `to` the resources of `from` at `position`. Resources at an unknown position are added as
+/// *may*.
 pub(super) fn share(state: &mut Owned, from: SlotId, to: SlotId, position: Option<Position>) {
     for (token, hold) in state.holds(from).collect::<Vec<_>>() {
         match hold.part.0[0]
@@ -59,7 +61,7 @@ pub(super) fn share(state: &mut Owned, from: SlotId, to: SlotId, position: Optio
 }
 
 impl Builder<'_> {
-    /// Notes the positions of a value's parts, before one slot owns them all.
+    /// Records the tuple positions of a value's parts, before they all move into one slot.
     pub(super) fn pack(&mut self, value: &Value) {
         for (name, part) in &value.parts {
             self.pack(part);
@@ -72,7 +74,8 @@ impl Builder<'_> {
         }
     }
 
-    /// A value whose parts own what it owned as one: what has no known position, any of them may own.
+    /// Splits a value that is owned by one slot into separately owned parts. Any part may own a
+    /// resource whose position is unknown.
     pub(super) fn unbundled(&mut self, value: &Value, parts: Vec<(Name, Ty)>) -> Value {
         let is_open = |builder: &Self, (name, ty): &(Name, Ty)| {
             value.part(name).is_none() && builder.owns(ty)
@@ -87,12 +90,14 @@ impl Builder<'_> {
         else {
             return value.clone();
         };
+
         if open.len() == 1 {
             if matches!(value.ty, Ty::Tuple(_)) {
                 self.op(Op::Unpack { slot: bundle });
             }
             return value.clone();
         }
+
         let mut value = Value {
             owner: None,
             ..value.clone()
@@ -112,11 +117,13 @@ impl Builder<'_> {
                 },
             ));
         }
+
         self.op(Op::Consume { slot: bundle });
         value
     }
 
-    /// A tuple of several guards with a slot for each; any other value as it is.
+    /// Splits a tuple of several guards into one slot per guard. Other values are returned
+    /// unchanged.
     pub(super) fn guards_apart(&mut self, value: Value) -> Value {
         let Ty::Tuple(types) = &value.ty else {
             return value;

@@ -1,4 +1,4 @@
-//! What values own, and how it moves: into a slot, into variables part by part, to someone else.
+//! Moves the resources of values: into a slot, into variables part by part, or out of the body.
 
 use crate::flow::build::{Builder, Value};
 use crate::flow::graph::{Op, Place, SlotId};
@@ -9,11 +9,11 @@ use crate::models::FnModel;
 use crate::places::holder_of;
 use crate::types::{Ty, TypeId};
 
-/// What a variable owns: as a whole, and by its parts.
+/// The resources of a variable: the slot of the whole value, and its separately tracked parts.
 type Owned = (Option<SlotId>, Vec<(Name, Value)>);
 
 impl Value {
-    /// The part of that name that is known apart from the whole.
+    /// Returns the separately tracked part with this name.
     pub(crate) fn part(&self, name: &Name) -> Option<&Value> {
         self.parts
             .iter()
@@ -21,7 +21,7 @@ impl Value {
             .map(|(_, part)| part)
     }
 
-    /// The value without what it owns: a reference to it, or its type alone.
+    /// Returns the value without its resources, for use as a reference or only for its type.
     pub(crate) fn unowned(self) -> Value {
         Value {
             owner: None,
@@ -34,7 +34,7 @@ impl Value {
         self.owner.is_some() || !self.parts.is_empty()
     }
 
-    /// Every slot that the value owns something in.
+    /// Returns every slot that holds a resource of the value.
     pub(crate) fn slots(&self) -> Vec<SlotId> {
         let parts = self.parts.iter().flat_map(|(_, part)| part.slots());
         self.owner.into_iter().chain(parts).collect()
@@ -42,7 +42,7 @@ impl Value {
 }
 
 impl Builder<'_> {
-    /// The place of a struct made of values: what the one among them that may lead to a lock is reached by.
+    /// Returns the place of a new struct, derived from the one field that may lead to a lock.
     pub(super) fn held_in<'v>(&self, fields: impl Iterator<Item = (Name, &'v Value)>) -> Place {
         let leads = |value: &Value| {
             let mut behind = self.index.derefs(&value.ty);
@@ -59,7 +59,7 @@ impl Builder<'_> {
         self.index.type_data(id).model.family.is_some()
     }
 
-    /// Moves what a value owns into a slot.
+    /// Moves a value's resources into a slot.
     pub(crate) fn move_to(&mut self, value: &Value, to: SlotId) {
         self.pack(value);
         for from in value.slots() {
@@ -69,27 +69,29 @@ impl Builder<'_> {
         }
     }
 
-    /// Hands what a value owns to someone else.
+    /// Passes ownership of a value's resources to code that is not tracked.
     pub(crate) fn consume(&mut self, value: &Value) {
         for slot in value.slots() {
             self.op(Op::Consume { slot });
         }
     }
 
-    /// Lending a future or handle means that someone else may poll or join it.
+    /// Marks a value's futures and handles as used, because a borrower may poll or join them.
     pub(crate) fn lend(&mut self, value: &Value) {
         for slot in value.slots() {
             self.op(Op::Use { slot });
         }
     }
 
-    /// A container keeps the guards of a value; a future or handle in it is somebody's to poll or join.
+    /// Stores a value in a container's slot. Its guards stay held, and its futures and handles
+    /// count as used.
     pub(crate) fn store(&mut self, value: &Value, to: SlotId) {
         self.lend(value);
         self.move_to(value, to);
     }
 
-    /// Moves what a value owns to slots of an outer scope, so that it survives inner ones.
+    /// Moves a value's resources to new slots in an outer scope, so that they outlive the inner
+    /// scopes.
     pub(crate) fn lift(&mut self, value: Value, scope: usize) -> Value {
         let mut scope = scope;
         while let Some(outer) = self.state().scopes[scope].redirect {
@@ -112,7 +114,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Moves what a value owns into slots of a variable. Parts that are known apart stay so: each can move out alone.
+    /// Moves a value's resources into the slots of a variable. Separately tracked parts keep
+    /// separate slots, so that each can be moved out alone.
     pub(crate) fn settle(
         &mut self,
         name: &Name,
@@ -121,7 +124,7 @@ impl Builder<'_> {
         is_mutable: bool,
     ) -> Owned {
         let mut parts = Vec::new();
-        // Parts are dropped in their order, and slots in the reverse of theirs.
+        // Fields are dropped in order but slots in reverse order, so create the slots in reverse.
         for (part, inner) in value.parts.iter().rev() {
             let (owner, inner_parts) = self.settle(name, inner, &inner.ty, is_mutable);
             if owner.is_some() || !inner_parts.is_empty() {
@@ -136,10 +139,11 @@ impl Builder<'_> {
             }
         }
         parts.reverse();
+
         if value.owner.is_none() && !parts.is_empty() {
             return (None, parts);
         }
-        // `let mut slot = None;` may come to own a guard.
+        // `let mut slot = None;` may own a guard later.
         let may_own = self.owns(ty)
             || (is_mutable && self.is_optional(ty))
             || (value.owner.is_some() && is_open(ty));
@@ -149,6 +153,7 @@ impl Builder<'_> {
         if self.is_never_dropped(ty) {
             return (value.owner, parts);
         }
+
         let slot = self.new_slot(Some(*name));
         if let Some(from) = value.owner {
             self.op(Op::Move { from, to: slot });
@@ -159,8 +164,9 @@ impl Builder<'_> {
         (Some(slot), parts)
     }
 
-    /// A variable's value as the current body sees it. One of an enclosing body is captured: slots of this body stand for
-    /// its slots, so that what moves out of them shows.
+    /// Returns a variable's value as the current body sees it. A variable of an enclosing body is
+    /// captured, and its slots are replaced with slots of this body so that moves out of them are
+    /// detected.
     pub(crate) fn view(&mut self, body: BodyId, value: Value) -> Value {
         if body == self.state().id {
             return value;
@@ -179,7 +185,8 @@ impl Builder<'_> {
         }
     }
 
-    /// The slot of the current body for a slot of an enclosing one. The bodies between them capture it as well.
+    /// Returns the current body's slot for a slot of an enclosing body. All bodies in between
+    /// capture it too.
     pub(crate) fn captured(&mut self, body: BodyId, slot: SlotId) -> SlotId {
         if body == self.state().id {
             return slot;
@@ -195,7 +202,7 @@ impl Builder<'_> {
                 .iter()
                 .any(|(known, _)| *known == (body, slot))
             {
-                // No scope drops it: the closure's value owns what was captured.
+                // The slot belongs to no scope, because the closure value owns its captures.
                 state.slot_names.push(None);
                 state
                     .captures
@@ -210,8 +217,8 @@ impl Builder<'_> {
         known.map_or(slot, |(_, own)| *own)
     }
 
-    /// What a library function does with the content of what it gets a reference to: takes it out, puts something in,
-    /// drops it. The slot that owns the result, if it is such a function.
+    /// Lowers a library function that takes, stores or drops the content behind a reference
+    /// argument. Returns the slot of the result, or `None` if the function does none of these.
     pub(super) fn through_reference(
         &mut self,
         model: FnModel,
@@ -220,17 +227,19 @@ impl Builder<'_> {
         if model.forget {
             return Some(self.forget(values));
         }
+
         let [first, rest @ ..] = values else {
             return None;
         };
         if model.put && model.replaces && !first.may_own() && first.lent.is_none() {
-            // The place belongs to somebody else, who has what is put there from here on.
+            // The place is not tracked here, so its owner takes over the stored value.
             for value in rest {
                 self.lend(value);
                 self.consume(value);
             }
             return Some(None);
         }
+
         let content = first
             .lent
             .filter(|_| model.take || model.put || model.clear)?;
@@ -247,6 +256,7 @@ impl Builder<'_> {
         if model.clear {
             self.op(Op::Drop { slot: content });
         }
+
         for value in rest {
             if model.put {
                 self.store(value, content)
@@ -257,7 +267,7 @@ impl Builder<'_> {
         Some(owner)
     }
 
-    /// A slot that no scope drops.
+    /// Moves the values into a slot that is never dropped, as `mem::forget` does.
     fn forget(&mut self, values: &[Value]) -> Option<SlotId> {
         let state = self.state_mut();
         state.slot_names.push(None);
@@ -270,7 +280,7 @@ impl Builder<'_> {
     }
 }
 
-/// Whether part of a type is not known: it may be one that owns guards.
+/// Returns `true` if part of the type is unknown or generic, so that it may own guards.
 fn is_open(ty: &Ty) -> bool {
     matches!(ty, Ty::Unknown(_) | Ty::Param(..)) || ty.args().iter().any(is_open)
 }

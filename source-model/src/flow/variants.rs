@@ -1,4 +1,5 @@
-//! Variants of an enum that have no room for a guard: where a pattern shows one, the value holds none.
+//! Enum variants that cannot contain a guard. On a path where a pattern shows such a variant, the
+//! value holds no guard.
 
 use crate::flow::build::{Builder, Value};
 use crate::flow::exprs::position_name;
@@ -9,18 +10,20 @@ use crate::resolve::Namespace;
 use crate::types::{Ty, TypeId};
 
 impl Builder<'_> {
-    /// On a path where a pattern matched.
+    /// Marks the value as empty on the path where `pat` matched, if the matched variants cannot own
+    /// a resource.
     pub(super) fn empty_if_matched(&mut self, pat: &Pat, value: &Value) {
         self.empty_if(value, |builder, ty| builder.has_no_room(pat, ty));
     }
 
-    /// On a path where none of the patterns matched.
+    /// Marks the value as empty on the path where none of `pats` matched, if the remaining variants
+    /// cannot own a resource.
     pub(super) fn empty_if_left(&mut self, pats: &[&Pat], value: &Value) {
         self.empty_if(value, |builder, ty| builder.leave_no_room(pats, ty));
     }
 
     fn empty_if(&mut self, value: &Value, is_empty: impl Fn(&Self, &Ty) -> bool) {
-        // A field that is empty says nothing of the others in its slot.
+        // An empty field says nothing about other fields that share its slot.
         let is_whole = |slot: &SlotId| !self.state().with_fields.contains(slot);
         let Some(slot) = value.owner.or(value.lent).filter(is_whole) else {
             return;
@@ -31,7 +34,7 @@ impl Builder<'_> {
         }
     }
 
-    /// True if no value that a pattern matches owns anything.
+    /// Returns `true` if no value that matches the pattern owns a resource.
     fn has_no_room(&self, pat: &Pat, ty: &Ty) -> bool {
         match pat {
             Pat::Or(cases) => cases.iter().all(|case| self.has_no_room(case, ty)),
@@ -53,7 +56,7 @@ impl Builder<'_> {
         }
     }
 
-    /// True if the patterns take every value that owns anything.
+    /// Returns `true` if the patterns cover every variant that can own a resource.
     fn leave_no_room(&self, pats: &[&Pat], ty: &Ty) -> bool {
         let Some((id, n_variants)) = self.plain_enum(ty) else {
             return false;
@@ -89,7 +92,8 @@ impl Builder<'_> {
         !self.index.may_hold_guard(ty) && !self.owns(ty)
     }
 
-    /// An enum that is no more than its fields, and the number of its variants: no guard itself, and without a `Drop`.
+    /// Returns the id and variant count of an enum that is not a guard itself and has no `Drop`
+    /// implementation.
     fn plain_enum(&self, ty: &Ty) -> Option<(TypeId, usize)> {
         let Ty::Adt(id, _) = ty else { return None };
         let Shape::Enum(def) = &self.index.type_data(*id).shape else {
@@ -104,7 +108,7 @@ impl Builder<'_> {
         (!self.is_bare_guard(ty) && !has_drop).then_some((*id, def.variants.len()))
     }
 
-    /// The variant of a type that a pattern names.
+    /// Returns the variant of `ty` that a pattern names.
     fn variant_of(&self, pat: &Pat, ty: &Ty) -> Option<(TypeId, u32)> {
         let (own, _) = self.plain_enum(ty)?;
         let (id, variant) = match pat {
@@ -129,11 +133,13 @@ impl Builder<'_> {
             }
             _ => return None,
         };
+
         variant.filter(|_| id == own).map(|variant| (id, variant))
     }
 }
 
-/// The patterns of a variant's fields. Those behind a `..` have no name.
+/// Returns the field patterns of a variant pattern with their names. Fields after a `..` get an
+/// empty name.
 fn fields_within(pat: &Pat) -> Vec<(Name, &Pat)> {
     match pat {
         Pat::Struct { fields, .. } => fields.iter().map(|(name, pat)| (*name, pat)).collect(),

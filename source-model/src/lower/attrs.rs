@@ -1,4 +1,4 @@
-//! Attributes: predicates, and those that the analysis reads.
+//! Lowers attributes: `cfg` predicates, and the other attributes that the analysis reads.
 
 use proc_macro2::{TokenStream, TokenTree};
 use syn::parse::{Parse, ParseStream};
@@ -7,12 +7,12 @@ use syn::{Attribute, Meta};
 use crate::cfg::CfgExpr;
 use crate::ir::{Attr, Name};
 
-/// Attributes that say nothing to the analysis.
+/// Attributes that are irrelevant to the analysis.
 const IGNORED: &[&str] = &[
     "doc", "cfg", "inline", "allow", "warn", "deny", "expect", "rustfmt",
 ];
 
-/// The conjunction of all `#[cfg(..)]` among the attributes.
+/// Returns the conjunction of all `#[cfg(..)]` attributes.
 pub(crate) fn predicate(attrs: &[Attribute]) -> Option<CfgExpr> {
     let mut parts: Vec<CfgExpr> = attrs
         .iter()
@@ -27,7 +27,7 @@ pub(crate) fn predicate(attrs: &[Attribute]) -> Option<CfgExpr> {
     }
 }
 
-/// Both predicates at once.
+/// Returns the conjunction of two optional predicates.
 pub(crate) fn both(outer: Option<CfgExpr>, inner: Option<CfgExpr>) -> Option<CfgExpr> {
     match (outer, inner) {
         (Some(outer), Some(inner)) => Some(CfgExpr::All(vec![outer, inner])),
@@ -35,7 +35,7 @@ pub(crate) fn both(outer: Option<CfgExpr>, inner: Option<CfgExpr>) -> Option<Cfg
     }
 }
 
-/// `#[path = ".."]`.
+/// Returns the value of `#[path = ".."]`.
 pub(crate) fn path_attr(attrs: &[Attribute]) -> Option<String> {
     attrs.iter().find_map(|attr| path_of(&attr.meta))
 }
@@ -53,7 +53,7 @@ fn path_of(meta: &Meta) -> Option<String> {
     }
 }
 
-/// `#[cfg_attr(.., path = "..")]`: each predicate and path.
+/// Returns the predicate and path of each `#[cfg_attr(.., path = "..")]`.
 pub(crate) fn conditional_paths(attrs: &[Attribute]) -> Vec<(CfgExpr, String)> {
     let conditional = attrs.iter().filter(|attr| attr.path().is_ident("cfg_attr"));
     let parsed = conditional.filter_map(|attr| attr.parse_args_with(conditional_metas).ok());
@@ -74,14 +74,14 @@ fn conditional_metas(input: ParseStream<'_>) -> syn::Result<(CfgExpr, Vec<Meta>)
     ))
 }
 
-/// The other attributes, as names and arguments.
+/// Returns the attributes that are not ignored, as names and arguments.
 pub(crate) fn kept(attrs: &[Attribute]) -> Vec<Attr> {
     attrs.iter().filter_map(kept_attr).collect()
 }
 
 fn kept_attr(attr: &Attribute) -> Option<Attr> {
     let name = attr.path().segments.last()?.ident.to_string();
-    // What is derived under some predicate may be derived.
+    // A conditional derive is treated as unconditional.
     if name == "cfg_attr" {
         let metas = attr.parse_args_with(conditional_metas).ok()?.1;
         let derives = metas
@@ -94,6 +94,7 @@ fn kept_attr(attr: &Attribute) -> Option<Attr> {
             args,
         });
     }
+
     if IGNORED.contains(&name.as_str()) {
         return None;
     }
@@ -107,7 +108,7 @@ fn kept_attr(attr: &Attribute) -> Option<Attr> {
     })
 }
 
-/// The tokens split at commas, as text: white space is removed save within literals.
+/// Splits the tokens at commas into strings. Whitespace is removed, except inside literals.
 fn arguments(tokens: &TokenStream) -> Vec<Name> {
     let mut args = vec![String::new()];
     for token in tokens.clone() {
@@ -144,6 +145,7 @@ fn parse_predicate(input: ParseStream<'_>) -> syn::Result<CfgExpr> {
             CfgExpr::Any(Vec::new())
         });
     }
+
     let path = syn::Path::parse_mod_style(input)?;
     let name = path
         .segments
@@ -164,6 +166,7 @@ fn parse_predicate(input: ParseStream<'_>) -> syn::Result<CfgExpr> {
             _ => CfgExpr::All(parts),
         });
     }
+
     if input.peek(syn::Token![=]) {
         let _: syn::Token![=] = input.parse()?;
         let value: syn::LitStr = input.parse()?;

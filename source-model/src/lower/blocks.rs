@@ -1,4 +1,4 @@
-//! Blocks and statements, and the items that blocks declare.
+//! Lowers blocks, statements and the items declared in blocks.
 
 use syn::parse::Parser;
 
@@ -15,7 +15,8 @@ impl Lowerer {
         self.statements(&block.stmts, range)
     }
 
-    /// Lowers the statements of a block. Its items, and the block scopes within it, go to a scope of its own.
+    /// Lowers the statements of a block. Its items and nested block scopes are collected in a new
+    /// block scope.
     pub(crate) fn statements(&mut self, stmts: &[syn::Stmt], range: TextRange) -> Block {
         match self.spliced(stmts) {
             Some(Spliced { stmts, within }) => self.statements_within(&stmts, &within, range),
@@ -23,7 +24,8 @@ impl Lowerer {
         }
     }
 
-    /// `within`: the expansion that each statement came out of; empty where none did.
+    /// Lowers statements after macro splicing. `within` holds the expansion that each statement
+    /// came from, and is empty if there were no expansions.
     fn statements_within(
         &mut self,
         stmts: &[syn::Stmt],
@@ -33,6 +35,7 @@ impl Lowerer {
         if !stmts.iter().any(declares_items) {
             return self.plain_statements(stmts, within, range);
         }
+
         let id = self.n_scopes;
         self.n_scopes += 1;
         let outer = std::mem::take(&mut self.scopes);
@@ -46,9 +49,11 @@ impl Lowerer {
                 _ => {}
             });
         }
+
         let block = self.plain_statements(stmts, within, range);
         items.append(&mut self.scopes);
         self.scopes = outer;
+
         let kind = ItemKind::BlockScope { id, items };
         self.scopes.push(Item {
             name: "".into(),
@@ -80,18 +85,20 @@ impl Lowerer {
         };
         let n_items = front.iter().filter(|stmt| declares_items(stmt)).count();
         block.stmts.reserve_exact(front.len() - n_items);
+
         for (at, stmt) in front.iter().enumerate() {
             self.at_statement(within.get(at), |lowerer| {
                 lowerer.statement(stmt, &mut block.stmts)
             });
         }
+
         let value = value
             .and_then(|value| self.at_statement(within.last(), |lowerer| lowerer.value(value)));
         block.tail = value.map(Box::new);
         block
     }
 
-    /// Lowers what came out of an expansion as a part of it.
+    /// Runs `lower` in the context of the macro expansion that a statement came from.
     fn at_statement<T>(
         &mut self,
         within: Option<&Within>,
@@ -188,7 +195,7 @@ impl Lowerer {
                 );
             }
             "pin" if let Some(locals) = pinned_locals(&call.mac) => {
-                // `pin! { let a = ..; }` declares in the block around it.
+                // `pin! { let a = ..; }` declares its variables in the enclosing block.
                 for stmt in &locals {
                     self.statement(stmt, into);
                 }
@@ -196,6 +203,7 @@ impl Lowerer {
             }
             _ => {}
         }
+
         let expr = self.macro_expr(&call.mac, macro_range(&call.mac));
         let start = attributes_start(&call.attrs).map_or(expr.range.start, start_of);
         let end = call
@@ -208,7 +216,8 @@ impl Lowerer {
         });
     }
 
-    /// One block a branch, under the branch's predicate.
+    /// Lowers each `cfg_if!` or `cfg_select!` branch to a block statement under the branch's
+    /// predicate.
     fn branches_under_cfg(
         &mut self,
         branches: Vec<cfg_if::Branch>,
@@ -235,7 +244,7 @@ impl Lowerer {
     }
 }
 
-/// The last segment of the macro's path.
+/// Returns the last segment of the macro's path.
 pub(crate) fn macro_name(call: &syn::Macro) -> String {
     call.path
         .segments
@@ -255,7 +264,8 @@ fn declares_items(stmt: &syn::Stmt) -> bool {
     }
 }
 
-/// Whether the last statement is the block's value. One under a predicate stays a statement, which keeps the predicate.
+/// Returns `true` if the last statement is the block's value. An expression with a `cfg` stays a
+/// statement, so that it keeps its predicate.
 fn is_value(stmt: &syn::Stmt) -> bool {
     match stmt {
         syn::Stmt::Expr(expr, None) => attrs::predicate(leading_attrs(expr)).is_none(),
@@ -278,7 +288,8 @@ fn pinned_locals(call: &syn::Macro) -> Option<Vec<syn::Stmt>> {
         .then_some(stmts)
 }
 
-/// The attributes of a statement that is an expression: the grammar hangs them on its leftmost operand.
+/// Returns the attributes of an expression statement. The parser attaches them to the leftmost
+/// operand.
 fn leading_attrs(expr: &syn::Expr) -> &[syn::Attribute] {
     use syn::Expr as E;
     match expr {
@@ -323,7 +334,8 @@ mod tests {
     use crate::ir::{Block, ExprKind, ItemKind};
     use crate::lower::parse_file;
 
-    /// The body of the only function, and the names of the items beside it.
+    /// Returns the body of the only function in `text`, and the names of the items in its block
+    /// scopes.
     fn body(text: &str) -> (Block, Vec<String>) {
         let ir = parse_file(text);
         assert!(ir.gaps.is_empty(), "{:?}", ir.gaps);

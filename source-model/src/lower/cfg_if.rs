@@ -1,4 +1,4 @@
-//! `cfg_if!` and `cfg_select!`: their branches with the predicate under which each is on.
+//! Parses `cfg_if!` and `cfg_select!` into branches, each with the predicate that enables it.
 
 use proc_macro2::{Delimiter, Spacing, TokenStream, TokenTree};
 
@@ -7,14 +7,14 @@ use crate::lower::attrs::Predicate;
 use crate::lower::ranges::range_of;
 use crate::span::TextRange;
 
-/// A branch: on when its own predicate holds and none of those before it.
+/// A branch that is enabled if its own predicate holds and no earlier one does.
 pub(crate) struct Branch {
     pub(crate) predicate: CfgExpr,
     pub(crate) tokens: TokenStream,
     pub(crate) range: TextRange,
 }
 
-/// `if #[cfg(a)] { .. } else if #[cfg(b)] { .. } else { .. }`.
+/// Parses the branches of `cfg_if!`: `if #[cfg(a)] { .. } else if #[cfg(b)] { .. } else { .. }`.
 pub(crate) fn branches(tokens: TokenStream) -> Vec<Branch> {
     let mut branches = Branches::default();
     let mut own: Option<CfgExpr> = None;
@@ -31,18 +31,19 @@ pub(crate) fn branches(tokens: TokenStream) -> Vec<Branch> {
     branches.all
 }
 
-/// `a => { .. } any(b, c) => one(), _ => { .. }`.
+/// Parses the branches of `cfg_select!`: `a => { .. } any(b, c) => one(), _ => { .. }`.
 pub(crate) fn selected(tokens: TokenStream) -> Vec<Branch> {
     let mut branches = Branches::default();
     let mut tokens = tokens.into_iter().peekable();
     let is_comma =
         |token: &TokenTree| matches!(token, TokenTree::Punct(punct) if punct.as_char() == ',');
+
     while tokens.peek().is_some() {
         let predicate: TokenStream = tokens
             .by_ref()
             .take_while(|token| !begins_arrow(token))
             .collect();
-        // Its other half.
+        // Skip the `>` of `=>`.
         tokens.next();
         let (stream, range) = match tokens.next() {
             Some(TokenTree::Group(group)) if group.delimiter() == Delimiter::Brace => {
@@ -64,15 +65,16 @@ pub(crate) fn selected(tokens: TokenStream) -> Vec<Branch> {
             range,
         );
     }
+
     branches.all
 }
 
-/// The first half of `=>`; in `feature = "a"` another sign stands alone.
+/// Returns `true` for the `=` of `=>`. The `=` in `feature = "a"` is not joined to the next token.
 fn begins_arrow(token: &TokenTree) -> bool {
     matches!(token, TokenTree::Punct(punct) if punct.as_char() == '=' && punct.spacing() == Spacing::Joint)
 }
 
-/// Branches of which the first one that is on is taken.
+/// A list of branches under construction, of which the first enabled one is taken.
 #[derive(Default)]
 struct Branches {
     all: Vec<Branch>,
@@ -96,7 +98,7 @@ impl Branches {
     }
 }
 
-/// `cfg(..)` between the brackets of an attribute.
+/// Parses the `cfg(..)` between the brackets of an attribute.
 fn bracketed(tokens: TokenStream) -> Option<CfgExpr> {
     let group = tokens.into_iter().find_map(|token| match token {
         TokenTree::Group(group) => Some(group.stream()),

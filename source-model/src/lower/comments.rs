@@ -1,13 +1,13 @@
-//! What the token stream does not show: `// interlock:` comments and the code they apply to.
+//! Finds `// interlock:` comments, which the token stream omits, and the code that they apply to.
 
 use crate::ir::{Directive, Item, ItemKind};
 use crate::span::{LineCol, TextRange};
 use crate::tokens::{Token, TokenKind, place_of, tokens};
 
-/// Marks a comment that speaks to this tool.
+/// The prefix that marks a comment as a directive.
 const NAME: &str = "interlock";
 
-/// The directives of a file.
+/// Returns the directives of a file.
 pub(crate) fn directives(text: &str, items: &[Item]) -> Vec<Directive> {
     let is_marked = |(colon, _): (usize, &str)| ends_with_name(text[..colon].trim_end_matches(' '));
     if !text.match_indices(':').any(is_marked) {
@@ -29,7 +29,8 @@ fn ends_with_name(text: &str) -> bool {
         .is_some_and(|start| text.as_bytes()[start..].eq_ignore_ascii_case(NAME.as_bytes()))
 }
 
-/// The words of a comment to this tool. Any comment but `// interlock:` may be prose, and counts only with `allow(`.
+/// Returns the directive text of a comment. Forms other than `// interlock:` may be prose, so they
+/// only count if they continue with `allow(`.
 fn said(comment: &str) -> Option<&str> {
     let inner = comment.get(2..)?;
     let inner = if comment.starts_with("/*") {
@@ -48,7 +49,7 @@ fn said(comment: &str) -> Option<&str> {
     (is_plain || (allows && name.eq_ignore_ascii_case(NAME))).then(|| said.trim())
 }
 
-/// The innermost item around a place.
+/// Returns the range of the innermost item that contains `place`.
 fn item_around(items: &[Item], place: TextRange) -> Option<TextRange> {
     let item = items
         .iter()
@@ -64,6 +65,7 @@ fn directive(text: &str, all: &[Token], at: usize, said: &str, items: &[Item]) -
         start: place_of(text, comment.start),
         end: place_of(text, end),
     };
+
     let before = all[..at].iter().rfind(is_code);
     let is_trailing = before.is_some_and(|before| !text[before.end..comment.start].contains('\n'));
     let next = all[at..]
@@ -71,7 +73,7 @@ fn directive(text: &str, all: &[Token], at: usize, said: &str, items: &[Item]) -
         .find(is_code)
         .map(|next| place_of(text, next.start));
     let (line, item) = match next {
-        // An inner doc comment is about all that it stands in.
+        // An inner doc comment applies to the whole enclosing item or file.
         _ if text[comment.start + 2..].starts_with('!') => {
             let file = TextRange {
                 start: LineCol { line: 1, column: 1 },
@@ -82,6 +84,7 @@ fn directive(text: &str, all: &[Token], at: usize, said: &str, items: &[Item]) -
         Some(next) if !is_trailing => (next.line, item_at(text, items, next)),
         _ => (range.start.line, None),
     };
+
     Directive {
         range,
         text: said.to_owned(),
@@ -90,7 +93,8 @@ fn directive(text: &str, all: &[Token], at: usize, said: &str, items: &[Item]) -
     }
 }
 
-/// The outermost item that the code at a place begins, whatever attributes and comments stand before it.
+/// Returns the range of the outermost item that starts at `place`, ignoring leading attributes and
+/// comments.
 fn item_at(text: &str, items: &[Item], place: LineCol) -> Option<TextRange> {
     let around = items.iter().filter(|item| item.range.is_of_one_text());
     let around = around.filter(|item| item.range.start <= place && place < item.range.end);
@@ -103,16 +107,18 @@ fn item_at(text: &str, items: &[Item], place: LineCol) -> Option<TextRange> {
     })
 }
 
-/// Whether nothing but doc comments and attributes of the item stands before the place.
+/// Returns `true` if only the item's doc comments and attributes precede `place` within the item.
 fn begins(text: &str, item: &Item, place: LineCol) -> bool {
     if matches!(item.kind, ItemKind::BlockScope { .. }) {
         return false;
     }
+
     let before = TextRange {
         start: item.range.start,
         end: place,
     };
     let before = &text[crate::tokens::byte_range(text, before)];
+
     let mut depth = 0_usize;
     tokens(before).all(|token| {
         let was_open = depth > 0;
@@ -121,7 +127,7 @@ fn begins(text: &str, item: &Item, place: LineCol) -> bool {
             TokenKind::Close => depth = depth.saturating_sub(1),
             _ => {}
         }
-        // At the top level an attribute is `#` and a bracket.
+        // Outside brackets, an attribute consists of `#` and a bracketed group.
         was_open
             || match token.kind {
                 TokenKind::Comment => true,
@@ -135,7 +141,7 @@ fn begins(text: &str, item: &Item, place: LineCol) -> bool {
 mod tests {
     use crate::lower::parse_file;
 
-    /// Checks line and item lines of the only directive.
+    /// Checks the target line and the item's line range of the only directive in `text`.
     fn check(text: &str, line: u32, item: Option<(u32, u32)>) {
         let ir = parse_file(text);
         assert!(ir.gaps.is_empty(), "{:?}", ir.gaps);

@@ -1,4 +1,5 @@
-//! Expressions. Ranges are put together bottom-up, so that each costs the same however deep it nests.
+//! Lowers expressions. Ranges are built bottom-up, so each takes constant time regardless of
+//! nesting depth.
 
 use std::sync::Arc;
 
@@ -272,6 +273,7 @@ impl Lowerer {
             },
         });
         let params = exact(params);
+
         let ret = match &closure.output {
             syn::ReturnType::Default => TypeRef::Infer,
             output => types::return_type(output),
@@ -280,6 +282,7 @@ impl Lowerer {
         let range = from_to(start_of(closure_start(closure)), body.range.end);
         let is_async = closure.asyncness.is_some();
         let is_move = closure.capture.is_some();
+
         (
             range,
             ExprKind::Closure(Arc::new(ClosureDef {
@@ -432,6 +435,7 @@ impl Lowerer {
             syn::Expr::TryBlock(block) => (block.try_token.span, &block.block),
             other => return (range_of(other.span()), ExprKind::Opaque),
         };
+
         let block = self.block(block);
         (
             from_to(start_of(first), block.range.end),
@@ -439,7 +443,8 @@ impl Lowerer {
         )
     }
 
-    /// `yield value` evaluates the value; what it does to the generator is not modelled.
+    /// Lowers `yield value`. The value is evaluated, but the effect on the generator is not
+    /// modelled.
     fn yielded(&mut self, value: &syn::ExprYield) -> Ranged {
         self.generators.yields();
         match &value.expr {
@@ -550,7 +555,8 @@ mod tests {
     use crate::lower::parse_file;
     use crate::tokens::byte_range;
 
-    /// The text that the range of the body's value covers.
+    /// Lowers `expr` as a function's tail expression, and returns the text that its range covers
+    /// and the lowered expression.
     fn covered(expr: &str) -> (String, Expr) {
         let text = format!("fn f() {{ {expr} }}");
         let ir = parse_file(&text);

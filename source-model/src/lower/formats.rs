@@ -1,4 +1,5 @@
-//! Format strings: which arguments of a macro they show, and by which trait.
+//! Format strings: finds the macro arguments that are formatted, and whether with `Display` or
+//! `Debug`.
 
 use proc_macro2::{TokenStream, TokenTree};
 
@@ -6,7 +7,7 @@ use crate::ir::{Expr, ExprKind, Literal, Name, PathRef, Segment, UnaryOp};
 use crate::lower::ranges::range_of;
 use crate::lower::types::name_of;
 
-/// Macros that show their arguments by a format string.
+/// Macros that take a format string.
 const FORMATS: &[&str] = &[
     "anyhow",
     "assert",
@@ -40,7 +41,8 @@ const FORMATS: &[&str] = &[
     "writeln",
 ];
 
-/// Marks the arguments that the format string among them shows, and adds the variables that it names itself.
+/// Marks the arguments that the format string formats, and appends the variables that it captures
+/// inline.
 pub(super) fn mark_shown<'a>(
     name: &str,
     args: impl Iterator<Item = &'a syn::Expr> + Clone,
@@ -49,6 +51,7 @@ pub(super) fn mark_shown<'a>(
     if !FORMATS.contains(&name) {
         return;
     }
+
     let text = |expr: &syn::Expr| match expr {
         syn::Expr::Lit(syn::ExprLit {
             lit: syn::Lit::Str(text),
@@ -63,6 +66,7 @@ pub(super) fn mark_shown<'a>(
     else {
         return;
     };
+
     let named = args.enumerate().filter_map(|(at, arg)| match arg {
         syn::Expr::Assign(assign) => match &*assign.left {
             syn::Expr::Path(path) => Some((name_of(path.path.get_ident()?), at)),
@@ -73,7 +77,8 @@ pub(super) fn mark_shown<'a>(
     mark(exprs, at, &text, &named.collect::<Vec<_>>());
 }
 
-/// The same where not all arguments are expressions: `info!(target: "x", key = %value, "text {}", other)`.
+/// Marks the formatted arguments of a macro whose arguments are not all expressions, such as
+/// `info!(target: "x", key = %value, "text {}", other)`.
 pub(super) fn mark_shown_in_pieces(name: &str, pieces: &[Vec<TokenTree>], exprs: &mut Vec<Expr>) {
     let text = pieces.iter().find_map(|piece| match piece.as_slice() {
         [TokenTree::Literal(literal)] => {
@@ -91,7 +96,7 @@ pub(super) fn mark_shown_in_pieces(name: &str, pieces: &[Vec<TokenTree>], exprs:
     }
 }
 
-/// An argument behind `%` or `?`.
+/// Marks an argument as formatted if it follows a `%` or `?` sigil.
 pub(super) fn shown_by_sigil(before: &[TokenTree], expr: Expr) -> Expr {
     match before.last() {
         Some(TokenTree::Punct(sigil)) if sigil.as_char() == '%' => shown(expr, UnaryOp::Display),
@@ -103,6 +108,7 @@ pub(super) fn shown_by_sigil(before: &[TokenTree], expr: Expr) -> Expr {
 fn mark(exprs: &mut Vec<Expr>, format: usize, text: &str, named: &[(Name, usize)]) {
     let first = format + 1;
     let mut n_unnamed = 0;
+
     for (argument, op) in placeholders(text) {
         let at = match argument.parse::<usize>() {
             Ok(at) => Some(first + at),
@@ -115,6 +121,7 @@ fn mark(exprs: &mut Vec<Expr>, format: usize, text: &str, named: &[(Name, usize)
                 .find(|(name, _)| name == argument)
                 .map(|(_, at)| *at),
         };
+
         match at {
             Some(at) => {
                 if let Some(expr) = exprs.get_mut(at) {
@@ -140,10 +147,12 @@ fn mark(exprs: &mut Vec<Expr>, format: usize, text: &str, named: &[(Name, usize)
     }
 }
 
-/// What is shown, and how: `{}`, `{0}`, `{name:?}`.
+/// Returns the argument and formatting trait of each placeholder, such as `{}`, `{0}` or
+/// `{name:?}`.
 fn placeholders(text: &str) -> Vec<(&str, UnaryOp)> {
     let mut found = Vec::new();
     let mut rest = text;
+
     while let Some(open) = rest.find('{') {
         rest = &rest[open + 1..];
         if let Some(after) = rest.strip_prefix('{') {
@@ -164,10 +173,12 @@ fn placeholders(text: &str) -> Vec<(&str, UnaryOp)> {
         ));
         rest = after;
     }
+
     found
 }
 
-/// What has a type of the workspace may run its code; a literal and what is marked already need no mark.
+/// Marks an expression as formatted, because that may run a workspace `fmt` implementation.
+/// Literals and already marked expressions are left unchanged.
 fn shown(expr: Expr, op: UnaryOp) -> Expr {
     let is_marked = matches!(
         expr.kind,

@@ -1,10 +1,10 @@
-//! Macros that make generators, as `stream!`: the code in them runs when somebody polls what they yield.
+//! Generator macros such as `stream!`, whose code only runs when the resulting value is polled.
 
 use std::sync::Arc;
 
 use crate::ir::{Block, Expr, ExprKind};
 
-/// The macro calls around the code that is being lowered, as far as they may make a generator.
+/// Tracks the generator macro calls that enclose the code being lowered.
 #[derive(Debug, Default)]
 pub(crate) struct Generators {
     depth: u32,
@@ -12,10 +12,11 @@ pub(crate) struct Generators {
 }
 
 impl Generators {
-    /// Begins the arguments of a macro call; yields the depth outside of it.
+    /// Enters the arguments of a macro call, and returns the previous depth.
     pub(super) fn enter(&mut self, name: &str) -> u32 {
         let outer = self.depth;
-        // `json!({ "id": tri!(id) })` may yield from the function around it.
+        // Only known names count: in `json!({ "id": tri!(id) })`, a yield may belong to the
+        // enclosing function.
         self.depth += u32::from(matches!(
             name,
             "gen" | "generate" | "generator" | "stream" | "try_stream"
@@ -23,7 +24,8 @@ impl Generators {
         outer
     }
 
-    /// Ends a macro call; whether it is the outermost one around code that yields.
+    /// Leaves a macro call. Returns `true` if it is the outermost generator macro and its code
+    /// yields.
     pub(super) fn leave(&mut self, outer: u32) -> bool {
         let is_outermost = self.depth == 1 && outer == 0;
         self.depth = outer;
@@ -35,7 +37,7 @@ impl Generators {
     }
 }
 
-/// The macro call as a future of its own.
+/// Wraps a macro call in an async block, so that it becomes a separate future.
 pub(super) fn deferred(call: Expr) -> Expr {
     let range = call.range;
     let block = Block {

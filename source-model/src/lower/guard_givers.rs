@@ -1,14 +1,14 @@
-//! Methods that may give a guard of their type's parameter, judged by their heads. The index reads their bodies, so these
-//! belong to the signature of their file.
+//! Finds methods whose signature suggests that they return a guard of their type's parameter. The
+//! index reads their bodies, so the bodies are part of the file's signature.
 
 use std::sync::Arc;
 
 use crate::ir::{Generics, Item, ItemKind, Name, Segment, TypeRef};
 
-/// Words in the names of methods that acquire.
+/// Substrings of the names of methods that acquire a lock.
 const ACQUIRING: [&str; 3] = ["lock", "read", "write"];
 
-/// Shows the bodies of such methods among the members of an inherent impl.
+/// Adds the bodies of an inherent impl's guard-returning methods to the file's signature.
 pub(super) fn show_guard_givers(generics: &Generics, members: &mut [Item]) {
     for member in members {
         if let ItemKind::Fn(def) = &mut member.kind

@@ -1,4 +1,5 @@
-//! Macro calls in the place of items: those whose arguments are items, and those that declare statics.
+//! Lowers macro calls in item position: those whose arguments are items, and those that declare
+//! statics.
 
 use std::sync::Arc;
 
@@ -23,14 +24,14 @@ impl Lowerer {
         into: &mut Vec<Item>,
     ) {
         match macro_name(call).as_str() {
-            // A declaration; what its uses expand to is read at the uses, as far as it is code.
+            // A definition adds no items. Its expansions are lowered at each call.
             "macro_rules" => {}
             "cfg_if" => self.items_under_cfg(cfg_if::branches(call.tokens.clone()), written, into),
             "cfg_select" => {
                 self.items_under_cfg(cfg_if::selected(call.tokens.clone()), written, into)
             }
             "lazy_static" => self.statics(call, &["lazy_static", "LazyStatic"], into),
-            // Also macros of the project that wrap it.
+            // Also matches the project's own wrappers of `thread_local!`.
             name if name.ends_with("thread_local") => {
                 self.statics(call, &["std", "thread", "LocalKey"], into)
             }
@@ -38,7 +39,8 @@ impl Lowerer {
         }
     }
 
-    /// A macro of the workspace is what it expands to; any other is read for items among its arguments.
+    /// Lowers the expansion of a workspace macro. The arguments of any other macro are parsed as
+    /// items.
     fn other_item_macro(
         &mut self,
         call: &syn::Macro,
@@ -62,7 +64,8 @@ impl Lowerer {
         }
     }
 
-    /// A macro within an impl whose arguments are members: `cfg_io! { fn f(&self) {} }`.
+    /// Lowers a macro call in an impl whose expansion or arguments are members, such as
+    /// `cfg_io! { fn f(&self) {} }`.
     pub(crate) fn impl_macro(
         &mut self,
         call: &syn::Macro,
@@ -79,6 +82,7 @@ impl Lowerer {
             add_under(attrs::predicate(written), items, into);
             return;
         }
+
         match all_of::<syn::ImplItem>.parse2(call.tokens.clone()) {
             Ok(members) => {
                 let mut items = Vec::new();
@@ -89,7 +93,7 @@ impl Lowerer {
         }
     }
 
-    /// A macro within a trait whose arguments are members.
+    /// Lowers a macro call in a trait whose expansion or arguments are members.
     pub(crate) fn trait_macro(
         &mut self,
         call: &syn::Macro,
@@ -106,6 +110,7 @@ impl Lowerer {
             add_under(attrs::predicate(written), items, into);
             return;
         }
+
         match all_of::<syn::TraitItem>.parse2(call.tokens.clone()) {
             Ok(members) => {
                 let mut items = Vec::new();
@@ -116,7 +121,8 @@ impl Lowerer {
         }
     }
 
-    /// Counts a call in item position unless its arguments are at least expressions, such as names.
+    /// Counts a call in item position as unread, unless its arguments at least parse as
+    /// expressions, such as names.
     fn count_unread(&mut self, call: &syn::Macro) {
         let scopes = std::mem::take(&mut self.scopes);
         self.macro_expr(call, macro_range(call));
@@ -144,7 +150,8 @@ impl Lowerer {
         }
     }
 
-    /// `static ref NAME: T = init;` and `static NAME: T = init;`, several of them.
+    /// Lowers a list of `static ref NAME: T = init;` or `static NAME: T = init;` declarations,
+    /// wrapping each type in `wrapper`.
     fn statics(&mut self, call: &syn::Macro, wrapper: &[&str], into: &mut Vec<Item>) {
         let Ok(declarations) = all_of::<MacroStatic>.parse2(call.tokens.clone()) else {
             self.n_macros_unread += 1;
@@ -185,7 +192,8 @@ fn add_under(outer: Option<CfgExpr>, items: Vec<Item>, into: &mut Vec<Item>) {
     }));
 }
 
-/// The predicate of the attributes, and the one that a name like `cfg_not_loom!` stands for.
+/// Returns the conjunction of the call's `cfg` attributes and the predicate implied by a name such
+/// as `cfg_not_loom!`.
 fn outer_predicate(call: &syn::Macro, written: &[syn::Attribute]) -> Option<CfgExpr> {
     attrs::both(
         attrs::predicate(written),
@@ -193,10 +201,11 @@ fn outer_predicate(call: &syn::Macro, written: &[syn::Attribute]) -> Option<CfgE
     )
 }
 
-/// Options that nobody turns on by accident: macros named after them are off.
+/// Options that are off unless explicitly enabled. Items in macros named after them are disabled.
 const OFF_OPTIONS: &[&str] = &["loom", "miri", "fuzzing", "unstable"];
 
-/// What a macro named after it means, where that is known: systems, and options that are off unless asked for.
+/// Returns the predicate for the `x` in `cfg_x!`, if it is a known platform or an option that is
+/// off by default.
 fn named_option(name: &str) -> Option<CfgExpr> {
     let key_value =
         |key: &str, value: &str| Some(CfgExpr::KeyValue(key.to_owned(), value.to_owned()));
@@ -212,7 +221,8 @@ fn named_option(name: &str) -> Option<CfgExpr> {
     }
 }
 
-/// `cfg_x!` is on and `cfg_not_x!` its off twin, save where `x` is an option whose state is known.
+/// Returns the predicate implied by a macro's name. `cfg_x!` is enabled and `cfg_not_x!` disabled,
+/// unless `x` is a known option.
 fn named_predicate(name: &str) -> Option<CfgExpr> {
     let option = name.strip_prefix("cfg_")?;
     let (option, negated) = option
@@ -246,10 +256,11 @@ impl Parse for MacroStatic {
         let _: syn::Token![=] = input.parse()?;
         let init: syn::Expr = input.parse()?;
         let semi: Option<syn::Token![;]> = input.parse()?;
+
         let first = attributes_start(&attrs)
             .or(visibility_start(&visibility))
             .unwrap_or(keyword.span);
-        // The last declaration may do without a semicolon.
+        // The last declaration may omit the semicolon.
         let end = semi.map_or_else(|| end_of(init.span()), |semi| end_of(semi.span));
         let range = TextRange::from_to(start_of(first), end);
         Ok(MacroStatic {
@@ -268,7 +279,8 @@ fn wrapped(path: &[&str], inner: TypeRef) -> TypeRef {
     if let Some(last) = segments.last_mut() {
         last.args.push(inner);
     }
-    // From the crate's name: `use lazy_static::lazy_static;` imports a macro, not a crate.
+    // Use an absolute path, because `use lazy_static::lazy_static;` imports a macro of the same
+    // name as the crate.
     TypeRef::Path(PathRef {
         segments,
         qself: None,
@@ -282,7 +294,7 @@ mod tests {
     use crate::ir::{Item, ItemKind};
     use crate::lower::parse_file;
 
-    /// The names of the items that are on.
+    /// Checks the names of the enabled items.
     fn check(text: &str, expected: &[&str]) {
         let ir = parse_file(text);
         let host = CfgSet::host();

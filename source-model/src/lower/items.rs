@@ -1,4 +1,4 @@
-//! Items: modules, imports, types, traits, impls and functions.
+//! Lowers items: modules, imports, types, traits, impls and functions.
 
 use std::sync::Arc;
 
@@ -18,7 +18,7 @@ use crate::lower::types::{self, name_of};
 use crate::lower::{Lowerer, attrs};
 use crate::span::TextRange;
 
-/// What every item has.
+/// The fields that are common to all items.
 #[derive(Clone)]
 pub(crate) struct Head {
     name: Name,
@@ -28,7 +28,8 @@ pub(crate) struct Head {
 }
 
 impl Head {
-    /// The item from its attributes, else from the first of its optional words that stands there, to its last token.
+    /// Creates the head of an item that ends at `last`. Its range starts at the first attribute,
+    /// else at the first modifier in `words`, else at `keyword`.
     fn new(
         name: Name,
         written: &[syn::Attribute],
@@ -64,7 +65,7 @@ impl Head {
     }
 }
 
-/// The word of `default`, which may stand before a member of an impl.
+/// Returns the span of the `default` keyword, which may precede a member of an impl.
 fn default_start(word: Option<syn::Token![default]>) -> Option<Span> {
     word.map(|word| word.span)
 }
@@ -129,7 +130,8 @@ impl Lowerer {
         }
     }
 
-    /// An item that the grammar knows and the syntax tree does not. A `macro` declaration is like `macro_rules!`.
+    /// Records a gap for an item that `syn` accepts but has no syntax tree for. `macro`
+    /// declarations are ignored, like `macro_rules!`.
     fn verbatim(&mut self, tokens: &proc_macro2::TokenStream) {
         let is_macro =
             |token| matches!(&token, proc_macro2::TokenTree::Ident(ident) if ident == "macro");
@@ -159,17 +161,20 @@ impl Lowerer {
             module.mod_token.span,
             last,
         );
-        // A file is found by the place of its `mod`: those of one macro differ in their names.
+
+        // A module's file is looked up by the location of its `mod`. Within one macro, only the
+        // names have distinct locations.
         if items.is_none() && self.expander.within.is_some() {
             head.range = range_of(module.ident.span());
         }
+
         let path = attrs::path_attr(&module.attrs);
         let conditional = attrs::conditional_paths(&module.attrs);
         if items.is_some() || conditional.is_empty() {
             into.push(head.item(ItemKind::Module { items, path }));
             return;
         }
-        // One item a path, each under a predicate that excludes the others.
+        // Emit one item per path, each with a predicate that excludes the others.
         let mut earlier = Vec::new();
         for (predicate, path) in conditional {
             let own = [earlier.as_slice(), std::slice::from_ref(&predicate)].concat();
@@ -211,6 +216,7 @@ impl Lowerer {
             signature_start(sig),
             last,
         );
+
         let mut def = FnDef {
             generics: types::generics(&sig.generics),
             self_param: None,
@@ -232,6 +238,7 @@ impl Lowerer {
                 }
             }
         }
+
         if let Body::Block(block) = body {
             def.body = Some(Code::of(&self.block(block)));
         }
@@ -265,6 +272,7 @@ impl Lowerer {
                 }
                 _ => continue,
             };
+
             lowered.cfg = attrs::both(outer.clone(), lowered.cfg);
             into.push(lowered);
         }
@@ -365,12 +373,14 @@ impl Lowerer {
             def.impl_token.span,
             def.brace_token.span.close(),
         );
+
         let mut items = Vec::with_capacity(def.items.len());
         self.impl_members(&def.items, &mut items);
         let generics = types::generics(&def.generics);
         if def.trait_.is_none() && !generics.params.is_empty() {
             super::guard_givers::show_guard_givers(&generics, &mut items);
         }
+
         head.item(ItemKind::Impl(Arc::new(ImplDef {
             generics,
             of_trait: def.trait_.as_ref().map(|(path, _)| types::lower_path(path)),
@@ -431,7 +441,7 @@ impl Lowerer {
     }
 }
 
-/// The visibility of what others can name or call.
+/// Returns the visibility of a type, trait or function.
 fn visibility_of(item: &syn::Item) -> Option<&syn::Visibility> {
     match item {
         syn::Item::Struct(def) => Some(&def.vis),
@@ -443,7 +453,7 @@ fn visibility_of(item: &syn::Item) -> Option<&syn::Visibility> {
     }
 }
 
-/// What follows a signature.
+/// The body of a function, or the semicolon that replaces it.
 #[derive(Clone, Copy)]
 enum Body<'a> {
     Block(&'a syn::Block),
@@ -576,7 +586,7 @@ fn alias_kind(generics: &syn::Generics, ty: TypeRef) -> ItemKind {
     }))
 }
 
-/// `trait A = B + C;` is a trait with the bounds as supertraits.
+/// Lowers `trait A = B + C;` to a trait with the bounds as supertraits.
 fn trait_alias(def: &syn::ItemTraitAlias) -> Item {
     let words = [visibility_start(&def.vis)];
     let head = Head::new(
@@ -611,7 +621,7 @@ fn extern_crate(import: &syn::ItemExternCrate) -> Item {
     head.item(ItemKind::ExternCrate(name_of(&import.ident)))
 }
 
-/// What the modules of a file import, wherever they do.
+/// Returns the imports of a file, including those in its inline modules.
 pub(crate) fn imports(items: &[syn::Item]) -> Vec<UseLeaf> {
     let mut leaves = Vec::new();
     for item in items {
@@ -670,6 +680,7 @@ fn use_leaves(
             absolute,
         });
     };
+
     match tree {
         syn::UseTree::Path(path) => {
             prefix.push(name_of(&path.ident));

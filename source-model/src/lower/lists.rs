@@ -1,13 +1,14 @@
-//! Lists without spare room: the IR stays in memory, and most of its lists have one element.
+//! Vectors without spare capacity. The IR stays in memory, and most of its lists have one element.
 
-/// Collects into a list of exactly the needed capacity, where `collect` makes room for four.
+/// Collects into a vector of exactly the needed capacity, whereas `collect` may reserve four
+/// elements.
 pub(crate) fn exact<T>(iter: impl ExactSizeIterator<Item = T>) -> Vec<T> {
     let mut list = Vec::with_capacity(iter.len());
     list.extend(iter);
     list
 }
 
-/// Gives spare room back.
+/// Collects into a vector and releases its spare capacity.
 pub(crate) fn trimmed<T>(iter: impl Iterator<Item = T>) -> Vec<T> {
     let mut list: Vec<T> = iter.collect();
     list.shrink_to_fit();

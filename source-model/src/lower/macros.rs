@@ -1,4 +1,4 @@
-//! Arguments of macro calls, read as expressions by the shapes that well-known macros use.
+//! Lowers the arguments of macro calls as expressions, using the syntax of well-known macros.
 
 use proc_macro2::{Spacing, TokenStream, TokenTree};
 use syn::parse::{ParseStream, Parser};
@@ -15,7 +15,7 @@ use crate::lower::types::name_of;
 use crate::lower::{Lowerer, cfg_if};
 use crate::span::TextRange;
 
-/// Macros whose arguments are not run: text, predicates, code for another place.
+/// Macros whose arguments are not executed here, because they are text, predicates or quoted code.
 const NOT_CODE: &[&str] = &[
     "asm",
     "cfg",
@@ -36,7 +36,7 @@ const NOT_CODE: &[&str] = &[
     "stringify",
 ];
 
-/// Bracketed pieces within pieces are followed this far.
+/// The maximum depth to which bracketed groups in macro arguments are searched for expressions.
 const MAX_PIECE_DEPTH: u32 = 16;
 
 impl Lowerer {
@@ -46,6 +46,7 @@ impl Lowerer {
         }) {
             return expr;
         }
+
         let path = exact(
             call.path
                 .segments
@@ -64,6 +65,7 @@ impl Lowerer {
         if name == "cfg_select" {
             return self.selected(call, range);
         }
+
         let depth = self.generators.enter(&name);
         let args = self.macro_args(&name, call);
         let call = Expr {
@@ -77,7 +79,8 @@ impl Lowerer {
         }
     }
 
-    /// `cfg_select!` in the place of a value: a choice among its arms, each under its predicate.
+    /// Lowers `cfg_select!` in expression position to a `match` with one arm per branch, each under
+    /// its predicate.
     fn selected(&mut self, call: &syn::Macro, range: TextRange) -> Expr {
         let mut arms = Vec::new();
         for branch in cfg_if::selected(call.tokens.clone()) {
@@ -97,6 +100,7 @@ impl Lowerer {
                 cfg: Some(branch.predicate),
             });
         }
+
         let scrutinee = Box::new(Expr {
             range,
             kind: ExprKind::Tuple(Vec::new()),
@@ -107,7 +111,8 @@ impl Lowerer {
         }
     }
 
-    /// What a macro in the place of an expression makes: one expression, or statements in braces that stand for one.
+    /// Lowers the expansion of a macro in expression position: one expression, or statements that
+    /// are wrapped in a block.
     fn expansion(&mut self, tokens: TokenStream, range: TextRange) -> Option<Expr> {
         let value = |input: ParseStream<'_>| {
             let value: syn::Expr = input.parse()?;
@@ -139,12 +144,12 @@ impl Lowerer {
             .unwrap_or_else(|| self.pieces(name, tokens))
     }
 
-    /// `a, b, c`: `format!`, `assert!`, `vec!`, `join!`.
+    /// Lowers comma-separated expressions, as in `format!`, `assert!`, `vec!` and `join!`.
     fn expressions(&mut self, name: &str, tokens: &TokenStream) -> Option<MacroArgs> {
         let parsed = Punctuated::<syn::Expr, syn::Token![,]>::parse_terminated
             .parse2(tokens.clone())
             .ok()?;
-        // `name = value` arguments of `format!` are assignments to the grammar.
+        // The `name = value` arguments of `format!` parse as assignments.
         let values = parsed.iter().map(|expr| match expr {
             syn::Expr::Assign(assign) => &*assign.right,
             other => other,
@@ -163,7 +168,7 @@ impl Lowerer {
         Some(MacroArgs::Block(self.statements(&stmts, range)))
     }
 
-    /// `vec![value; count]`.
+    /// Lowers the arguments of `vec![value; count]`.
     fn repeat(&mut self, tokens: &TokenStream) -> Option<ExprKind> {
         let parse = |input: ParseStream<'_>| {
             let value: syn::Expr = input.parse()?;
@@ -192,6 +197,7 @@ impl Lowerer {
             let _: TokenStream = input.parse()?;
             Ok((scrutinee, pat, guard))
         };
+
         let (scrutinee, pat, guard) = parse.parse2(tokens.clone()).ok()?;
         let scrutinee = Box::new(self.expr(&scrutinee));
         let body = Expr {
@@ -222,9 +228,10 @@ impl Lowerer {
         Some(MacroArgs::Select(lowered))
     }
 
-    /// tracing's `key = %value`, slog's `"key" => value; ..`, `json!({..})`: each piece as an expression.
+    /// Lowers arguments with custom syntax piece by piece, as in tracing's `key = %value`, slog's
+    /// `"key" => value; ..` and `json!({..})`.
     ///
-    /// Pieces that are no expressions are left out, and the call is counted.
+    /// Pieces that are not expressions are skipped, and the call is then counted as unread.
     fn pieces(&mut self, name: &str, tokens: &TokenStream) -> MacroArgs {
         let mut exprs = Vec::new();
         let is_whole = self.pieces_in(tokens.clone(), 0, &mut exprs);
@@ -254,7 +261,7 @@ impl Lowerer {
             pieces[first..].reverse();
         }
         let sides = pieces.into_iter().flat_map(split_arrow);
-        // No short cut: every piece that can be read is.
+        // Do not short-circuit: every piece that parses must be lowered.
         sides.filter(|side| !self.piece(side, depth, exprs)).count() == 0
     }
 
@@ -274,13 +281,14 @@ impl Lowerer {
             [TokenTree::Group(group)] if depth < MAX_PIECE_DEPTH => {
                 self.pieces_in(group.stream(), depth + 1, exprs)
             }
-            // A type has no code to read.
+            // A type contains no code to lower.
             _ => syn::parse2::<syn::Type>(value.iter().cloned().collect()).is_ok(),
         }
     }
 }
 
-/// `"label"; future` is a list of arguments with another separator, not code.
+/// Returns the expressions if the statements are really semicolon-separated arguments, as in
+/// `"label"; future`.
 fn separated_arguments(stmts: &[syn::Stmt]) -> Option<Vec<&syn::Expr>> {
     let exprs: Option<Vec<&syn::Expr>> = stmts
         .iter()
@@ -299,7 +307,7 @@ fn separated_arguments(stmts: &[syn::Stmt]) -> Option<Vec<&syn::Expr>> {
         .then_some(exprs)
 }
 
-/// Splits at the commas and semicolons that no bracket encloses.
+/// Splits the tokens at top-level commas and semicolons.
 fn split(tokens: TokenStream) -> Vec<Vec<TokenTree>> {
     let mut pieces = vec![Vec::new()];
     for token in tokens {
@@ -314,7 +322,7 @@ fn split(tokens: TokenStream) -> Vec<Vec<TokenTree>> {
     pieces
 }
 
-/// Where the arrow of `"key" => value` stands.
+/// Returns the index of the arrow in `"key" => value`.
 fn arrow_in(piece: &[TokenTree]) -> Option<usize> {
     let is_arrow = |pair: &[TokenTree]| {
         matches!(pair, [TokenTree::Punct(a), TokenTree::Punct(b)]
@@ -323,7 +331,7 @@ fn arrow_in(piece: &[TokenTree]) -> Option<usize> {
     piece.windows(2).position(is_arrow)
 }
 
-/// `"key" => value`: both sides.
+/// Splits `"key" => value` into its two sides.
 fn split_arrow(piece: Vec<TokenTree>) -> Vec<Vec<TokenTree>> {
     match arrow_in(&piece) {
         Some(at) => vec![piece[..at].to_vec(), piece[at + 2..].to_vec()],
@@ -331,7 +339,7 @@ fn split_arrow(piece: Vec<TokenTree>) -> Vec<Vec<TokenTree>> {
     }
 }
 
-/// Without `name =`, `"name":`, `name.part =` in front, and without the sigils `%` and `?`.
+/// Strips a leading `name =`, `"name":` or `name.part =`, and the sigils `%` and `?`.
 fn without_prefix(tokens: &[TokenTree]) -> &[TokenTree] {
     let is_name = |token: &TokenTree| match token {
         TokenTree::Ident(_) | TokenTree::Literal(_) => true,

@@ -1,7 +1,9 @@
-//! A function whose body does not parse: the statements and match arms that are broken are taken out, the others stay.
+//! Error recovery for a function body that does not parse. Broken statements and match arms are
+//! removed, and the rest is kept.
 //!
-//! What is taken out leaves a use of the variables that it names behind. So a guard that the broken code may have
-//! dropped or moved is not taken to live on: a gap hides findings, and makes none.
+//! Removed code is replaced by a use of the variables that it names, so a guard that it may have
+//! dropped or moved is not assumed to stay alive. A gap can therefore hide findings but never cause
+//! one.
 
 use std::collections::BTreeMap;
 
@@ -13,13 +15,15 @@ use syn::parse::Parse;
 use crate::ir::Gap;
 use crate::lower::ranges::between;
 
-/// Statements that are taken out of one function; a function with more is lost as a whole.
+/// The maximum number of statements removed from one function. With more, the whole function is
+/// skipped.
 const MAX_MENDS: usize = 16;
 
-/// Names that are kept of what is taken out.
+/// The maximum number of variable names kept from removed code.
 const MAX_NAMES: usize = 32;
 
-/// The piece as far as it parses, and what was taken out. `None` when that does not help.
+/// Parses an item after removing its broken statements and arms, and returns it with a gap for each
+/// removal. Returns `None` if recovery fails.
 pub(crate) fn mended<T: Parse>(
     piece: &[TokenTree],
     attempts_left: &mut u32,
@@ -28,9 +32,11 @@ pub(crate) fn mended<T: Parse>(
         return None;
     };
     parse::<T>(header, body, TokenStream::new()).ok()?;
+
     let mut stream = body.stream();
     let mut gaps = Vec::new();
     let mut error = parse::<T>(header, body, stream.clone()).err()?;
+
     for _ in 0..MAX_MENDS {
         let place = error.span().start();
         let next = candidates(&stream, place).into_iter().find_map(|cut| {
@@ -43,6 +49,7 @@ pub(crate) fn mended<T: Parse>(
             helps.then_some((cut, result))
         });
         let (cut, result) = next?;
+
         gaps.push(Gap {
             range: cut.range,
             reason: error.to_string(),
@@ -67,14 +74,14 @@ fn regrouped(group: &Group, within: TokenStream) -> Group {
     new
 }
 
-/// A body without one of its pieces.
+/// A body with one statement or arm removed.
 struct Cut {
     stream: TokenStream,
     range: crate::span::TextRange,
     end: LineColumn,
 }
 
-/// Ways to take out what stands at a place, the smallest first.
+/// Returns the candidate removals for an error at `place`, smallest first.
 fn candidates(stream: &TokenStream, place: LineColumn) -> Vec<Cut> {
     let tokens: Vec<TokenTree> = stream.clone().into_iter().collect();
     let mut cuts = Vec::new();
@@ -101,7 +108,7 @@ fn encloses(group: &Group, place: LineColumn) -> bool {
     group.span_open().start() < place && place <= group.span_close().start()
 }
 
-/// Takes out the statement or arm at a place.
+/// Removes the statement or arm at `place`.
 fn cut(tokens: &[TokenTree], place: LineColumn) -> Option<Cut> {
     let has_arms = (0..tokens.len()).any(|at| is_fat_arrow(tokens, at));
     let ends = if has_arms {
@@ -109,6 +116,7 @@ fn cut(tokens: &[TokenTree], place: LineColumn) -> Option<Cut> {
     } else {
         statement_ends(tokens)
     };
+
     let mut start = 0;
     for end in ends {
         if tokens[end - 1].span().end() > place || end == tokens.len() {
@@ -151,7 +159,8 @@ fn is_braces(token: &TokenTree) -> bool {
     matches!(token, TokenTree::Group(group) if group.delimiter() == Delimiter::Brace)
 }
 
-/// Statements end at `;`, and those that begin like a block or item at their last `{..}`.
+/// Returns the end index of each statement. A statement ends at `;` or, if it starts like a block
+/// or item, at its last `{..}`.
 fn statement_ends(tokens: &[TokenTree]) -> Vec<usize> {
     let mut ends = Vec::new();
     let mut start = 0;
@@ -170,7 +179,7 @@ fn statement_ends(tokens: &[TokenTree]) -> Vec<usize> {
     ends
 }
 
-/// Words that begin a statement which ends with a block.
+/// Keywords that start a statement ending in a block.
 const BLOCK_WORDS: [&str; 15] = [
     "if", "match", "while", "for", "loop", "unsafe", "fn", "struct", "enum", "impl", "trait",
     "mod", "async", "pub", "try",
@@ -184,7 +193,7 @@ fn begins_block(piece: &[TokenTree]) -> bool {
             .is_some_and(|token| is_braces(token) || is_label(token))
 }
 
-/// Arms end at `,`, or at the `{..}` that is their whole body.
+/// Returns the end index of each arm. An arm ends at `,`, or at a `{..}` that is its whole body.
 fn arm_ends(tokens: &[TokenTree]) -> Vec<usize> {
     let mut ends = Vec::new();
     for (at, token) in tokens.iter().enumerate() {
@@ -200,7 +209,8 @@ fn arm_ends(tokens: &[TokenTree]) -> Vec<usize> {
     ends
 }
 
-/// What a statement leaves behind: its jump or its pattern, and a use of its variables.
+/// Returns the replacement for a removed statement: its `return`, `break` or `continue`, if any,
+/// and a use of its variables.
 fn statement_instead(piece: &[TokenTree]) -> Vec<TokenTree> {
     let place = piece[0].span();
     if is_word(
@@ -242,7 +252,8 @@ fn punct(character: char, spacing: Spacing, place: Span) -> TokenTree {
     TokenTree::Punct(punct)
 }
 
-/// A tuple of the variables that the tokens may name: it takes what they own, and drops it.
+/// Builds a tuple of the variables that the tokens may name. The tuple takes over their resources
+/// and drops them.
 fn uses(piece: &[TokenTree], place: Span) -> TokenTree {
     let mut names = BTreeMap::new();
     variables(piece.iter().cloned().collect(), &mut names);
@@ -267,7 +278,8 @@ fn names_await(piece: &[TokenTree]) -> bool {
     })
 }
 
-/// `unread!(),`: a call of a macro that nobody knows. Whatever was there, it may have suspended the task.
+/// Builds `unread!(),`, a call of an unknown macro. It records that the removed code may have
+/// suspended the task.
 fn unread(place: Span) -> [TokenTree; 4] {
     let mut arguments = Group::new(Delimiter::Parenthesis, TokenStream::new());
     arguments.set_span(place);

@@ -1,4 +1,5 @@
-//! Rust text to IR: parses one file, lowers it at once, keeps no syntax tree. The only module that knows `syn`.
+//! Lowers Rust source to the IR. Each file is parsed and lowered at once, and no syntax tree is
+//! kept. This is the only module that uses `syn`.
 
 mod attrs;
 mod blocks;
@@ -36,7 +37,8 @@ use crate::span::{LineCol, TextRange};
 #[derive(Default)]
 pub(crate) struct Lowerer {
     n_scopes: u32,
-    /// Block scopes of the functions lowered so far, to be put beside them.
+    /// The block scopes of the functions lowered so far, to be added as siblings of those
+    /// functions.
     scopes: Vec<Item>,
     n_macros_unread: u32,
     gaps: Vec<Gap>,
@@ -44,13 +46,13 @@ pub(crate) struct Lowerer {
     generators: generators::Generators,
 }
 
-/// Parses and lowers a file. Broken source is data: what cannot be read is a gap.
+/// Parses and lowers a file. This never fails: code that cannot be parsed becomes a gap.
 #[must_use]
 pub(crate) fn parse_file(text: &str) -> FileIr {
     in_file(|| parse(text, FileMacros::of_text(text)))
 }
 
-/// Parses a file whose calls may mean these macros, and keeps its facts in encoded form.
+/// Parses and lowers a file with the given macro definitions in scope, and returns the encoded IR.
 #[must_use]
 pub(crate) fn encode_file(text: &str, macros: FileMacros) -> EncodedFile {
     in_file(|| EncodedFile::of(&parse(text, macros)))
@@ -62,12 +64,12 @@ fn parse(text: &str, macros: FileMacros) -> FileIr {
     let mut ir = lowered.unwrap_or_else(|_| whole_gap(text, 1, "the parser panicked".to_owned()));
     ir.n_lines = n_lines(text);
     ir.directives = comments::directives(text, &ir.items);
-    // Spans are places in a thread-wide source map that would otherwise grow with every file.
+    // Spans index a thread-local source map, which would otherwise grow with every file.
     proc_macro2::extra::invalidate_current_thread_spans();
     ir
 }
 
-/// Where and why a text is not a Rust file.
+/// Returns the line and message of the syntax error, if the text is not a valid Rust file.
 pub(crate) fn syntax_error(text: &str) -> Option<(usize, String)> {
     let text = without_preamble(text);
     if let Some(reason) = nesting::too_deep(&text) {
@@ -90,6 +92,7 @@ fn lower_text(text: &str, macros: FileMacros) -> FileIr {
     {
         return ir;
     }
+
     let mut lowerer = Lowerer {
         expander: Expander::of(macros),
         ..Lowerer::default()
@@ -107,10 +110,12 @@ fn lower_text(text: &str, macros: FileMacros) -> FileIr {
             }
         },
     };
+
     lowerer.finish(items, cfg)
 }
 
-/// Lowers a file with one item's tree in memory at a time. Macros of the workspace would need all imports first.
+/// Lowers a file with only one item's syntax tree in memory at a time. This cannot expand workspace
+/// macros, which need all imports first.
 fn item_by_item(input: syn::parse::ParseStream<'_>) -> syn::Result<FileIr> {
     let cfg = attrs::predicate(&input.call(syn::Attribute::parse_inner)?);
     let mut lowerer = Lowerer {
@@ -125,7 +130,8 @@ fn item_by_item(input: syn::parse::ParseStream<'_>) -> syn::Result<FileIr> {
     Ok(lowerer.finish(items, cfg))
 }
 
-/// The text without its byte order mark, and with blanks for its shebang so that places stay.
+/// Strips the byte order mark, and replaces a shebang with spaces so that source locations are
+/// unchanged.
 fn without_preamble(text: &str) -> Cow<'_, str> {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     let is_shebang = text
@@ -142,7 +148,7 @@ fn n_lines(text: &str) -> u32 {
     u32::try_from(text.lines().count()).unwrap_or(u32::MAX)
 }
 
-/// A file of which nothing is read, for a reason at a line.
+/// Returns the IR of a file that was skipped entirely, with one gap starting at `line`.
 fn whole_gap(text: &str, line: u32, reason: String) -> FileIr {
     let end = LineCol {
         line: n_lines(text).saturating_add(1),
@@ -184,7 +190,7 @@ impl Lowerer {
         self.items(all)
     }
 
-    /// Lowers items; block scopes of their functions follow them.
+    /// Lowers items, and appends the block scopes of their functions.
     pub(crate) fn items(&mut self, items: &[syn::Item]) -> Vec<Item> {
         let outer = std::mem::take(&mut self.scopes);
         let mut lowered = Vec::with_capacity(items.len());

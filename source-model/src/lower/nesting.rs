@@ -1,31 +1,34 @@
-//! How deep a text nests, before anything recurses over it.
+//! Checks the nesting depth of a text before any recursive code processes it.
 
 use crate::tokens::{TokenKind, code_tokens};
 
-/// Bracket nesting that is still read.
+/// The maximum bracket nesting depth.
 const MAX_DEPTH: usize = 512;
 
-/// Tokens between two separators that are still read: operators and method chains nest without brackets.
+/// The maximum number of tokens between two separators. Operators and method chains nest without
+/// brackets.
 const MAX_RUN: usize = 2_048;
 
-/// Operators in front of one operand that are still read.
+/// The maximum number of prefix operators on one operand.
 const MAX_PREFIXES: usize = 256;
 
-/// Why the text nests too deep to be read within the stack.
+/// Returns the reason if the text nests too deeply to be parsed without overflowing the stack.
 pub(crate) fn too_deep(text: &str) -> Option<String> {
     let mut runs = vec![0_usize];
     let mut closed_brace = false;
     let mut n_prefixes = 0_usize;
+
     for token in code_tokens(text) {
         let written = &text[token.bytes()];
         let run = runs.last_mut()?;
-        // `}` ends an item or statement unless the expression goes on.
+        // `}` ends an item or statement unless the expression continues.
         let is_separator =
             matches!(written, "," | ";") || closed_brace && !matches!(written, "else" | "." | "?");
         *run = if is_separator { 0 } else { *run + 1 };
         if *run > MAX_RUN {
             return Some(format!("more than {MAX_RUN} tokens in one expression"));
         }
+
         n_prefixes = if matches!(written, "&" | "*" | "!" | "-") {
             n_prefixes + 1
         } else {
@@ -34,6 +37,7 @@ pub(crate) fn too_deep(text: &str) -> Option<String> {
         if n_prefixes > MAX_PREFIXES {
             return Some(format!("more than {MAX_PREFIXES} operators in a row"));
         }
+
         closed_brace = written == "}";
         match token.kind {
             TokenKind::Open => runs.push(0),

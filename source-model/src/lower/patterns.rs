@@ -1,4 +1,4 @@
-//! Patterns.
+//! Lowers patterns.
 
 use crate::ir::{Name, Pat};
 use crate::lower::Lowerer;
@@ -43,7 +43,7 @@ impl Lowerer {
                 Pat::Typed(Box::new(self.pat(&typed.pat)), types::lower(&typed.ty))
             }
             syn::Pat::Guard(guarded) => self.pat(&guarded.pat),
-            // `box pat` and other forms of the nightly compiler.
+            // `box pat` and other nightly-only forms.
             syn::Pat::Verbatim(_) => Pat::Wild,
             _ => Pat::Literal,
         }

@@ -1,4 +1,4 @@
-//! Where things stand: ranges put together from the tokens that syntax trees keep.
+//! Computes source ranges from the tokens in syntax trees.
 
 use std::cell::{Cell, RefCell};
 
@@ -8,18 +8,18 @@ use syn::{AttrStyle, Attribute, PathArguments, Visibility};
 use crate::span::{LineCol, TextRange};
 
 thread_local! {
-    /// A span around each macro definition that calls of the file being read were expanded by, by origin less one.
+    /// The span of each macro definition expanded in the current file, indexed by origin minus one.
     static ORIGINS: RefCell<Vec<Span>> = const { RefCell::new(Vec::new()) };
-    /// The number of the call in code whose expansion is being lowered; 0 outside of one.
+    /// The number of the macro call whose expansion is being lowered, or 0 outside an expansion.
     static CALL: Cell<u32> = const { Cell::new(0) };
 }
 
-/// Says which call in code the places of definitions are of from now on.
+/// Sets the macro call that source locations inside definitions are attributed to from now on.
 pub(crate) fn set_call(call: u32) {
     CALL.set(call);
 }
 
-/// Gives the next origin to the text around a span.
+/// Assigns the next origin number to the macro definition that `whole` spans.
 pub(crate) fn add_origin(whole: Span) {
     ORIGINS.with_borrow_mut(|origins| origins.push(whole));
 }
@@ -29,19 +29,19 @@ pub(crate) fn forget_origins() {
     CALL.set(0);
 }
 
-/// The origin of a span; 0 for the file being read.
+/// Returns the origin number of a span, which is 0 for the current file.
 fn origin_of(span: Span) -> u32 {
     let position =
         ORIGINS.with_borrow(|origins| origins.iter().position(|whole| whole.join(span).is_some()));
     position.map_or(0, |position| u32::try_from(position + 1).unwrap_or(0))
 }
 
-/// The range of a `proc_macro2` span: lines are 1-based there, columns 0-based.
+/// Converts a `proc_macro2` span, with 1-based lines and 0-based columns, to a range.
 pub(crate) fn range_of(span: Span) -> TextRange {
     between(span, span)
 }
 
-/// From the start of one span to the end of another.
+/// Returns the range from the start of `first` to the end of `last`.
 pub(crate) fn between(first: Span, last: Span) -> TextRange {
     TextRange::from_to(start_of(first), end_of(last))
 }
@@ -66,7 +66,7 @@ fn place(at: LineColumn, span: Span) -> LineCol {
     }
 }
 
-/// The first outer attribute, doc comments included.
+/// Returns the start of the first outer attribute, including doc comments.
 pub(crate) fn attributes_start(attrs: &[Attribute]) -> Option<Span> {
     attrs
         .iter()
@@ -82,7 +82,7 @@ pub(crate) fn visibility_start(visibility: &Visibility) -> Option<Span> {
     }
 }
 
-/// The first token of a function's signature.
+/// Returns the span of the first token of a function's signature.
 pub(crate) fn signature_start(sig: &syn::Signature) -> Span {
     let safety = match &sig.safety {
         syn::Safety::Safe(token) => Some(token.span),
@@ -130,12 +130,12 @@ fn path_end(path: &syn::Path) -> Span {
     }
 }
 
-/// A macro call from its path to its closing delimiter.
+/// Returns the range of a macro call, from its path to its closing delimiter.
 pub(crate) fn macro_range(call: &syn::Macro) -> TextRange {
     between(path_start(None, &call.path), call.delimiter.span().close())
 }
 
-/// From the first to the last token.
+/// Returns the range from the first to the last token.
 pub(crate) fn tokens_range(tokens: &TokenStream) -> Option<TextRange> {
     let mut all = tokens.clone().into_iter();
     let first = all.next()?.span();

@@ -1,4 +1,5 @@
-//! A second try at a file that the grammar rejects: its items one by one, so that only what is broken is lost.
+//! Error recovery for a file that does not parse. Items are parsed one by one, so that only the
+//! broken ones are lost.
 
 use proc_macro2::{Delimiter, Group, TokenStream, TokenTree};
 
@@ -11,17 +12,18 @@ use crate::lower::ranges::between;
 use crate::lower::rewrite::rewritten;
 use crate::lower::{Lowerer, attrs};
 
-/// Attempts at mending functions, for one file.
+/// The maximum number of parse attempts spent on recovering the functions of one file.
 const MAX_ATTEMPTS: u32 = 512;
 
-/// What of a file parses.
+/// The parts of a file that could be parsed.
 pub(crate) struct Retried {
     pub(crate) items: Vec<Item>,
     /// Inner `#![cfg(..)]` of the file.
     pub(crate) cfg: Option<CfgExpr>,
 }
 
-/// The items that parse; the others become gaps. `None` when the file is not even a token stream.
+/// Lowers the items that parse, and records the others as gaps. Returns `None` if the file cannot
+/// even be tokenised.
 pub(crate) fn items(text: &str, lowerer: &mut Lowerer) -> Option<Retried> {
     let tokens: TokenStream = text.parse().ok()?;
     let mut retry = Retry {
@@ -42,15 +44,15 @@ pub(crate) fn items(text: &str, lowerer: &mut Lowerer) -> Option<Retried> {
     })
 }
 
-/// One file's second try.
+/// The error recovery state of one file.
 struct Retry<'a> {
     lowerer: &'a mut Lowerer,
     attempts_left: u32,
 }
 
-/// What a piece can be: an item, or a member of one.
+/// A syntax node that can be parsed separately: an item, or a member of an item.
 trait Piece: Parse {
-    /// A container without the members that do not parse.
+    /// Parses the piece as an `impl`, `trait` or `mod`, omitting the members that do not parse.
     fn container(piece: &[TokenTree], retry: &mut Retry<'_>) -> Option<Self>;
 }
 
@@ -85,7 +87,8 @@ impl Piece for syn::TraitItem {
 }
 
 impl Retry<'_> {
-    /// The piece as it stands, else with known forms rewritten, else without its broken members or statements.
+    /// Parses a piece: first unchanged, then with unsupported syntax rewritten, and finally without
+    /// its broken members or statements.
     fn item<T: Piece>(&mut self, piece: Vec<TokenTree>) -> Option<T> {
         let error = match parse(&piece) {
             Ok(item) => return Some(item),
@@ -106,7 +109,7 @@ impl Retry<'_> {
         None
     }
 
-    /// An `impl`, `trait` or `mod` without those of its members that do not parse.
+    /// Parses an `impl`, `trait` or `mod`, omitting the members that do not parse.
     fn members(&mut self, piece: &[TokenTree]) -> Option<syn::Item> {
         let (TokenTree::Group(body), header) = piece.split_last()? else {
             return None;
@@ -151,7 +154,7 @@ fn gap(piece: &[TokenTree], error: &syn::Error) -> Option<Gap> {
     })
 }
 
-/// Cuts tokens into items: each ends at its `;`, or at its `{..}` when its keyword is one that takes a body.
+/// Splits tokens into items. An item ends at its `;`, or at its `{..}` if its keyword takes a body.
 fn pieces(tokens: TokenStream) -> Vec<Vec<TokenTree>> {
     let mut all = Vec::new();
     let mut piece: Vec<TokenTree> = Vec::new();
@@ -176,12 +179,14 @@ fn pieces(tokens: TokenStream) -> Vec<Vec<TokenTree>> {
     all
 }
 
-/// `#!` in front of `[..]`: an attribute of the file, not of the item after it.
+/// Returns `true` for the `#!` of an inner attribute, which belongs to the file and not to the next
+/// item.
 fn is_inner_attribute(piece: &[TokenTree]) -> bool {
     matches!(piece, [TokenTree::Punct(hash), TokenTree::Punct(bang)] if hash.as_char() == '#' && bang.as_char() == '!')
 }
 
-/// Whether the item goes on after a `{..}`: `use a::{..};`, `static A: T = B {..};`, but not `const fn`.
+/// Returns `true` if the item continues after a `{..}`, as `use a::{..};` and
+/// `static A: T = B {..};` do but `const fn` does not.
 pub(crate) fn ends_at_semicolon(piece: &[TokenTree]) -> bool {
     let words: Vec<String> = piece
         .iter()

@@ -1,14 +1,16 @@
-//! Forms that other editions and nightly compilers know, and the grammar does not: said in words that it knows.
+//! Rewrites syntax from other editions and nightly Rust, which `syn` rejects, into syntax that it
+//! accepts.
 //!
-//! Only for code that does not parse as it stands. What a rewritten form runs, and in which order, stays the same;
-//! its types may lose a `Box` or a `const`, which no fact rests on. Places stay those of the written tokens.
+//! Only used for code that does not parse as written. A rewrite preserves which code runs and in
+//! which order. Types may lose a `Box` or `const`, which no fact depends on. Tokens keep their
+//! source locations.
 
 use proc_macro2::{Delimiter, Group, Ident, Punct, Spacing, Span, TokenStream, TokenTree};
 
-/// Tokens within brackets deeper than this are kept as they are.
+/// The maximum bracket depth at which tokens are rewritten.
 const MAX_DEPTH: usize = 512;
 
-/// The tokens with every known form rewritten.
+/// Returns the tokens with every known form rewritten.
 pub(crate) fn rewritten(tokens: TokenStream) -> TokenStream {
     level(tokens.into_iter().collect(), 0).into_iter().collect()
 }
@@ -17,6 +19,7 @@ fn level(tokens: Vec<TokenTree>, depth: usize) -> Vec<TokenTree> {
     if depth > MAX_DEPTH {
         return tokens;
     }
+
     let mut out: Vec<TokenTree> = Vec::with_capacity(tokens.len());
     let mut at = 0;
     while at < tokens.len() {
@@ -47,7 +50,8 @@ fn level(tokens: Vec<TokenTree>, depth: usize) -> Vec<TokenTree> {
     out
 }
 
-/// Puts the form that begins with a word; how many tokens it took.
+/// Rewrites the form that starts with `ident` into `out`, and returns the number of tokens
+/// consumed.
 fn word(ident: &Ident, rest: &[TokenTree], out: &mut Vec<TokenTree>) -> usize {
     let (before, next) = (out.last(), rest.get(1));
     let path_follows = is_punct(next, ':') && is_punct(rest.get(2), ':');
@@ -59,7 +63,7 @@ fn word(ident: &Ident, rest: &[TokenTree], out: &mut Vec<TokenTree>) -> usize {
             out.push(TokenTree::Ident(Ident::new("return", ident.span())));
             2
         }
-        // `crate fn f()`, a field `crate name: T`.
+        // `crate` as a visibility: `crate fn f()`, or a field `crate name: T`.
         "crate"
             if matches!(next, Some(TokenTree::Ident(_)))
                 && !is_word(before, "extern")
@@ -91,10 +95,11 @@ fn word(ident: &Ident, rest: &[TokenTree], out: &mut Vec<TokenTree>) -> usize {
     }
 }
 
-/// Traits that are written with parentheses, and that bare trait objects before 2018 are mostly of.
+/// Traits with parenthesised arguments. Most trait objects without `dyn` in pre-2018 code use one
+/// of them.
 const FN_TRAITS: [&str; 4] = ["Fn", "FnMut", "FnOnce", "FnBox"];
 
-/// A name that later became a keyword.
+/// Emits a name that later became a keyword as a raw identifier.
 fn raw(ident: &Ident, out: &mut Vec<TokenTree>) -> usize {
     out.push(TokenTree::Ident(Ident::new_raw(
         &ident.to_string(),
@@ -119,7 +124,8 @@ fn is_braces(token: Option<&TokenTree>) -> bool {
     matches!(token, Some(TokenTree::Group(group)) if group.delimiter() == Delimiter::Brace)
 }
 
-/// What may follow the operator `box`; after a variable of that name comes an operator or the end.
+/// Returns `true` if `next` can follow the `box` operator. A variable named `box` is followed by an
+/// operator or by nothing.
 fn begins_operand(next: Option<&TokenTree>) -> bool {
     match next {
         Some(TokenTree::Ident(word)) => word != "as" && word != "if",
@@ -139,13 +145,14 @@ fn begins_async(next: Option<&TokenTree>) -> bool {
     }
 }
 
-/// Whether a type may begin here that is not a bound: after `<`, `,`, `=`, `&`, `&mut`, `*const`, or in parentheses.
+/// Returns `true` if a type, as opposed to a bound, may start here: after `<`, `,`, `=`, `&`,
+/// `&mut` or `*const`, or at the start of a group.
 fn begins_bare_type(before: &[TokenTree]) -> bool {
     match before.last() {
         None => true,
         Some(TokenTree::Punct(punct)) => matches!(punct.as_char(), '<' | ',' | '=' | '&'),
         Some(TokenTree::Ident(word)) => {
-            // `&'a Fn()`: a lifetime is a quote and a word.
+            // In `&'a Fn()`, the lifetime is two tokens: a quote and an identifier.
             word == "mut"
                 || word == "const"
                 || is_punct(before.len().checked_sub(2).map(|at| &before[at]), '\'')
@@ -160,11 +167,13 @@ fn regrouped(group: &Group, within: Vec<TokenTree>) -> Group {
     new
 }
 
-/// Whether a group holds the parameters of a function: `fn name(..)`, `fn name<..>(..)`.
+/// Returns `true` if the group is a function's parameter list, as in `fn name(..)` or
+/// `fn name<..>(..)`.
 fn declares_parameters(before: &[TokenTree], group: &Group) -> bool {
     if group.delimiter() != Delimiter::Parenthesis {
         return false;
     }
+
     let mut depth = 0_usize;
     let mut at = before.len();
     while at > 0 {
@@ -194,7 +203,8 @@ fn is_arrow(tokens: &[TokenTree], at: usize) -> bool {
         .is_some_and(|before| is_punct(tokens.get(before), '-'))
 }
 
-/// Parameters of traits before 2018 may be types alone: `fn f(u8, &str)`.
+/// Adds `_:` to anonymous parameters, which trait methods allowed before edition 2018:
+/// `fn f(u8, &str)`.
 fn with_names(parameters: Vec<TokenTree>) -> Vec<TokenTree> {
     let mut out = Vec::with_capacity(parameters.len());
     for piece in parameters_of(parameters) {
@@ -214,7 +224,7 @@ fn punct(character: char, place: Span) -> TokenTree {
     TokenTree::Punct(punct)
 }
 
-/// Cut behind each comma that no angle bracket encloses.
+/// Splits the tokens after each comma that is outside angle brackets.
 fn parameters_of(tokens: Vec<TokenTree>) -> Vec<Vec<TokenTree>> {
     let mut pieces = vec![Vec::new()];
     let mut depth = 0_usize;

@@ -1,18 +1,18 @@
-//! The grammars of `select!`: tokio's, futures' and crossbeam's.
+//! Parses the `select!` syntax of tokio, futures and crossbeam.
 
 use syn::parse::{Parse, ParseStream};
 use syn::punctuated::Punctuated;
 
 /// A branch as written.
 pub(crate) struct Branch {
-    /// `None` for `else`, `complete` and `default`.
+    /// The pattern, or `None` for `else`, `complete` and `default`.
     pub(crate) pat: Option<syn::Pat>,
     pub(crate) future: Option<syn::Expr>,
     pub(crate) cond: Option<syn::Expr>,
     pub(crate) body: syn::Expr,
 }
 
-/// All branches of a call.
+/// All branches of a `select!` call.
 pub(crate) struct Branches(pub(crate) Vec<Branch>);
 
 impl Parse for Branches {
@@ -48,7 +48,8 @@ fn branch(input: ParseStream<'_>) -> syn::Result<Branch> {
     Ok(branch)
 }
 
-/// `else`, `complete`, `default`, `default(timeout)`.
+/// Consumes `else`, `complete`, `default` or `default(timeout)`, and returns `true` if one was
+/// found.
 fn is_fallback(input: ParseStream<'_>) -> syn::Result<bool> {
     if input.peek(syn::Token![else]) {
         input.parse::<syn::Token![else]>()?;
@@ -69,7 +70,8 @@ fn is_fallback(input: ParseStream<'_>) -> syn::Result<bool> {
     Ok(is_alone || has_timeout)
 }
 
-/// `recv(channel) -> pat` and `send(channel, value) -> pat`.
+/// Returns `true` if the branch starts with `recv(channel) -> pat` or
+/// `send(channel, value) -> pat`.
 fn is_channel_operation(input: ParseStream<'_>) -> bool {
     let ahead = input.fork();
     let is_word = ahead
@@ -102,7 +104,7 @@ fn channel_operation(input: ParseStream<'_>) -> syn::Result<Branch> {
     })
 }
 
-/// `pat = future, if cond`.
+/// Parses `pat = future, if cond`.
 fn future(input: ParseStream<'_>) -> syn::Result<Branch> {
     let pat = syn::Pat::parse_multi_with_leading_vert(input)?;
     let _: syn::Token![=] = input.parse()?;
@@ -121,7 +123,8 @@ fn future(input: ParseStream<'_>) -> syn::Result<Branch> {
     })
 }
 
-/// A block ends the branch without a comma, where an expression would go on.
+/// Parses a handler. A block ends the branch even without a comma, so it is not parsed as the start
+/// of a longer expression.
 fn body(input: ParseStream<'_>) -> syn::Result<syn::Expr> {
     if !input.peek(syn::token::Brace) {
         return input.parse();

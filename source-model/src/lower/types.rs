@@ -1,4 +1,4 @@
-//! Types, paths and generics.
+//! Lowers types, paths and generics.
 
 use syn::{
     GenericArgument, GenericParam as SynParam, PathArguments, ReturnType, TypeParamBound,
@@ -38,6 +38,7 @@ fn lower_type_path(path: &syn::TypePath) -> TypeRef {
     let Some(qself) = &path.qself else {
         return TypeRef::Path(lower_path(&path.path));
     };
+
     let of_trait = (qself.position > 0).then(|| PathRef {
         segments: path
             .path
@@ -58,12 +59,13 @@ fn lower_type_path(path: &syn::TypePath) -> TypeRef {
     let Some(name) = names.next() else {
         return TypeRef::Infer;
     };
+
     let first = TypeRef::Projection {
         base: Box::new(lower(&qself.ty)),
         of_trait: of_trait.map(Box::new),
         name,
     };
-    // `<T as A>::B::C`: each further name is projected from what stands before it.
+    // In `<T as A>::B::C`, each further name is projected from the preceding type.
     names.fold(first, |base, name| TypeRef::Projection {
         base: Box::new(base),
         of_trait: None,
@@ -101,7 +103,7 @@ fn bound(bound: &TypeParamBound) -> Option<TypeRef> {
     }
 }
 
-/// `FnOnce(A) -> B`; an `AsyncFn` bound returns a future of `B`.
+/// Lowers a bound such as `FnOnce(A) -> B`. An `AsyncFn` bound returns a future of `B`.
 fn call_bound(path: &syn::Path, args: &syn::ParenthesizedGenericArguments) -> TypeRef {
     let ret = return_type(&args.output);
     let is_async = path
@@ -133,11 +135,11 @@ pub(crate) fn lower_path(path: &syn::Path) -> PathRef {
     }
 }
 
-/// A path in an expression or pattern, where `<T>::f` keeps `T`.
+/// Lowers a path in an expression or pattern. For `<T>::f`, `T` is stored as the `qself`.
 pub(crate) fn lower_qualified(qself: Option<&syn::QSelf>, path: &syn::Path) -> PathRef {
     let mut lowered = lower_path(path);
     if let Some(qself) = qself {
-        // `<T as Trait>::f`: the segments of the trait are dropped, `T` decides.
+        // In `<T as Trait>::f`, the trait's segments are dropped and `f` is resolved on `T`.
         lowered
             .segments
             .drain(..qself.position.min(lowered.segments.len()));
@@ -181,7 +183,8 @@ fn fill_arguments(segment: &mut Segment, args: &syn::AngleBracketedGenericArgume
     segment.bindings.shrink_to_fit();
 }
 
-/// The types that a call names, and after them its constants that are `true` or `false`, by that name.
+/// Lowers a turbofish: first the types, then the constants. `true` and `false` become paths with
+/// those names, and other constants become `Infer`.
 pub(crate) fn turbofish(args: Option<&syn::AngleBracketedGenericArguments>) -> Vec<TypeRef> {
     let all = || args.into_iter().flat_map(|args| &args.args);
     let types = all().filter_map(|arg| {
@@ -191,6 +194,7 @@ pub(crate) fn turbofish(args: Option<&syn::AngleBracketedGenericArguments>) -> V
             None
         }
     });
+
     let consts = all().filter_map(|arg| match arg {
         GenericArgument::Const(syn::Expr::Lit(syn::ExprLit {
             lit: syn::Lit::Bool(value),
@@ -207,6 +211,7 @@ pub(crate) fn turbofish(args: Option<&syn::AngleBracketedGenericArguments>) -> V
         GenericArgument::Const(_) => Some(TypeRef::Infer),
         _ => None,
     });
+
     trimmed(types.chain(consts))
 }
 
@@ -224,6 +229,7 @@ pub(crate) fn generics(generics: &syn::Generics) -> Generics {
             });
         }
     }
+
     for predicate in generics
         .where_clause
         .iter()
@@ -237,6 +243,7 @@ pub(crate) fn generics(generics: &syn::Generics) -> Generics {
             );
         }
     }
+
     lowered
 }
 

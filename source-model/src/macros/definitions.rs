@@ -1,4 +1,4 @@
-//! `macro_rules!` items in a text, found without parsing it.
+//! Finds the `macro_rules!` items in a text without parsing it.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -11,31 +11,33 @@ use crate::tokens::{Token, TokenKind, code_tokens, is_word, place_of};
 #[derive(Debug)]
 pub(crate) struct Definition {
     pub(crate) name: Name,
-    /// The file that it stands in.
+    /// The file that contains the definition.
     pub(crate) file: PathBuf,
-    /// Its rules with the brackets around them.
+    /// The text of the rules, including the enclosing brackets.
     pub(crate) text: Box<str>,
-    /// Where its rules begin.
+    /// The start of the rules.
     pub(crate) start: LineCol,
-    /// Where its name is in textual scope; the end is that of the block or module around it.
+    /// The macro's textual scope, which ends with the enclosing block or module.
     pub(crate) scope: TextRange,
-    /// Whether it has `#[macro_export]`.
+    /// `true` if the macro has `#[macro_export]`.
     pub(crate) is_exported: bool,
-    /// Whether a `use` of its own file names it: another path leads to it.
+    /// `true` if a `use` in the same file names the macro, which makes it reachable by a path.
     pub(crate) is_reexported: bool,
-    /// Whether no block and no module of its file encloses it.
+    /// `true` if no enclosing block or module in the file limits the macro's scope.
     pub(crate) is_free: bool,
-    /// Whether a predicate decides over it.
+    /// `true` if the definition has a `cfg` attribute.
     pub(crate) is_conditional: bool,
 }
 
 const KEYWORD: &str = "macro_rules";
 
-/// The definitions of a text, in order. Definitions within others are none of its own.
+/// Returns the definitions in a text, in order. Definitions nested in other definitions are
+/// skipped.
 pub(crate) fn definitions(text: &str, file: &Path) -> Vec<Arc<Definition>> {
     if !text.contains(KEYWORD) {
         return Vec::new();
     }
+
     let mut scan = Scan {
         text,
         file,
@@ -48,6 +50,7 @@ pub(crate) fn definitions(text: &str, file: &Path) -> Vec<Arc<Definition>> {
     while at < tokens.len() {
         at = scan.step(&tokens, at);
     }
+
     let end = place_of(text, text.len());
     let reexported: Vec<bool> = scan
         .found
@@ -64,7 +67,7 @@ pub(crate) fn definitions(text: &str, file: &Path) -> Vec<Arc<Definition>> {
     found.map(finish).collect()
 }
 
-/// Whether a `use` declaration of the text has the name in it.
+/// Returns `true` if a `use` declaration in the text contains the name.
 fn is_in_use(text: &str, tokens: &[Token], name: &str) -> bool {
     let mut in_use = false;
     for token in tokens {
@@ -81,16 +84,18 @@ fn is_in_use(text: &str, tokens: &[Token], name: &str) -> bool {
 struct Scan<'a> {
     text: &'a str,
     file: &'a Path,
-    /// The definitions found so far that each open bracket encloses, and whether the bracket ends their scope.
+    /// For each open bracket, the definitions found inside it so far, and `true` if the bracket
+    /// ends their scope.
     open: Vec<(Vec<usize>, bool)>,
-    /// The attributes in front of the next item, as far as they follow each other.
+    /// The consecutive attributes before the next item.
     attributes: Vec<&'a str>,
-    /// Each with the byte at which its scope ends, once that is known.
+    /// The definitions found, each with the byte offset at which its scope ends, once that is
+    /// known.
     found: Vec<(Definition, Option<usize>)>,
 }
 
 impl<'a> Scan<'a> {
-    /// Looks at one token. The position to go on at.
+    /// Processes the token at `at`, and returns the index of the next token to process.
     fn step(&mut self, tokens: &[Token], at: usize) -> usize {
         let token = tokens[at];
         let written = &self.text[token.bytes()];
@@ -116,7 +121,8 @@ impl<'a> Scan<'a> {
             }
             _ => {}
         }
-        // A visibility and `mod name` may stand between attributes and the bracket of a module.
+
+        // A visibility and `mod name` may come between the attributes and a module's opening brace.
         let is_head = matches!(written, "pub" | "mod" | "(" | ")" | "crate")
             || self.is(tokens, at.wrapping_sub(1), "mod");
         if !is_head {
@@ -131,7 +137,8 @@ impl<'a> Scan<'a> {
             .is_some_and(|token| &self.text[token.bytes()] == expected)
     }
 
-    /// `#[macro_use] mod name {`: what it defines is in scope after it.
+    /// Returns `true` for the brace of `#[macro_use] mod name {`, whose macros stay in scope after
+    /// the module.
     fn is_macro_use_module(&self, tokens: &[Token], at: usize) -> bool {
         let is_module = self.is(tokens, at, "{") && self.is(tokens, at.wrapping_sub(2), "mod");
         is_module
@@ -154,7 +161,8 @@ impl<'a> Scan<'a> {
         }
     }
 
-    /// `macro_rules! name { .. }`. The position behind it.
+    /// Records a `macro_rules! name { .. }` definition, and returns the index of the token after
+    /// it.
     fn definition(&mut self, tokens: &[Token], at: usize) -> Option<usize> {
         let name = tokens
             .get(at + 2)
@@ -165,6 +173,7 @@ impl<'a> Scan<'a> {
             .filter(|open| open.kind == TokenKind::Open)?;
         let close = closing(tokens, open);
         let bytes = tokens[open].start..tokens[close].end;
+
         let has = |word: &str| {
             self.attributes
                 .iter()
@@ -188,6 +197,7 @@ impl<'a> Scan<'a> {
                 .iter()
                 .any(|attribute| attribute.trim().starts_with("cfg(")),
         };
+
         let position = self.found.len();
         self.found.push((definition, None));
         if let Some((inner, _)) = self.open.last_mut() {
@@ -197,7 +207,8 @@ impl<'a> Scan<'a> {
     }
 }
 
-/// The position of the bracket that closes the one at `open`, else of the last token.
+/// Returns the index of the bracket that closes the one at `open`, or of the last token if there is
+/// none.
 fn closing(tokens: &[Token], open: usize) -> usize {
     let mut depth = 0_usize;
     for (at, token) in tokens.iter().enumerate().skip(open) {
@@ -211,7 +222,7 @@ fn closing(tokens: &[Token], open: usize) -> usize {
     tokens.len() - 1
 }
 
-/// The names directly in front of a `!`: those of macro calls are among them.
+/// Returns the names that directly precede a `!`, which include those of all macro calls.
 pub(crate) fn called_names(text: &str) -> impl Iterator<Item = &str> {
     text.match_indices('!').filter_map(|(at, _)| {
         let before = &text[..at];
@@ -225,7 +236,7 @@ pub(crate) fn called_names(text: &str) -> impl Iterator<Item = &str> {
     })
 }
 
-/// `#[macro_use]` of modules and crates.
+/// The modules and extern crates that are marked `#[macro_use]`.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Mentions {
     modules: Vec<String>,
@@ -239,6 +250,7 @@ impl Mentions {
         if !text.contains("#[macro_use") {
             return mentions;
         }
+
         for (at, _) in text.match_indices("#[macro_use") {
             let Some((_, after)) = text[at..].split_once(']') else {
                 continue;
@@ -262,6 +274,7 @@ impl Mentions {
                 _ => {}
             }
         }
+
         mentions
     }
 
@@ -274,7 +287,7 @@ impl Mentions {
         self.crates.extend(other.crates);
     }
 
-    /// Whether a module in that file is under `#[macro_use]`.
+    /// Returns `true` if the module in `file` is marked `#[macro_use]`.
     pub(crate) fn uses_module(&self, file: &Path) -> bool {
         let stem = file.file_stem().filter(|stem| *stem != "mod");
         let name = stem.or_else(|| file.parent()?.file_name());

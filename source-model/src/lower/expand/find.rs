@@ -1,4 +1,4 @@
-//! Which definition a macro call means.
+//! Resolves a macro call to its `macro_rules!` definition.
 
 use std::sync::Arc;
 
@@ -8,8 +8,8 @@ use crate::lower::types::name_of;
 use crate::macros::{Definition, Reachable};
 use crate::span::TextRange;
 
-/// Macros of the standard library and of libraries whose arguments are read by their own shapes. A definition of
-/// another file with such a name is not taken for what a call means.
+/// Macros of the standard library and common crates, whose arguments are parsed by their known
+/// syntax. A call with such a name never resolves to a definition in another file.
 const WELL_KNOWN: &[&str] = &[
     "assert",
     "assert_eq",
@@ -66,17 +66,17 @@ const WELL_KNOWN: &[&str] = &[
     "writeln",
 ];
 
-/// A definition, and how the calling file stands to it.
+/// A macro definition and its relation to the calling file.
 pub(super) struct Found {
     pub(super) definition: Arc<Definition>,
-    /// What `$crate` means; `None` for the file's own crate.
+    /// The crate that `$crate` refers to, or `None` for the calling file's crate.
     pub(super) krate: Option<Name>,
-    /// Whether it stands in the calling file.
+    /// `true` if the definition is in the calling file.
     pub(super) is_own: bool,
 }
 
 impl Expander {
-    /// Whether any definition has the name of the call.
+    /// Returns `true` if any known definition has the name of the called macro.
     pub(super) fn has_name_of(&self, call: &syn::Macro) -> bool {
         let Some(last) = call.path.segments.last() else {
             return false;
@@ -90,7 +90,8 @@ impl Expander {
         self.has_macros() && (is_own() || self.macros.others.contains_key(&name_of(&last.ident)))
     }
 
-    /// The definition that a call surely means. `site`: where the call, or what it came out of, stands in the file.
+    /// Returns the definition of the called macro, if it is unambiguous. `site` is the location in
+    /// the file of the call, or of the outer call that expanded to it.
     pub(super) fn find(&self, call: &syn::Macro, site: TextRange) -> Option<Found> {
         let mut path: Vec<Name> = call
             .path
@@ -135,7 +136,7 @@ impl Expander {
             .iter()
             .find(|import| !import.glob && import.alias == name)
         {
-            // Under another name it is not followed.
+            // Renamed imports are not followed.
             if import.path.last() != Some(&name) {
                 return None;
             }
@@ -146,7 +147,7 @@ impl Expander {
                 first if self.macros.library.is_some() && first == self.macros.library => {
                     self.find_in(name, None)
                 }
-                // A name of the workspace may lead on to another of its crates.
+                // A workspace crate may re-export the macro from another workspace crate.
                 Some(first) => self
                     .find_in(name, Some(first))
                     .or_else(|| self.find_behind(name, first)),
@@ -158,7 +159,7 @@ impl Expander {
             .or_else(|| self.find_whole(name))
     }
 
-    /// The only definition of that name that a crate has.
+    /// Returns the crate's definition with this name, if it is unique.
     fn find_in(&self, name: Name, krate: Option<Name>) -> Option<Found> {
         let own = self
             .macros
@@ -178,7 +179,7 @@ impl Expander {
         only(own.chain(others))
     }
 
-    /// A definition that is imported by way of another crate of the workspace.
+    /// Returns a definition that the workspace crate `first` re-exports from another crate.
     fn find_behind(&self, name: Name, first: Name) -> Option<Found> {
         let is_workspace = self.macros.externs.contains(&first);
         only(
@@ -188,7 +189,7 @@ impl Expander {
         )
     }
 
-    /// A definition of a crate that is imported as a whole.
+    /// Returns a definition that is in scope through a glob import or `#[macro_use]`.
     fn find_whole(&self, name: Name) -> Option<Found> {
         let is_glob = |krate: Name| {
             self.imports
@@ -215,7 +216,7 @@ fn found(other: &Reachable) -> Found {
     }
 }
 
-/// The definition, if there is one, or several that say the same.
+/// Returns the only definition, or the first if all have the same text.
 fn only(mut all: impl Iterator<Item = Found>) -> Option<Found> {
     let first = all.next()?;
     all.all(|other| other.definition.text == first.definition.text)

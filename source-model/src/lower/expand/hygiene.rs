@@ -1,7 +1,8 @@
-//! Names that a template binds itself: what its caller calls the same is something else.
+//! Macro hygiene: a name that a template binds is distinct from the same name at the call site.
 //!
-//! Only the names of `let`, `for`, closures and match arms are told apart, and only in code: an item that a macro
-//! declares is known by its name. A use that is not recognised as one loses its meaning rather than getting another.
+//! Only names bound by `let`, `for`, closures and match arms are renamed, and only in code. Items
+//! that a macro declares keep their names. A use that is not recognised becomes unresolved instead
+//! of resolving to something else.
 
 use crate::names::EXPANSION_MARK;
 use proc_macro2::{Delimiter, Ident, Spacing, TokenStream, TokenTree};
@@ -10,7 +11,7 @@ pub(crate) fn marked(name: &Ident, expansion: u32) -> Ident {
     Ident::new(&format!("{name}{EXPANSION_MARK}{expansion}"), name.span())
 }
 
-/// The lower-case names that a template binds.
+/// Returns the lower-case names that a template binds.
 pub(crate) fn locals(template: TokenStream) -> Vec<String> {
     let mut found = Vec::new();
     bound_in(&template.into_iter().collect::<Vec<_>>(), &mut found);
@@ -39,7 +40,8 @@ fn bound_in(tokens: &[TokenTree], found: &mut Vec<String>) {
     }
 }
 
-/// The pattern of a match arm, from the one before it to its `if` or `=>`.
+/// Returns the pattern of a match arm: the tokens from the end of the previous arm to the `if` or
+/// `=>`.
 fn arm_before(tokens: &[TokenTree]) -> &[TokenTree] {
     let is_end = |token: &TokenTree| {
         is(Some(token), ",")
@@ -66,7 +68,7 @@ fn is(token: Option<&TokenTree>, expected: &str) -> bool {
     }
 }
 
-/// Whether a `|` is the first of a closure's, not an operator.
+/// Returns `true` if the `|` at `at` opens a closure's parameter list and is not an operator.
 fn begins_closure(tokens: &[TokenTree], at: usize) -> bool {
     match at.checked_sub(1).map(|before| &tokens[before]) {
         None => true,
@@ -78,7 +80,7 @@ fn begins_closure(tokens: &[TokenTree], at: usize) -> bool {
     }
 }
 
-/// The names of a pattern, as far as they are surely bindings.
+/// Collects the names in a pattern that are certain to be bindings.
 fn names(pattern: &[TokenTree], found: &mut Vec<String>) {
     for (at, token) in pattern.iter().enumerate() {
         match token {
@@ -91,7 +93,7 @@ fn names(pattern: &[TokenTree], found: &mut Vec<String>) {
                     "mut" | "ref" | "box" | "true" | "false" | "self" | "crate" | "super"
                 );
                 let of_caller = at > 0 && is(pattern.get(at - 1), "$");
-                // A path, a call of a macro, or a struct or variant in lower case.
+                // Skip paths, macro calls and lower-case struct or variant names.
                 let goes_on = match pattern.get(at + 1) {
                     Some(TokenTree::Punct(punct)) => {
                         punct.as_char() == '!' || punct.as_char() == ':'
@@ -99,6 +101,7 @@ fn names(pattern: &[TokenTree], found: &mut Vec<String>) {
                     Some(TokenTree::Group(_)) => true,
                     _ => false,
                 };
+
                 let is_in_path = at > 0
                     && is(pattern.get(at - 1), ":")
                     && at > 1
@@ -115,17 +118,18 @@ fn names(pattern: &[TokenTree], found: &mut Vec<String>) {
     }
 }
 
-/// Which names of a template stand for its own variables, from what surrounds each.
+/// The role of a name in a template, judged by the surrounding tokens.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Use {
-    /// Something else: a field, a method, a path, a name of an argument.
+    /// Not a variable: a field, a method, a path segment or a named argument.
     Other,
     Variable,
-    /// A field of a struct and the variable of its name at once.
+    /// Field shorthand in a struct expression or pattern, which names both a field and a variable.
     Shorthand,
 }
 
-/// What the name at a position is used as. `in_struct`: the tokens stand between the braces of a struct.
+/// Returns the role of the name at index `at`. `in_struct` is `true` if the tokens are between the
+/// braces of a struct.
 pub(crate) fn use_of(tokens: &[TokenTree], at: usize, in_struct: bool) -> Use {
     let before = |n: usize| at.checked_sub(n).map(|before| &tokens[before]);
     let next = tokens.get(at + 1);
@@ -140,6 +144,7 @@ pub(crate) fn use_of(tokens: &[TokenTree], at: usize, in_struct: bool) -> Use {
     {
         return Use::Other;
     }
+
     if is(next, ":") {
         let binds = ["let", "mut", "ref", "|"]
             .iter()
@@ -150,6 +155,7 @@ pub(crate) fn use_of(tokens: &[TokenTree], at: usize, in_struct: bool) -> Use {
             Use::Other
         };
     }
+
     let stands_alone =
         (before(1).is_none() || is(before(1), ",")) && (next.is_none() || is(next, ","));
     if in_struct && stands_alone {

@@ -1,4 +1,4 @@
-//! Arguments of a macro call against the matchers of its rules.
+//! Matches the arguments of a macro call against the macro's rules.
 
 use std::collections::BTreeMap;
 
@@ -11,11 +11,12 @@ use syn::parse::{ParseBuffer, ParseStream, Parser};
 use super::rules::{Fragment, Matcher, Repeat, Rule, Rules};
 use crate::lower::retry::ends_at_semicolon;
 
-/// What a variable stands for.
+/// The tokens that a metavariable is bound to.
 pub(crate) enum Bound {
     One {
         tokens: Vec<TokenTree>,
-        /// Whether other tokens around it must not change how it is read.
+        /// `true` if the tokens must be grouped, so that surrounding tokens cannot change how they
+        /// parse.
         is_whole: bool,
     },
     Many(Vec<Bound>),
@@ -23,13 +24,13 @@ pub(crate) enum Bound {
 
 pub(crate) type Bindings = BTreeMap<String, Bound>;
 
-/// Operators of more than one character: one token tree each.
+/// Multi-character operators, each of which counts as one token tree.
 const OPERATORS: &[&str] = &[
     "<<=", ">>=", "...", "..=", "&&", "||", "<<", ">>", "+=", "-=", "*=", "/=", "%=", "^=", "&=",
     "|=", "==", "!=", ">=", "<=", "->", "=>", "::", "..", "<-",
 ];
 
-/// The first rule that the arguments fit, with what its variables stand for.
+/// Returns the first rule that matches the arguments, with the bindings of its metavariables.
 pub(crate) fn first_match(rules: &Rules, arguments: TokenStream) -> Option<(&Rule, Bindings)> {
     let find = |input: ParseStream<'_>| {
         for rule in &rules.0 {
@@ -95,7 +96,8 @@ fn is_same(expected: &TokenTree, found: &TokenTree) -> bool {
     }
 }
 
-/// Takes as many as fit. What a failed attempt has read is given back, the separator in front of it too.
+/// Matches a repetition greedily. A failed attempt is rolled back, including the separator before
+/// it.
 fn repeated(
     repeat: &Repeat<Matcher>,
     input: ParseStream<'_>,
@@ -104,6 +106,7 @@ fn repeated(
     let mut columns: BTreeMap<&String, Vec<Bound>> =
         repeat.names.iter().map(|name| (name, Vec::new())).collect();
     let mut n_times = 0_usize;
+
     while !(input.is_empty() || repeat.at_most_once && n_times == 1) {
         let attempt = input.fork();
         let mut inner = Bindings::new();
@@ -116,7 +119,7 @@ fn repeated(
             .iter()
             .try_for_each(|separator| token(separator, &attempt));
         let matched = matched.and_then(|()| all(&repeat.inner, &attempt, &mut inner));
-        // What takes nothing would be taken for ever.
+        // Stop on an empty match, which would repeat forever.
         if matched.is_err() || attempt.cursor() == input.cursor() {
             break;
         }
@@ -128,6 +131,7 @@ fn repeated(
             }
         }
     }
+
     if repeat.at_least_once && n_times == 0 {
         return Err(input.error("at least one"));
     }
@@ -163,6 +167,7 @@ fn fragment(kind: Fragment, input: ParseStream<'_>) -> syn::Result<Bound> {
         Fragment::Tt => token_tree(input)?,
         Fragment::Ty => drop(input.parse::<syn::Type>()?),
     }
+
     let tokens = between(start, input.cursor()).ok_or_else(|| input.error("not on a token"))?;
     let has_plus = || {
         tokens
@@ -177,7 +182,7 @@ fn fragment(kind: Fragment, input: ParseStream<'_>) -> syn::Result<Bound> {
     Ok(Bound::One { tokens, is_whole })
 }
 
-/// The token trees from one place to another; `None` when the second is within one of them.
+/// Returns the token trees between two cursors, or `None` if `end` is inside one of them.
 fn between(start: Cursor<'_>, end: Cursor<'_>) -> Option<Vec<TokenTree>> {
     let mut tokens = Vec::new();
     let mut at = start;
@@ -197,7 +202,8 @@ fn any_token(input: ParseStream<'_>) -> syn::Result<TokenTree> {
     })
 }
 
-/// To its `;` or its `{..}`. It is parsed where it goes to, not here as well.
+/// Skips an item up to its `;` or `{..}`. The item is only parsed after expansion, to avoid parsing
+/// it twice.
 fn item(input: ParseStream<'_>) -> syn::Result<()> {
     let mut piece = Vec::new();
     while !input.is_empty() {
@@ -223,7 +229,7 @@ fn item(input: ParseStream<'_>) -> syn::Result<()> {
     Err(input.error("no end of the item"))
 }
 
-/// Without its semicolon.
+/// Skips a statement, excluding its semicolon.
 fn statement(input: ParseStream<'_>) -> syn::Result<()> {
     if input.peek(syn::Token![let]) {
         while !input.is_empty() && !input.peek(syn::Token![;]) {
@@ -239,7 +245,7 @@ fn statement(input: ParseStream<'_>) -> syn::Result<()> {
     item(input)
 }
 
-/// One token tree: an operator of several characters is one, and so is a lifetime.
+/// Skips one token tree. A multi-character operator or a lifetime counts as one.
 fn token_tree(input: ParseStream<'_>) -> syn::Result<()> {
     let TokenTree::Punct(first) = any_token(input)? else {
         return Ok(());
@@ -248,6 +254,7 @@ fn token_tree(input: ParseStream<'_>) -> syn::Result<()> {
         any_token(input)?;
         return Ok(());
     }
+
     let mut written = String::from(first.as_char());
     let mut cursor = input.cursor();
     let mut is_joint = first.spacing() == Spacing::Joint;
@@ -259,6 +266,7 @@ fn token_tree(input: ParseStream<'_>) -> syn::Result<()> {
         is_joint = punct.spacing() == Spacing::Joint;
         cursor = rest;
     }
+
     let operator = OPERATORS
         .iter()
         .find(|operator| written.starts_with(*operator));

@@ -1,7 +1,8 @@
-//! Calls of `macro_rules!` of the workspace, expanded: what they stand for is lowered in their place.
+//! Expands calls of the workspace's `macro_rules!` macros and lowers the expansion in their place.
 //!
-//! A call is expanded where its definition is surely known, its arguments fit a rule, and the result parses where the
-//! call stands. Any other call is read by its arguments (`lower/macros`, `lower/item_macros`) and counted there.
+//! A call is expanded if its definition is unambiguous, its arguments match a rule and the result
+//! parses at the call's position. For any other call, only the arguments are lowered and counted
+//! (`lower/macros`, `lower/item_macros`).
 
 mod find;
 mod hygiene;
@@ -26,56 +27,58 @@ use rules::Rules;
 pub(crate) use statements::Spliced;
 use transcribe::{Failure, Transcription, transcribe};
 
-/// Expansions within expansions, as many as the compiler allows unless told otherwise.
+/// The maximum depth of nested expansions, equal to the compiler's default recursion limit.
 const MAX_DEPTH: usize = 128;
-/// Tokens that the expansions of one file may make.
+/// The maximum number of tokens that the expansions of one file may produce.
 const MAX_TOKENS: usize = 1 << 19;
-/// What an expansion costs at least, in tokens.
+/// The minimum number of tokens that each expansion is charged.
 const COST: usize = 32;
-/// Brackets within brackets, over all expansions that enclose a place.
+/// The maximum bracket nesting, summed over all enclosing expansions.
 const MAX_NESTING: usize = 512;
-/// Tokens of an expansion that surely nests no deeper than is read.
+/// The token count below which an expansion cannot exceed the nesting limits.
 const SMALL: usize = 128;
 
-/// What expanding calls of one file needs to know.
+/// The macro expansion state of one file.
 pub(crate) struct Expander {
     macros: FileMacros,
     imports: Vec<UseLeaf>,
-    /// By the address of their definition; `None` for rules of an unknown form.
+    /// Parsed rules, keyed by the address of their definition. `None` if the rules have an
+    /// unsupported form.
     rules: FxHashMap<usize, Option<Rc<Rules>>>,
-    /// The files of the definitions expanded so far, in the order of their origins; `None` for the file itself.
+    /// The files of the definitions expanded so far, in origin order. `None` is the current file.
     pub(crate) origins: Vec<Option<String>>,
-    /// The calls in code that were expanded, by their number less one.
+    /// The expanded calls in code position, indexed by call number minus one.
     pub(crate) calls: Vec<TextRange>,
     /// The expansion that is being lowered.
     pub(crate) within: Within,
     tokens_left: usize,
     n_expansions: u32,
-    /// The call that the last gap is about.
+    /// The call that the last gap was reported for.
     given_up: Option<TextRange>,
 }
 
-/// An expansion that encloses what is being lowered.
+/// An expansion that encloses the code being lowered.
 pub(crate) struct Expansion {
-    /// The call in the text of the file that led here.
+    /// The call in the file's own text that led to this expansion.
     site: TextRange,
-    /// The number of the outermost call in code; 0 among items, and for calls beyond the last number.
+    /// The number of the outermost call in code position. It is 0 in item position, or once the
+    /// numbers have run out.
     call: u32,
     depth: usize,
     nesting: usize,
-    /// The crate that the definition is of; `None` for the file's own.
+    /// The crate of the definition, or `None` for the file's own crate.
     krate: Option<Name>,
 }
 
-/// The expansion that something came out of, if it did.
+/// The expansion that a piece of code came from, if any.
 pub(crate) type Within = Option<Rc<Expansion>>;
 
-/// Where a call stands.
+/// The syntactic position of a macro call.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Position {
-    /// Among items: names are what they are.
+    /// Item position, where names are not renamed.
     Items,
-    /// In code: the names that a macro binds are its own.
+    /// Statement or expression position, where the names that the macro binds are hygienic.
     Code,
 }
 
@@ -107,13 +110,13 @@ impl Expander {
         !self.macros.is_empty()
     }
 
-    /// Goes into an expansion, or out of all; returns where it was before.
+    /// Makes `within` the current expansion, and returns the previous one.
     pub(crate) fn enter(&mut self, within: Within) -> Within {
         set_call(within.as_ref().map_or(0, |within| within.call));
         std::mem::replace(&mut self.within, within)
     }
 
-    /// Gives the next number to a call in code.
+    /// Assigns the next call number to a call in code position.
     fn number(&mut self, call: TextRange) -> u32 {
         if self.calls.len() >= MAX_CALL {
             return 0;
@@ -126,7 +129,8 @@ impl Expander {
         self.imports = imports;
     }
 
-    /// The rules of a definition, whose tokens keep their places in its file.
+    /// Returns the parsed rules of a definition. Their tokens keep their source locations in the
+    /// defining file.
     fn rules(&mut self, definition: &Arc<Definition>, is_own: bool) -> Option<Rc<Rules>> {
         let address = Arc::as_ptr(definition).addr();
         if let Some(known) = self.rules.get(&address) {
@@ -164,6 +168,7 @@ impl Expander {
     ) -> Result<TokenStream, Option<String>> {
         let rules = self.rules(&found.definition, found.is_own).ok_or(None)?;
         let (rule, bindings) = matching::first_match(&rules, call.tokens.clone()).ok_or(None)?;
+
         self.n_expansions += 1;
         self.tokens_left = self.tokens_left.saturating_sub(COST);
         let mut transcription = Transcription {
@@ -184,7 +189,8 @@ impl Expander {
 }
 
 impl Lowerer {
-    /// Reads what a call expands to. `None` where it is not expanded, or what it makes does not fit its position.
+    /// Expands a call and passes the tokens to `read`. Returns `None` if the call is not expanded
+    /// or the result does not fit its position.
     pub(crate) fn expanded<T>(
         &mut self,
         call: &syn::Macro,
@@ -194,6 +200,7 @@ impl Lowerer {
         if !self.expander.has_name_of(call) {
             return None;
         }
+
         let outer = self.expander.within.clone();
         let site = self.site_of(call);
         let found = self.expander.find(call, site)?;
@@ -206,6 +213,7 @@ impl Lowerer {
             );
             return None;
         }
+
         let tokens = match self.expander.make(call, &found, position) {
             Ok(tokens) => tokens,
             Err(reason) => {
@@ -215,6 +223,7 @@ impl Lowerer {
                 return None;
             }
         };
+
         let nesting =
             outer.as_ref().map_or(0, |outer| outer.nesting) + nesting_of(&tokens, MAX_NESTING);
         let too_deep =
@@ -223,6 +232,7 @@ impl Lowerer {
             self.give_up(call, site, reason);
             return None;
         }
+
         let krate = found.krate;
         let call = match outer.as_ref().map_or(0, |outer| outer.call) {
             0 if position == Position::Code => self.expander.number(macro_range(call)),
@@ -240,7 +250,7 @@ impl Lowerer {
         result
     }
 
-    /// Where a call, or what it came out of, stands in the file.
+    /// Returns the location in the file of a call, or of the outer call that expanded to it.
     fn site_of(&self, call: &syn::Macro) -> TextRange {
         self.expander
             .within
@@ -248,7 +258,7 @@ impl Lowerer {
             .map_or_else(|| macro_range(call), |outer| outer.site)
     }
 
-    /// One gap for a call in the text, whatever it leads to.
+    /// Records a gap for a failed expansion, at most once per call in the file's text.
     fn give_up(&mut self, call: &syn::Macro, site: TextRange, reason: String) {
         if self.expander.given_up.replace(site) != Some(site) {
             let reason = format!(
@@ -263,7 +273,7 @@ impl Lowerer {
     }
 }
 
-/// How deep brackets nest, as far as the limit.
+/// Returns the bracket nesting depth of the tokens, capped at `limit`.
 fn nesting_of(tokens: &TokenStream, limit: usize) -> usize {
     if limit == 0 {
         return 0;
@@ -275,7 +285,8 @@ fn nesting_of(tokens: &TokenStream, limit: usize) -> usize {
     tokens.clone().into_iter().map(depth).max().unwrap_or(0)
 }
 
-/// Why an expansion that does not nest deep is still more than the parser's recursion takes.
+/// Returns the reason why an expansion with shallow brackets would still exceed the parser's
+/// recursion limits, if it would.
 fn too_long(tokens: &TokenStream) -> Option<String> {
     let mut n_left = SMALL;
     if is_small(tokens, &mut n_left) {

@@ -1,4 +1,4 @@
-//! The rules of a `macro_rules!` definition: what each matches, and what it makes of that.
+//! Parses the rules of a `macro_rules!` definition into matchers and templates.
 
 use std::iter::{Cloned, Peekable};
 use std::slice::Iter;
@@ -7,16 +7,16 @@ use proc_macro2::{Delimiter, Group, Ident, Punct, Span, TokenStream, TokenTree};
 
 use super::hygiene::{Use, locals, use_of};
 
-/// A definition that can be expanded.
+/// The parsed rules of a definition that can be expanded.
 pub(crate) struct Rules(pub(crate) Vec<Rule>);
 
-/// `(matcher) => { template }`.
+/// One rule: `(matcher) => { template }`.
 pub(crate) struct Rule {
     pub(crate) matcher: Vec<Matcher>,
     pub(crate) template: Vec<Template>,
 }
 
-/// What a part of the arguments has to be.
+/// One element of a rule's matcher.
 pub(crate) enum Matcher {
     Token(TokenTree),
     Fragment { name: String, kind: Fragment },
@@ -24,13 +24,13 @@ pub(crate) enum Matcher {
     Repeat(Repeat<Matcher>),
 }
 
-/// A part of what a rule makes.
+/// One element of a rule's template.
 pub(crate) enum Template {
     Token(TokenTree),
     Variable(String),
     /// A name that the template binds itself.
     Local(Ident),
-    /// Such a name that is the name of a field too.
+    /// A name that the template binds, used as struct field shorthand.
     Shorthand(Ident),
     /// `$crate`.
     Crate(Span),
@@ -38,17 +38,17 @@ pub(crate) enum Template {
     Repeat(Repeat<Template>),
 }
 
-/// `$( .. ) separator operator`.
+/// A repetition: `$( .. ) separator operator`.
 pub(crate) struct Repeat<T> {
     pub(crate) inner: Vec<T>,
     pub(crate) separator: Vec<TokenTree>,
     pub(crate) at_least_once: bool,
     pub(crate) at_most_once: bool,
-    /// Variables within, however deep.
+    /// The metavariables inside the repetition, at any depth.
     pub(crate) names: Vec<String>,
 }
 
-/// The kind of a variable.
+/// The fragment specifier of a metavariable.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Fragment {
     Block,
@@ -92,13 +92,15 @@ impl Fragment {
 type Tokens<'a> = Peekable<Cloned<Iter<'a, TokenTree>>>;
 
 impl Rules {
-    /// Reads the rules with the brackets around them. `None` for a form that is not known, such as a new fragment kind.
+    /// Parses the rules, including their enclosing brackets. Returns `None` for an unsupported
+    /// form, such as a new fragment specifier.
     pub(crate) fn parse(definition: TokenStream) -> Option<Rules> {
         let Some(TokenTree::Group(all)) = definition.into_iter().next() else {
             return None;
         };
         let tokens: Vec<TokenTree> = all.stream().into_iter().collect();
         let mut tokens = tokens.iter().cloned().peekable();
+
         let mut rules = Vec::new();
         while tokens.peek().is_some() {
             let TokenTree::Group(matcher) = tokens.next()? else {
@@ -111,6 +113,7 @@ impl Rules {
             if tokens.peek().is_some() && !is_punct(tokens.next(), ';') {
                 return None;
             }
+
             let matcher = matchers(matcher.stream())?;
             let mut names = Vec::new();
             matcher_names(&matcher, &mut names);
@@ -123,6 +126,7 @@ impl Rules {
                 template: scope.templates(template.stream(), false)?,
             });
         }
+
         Some(Rules(rules))
     }
 }
@@ -188,6 +192,7 @@ impl Scope {
         let tokens: Vec<TokenTree> = stream.into_iter().collect();
         let mut rest = tokens.iter().cloned().peekable();
         let mut all = Vec::new();
+
         loop {
             let at = tokens.len() - rest.len();
             let Some(token) = rest.next() else {
@@ -233,10 +238,10 @@ impl Scope {
                         Template::Variable(text)
                     });
                 }
-                // A variable of a macro that this one defines.
+                // A metavariable of a nested macro definition.
                 Some(Template::Token(TokenTree::Punct(dollar)))
             }
-            // `${count(x)}` and its like.
+            // Metavariable expressions such as `${count(x)}` are not supported.
             _ => None,
         }
     }
@@ -256,7 +261,7 @@ fn template_names(templates: &[Template], names: &mut Vec<String>) {
     }
 }
 
-/// The separator and operator behind `$( .. )`.
+/// Parses the separator and operator after `$( .. )`.
 fn repeat<T>(inner: Vec<T>, names: Vec<String>, tokens: &mut Tokens<'_>) -> Option<Repeat<T>> {
     let mut separator = Vec::new();
     loop {
@@ -265,8 +270,9 @@ fn repeat<T>(inner: Vec<T>, names: Vec<String>, tokens: &mut Tokens<'_>) -> Opti
             TokenTree::Punct(punct) => Some(punct.as_char()),
             _ => None,
         };
-        // `$(..)+*`: an operator that another follows is a separator.
+        // In `$(..)+*`, an operator that is followed by another is the separator.
         let another = matches!(tokens.peek(), Some(TokenTree::Punct(next)) if matches!(next.as_char(), '*' | '+'));
+
         match operator {
             Some(found @ ('*' | '+' | '?'))
                 if !(separator.is_empty() && another && found != '*') =>

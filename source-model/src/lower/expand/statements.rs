@@ -1,4 +1,5 @@
-//! Macros among the statements of a block: what they expand to stands in the block itself.
+//! Expands macros in statement position, splicing the resulting statements into the enclosing
+//! block.
 
 use proc_macro2::TokenStream;
 use syn::parse::Parser;
@@ -6,15 +7,16 @@ use syn::parse::Parser;
 use super::{Position, Within};
 use crate::lower::{Lowerer, attrs};
 
-/// The statements of a block with those of its macros in their places.
+/// The statements of a block, with macro calls replaced by their expansions.
 pub(crate) struct Spliced {
     pub(crate) stmts: Vec<syn::Stmt>,
-    /// The expansion that each came out of.
+    /// The expansion that each statement came from.
     pub(crate) within: Vec<Within>,
 }
 
 impl Lowerer {
-    /// The statements with macros expanded; `None` where no macro of the workspace stands among them.
+    /// Returns the statements with macros expanded, or `None` if none of them is an expandable
+    /// workspace macro.
     pub(crate) fn spliced(&mut self, stmts: &[syn::Stmt]) -> Option<Spliced> {
         if !stmts.iter().any(|stmt| self.is_known_macro(stmt)) {
             return None;
@@ -42,7 +44,7 @@ impl Lowerer {
     fn splice(&mut self, stmts: Vec<syn::Stmt>, into: &mut Spliced) {
         for stmt in stmts {
             let call = match &stmt {
-                // Under a predicate it stays one statement.
+                // A call with a `cfg` is not spliced, so that it stays one statement.
                 syn::Stmt::Macro(call) if attrs::predicate(&call.attrs).is_none() => call,
                 _ => {
                     into.push(stmt, self);
@@ -68,7 +70,7 @@ impl Spliced {
     }
 }
 
-/// The semicolon behind the call ends the last statement.
+/// Parses an expansion as statements. The semicolon after the call, if any, ends the last one.
 fn statements(tokens: TokenStream, semi: Option<syn::Token![;]>) -> Option<Vec<syn::Stmt>> {
     let mut stmts = syn::Block::parse_within.parse2(tokens).ok()?;
     match (stmts.last_mut(), semi) {

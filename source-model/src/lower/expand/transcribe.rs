@@ -1,4 +1,4 @@
-//! What a rule makes of what its variables stand for.
+//! Builds a rule's output by substituting the bound metavariables into its template.
 
 use std::collections::BTreeMap;
 
@@ -9,25 +9,25 @@ use super::matching::{Bindings, Bound};
 use super::rules::{Repeat, Rule, Template};
 use crate::ir::Name;
 
-/// Why nothing was made.
+/// The reason why a transcription failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Failure {
-    /// Variables that repeat differently, or that do not repeat where the template does.
+    /// Metavariables repeat a different number of times, or do not repeat where the template does.
     Mismatch,
-    /// More tokens than are still allowed.
+    /// The output exceeds the remaining token budget.
     TooLarge,
 }
 
-/// One transcription.
+/// The state of one transcription.
 pub(crate) struct Transcription<'a> {
-    /// What `$crate` means: the calling crate, or another by its name.
+    /// The crate that `$crate` refers to, or `None` for the calling crate.
     pub(crate) krate: Option<Name>,
-    /// What names that the template binds itself are marked with; `None` where it declares items.
+    /// The hygiene mark for names that the template binds, or `None` in item position.
     pub(crate) mark: Option<u32>,
     pub(crate) tokens_left: &'a mut usize,
 }
 
-/// The variables as they are at one turn of the repetitions around.
+/// The metavariable bindings for one iteration of the enclosing repetitions.
 type View<'a> = BTreeMap<&'a str, &'a Bound>;
 
 pub(crate) fn transcribe(
@@ -135,6 +135,7 @@ impl Transcription<'_> {
         if columns.iter().any(|(_, column)| column.len() != n_times) {
             return Err(Failure::Mismatch);
         }
+
         let mut turn = view.clone();
         for at in 0..n_times {
             turn.extend(columns.iter().map(|(name, column)| (*name, &column[at])));
@@ -154,7 +155,8 @@ fn punct(written: char, spacing: Spacing, span: Span) -> TokenTree {
     TokenTree::Punct(punct)
 }
 
-/// An expression keeps together: `$a * 2` of `1 + 1` is not `1 + 1 * 2`.
+/// Appends a metavariable's tokens, in an invisible group if `is_whole`, so that `$a * 2` with
+/// `1 + 1` does not become `1 + 1 * 2`.
 fn push_bound(tokens: &[TokenTree], is_whole: bool, into: &mut Vec<TokenTree>) {
     if !is_whole {
         into.extend(tokens.iter().cloned());
