@@ -1,5 +1,8 @@
-//! What idle streams cost a server: `cargo run --release -p interlock-engine --example idle_streams -- FOLDER [STREAMS]
-//! [REPLICATED]`: so many of one replica on a lone server, then so many of three replicas on three servers of one process.
+//! Measures the cost of idle streams: `cargo run --release -p interlock-engine --example
+//! idle_streams -- FOLDER [STREAMS] [REPLICATED]`.
+//!
+//! Creates `STREAMS` single-replica streams on a standalone server, then `REPLICATED` three-replica
+//! streams on three servers in one process.
 #![allow(clippy::print_stdout, reason = "the figures are the output")]
 
 use std::collections::BTreeMap;
@@ -15,12 +18,12 @@ use interlock_engine::disk::Disk;
 use interlock_engine::peer::{PeerFrame, PeerNetwork};
 use interlock_engine::server::{Server, Settings};
 
-/// How long they are left alone before they are weighed.
+/// The time for which the streams stay idle before they are measured.
 const IDLE: Duration = Duration::from_secs(20);
-/// Messages of a stream.
+/// The number of messages published to each stream.
 const N_MESSAGES: u64 = 10;
 
-/// The servers of this process, as their own network.
+/// The servers of this process by id. Frames between them are delivered by direct calls.
 type Servers = OnceLock<BTreeMap<ServerId, Arc<Server>>>;
 
 struct Local {
@@ -47,7 +50,8 @@ async fn main() -> Result<(), Box<dyn Error>> {
     weigh(&Path::new(&folder).join("replicated"), 3, n_replicated).await
 }
 
-/// Makes streams, one replica on each of so many servers, and says what one replica costs.
+/// Creates `n_streams` streams with one replica on each of `n_servers` servers, and prints the cost
+/// per replica.
 async fn weigh(folder: &Path, n_servers: u8, n_streams: u64) -> Result<(), Box<dyn Error>> {
     let servers = start(folder, u64::from(n_servers)).await?;
     let all: Vec<&Arc<Server>> = servers
@@ -57,6 +61,7 @@ async fn weigh(folder: &Path, n_servers: u8, n_streams: u64) -> Result<(), Box<d
         .collect();
     let first = all.first().ok_or("no server was started")?;
     let before = Usage::now()?;
+
     for n in 0..n_streams {
         let name = format!("idle-{n}");
         let config = StreamConfig {
@@ -74,10 +79,12 @@ async fn weigh(folder: &Path, n_servers: u8, n_streams: u64) -> Result<(), Box<d
             until_done(first, Request::Publish(message)).await?;
         }
     }
+
     tokio::time::sleep(IDLE).await;
     let busy = Usage::now()?;
     tokio::time::sleep(IDLE).await;
     let after = Usage::now()?;
+
     let n_replicas = n_streams * u64::from(n_servers);
     println!(
         "{n_streams} idle streams of {n_servers} replicas, {N_MESSAGES} messages of 128 B each: {} B a replica, {} open \
@@ -86,6 +93,7 @@ async fn weigh(folder: &Path, n_servers: u8, n_streams: u64) -> Result<(), Box<d
         after.n_files.saturating_sub(before.n_files),
         100.0 * (after.processor - busy.processor).as_secs_f64() / IDLE.as_secs_f64(),
     );
+
     for server in all {
         server.shutdown().await;
     }
@@ -115,7 +123,7 @@ async fn start(folder: &Path, n_servers: u64) -> Result<Arc<Servers>, Box<dyn Er
     Ok(servers)
 }
 
-/// Asks again while a leader is missing.
+/// Retries a request until it succeeds, since it fails while there is no leader.
 async fn until_done(server: &Server, request: Request) -> Result<(), Box<dyn Error>> {
     let mut answer = Response::Silence;
     for _ in 0..100 {
@@ -130,7 +138,7 @@ async fn until_done(server: &Server, request: Request) -> Result<(), Box<dyn Err
     Err(format!("not done: {answer:?}").into())
 }
 
-/// What this process uses.
+/// The memory, open files and CPU time that this process uses.
 struct Usage {
     resident_bytes: u64,
     n_files: u64,

@@ -1,4 +1,5 @@
-//! Prints how many entries a second a raft group of three agrees on. The folder of the logs is the first argument.
+//! Prints how many entries per second a three-node raft group commits. The first argument is the
+//! directory for the logs.
 #![allow(clippy::print_stdout, reason = "an example reports on the terminal")]
 
 use std::path::PathBuf;
@@ -16,10 +17,12 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
         entry_bytes: 128,
         duration: Duration::from_secs(3),
     };
+
     println!("raft alone, three nodes on one thread, no I/O\n{COLUMNS}");
     for window in [1, 16, 256] {
         println!("{}", alone(load(window))?);
     }
+
     println!(
         "three nodes in this process, logs synced in {}\n{COLUMNS}",
         folder.display()

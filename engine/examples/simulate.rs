@@ -1,5 +1,6 @@
-//! Runs seeds of the simulated cluster: `simulate seeds FROM COUNT`, `simulate replay SEED [MUTATION]`,
-//! `simulate find COUNT [MUTATION..]`. `INTERLOCK_LOG=info` prints what the engine logs.
+//! Runs seeds of the simulated cluster: `simulate seeds FROM COUNT`,
+//! `simulate replay SEED [MUTATION]`, `simulate find COUNT [MUTATION..]`. `INTERLOCK_LOG=info`
+//! prints what the engine logs.
 #![allow(clippy::print_stdout, reason = "an example prints its result")]
 
 use std::io::Write;
@@ -15,12 +16,14 @@ use runner::run;
 
 fn say(text: &str) {
     println!("{text}");
-    // Where it goes to a file, it is there when somebody looks. A reader who has left does not matter.
+    // Flush so that output redirected to a file is up to date. An error from a closed pipe is
+    // ignored.
     let _gone = std::io::stdout().flush();
 }
 
 fn seeds(from: u64, count: u64) -> ExitCode {
     let (mut total, mut n_broken) = (Figures::default(), 0);
+
     for seed in from..from.saturating_add(count) {
         match run(seed, None) {
             Ok(figures) => total.add(figures),
@@ -36,6 +39,7 @@ fn seeds(from: u64, count: u64) -> ExitCode {
             ));
         }
     }
+
     say(&format!(
         "{count} seeds from {from}, {n_broken} violations: {total:?}"
     ));
@@ -59,11 +63,11 @@ fn replay(seed: u64, bug: Option<Mutation>) -> ExitCode {
     }
 }
 
-/// For each bug the first seed that shows it, and how.
+/// Prints, for each mutation, the first seed that detects it and the violation found.
 fn find(count: u64, bugs: &[Mutation]) -> ExitCode {
     let mut n_found = 0;
     for bug in bugs {
-        // A seed that is broken without the bug shows nothing.
+        // A seed that also fails without the mutation does not count.
         let shows = |seed| {
             run(seed, Some(*bug))
                 .err()

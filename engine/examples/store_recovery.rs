@@ -1,5 +1,6 @@
-//! Measures a store on the machine's disk: how long a stream of so many messages takes to open, and what idle streams
-//! cost. `cargo run --release -p interlock-engine --example store_recovery -- FOLDER [MESSAGES] [STREAMS]`
+//! Benchmarks the store on the real disk: the time to open a stream with `MESSAGES` messages, and
+//! the cost of idle streams. `cargo run --release -p interlock-engine --example store_recovery --
+//! FOLDER [MESSAGES] [STREAMS]`
 #![allow(clippy::print_stdout, reason = "the figures are the output")]
 
 use std::error::Error;
@@ -19,7 +20,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         .next()
         .map_or(Ok(1_000_000), |text| text.parse())?;
     let n_streams = arguments.next().map_or(Ok(10_000), |text| text.parse())?;
-    // First, so that no memory of the large ones is there to be used again.
+    // Measure idle streams first, so that they cannot reuse memory freed by the large streams.
     idle(&Path::new(&folder).join("idle"), n_streams)?;
     for (name, n_subjects) in [
         ("one-subject", 1),
@@ -53,9 +54,10 @@ fn append(store: &Store, seq: u64, n_subjects: u64) -> Result<(), Box<dyn Error>
     Ok(store.append(&message)?)
 }
 
-/// One large stream: written, closed, opened again.
+/// Measures writing, reopening and reading one large stream.
 fn large(folder: &Path, n_messages: u64, n_subjects: u64) -> Result<(), Box<dyn Error>> {
     let store = open(folder)?;
+
     let began = Instant::now();
     for seq in 1..=n_messages {
         append(&store, seq, n_subjects)?;
@@ -64,19 +66,23 @@ fn large(folder: &Path, n_messages: u64, n_subjects: u64) -> Result<(), Box<dyn 
     let written = began.elapsed();
     store.close()?;
     drop(store);
+
     let before = resident_bytes()?;
     let opening = Instant::now();
     let reopened = open(folder)?;
     let opened = opening.elapsed();
     let resident = resident_bytes()?.saturating_sub(before);
+
     let full = reopened.usage();
     reopened.sync_pass()?;
     let rested = reopened.usage();
+
     let reading = Instant::now();
     let mut from = 1;
     while let Some(message) = reopened.next(from, None)? {
         from = message.seq + 1;
     }
+
     println!(
         "{n_messages} messages of {PAYLOAD_BYTES} B, {n_subjects} subjects: written in {written:.2?}, opened in {opened:.2?}, \
          read in {:.2?}; {} blocks, {} MB of files; index {:.1} B a message, {:.1} B at rest; resident +{} MB",
@@ -91,7 +97,7 @@ fn large(folder: &Path, n_messages: u64, n_subjects: u64) -> Result<(), Box<dyn 
     Ok(())
 }
 
-/// Many small streams, at rest.
+/// Measures the memory and open files of many small idle streams.
 fn idle(folder: &Path, n_streams: u64) -> Result<(), Box<dyn Error>> {
     for (what, n_messages) in [("empty", 0), ("ten messages", 10)] {
         let before = resident_bytes()?;
@@ -116,7 +122,7 @@ fn idle(folder: &Path, n_streams: u64) -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// Resident memory of this process, where the platform tells.
+/// Returns the resident memory of this process, read from `/proc`.
 fn resident_bytes() -> Result<u64, Box<dyn Error>> {
     let pages = std::fs::read_to_string("/proc/self/statm")?;
     let resident: u64 = pages.split(' ').nth(1).unwrap_or("0").parse()?;

@@ -1,6 +1,7 @@
-//! What clients ask and are answered, whatever protocol carries it.
+//! Client requests and responses, independent of the wire protocol.
 //!
-//! A request may be given to any server: what another server must answer is passed on to it ([`crate::peer`]).
+//! A request may be sent to any server, which forwards it if another server must handle it
+//! ([`crate::peer`]).
 
 use std::time::Duration;
 
@@ -11,304 +12,307 @@ use crate::core::config::{ConsumerConfig, StreamConfig};
 use crate::core::entry::BatchPart;
 use crate::core::names::ServerId;
 
-/// Bytes of subject, headers and payload that a message may have, whatever its stream allows.
+/// The maximum size of a message (subject, headers and payload), regardless of the stream's own
+/// limit.
 pub const MESSAGE_BYTES_MAX: usize = 8 << 20;
-/// Bytes of messages in the answer to one request for messages; a single message may be larger.
+/// The maximum total size of the messages in one fetch response. A single message may be larger.
 pub const FETCH_BYTES_MAX: usize = 16 << 20;
-/// Bytes of a message id.
+/// The maximum length of a message id in bytes.
 pub const MSG_ID_BYTES_MAX: usize = 65_535;
 
-/// What a publisher expects of the stream; `None` expects nothing.
+/// Preconditions of a publish. A field that is `None` is not checked.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Expectations {
-    /// The stream that takes the message.
+    /// The expected name of the stream that stores the message.
     pub stream: Option<String>,
-    /// Its last sequence.
+    /// The expected last sequence of the stream.
     pub last_seq: Option<u64>,
-    /// The last sequence of the message's subject; 0 means that there is none.
+    /// The expected last sequence on the message's subject; 0 expects no message on that subject.
     pub last_subject_seq: Option<u64>,
-    /// The id of its last message.
+    /// The expected id of the stream's last message.
     pub last_msg_id: Option<String>,
 }
 
 /// A message to be stored.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Publish {
-    /// Its subject.
+    /// The message's subject.
     pub subject: String,
-    /// Its headers, as the client encoded them.
+    /// The headers, as the client encoded them.
     pub headers: Vec<u8>,
-    /// Its payload.
+    /// The message's payload.
     pub payload: Vec<u8>,
-    /// Its id: within the duplicate window it is stored once.
+    /// The id for deduplication: messages with the same id are stored once per duplicate window.
     pub msg_id: Option<String>,
-    /// What must hold for it to be stored.
+    /// The preconditions for storing the message.
     pub expect: Expectations,
-    /// Its part in an atomic batch.
+    /// The message's position in an atomic batch, if it belongs to one.
     pub batch: Option<BatchPart>,
 }
 
-/// Which message is to be read.
+/// A selector for the message to read.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum MessageAt {
-    /// The one of this sequence.
+    /// The message with this sequence.
     Sequence(u64),
-    /// The last one of this subject.
+    /// The last message on this subject.
     LastOf(String),
-    /// The first one at or behind this sequence, of subjects that fit.
+    /// The first message at or after a sequence whose subject matches a filter.
     Next {
-        /// Where to begin.
+        /// The sequence at which the search starts.
         from: u64,
-        /// Which subjects.
+        /// The subject filter; `None` matches all subjects.
         filter: Option<String>,
     },
 }
 
-/// What a client says about a delivered message.
+/// The kind of acknowledgement that a client sends for a delivered message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum AckKind {
-    /// Processed.
+    /// The message was processed.
     Ack,
-    /// Not processed: deliver again, after this delay.
+    /// The message was not processed: redeliver it after this delay.
     Nak(Duration),
-    /// Still at it: the wait begins anew.
+    /// The client is still processing the message: restart the acknowledgement timeout.
     Progress,
-    /// Never deliver again.
+    /// Never redeliver the message.
     Term,
 }
 
-/// A request for messages.
+/// The parameters of a pull request for messages.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Fetch {
-    /// Messages at most.
+    /// The maximum number of messages to return.
     pub batch: u32,
-    /// How long to wait for the first one. Zero does not wait.
+    /// The time to wait for the first message. Zero means no waiting.
     pub expires: Duration,
 }
 
-/// A request.
+/// A request to a server.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Request {
-    /// Create a stream; the same configuration again is no error.
+    /// Create a stream. Repeating the request with the same configuration is not an error.
     StreamCreate(StreamConfig),
     /// Change a stream's configuration, or its number of replicas.
     StreamUpdate(StreamConfig),
-    /// Create a stream that has these messages from its beginning, or nothing of it.
+    /// Create a stream that already contains these messages. On failure, no stream is created.
     StreamRestore {
-        /// The configuration; no stream has its name.
+        /// The configuration. Its name must not be in use.
         config: StreamConfig,
         /// The messages, in order.
         messages: Vec<Publish>,
     },
-    /// Give a stream the messages of a restore. From the meta layer's leader to the stream's.
+    /// Store the messages of a restore. Sent by the meta leader to the stream's leader.
     StreamFill {
-        /// The stream.
+        /// The stream's name.
         stream: String,
         /// The messages, in order.
         messages: Vec<Publish>,
     },
     /// Delete a stream.
     StreamDelete(String),
-    /// A stream's state.
+    /// Get a stream's state.
     StreamInfo(String),
-    /// All streams.
+    /// List the names of all streams.
     StreamNames,
-    /// Remove messages of a stream.
+    /// Remove messages from a stream.
     StreamPurge {
-        /// The stream.
+        /// The stream's name.
         stream: String,
-        /// Only of subjects that fit.
+        /// If set, only messages whose subject matches this filter are removed.
         filter: Option<String>,
-        /// Keep the last so many.
+        /// The number of newest messages to keep.
         keep: u64,
     },
-    /// Move a stream's replicas to these servers, or give its group a new name where they are the same.
+    /// Move a stream's replicas to the given servers. If the servers are unchanged, rename its raft
+    /// group.
     StreamMove {
-        /// The stream.
+        /// The stream's name.
         stream: String,
-        /// The servers.
+        /// The servers that should hold the replicas.
         peers: Vec<ServerId>,
     },
-    /// Make another member lead a stream.
+    /// Transfer a stream's leadership to another member.
     StreamStepDown {
-        /// The stream.
+        /// The stream's name.
         stream: String,
-        /// Who, if there is a wish.
+        /// The preferred new leader, if any.
         preferred: Option<ServerId>,
     },
-    /// Make another server lead the meta layer.
+    /// Transfer the meta layer's leadership to another server.
     MetaStepDown,
     /// Store a message.
     Publish(Publish),
     /// Read a message.
     MessageGet {
-        /// The stream.
+        /// The stream's name.
         stream: String,
-        /// Which.
+        /// The message to read.
         at: MessageAt,
     },
     /// Remove a message.
     MessageDelete {
-        /// The stream.
+        /// The stream's name.
         stream: String,
-        /// Its sequence.
+        /// The message's sequence.
         seq: u64,
     },
     /// Create a consumer, or change its configuration.
     ConsumerCreate {
-        /// The stream.
+        /// The stream's name.
         stream: String,
-        /// The configuration; an ephemeral one may leave the name empty.
+        /// The configuration. An ephemeral consumer may leave the name empty.
         config: ConsumerConfig,
     },
     /// Delete a consumer.
     ConsumerDelete {
-        /// The stream.
+        /// The stream's name.
         stream: String,
-        /// The consumer.
+        /// The consumer's name.
         consumer: String,
     },
-    /// A consumer's state.
+    /// Get a consumer's state.
     ConsumerInfo {
-        /// The stream.
+        /// The stream's name.
         stream: String,
-        /// The consumer.
+        /// The consumer's name.
         consumer: String,
     },
-    /// All consumers of a stream.
+    /// List the names of a stream's consumers.
     ConsumerNames(String),
-    /// Give a consumer's group a new name.
+    /// Rename a consumer's raft group.
     ConsumerRemap {
-        /// The stream.
+        /// The stream's name.
         stream: String,
-        /// The consumer.
+        /// The consumer's name.
         consumer: String,
     },
-    /// Make another member lead a consumer.
+    /// Transfer a consumer's leadership to another member.
     ConsumerStepDown {
-        /// The stream.
+        /// The stream's name.
         stream: String,
-        /// The consumer.
+        /// The consumer's name.
         consumer: String,
     },
-    /// Ask for messages.
+    /// Pull messages from a consumer.
     Fetch {
-        /// The stream.
+        /// The stream's name.
         stream: String,
-        /// The consumer.
+        /// The consumer's name.
         consumer: String,
-        /// How many, how long.
+        /// The batch size and the timeout.
         fetch: Fetch,
     },
     /// Acknowledge a delivered message.
     Ack {
-        /// The stream.
+        /// The stream's name.
         stream: String,
-        /// The consumer.
+        /// The consumer's name.
         consumer: String,
         /// The message's sequence in the stream.
         seq: u64,
-        /// What is said about it.
+        /// The kind of acknowledgement.
         kind: AckKind,
     },
-    /// Read a message from whichever replica is asked, also where nobody leads: it may be behind the others.
+    /// Read a message from the replica that receives the request, even if there is no leader. The
+    /// result may be stale.
     MessageGetDirect {
-        /// The stream.
+        /// The stream's name.
         stream: String,
-        /// Which.
+        /// The message to read.
         at: MessageAt,
     },
 }
 
-/// Answer to a stored message.
+/// The acknowledgement of a publish.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PubAck {
-    /// The stream that stored it.
+    /// The stream that stored the message.
     pub stream: String,
-    /// Its sequence there.
+    /// The message's sequence in that stream.
     pub seq: u64,
-    /// Whether it was stored before: then nothing was stored.
+    /// `true` if the message is a duplicate and was not stored again.
     pub duplicate: bool,
-    /// Messages of the batch that this one ended.
+    /// The number of messages in the batch, if this message committed one.
     pub batch_count: Option<u64>,
 }
 
-/// A stream's numbers.
+/// A stream's counters.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StreamTotals {
-    /// Messages.
+    /// The number of messages.
     pub messages: u64,
-    /// Bytes of subjects, headers and payloads.
+    /// The total size of subjects, headers and payloads.
     pub bytes: u64,
-    /// First sequence.
+    /// The first sequence.
     pub first_seq: u64,
-    /// Last sequence.
+    /// The last sequence.
     pub last_seq: u64,
-    /// Consumers.
+    /// The number of consumers.
     pub consumers: u64,
 }
 
-/// A group as its leader sees it; only itself where it is not replicated.
+/// A raft group as its leader sees it. Lists only the leader if there is no replication.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClusterInfo {
-    /// The group's name; empty without a group.
+    /// The group's name; empty if there is no group.
     pub group: String,
     /// The leader.
     pub leader: Option<ServerId>,
-    /// The other members, and whether they keep up.
+    /// The other members, each with `true` if the leader has heard from it recently.
     pub replicas: Vec<(ServerId, bool)>,
 }
 
 /// A stream's state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StreamInfo {
-    /// Its configuration.
+    /// The stream's configuration.
     pub config: StreamConfig,
     /// Creation time, nanoseconds since 1970.
     pub created_ns: u64,
-    /// Its numbers.
+    /// The stream's counters.
     pub totals: StreamTotals,
-    /// Its group.
+    /// The stream's raft group.
     pub cluster: ClusterInfo,
 }
 
 /// A consumer's state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ConsumerInfo {
-    /// The stream.
+    /// The stream's name.
     pub stream: String,
-    /// Its configuration.
+    /// The consumer's configuration.
     pub config: ConsumerConfig,
     /// Creation time, nanoseconds since 1970.
     pub created_ns: u64,
-    /// Last delivered stream sequence.
+    /// The stream sequence of the last delivered message.
     pub delivered_seq: u64,
-    /// All up to this stream sequence are acknowledged.
+    /// The stream sequence up to which all messages are acknowledged.
     pub ack_floor: u64,
-    /// Delivered and not acknowledged.
+    /// The number of messages that are delivered but not acknowledged.
     pub n_ack_pending: u64,
-    /// Delivered more than once and not acknowledged.
+    /// The number of unacknowledged messages that were delivered more than once.
     pub n_redelivered: u64,
-    /// Requests that wait.
+    /// The number of waiting fetch requests.
     pub n_waiting: u64,
-    /// Not yet delivered.
+    /// The number of messages not yet delivered.
     pub n_pending: u64,
-    /// Its group.
+    /// The consumer's raft group.
     pub cluster: ClusterInfo,
 }
 
 /// A stored message.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Message {
-    /// Its sequence.
+    /// The message's sequence in its stream.
     pub seq: u64,
-    /// When it was stored, nanoseconds since 1970.
+    /// The time at which the message was stored, in nanoseconds since 1970.
     pub time_ns: u64,
-    /// Its subject.
+    /// The message's subject.
     pub subject: String,
-    /// Its headers.
+    /// The message's headers.
     pub headers: Vec<u8>,
-    /// Its payload.
+    /// The message's payload.
     pub payload: Vec<u8>,
 }
 
@@ -317,56 +321,56 @@ pub struct Message {
 pub struct Delivery {
     /// The message.
     pub message: Message,
-    /// Sequence of this delivery.
+    /// The consumer's sequence number for this delivery.
     pub consumer_seq: u64,
-    /// How often the message was delivered, this time included.
+    /// The number of times the message was delivered, including this time.
     pub n_deliveries: u64,
-    /// Messages behind it.
+    /// The number of stream sequences after this message.
     pub n_pending: u64,
 }
 
-/// Why a request for messages ended before it was full.
+/// The reason why a fetch request ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum FetchEnd {
-    /// It has as many as it asked for.
+    /// The requested number of messages was delivered.
     Full,
-    /// Nothing more is there, and it does not wait.
+    /// No more messages are available, and the request does not wait for more.
     NoMessages,
-    /// Its time is over.
+    /// The request expired.
     Timeout,
-    /// Too many requests wait.
+    /// Too many fetch requests are already waiting.
     TooManyWaiting,
     /// The consumer was deleted.
     ConsumerDeleted,
-    /// Another server leads the consumer.
+    /// The consumer's leader changed.
     LeadershipChange,
-    /// The server shuts down.
+    /// The server is shutting down.
     ServerShutdown,
-    /// One answer has no room for more bytes ([`FETCH_BYTES_MAX`]): the next request gets the others.
+    /// The response reached [`FETCH_BYTES_MAX`]. The next request gets the remaining messages.
     MaxBytes,
 }
 
-/// An answer.
+/// The response to a request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Response {
-    /// It failed.
+    /// The request failed.
     Error(ApiError),
-    /// It is done; there is nothing to say.
+    /// The request succeeded and has no result.
     Done,
-    /// Nothing is sent: the client learns no more than that its time is over.
+    /// No response is sent, so the client only sees a timeout.
     Silence,
-    /// So many messages were removed.
+    /// The number of messages that were removed.
     Removed(u64),
-    /// Names in order.
+    /// A sorted list of names.
     Names(Vec<String>),
-    /// A stream.
+    /// A stream's state.
     Stream(Box<StreamInfo>),
-    /// A consumer.
+    /// A consumer's state.
     Consumer(Box<ConsumerInfo>),
-    /// The message is stored.
+    /// The message was stored.
     Published(PubAck),
-    /// A message.
+    /// The requested message.
     Message(Message),
-    /// Messages, and why there are no more.
+    /// The fetched messages, and the reason why the fetch ended.
     Fetched(Vec<Delivery>, FetchEnd),
 }

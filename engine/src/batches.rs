@@ -1,8 +1,9 @@
-//! Staged batches of one stream: messages wait in a file of their own until the last one comes, and then all are handed
-//! out to be proposed in a row; or none is.
+//! Staging of a stream's atomic batches. The messages of a batch are buffered in a file until the
+//! last one arrives. Then they are all returned to be proposed consecutively; otherwise none is.
 //!
-//! `core::batch` decides. What is staged is no part of the stream: a failure here abandons the batch and leaves the
-//! stream healthy. Each batch ends once, and whoever ends it cleans up.
+//! The decisions are made in `core::batch`. Staged data is not part of the stream, so a failure
+//! here abandons the batch and leaves the stream healthy. Each batch ends exactly once, and the
+//! task that ends it cleans up.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::path::{Path, PathBuf};
@@ -21,12 +22,13 @@ use crate::core::write_error::WriteError;
 use crate::disk::{Disk, Open, Vfs};
 use crate::sticky::Sticky;
 
-/// Staged batches of a whole server: shared by its streams. A leaf lock, held for one addition.
+/// The number of staged batches on a server, shared by all its streams. A leaf lock, held for a
+/// single update.
 #[derive(Clone, Debug, Default)]
 pub struct Places(Arc<Mutex<usize>>);
 
 impl Places {
-    /// Takes a place: how many were taken before.
+    /// Counts one more batch and returns the previous count.
     fn take(&self) -> usize {
         let mut n_taken = self.0.lock();
         *n_taken += 1;
@@ -39,29 +41,30 @@ impl Places {
     }
 }
 
-/// What became of a message.
+/// The result of staging a message.
 #[derive(Debug)]
 pub enum Outcome {
-    /// It waits for the rest.
+    /// The message is staged, and the batch is not complete yet.
     Staged,
-    /// It was the last one: propose these, in this order, with nothing between.
+    /// The message completed the batch. Propose these messages in order, with no other entry
+    /// between them.
     Complete(Vec<Publish>),
-    /// It is not staged, and its batch is gone.
+    /// The message was rejected, and its batch is discarded.
     Refused(ApiError),
 }
 
-/// A batch that came to nothing.
+/// A batch that was abandoned.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Abandoned {
-    /// Its id.
+    /// The batch's id.
     pub id: String,
-    /// Why.
+    /// The reason why the batch was abandoned.
     pub reason: AbandonReason,
-    /// What failed, where something did.
+    /// The write error that caused this, if any.
     pub cause: Option<WriteError>,
 }
 
-/// Told of each batch that came to nothing.
+/// A callback that is invoked for each abandoned batch.
 pub type Tell = Box<dyn Fn(Abandoned) + Send + Sync>;
 
 struct Batch {
@@ -69,8 +72,8 @@ struct Batch {
     path: PathBuf,
     /// A leaf lock, held for one decision.
     staging: Mutex<Staging>,
-    /// Bytes in the file. Held by the message that is being written, over the disk; nothing else is locked under it but
-    /// leaves.
+    /// The length of the file. Held across disk I/O while a message is written; only leaf locks are
+    /// acquired under it.
     bytes: AsyncMutex<u64>,
     error: Sticky<WriteError>,
 }
@@ -78,7 +81,7 @@ struct Batch {
 #[derive(Default)]
 struct State {
     open: BTreeMap<String, Arc<Batch>>,
-    /// In the order of their deadlines, since all have the same time.
+    /// Sorted by deadline, because all batches have the same timeout.
     timers: VecDeque<(Instant, Arc<Batch>)>,
     n_opened: u64,
     n_cleaned: u64,
@@ -90,17 +93,18 @@ pub struct Batches {
     disk: Disk,
     places: Places,
     tell: Tell,
-    /// A leaf lock, held for one look or change.
+    /// A leaf lock, held for a single read or update.
     state: Mutex<State>,
     has_timer: Notify,
     error: Sticky<WriteError>,
 }
 
 impl Batches {
-    /// The batches of a stream that begins to lead. What an earlier leadership left in the folder is removed.
+    /// Sets up staging for a stream that has just become leader. Removes files that an earlier
+    /// leadership left in the directory.
     ///
     /// # Errors
-    /// The disk's.
+    /// Fails on a disk error.
     pub async fn open(
         disk: Disk,
         folder: PathBuf,
@@ -122,22 +126,22 @@ impl Batches {
         })
     }
 
-    /// The first write error.
+    /// Returns the first write error, if any.
     pub fn write_error(&self) -> Option<WriteError> {
         self.error.get()
     }
 
-    /// Batches that are open.
+    /// Returns the number of open batches.
     pub fn n_open(&self) -> usize {
         self.state.lock().open.len()
     }
 
-    /// Batches whose staged data was cleaned up.
+    /// Returns the number of batches whose staged data was cleaned up.
     pub fn n_cleaned(&self) -> u64 {
         self.state.lock().n_cleaned
     }
 
-    /// Takes a message of a batch.
+    /// Stages one message of a batch.
     pub async fn message(&self, publish: Publish) -> Outcome {
         let Some(part) = publish.batch.clone() else {
             return Outcome::Refused(ApiError::BATCH_SEQUENCE_MISSING);
@@ -146,6 +150,7 @@ impl Batches {
             Ok(batch) => batch,
             Err(error) => return Outcome::Refused(error),
         };
+
         crate::failpoint!("batch_found");
         let mut bytes = batch.bytes.lock().await;
         let step = batch
@@ -172,7 +177,7 @@ impl Batches {
         }
     }
 
-    /// Abandons batches whose time is over, until their owner ends.
+    /// Abandons batches that time out. Runs until `quit` is cancelled.
     pub async fn watch(&self, quit: Token) {
         loop {
             let due = self.state.lock().timers.front().map(|(due, _)| *due);
@@ -185,7 +190,7 @@ impl Batches {
         }
     }
 
-    /// Abandons all: the stream stops, or is led elsewhere.
+    /// Abandons all open batches, because the stream is stopping or has lost leadership.
     pub async fn give_up(&self) {
         let open: Vec<Arc<Batch>> = self.state.lock().open.values().cloned().collect();
         for batch in open {
@@ -201,7 +206,8 @@ impl Batches {
         if part.seq != 1 {
             return Err(ApiError::BATCH_INCOMPLETE);
         }
-        // The place is taken before the stream's lock, and given back where it is not used: both locks are leaves.
+        // Count the batch before locking the stream's state, and undo that if no batch is opened.
+        // This keeps both locks leaves.
         let n_on_server = self.places.take();
         let opened = self.open_batch(&part.id, n_on_server);
         match &opened {
@@ -211,7 +217,7 @@ impl Batches {
         opened.map(|(batch, _)| batch)
     }
 
-    /// The batch of this id, and whether it is new.
+    /// Returns the batch with this id, and `true` if this call created it.
     fn open_batch(&self, id: &str, n_on_server: usize) -> Result<(Arc<Batch>, bool), ApiError> {
         let mut state = self.state.lock();
         if let Some(batch) = state.open.get(id) {
@@ -258,7 +264,7 @@ impl Batches {
 
     // ---- the file ----
 
-    /// Writes a message behind the others. What fails shows when the batch is flushed.
+    /// Appends a message to the batch's file. A write error is reported when the batch is flushed.
     async fn append(&self, batch: &Batch, bytes: &mut u64, publish: Publish) {
         let entry = StreamEntry::Publish(publish).encode();
         let mut frame = (entry.len() as u64).to_le_bytes().to_vec();
@@ -276,7 +282,7 @@ impl Batches {
         }
     }
 
-    /// Makes the messages durable, and reads them.
+    /// Syncs the batch's file and reads its messages back.
     async fn flush(&self, batch: &Batch) -> Result<Vec<Publish>, WriteError> {
         if let Some(error) = batch.error.get() {
             return Err(error);
@@ -327,7 +333,7 @@ impl Batches {
         self.clean(batch).await;
     }
 
-    /// Removes what is staged. A message that is being written then is waited for.
+    /// Removes the batch's staged data, after waiting for any write in progress.
     async fn clean(&self, batch: &Arc<Batch>) {
         let writing = batch.bytes.lock().await;
         let path = batch.path.clone();
@@ -343,7 +349,7 @@ impl Batches {
         self.places.give_back();
         let mut state = self.state.lock();
         state.n_cleaned += 1;
-        // The id may be another batch's by now.
+        // A new batch may have reused the id by now.
         if state
             .open
             .get(&batch.id)

@@ -1,4 +1,5 @@
-//! Requests to other servers, and to groups, that wait for an answer: numbered, bounded in time.
+//! Tracks pending requests to other servers and to raft groups. Each call has a number and a
+//! timeout.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,10 +10,10 @@ use interlock_sync::token::Token;
 
 use crate::core::names::ServerId;
 
-/// How many numbers of a sender are remembered.
+/// The number of recent request numbers that are remembered per sender.
 const REMEMBERED: usize = 8192;
 
-/// Answers that are waited for. Number 0 is nobody's.
+/// A table of calls that wait for a response. Call number 0 is never used.
 pub struct Calls<T> {
     /// A leaf lock: nothing is called while it is held.
     waiting: Mutex<Waiting<T>>,
@@ -24,29 +25,30 @@ struct Waiting<T> {
 }
 
 struct Waiter<T> {
-    /// The server that was asked, where it is one.
+    /// The server that the request was sent to, if any.
     asked: Option<ServerId>,
     sender: oneshot::Sender<T>,
 }
 
-/// A call that waits for its answer. Dropped, it waits no longer.
+/// A pending call. Dropping it removes the call from the table.
 pub struct Call<'a, T> {
     calls: &'a Calls<T>,
     number: u64,
     receiver: oneshot::Receiver<T>,
 }
 
-/// Why a call has no answer.
+/// The reason why a call got no response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Unanswered {
-    /// It did not come in time.
+    /// The call timed out.
     Late,
-    /// It was ended: the connection is lost, or this server ends. No answer will come.
+    /// The call was abandoned, because the connection was lost or this server is stopping. No
+    /// response will arrive.
     Ended,
 }
 
-/// What is done for other servers that wait for it. Each of them has a token, which is cancelled when the connection
-/// with it is lost.
+/// Cancellation tokens for work done on behalf of other servers, one per server. Each is cancelled
+/// when the connection to its server is lost.
 #[derive(Default)]
 pub struct Served {
     /// A leaf lock: nothing is called while it is held.
@@ -54,12 +56,12 @@ pub struct Served {
 }
 
 impl Served {
-    /// The token of what is done for a server.
+    /// Returns the cancellation token for work done on behalf of `server`.
     pub fn token(&self, server: ServerId) -> Token {
         self.tokens.lock().entry(server).or_default().clone()
     }
 
-    /// Ends what is done for a server: its answer would not arrive.
+    /// Cancels the work done on behalf of `server`, since the response would not reach it.
     pub fn end(&self, server: ServerId) {
         let token = self.tokens.lock().remove(&server);
         if let Some(token) = token {
@@ -68,7 +70,7 @@ impl Served {
     }
 }
 
-/// Numbers that were seen lately, of each sender: a frame that comes twice is acted on once.
+/// The recent request numbers of each sender, so that a duplicated frame is handled only once.
 #[derive(Default)]
 pub struct Seen {
     /// A leaf lock: nothing is called while it is held.
@@ -76,7 +78,8 @@ pub struct Seen {
 }
 
 impl Seen {
-    /// Whether this number comes for the first time. Numbers of a sender grow, so the lowest are forgotten.
+    /// Records `number` and returns `true` if it is new. A sender's numbers increase, so the lowest
+    /// are evicted first.
     pub fn is_first(&self, from: ServerId, number: u64) -> bool {
         let mut lately = self.lately.lock();
         let numbers = lately.entry(from).or_default();
@@ -89,8 +92,9 @@ impl Seen {
 }
 
 impl<T> Calls<T> {
-    /// Calls whose numbers begin behind the time: those of an earlier life are not used again. What that one has sent or
-    /// proposed may be answered at any time, and must not answer a call of this one.
+    /// Creates a table whose call numbers start after the current time, so that numbers from before
+    /// a restart are not reused. A response to a request or proposal from before the restart can
+    /// arrive at any time, and must not complete a new call.
     pub fn numbered_from(now_ns: u64) -> Self {
         Self {
             waiting: Mutex::new(Waiting {
@@ -100,12 +104,13 @@ impl<T> Calls<T> {
         }
     }
 
-    /// Begins a call: first the number, then the request, so that no answer comes too early.
+    /// Registers a call. Do this before sending the request, so that the response cannot arrive too
+    /// early.
     pub fn begin(&self) -> Call<'_, T> {
         self.begin_with(None)
     }
 
-    /// Begins a call to a server.
+    /// Registers a call to `server`.
     pub fn begin_to(&self, server: ServerId) -> Call<'_, T> {
         self.begin_with(Some(server))
     }
@@ -123,13 +128,13 @@ impl<T> Calls<T> {
         }
     }
 
-    /// Gives a call its answer. `false` where nobody waits for it any more.
+    /// Completes a call with its response. Returns `false` if the caller is no longer waiting.
     pub fn answer(&self, number: u64, answer: T) -> bool {
         let waiter = self.waiting.lock().senders.remove(&number);
         waiter.is_some_and(|waiter| waiter.sender.send(answer).is_ok())
     }
 
-    /// Ends the calls to a server without an answer: none of them will come.
+    /// Abandons all calls to `server`, because no response will arrive.
     pub fn abandon_calls_to(&self, server: ServerId) {
         let abandoned: Vec<_> = {
             let mut waiting = self.waiting.lock();
@@ -141,33 +146,33 @@ impl<T> Calls<T> {
         drop(abandoned);
     }
 
-    /// Ends all calls without an answer.
+    /// Abandons all pending calls.
     pub fn abandon_all(&self) {
         let senders = std::mem::take(&mut self.waiting.lock().senders);
         drop(senders);
     }
 
-    /// Calls that wait.
+    /// Returns the number of pending calls.
     pub fn n_waiting(&self) -> usize {
         self.waiting.lock().senders.len()
     }
 }
 
 impl<T> Call<'_, T> {
-    /// Its number.
+    /// Returns the call's number.
     pub fn number(&self) -> u64 {
         self.number
     }
 
-    /// The answer, or nothing where it did not come in time or will not come.
+    /// Waits for the response. Returns `None` if the call times out or is abandoned.
     pub async fn wait(self, limit: Duration) -> Option<T> {
         self.outcome(limit).await.ok()
     }
 
-    /// The answer.
+    /// Waits for the response for at most `limit`.
     ///
     /// # Errors
-    /// Why there is none.
+    /// Fails if the call times out or is abandoned.
     pub async fn outcome(mut self, limit: Duration) -> Result<T, Unanswered> {
         match timeout(limit, &mut self.receiver).await {
             Ok(answered) => answered.map_err(|_| Unanswered::Ended),

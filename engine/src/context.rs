@@ -26,31 +26,31 @@ pub(crate) struct ClassError {
     pub(crate) error: WriteError,
 }
 
-/// What the parts of a server share.
+/// The state shared by all components of a server.
 pub struct Context {
-    /// What it was told.
+    /// The server's settings.
     pub settings: Settings,
-    /// Its disk.
+    /// The server's disk.
     pub disk: Disk,
-    /// The way to the other servers.
+    /// The transport to the other servers.
     pub network: Arc<dyn PeerNetwork>,
-    /// Its clock.
+    /// The server's wall clock.
     pub clock: WallClock,
-    /// Cancelled when its shutdown begins.
+    /// Cancelled when the server starts to shut down.
     pub quit: Token,
-    /// Its tasks.
+    /// The tracker of the server's tasks.
     pub tasks: Tracker,
-    /// What happened.
+    /// The server's event log.
     pub events: Events,
-    /// Requests to other servers.
+    /// Pending requests to other servers.
     pub requests: Calls<Response>,
-    /// Requests of other servers.
+    /// The numbers of recent requests from other servers, for deduplication.
     pub seen: Seen,
-    /// Catch-up requests to leaders.
+    /// Pending catch-up requests to leaders.
     pub catchups: Calls<CatchupAnswer>,
-    /// Catch-ups of other servers that are being answered.
+    /// Cancellation tokens of the catch-ups that this server is serving to others.
     pub served: Served,
-    /// The places of staged batches, of all streams.
+    /// The number of staged batches across all streams.
     pub(crate) places: Places,
     class_errors: mpsc::UnboundedSender<ClassError>,
 }
@@ -81,7 +81,7 @@ impl Context {
         (Arc::new(context), received)
     }
 
-    /// What parts share that no server has: nobody deals with classes of errors.
+    /// Creates a context without a server, for tests. No task handles its server-wide errors.
     #[cfg(feature = "mutation")]
     pub fn without_server(
         settings: Settings,
@@ -91,7 +91,7 @@ impl Context {
         Self::new(settings, disk, network, WallClock::system()).0
     }
 
-    /// Has the class of an error dealt with, where it concerns the whole server. Returns at once.
+    /// Reports a write error to the server if its class affects the whole server. Does not block.
     pub fn react(&self, source: &str, error: &WriteError) {
         let concerns_all = match error.class() {
             ErrorClass::Permission => true,
@@ -103,17 +103,19 @@ impl Context {
                 source: source.to_owned(),
                 error: error.clone(),
             };
-            // A receiver that is gone means that the server has ended.
+            // The receiver is only dropped once the server has stopped.
             let _ended = self.class_errors.send(class_error);
         }
     }
 
-    /// What says that a raft group has ended on this server: its folder was removed, or goes on under another name.
+    /// Returns the path of the tombstone that marks a raft group as ended on this server, because
+    /// it was removed or renamed.
     pub fn group_tombstone(&self, group: &GroupName) -> PathBuf {
         self.settings.folder.join("ended").join(group.as_str())
     }
 
-    /// What says that this server does not lead the only replica of a group any more.
+    /// Returns the path of the tombstone that records that this server no longer leads a group as
+    /// its only replica.
     pub fn alone_tombstone(&self, group: &GroupName) -> PathBuf {
         self.settings
             .folder
@@ -121,10 +123,10 @@ impl Context {
             .join(format!("{group}.alone"))
     }
 
-    /// Notes durably that something has ended on this server, before anything of it goes.
+    /// Durably creates a tombstone. Call this before removing any data of the thing that has ended.
     ///
     /// # Errors
-    /// The disk's.
+    /// Fails on a disk error.
     pub async fn note_ended(&self, tombstone: PathBuf) -> Result<(), WriteError> {
         let made = tombstone.clone();
         let noted = self
@@ -135,18 +137,19 @@ impl Context {
             .map_err(|error| WriteError::io("create", &tombstone, &error))
     }
 
-    /// The log of a group that this server is the last of; `None` where there is none, or where it has ended: then what
-    /// came since is newer.
+    /// Reads the leftover log of a group whose last member is this server. Returns `None` if there
+    /// is no log, or if the group has a tombstone, which means that newer state exists elsewhere on
+    /// the disk.
     ///
     /// # Errors
-    /// The disk's, and damage.
+    /// Fails on a disk error or a corrupt log.
     pub async fn lone_log(&self, group: &GroupName) -> Result<Option<Salvage>, WriteError> {
         let (tombstone, folder) = (self.group_tombstone(group), self.group_folder(group));
         let (ended, left) = (tombstone.clone(), folder.clone());
         let has_ended = self.disk.run(&tombstone, move |vfs| {
             let has_ended = vfs.exists(&ended);
             if has_ended && vfs.exists(&left) {
-                // It is of no use; a folder that cannot be removed is tried again at the next start.
+                // The log is obsolete. If the removal fails, it is retried at the next start.
                 vfs.remove_folder(&left)?;
             }
             Ok(has_ended)
@@ -162,10 +165,10 @@ impl Context {
         }
     }
 
-    /// Removes the folder of a group whose log nothing needs any more.
+    /// Writes a group's tombstone and removes its directory, once its log is no longer needed.
     ///
     /// # Errors
-    /// The disk's.
+    /// Fails on a disk error.
     pub async fn drop_log(&self, group: &GroupName) -> Result<(), WriteError> {
         self.note_ended(self.group_tombstone(group)).await?;
         let folder = self.group_folder(group);
@@ -177,7 +180,7 @@ impl Context {
         outcome.map_err(|error| WriteError::io("remove", &folder, &error))
     }
 
-    /// The folder of a raft group.
+    /// Returns the directory of a raft group.
     pub fn group_folder(&self, group: &GroupName) -> PathBuf {
         self.settings.folder.join("groups").join(group.as_str())
     }
@@ -205,10 +208,10 @@ impl Network for Context {
     }
 }
 
-/// Makes a folder, and makes it durable.
+/// Creates a directory and syncs its parent.
 ///
 /// # Errors
-/// The disk's.
+/// Fails on a disk error.
 pub(crate) fn make_durably(vfs: &dyn Vfs, folder: &Path) -> std::io::Result<()> {
     vfs.create_folders(folder)?;
     folder

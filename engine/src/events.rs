@@ -1,4 +1,4 @@
-//! What happened on a server that an operator wants to know: kept, counted, logged.
+//! Events of interest to a server's operator. Each is logged, and the most recent ones are stored.
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -7,122 +7,122 @@ use interlock_sync::lock::Mutex;
 
 use crate::core::names::{ConsumerKey, ServerId};
 
-/// Events that are kept; older ones are dropped and stay counted.
+/// The maximum number of stored events. Older ones are dropped.
 const KEPT: usize = 4096;
 
-/// Something that happened.
+/// An event of interest to an operator.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
-    /// A volume is full: the engine goes down, its state stays.
+    /// A volume is full. The engine shuts down and keeps its state.
     OutOfSpace {
-        /// What was written.
+        /// The component whose write failed.
         source: String,
     },
-    /// A write was not permitted: the engine goes down, its state stays.
+    /// A write was not permitted. The engine shuts down and keeps its state.
     PermissionDenied {
-        /// What was written.
+        /// The component whose write failed.
         source: String,
     },
     /// A stream, consumer, group or the meta layer latched a write error.
     WriteError {
-        /// Which.
+        /// The component whose write failed.
         source: String,
         /// The error.
         error: String,
     },
-    /// A stream was deleted, by the cluster's decision.
+    /// A stream was deleted by a decision of the cluster.
     StreamDeleted {
-        /// Its name.
+        /// The stream's name.
         stream: String,
     },
-    /// A consumer was deleted, by the cluster's decision.
+    /// A consumer was deleted by a decision of the cluster.
     ConsumerDeleted {
-        /// Which.
+        /// The deleted consumer.
         consumer: ConsumerKey,
     },
     /// A consumer's removal was proposed because it is inactive.
     RemovalProposed {
-        /// Which.
+        /// The inactive consumer.
         consumer: ConsumerKey,
-        /// How often before.
+        /// The number of earlier proposals.
         n_earlier: u64,
     },
-    /// A consumer's removal cannot be decided here at this time.
+    /// An inactive consumer's removal was postponed, because this server cannot decide it now.
     RemovalWaits {
-        /// Which.
+        /// The inactive consumer.
         consumer: ConsumerKey,
-        /// Why.
+        /// The reason for postponing.
         reason: &'static str,
     },
-    /// A message was delivered as often as is allowed, and nobody has acknowledged it: it is not delivered again.
+    /// A message reached the delivery limit without an acknowledgement, and is not redelivered.
     DeliveriesExhausted {
         /// The consumer.
         consumer: ConsumerKey,
         /// The message's sequence in the stream.
         seq: u64,
-        /// How often.
+        /// The number of times the message was delivered.
         n_deliveries: u32,
     },
-    /// A client gave a message up: it is not delivered again.
+    /// A client terminated a message, so it is not redelivered.
     MessageGivenUp {
         /// The consumer.
         consumer: ConsumerKey,
         /// The message's sequence in the stream.
         seq: u64,
     },
-    /// The regular look at the own health found problems.
+    /// The periodic health check found problems.
     Unhealthy {
-        /// The first one.
+        /// The first problem.
         problem: String,
-        /// How many there are besides.
+        /// The number of further problems.
         n_others: usize,
     },
-    /// An atomic batch came to nothing.
+    /// An atomic batch was abandoned.
     BatchAbandoned {
-        /// The stream.
+        /// The stream's name.
         stream: String,
-        /// The batch.
+        /// The batch's id.
         batch: String,
-        /// `timeout`, `incomplete` or `flush_error`.
+        /// `timeout`, `incomplete`, `large` or `flush_error`.
         reason: &'static str,
-        /// The cause, where there is one.
+        /// The underlying error, if any.
         cause: String,
     },
-    /// A stream is made anew because it cannot go on.
+    /// A stream is wiped and recreated, because it cannot continue.
     Reset {
-        /// Which.
+        /// The stream's name.
         stream: String,
-        /// Why.
+        /// The reason for the reset.
         reason: String,
     },
-    /// A stream is opened again because something could not be read.
+    /// A stream is reopened after a read failure.
     OpenedAgain {
-        /// Which.
+        /// The stream's name.
         stream: String,
-        /// What.
+        /// The read error.
         reason: String,
     },
-    /// A part of a catch-up ended before its answer.
+    /// A catch-up request ended before it was answered.
     CatchupEnded {
-        /// The stream.
+        /// The stream's name.
         stream: String,
-        /// The other server: who was asked, or who has asked.
+        /// The other server, which either sent or received the request.
         with: ServerId,
-        /// Why.
+        /// The reason why the request ended.
         reason: &'static str,
     },
-    /// A group could not be founded on what this server has: it is tried again.
+    /// A group could not be founded from this server's data. The attempt is retried.
     FoundingFailed {
-        /// Whose group.
+        /// The stream or consumer that the group belongs to.
         asset: String,
         /// The error.
         error: String,
-        /// How often before.
+        /// The number of earlier attempts.
         n_earlier: u32,
     },
-    /// A second driver was turned away.
+    /// A second driver task was rejected, because the asset already has one.
     DriverTurnedAway {
-        /// What it wanted to drive.
+        /// The stream or consumer concerned.
         asset: String,
     },
 }
@@ -222,7 +222,7 @@ impl fmt::Display for Event {
     }
 }
 
-/// The events of a server.
+/// The recent events of a server.
 #[derive(Default)]
 pub struct Events {
     /// A leaf lock: nothing is called while it is held.
@@ -230,7 +230,7 @@ pub struct Events {
 }
 
 impl Events {
-    /// Keeps and logs an event.
+    /// Logs and stores an event.
     pub fn tell(&self, event: Event) {
         tracing::warn!("{event}");
         let mut kept = self.kept.lock();
@@ -240,9 +240,9 @@ impl Events {
         kept.push_back(event);
     }
 
-    /// Kept events that fit.
+    /// Returns the stored events that match the predicate.
     pub fn matching(&self, fits: impl Fn(&Event) -> bool) -> Vec<Event> {
-        // Copied out first: the caller's closure does not run under the lock.
+        // Copy the events first, so that the caller's closure does not run under the lock.
         let kept: Vec<Event> = self.kept.lock().iter().cloned().collect();
         kept.into_iter().filter(|event| fits(event)).collect()
     }

@@ -1,7 +1,8 @@
-//! Named points of the program where a test may hold a task or act. In a production build there are none. Under a model
-//! checker, which holds tasks wherever it likes, `failpoint!` is none.
+//! Failpoints: named points at which a test can pause a task or run a hook. A production build has
+//! none. Under a model checker, which can pause tasks anywhere, `failpoint!` does nothing.
 
-/// Waits at a named point while a test holds it. Write `failpoint!("after_node_delete");` in an async body.
+/// Waits at a named point while a test holds it. Write `failpoint!("after_node_delete");` in an
+/// async body.
 #[macro_export]
 macro_rules! failpoint {
     ($name:literal) => {
@@ -12,8 +13,8 @@ macro_rules! failpoint {
     };
 }
 
-/// Calls the hook of what is named first, on the thread that comes here. Write `reach!(self, "before_lock");` where `self`
-/// has a hook.
+/// Calls the hook of the first argument on the current thread. Write `reach!(self, "before_lock");`
+/// where `self` has a hook.
 #[macro_export]
 macro_rules! reach {
     ($hooked:expr, $name:literal) => {
@@ -22,7 +23,8 @@ macro_rules! reach {
     };
 }
 
-/// Whether a bug is put back. In a production build this is `false`: the bug's branch is never taken.
+/// Evaluates to `true` if the given mutation is enabled. Always `false` in a production build, so
+/// the buggy branch is never taken.
 #[macro_export]
 macro_rules! mutant {
     ($id:ident) => {{
@@ -43,7 +45,7 @@ mod points {
     use interlock_sync::random::Random;
     use interlock_sync::time::{Duration, sleep};
 
-    /// A point as a test sees it.
+    /// The state of one failpoint.
     struct Point {
         held: watch::Sender<bool>,
         arrived: watch::Sender<u64>,
@@ -59,7 +61,7 @@ mod points {
     }
 
     thread_local! {
-        // One cluster runs per test thread, so the points are the thread's.
+        // Each test thread runs one cluster, so the failpoints are thread-local.
         static POINTS: RefCell<BTreeMap<&'static str, Point>> = const { RefCell::new(BTreeMap::new()) };
         static LINGER: RefCell<Option<(Random, Duration)>> = const { RefCell::new(None) };
     }
@@ -68,7 +70,7 @@ mod points {
         POINTS.with_borrow_mut(|points| act(points.entry(name).or_default()))
     }
 
-    /// The task has come to the point; it goes on once the point is not held.
+    /// Records an arrival at the failpoint, then waits while the failpoint is held.
     pub async fn reach(name: &'static str) {
         if let Some(pause) = pause() {
             sleep(pause).await;
@@ -77,11 +79,12 @@ mod points {
             point.arrived.send_modify(|arrivals| *arrivals += 1);
             point.held.subscribe()
         });
-        // An error means that the test is over and took its points along.
+        // An error means that the test has ended and dropped its failpoints.
         let _ended = held.wait_for(|held| !*held).await;
     }
 
-    /// Makes every second task that comes to any point pause there, for a time that is drawn and no longer than this.
+    /// Makes a task that reaches any failpoint pause with a 50% chance, for a random time up to the
+    /// given duration.
     pub fn linger(draws: Option<(Random, Duration)>) {
         LINGER.set(draws);
     }
@@ -96,28 +99,28 @@ mod points {
         })
     }
 
-    /// Holds every task that comes to the point from here on.
+    /// Blocks every task that reaches the failpoint from now on.
     pub fn hold(name: &'static str) {
         with(name, |point| point.held.send_replace(true));
     }
 
-    /// Lets them all go.
+    /// Releases all tasks that are blocked at the failpoint.
     pub fn release(name: &'static str) {
         with(name, |point| point.held.send_replace(false));
     }
 
-    /// How many tasks have come to the point so far.
+    /// Returns the number of arrivals at the failpoint so far.
     pub fn arrivals(name: &'static str) -> u64 {
         with(name, |point| *point.arrived.borrow())
     }
 
-    /// Waits until one more task than `seen` has come.
+    /// Waits until the failpoint has had more than `seen` arrivals.
     pub async fn arrival_after(name: &'static str, seen: u64) {
         let mut arrived = with(name, |point| point.arrived.subscribe());
         let _ended = arrived.wait_for(|arrivals| *arrivals > seen).await;
     }
 
-    /// Forgets all points of this thread: a new cluster begins.
+    /// Clears this thread's failpoints, before a new cluster starts.
     pub fn clear() {
         POINTS.with_borrow_mut(BTreeMap::clear);
         LINGER.set(None);

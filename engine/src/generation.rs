@@ -1,5 +1,5 @@
-//! One generation of a monitor: how it begins, what it waits for, how it ends. The same for streams and consumers; what
-//! follows from an event is theirs.
+//! One generation (run) of a monitor task: its start, the events it waits for, and its exit.
+//! Streams and consumers share this code and handle the events themselves.
 
 use std::sync::Arc;
 
@@ -17,12 +17,13 @@ use crate::raft::{Apply, ApplyQueue, Node, Role, Status};
 use crate::slot::Presence;
 use crate::snapshots::Schedule;
 
-/// How often the leader compares the group's members with the assignment.
+/// The interval at which the leader compares the group's membership with the assignment.
 const MEMBERS_INTERVAL: Duration = Duration::from_millis(500);
-/// The same for the first time: the other members of a new group have started by then.
+/// The delay before the first membership check, by which the other members of a new group have
+/// started.
 const FIRST_LOOK: Duration = Duration::from_millis(50);
 
-/// What a generation has: fetched once.
+/// The handles of one monitor generation, obtained once when it starts.
 pub(crate) struct Generation {
     pub(crate) engine: Arc<Engine>,
     pub(crate) node: Node,
@@ -35,30 +36,31 @@ pub(crate) struct Generation {
     members_due: Instant,
 }
 
-/// What a monitor has waited for.
+/// An event that wakes a monitor.
 pub(crate) enum Happening {
-    /// The server or the engine ends, or the slot was stopped: leave.
+    /// The server or the engine is shutting down, or the slot was stopped. The monitor must exit.
     Told,
-    /// The node is gone: leave, nothing is left to be done.
+    /// The raft node has stopped. The monitor exits without further work.
     NodeGone,
     /// Leadership was gained or lost.
     Leads(bool),
     /// Entries were committed.
     Items(Vec<Apply>),
-    /// The assignment is another.
+    /// The assignment changed.
     Updated,
-    /// A snapshot was written, where it was: up to this entry the log is not needed.
+    /// A snapshot attempt finished. On success, the log is no longer needed up to this index.
     Installed(Option<u64>),
-    /// It is time to compare the members.
+    /// The periodic membership check is due.
     MembersDue,
-    /// It is time for a snapshot.
+    /// The periodic snapshot is due.
     SnapshotDue,
-    /// It is time for what the monitor itself had in mind.
+    /// The monitor's own deadline was reached.
     Due,
 }
 
 impl Generation {
-    /// Enters the slot; `None` where another drives the entity, or there is nothing to be driven.
+    /// Enters the slot. Returns `None` if another task drives the entity, or if there is no node or
+    /// queue to drive.
     pub(crate) async fn begin(
         engine: Arc<Engine>,
         member: &Member,
@@ -70,7 +72,9 @@ impl Generation {
             tracing::warn!("{asset}: no raft node to monitor");
             return None;
         };
-        // Armed too early, a monitor that is turned away stops the node under the one that runs (O-6).
+
+        // If the cleanup is armed too early, a rejected monitor stops the node that the running
+        // monitor uses (O-6).
         let armed = crate::mutant!(M14).then(|| node.clone());
         if !presence.enter() {
             engine.context().events.tell(Event::DriverTurnedAway {
@@ -81,14 +85,16 @@ impl Generation {
             }
             return None;
         }
+
         let Some(queue) = engine.take_queue(node.group()) else {
             tracing::warn!("{asset}: the group's entries are taken by another");
             return None;
         };
         if member.write_error.is_set() {
-            // The error outlives its group: what cannot be written here is not led from here.
+            // A write error outlives the group. A server that cannot write must not become leader.
             let _closed = node.set_observer(true).await;
         }
+
         let kind = match asset {
             AssetKey::Stream(_) => Kind::Stream,
             AssetKey::Consumer(_) => Kind::Consumer,
@@ -106,7 +112,7 @@ impl Generation {
         })
     }
 
-    /// Waits for what comes next; at the latest until the monitor's own time, where it has one.
+    /// Waits for the next event, or until `own_due` if that is set.
     pub(crate) async fn next(&mut self, own_due: Option<Instant>) -> Happening {
         let listens_to_token = !crate::mutant!(M10);
         let node_quit = self.node.quit();
@@ -129,7 +135,7 @@ impl Generation {
                 }
                 items = self.queue.pop_all() => return items.map_or(Happening::NodeGone, Happening::Items),
                 changed = self.updates.changed() => {
-                    // The member lives as long as its monitor.
+                    // The sender belongs to the member, which outlives its monitor.
                     if changed.is_ok() {
                         return Happening::Updated;
                     }
@@ -140,7 +146,7 @@ impl Generation {
         }
     }
 
-    /// Whether the monitor is to leave: for who has much to do at once.
+    /// Returns `true` if the monitor should exit. Meant for polling during long-running work.
     pub(crate) fn is_told(&self) -> bool {
         let is_stopped = self.token.is_cancelled() && !crate::mutant!(M10);
         is_stopped || self.engine.context().quit.is_cancelled()
@@ -157,8 +163,8 @@ impl Generation {
         }
     }
 
-    /// Whether a monitor that was told to leave takes a last snapshot: the engine shuts down, with the server or without
-    /// it (G-20).
+    /// Returns `true` if an exiting monitor should take a final snapshot, because the engine is
+    /// shutting down, with or without the server (G-20).
     pub(crate) fn shuts_down(&self) -> bool {
         if crate::mutant!(M18) {
             self.engine.context().quit.is_cancelled()
@@ -167,14 +173,15 @@ impl Generation {
         }
     }
 
-    /// Ends: nobody takes entries from here on, so the node must not collect them for ever.
+    /// Ends the generation. No task consumes entries after this, so the node must not keep queueing
+    /// them.
     pub(crate) async fn end(self, member: &Member) {
         if !(crate::mutant!(M63) && member.write_error.is_set()) {
-            // A node that is closed leads no more.
+            // A closed node is no longer the leader, so the error is ignored.
             let _closed = self.node.step_down(None).await;
         }
         drop(self.queue);
-        // The closer of a closed entity owns the node, and stops it (O-7).
+        // If the entity is closed, the task that closed it owns the node and stops it (O-7).
         if !member.slot.is_closed() {
             self.node.stop().await;
         }

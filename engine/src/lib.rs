@@ -1,10 +1,12 @@
-//! The reference engine: streams and consumers replicated by raft, with the races of clustered brokers solved, and able
-//! to be put back.
+//! The reference engine: streams and consumers replicated by raft. The typical races of clustered
+//! brokers are fixed here, and mutations can put them back.
 //!
-//! `core` decides and touches nothing; `disk`, `store` and `raft` make decisions durable and agreed; the modules above
-//! them run the tasks. Nothing here names a runtime or a lock library: those are `interlock-sync`'s.
+//! `core` makes decisions without side effects. `disk`, `store` and `raft` make them durable and
+//! replicated, and the modules above those run the tasks. The engine uses its runtime and locks
+//! only through `interlock-sync`.
 
-// A name means one thing in a function, and what cannot fail does not say that it can. Tests may repeat names.
+// Deny shadowing by unrelated values, and `Result` or `Option` on functions that cannot fail. Tests
+// are exempt.
 #![cfg_attr(not(test), deny(clippy::shadow_unrelated, clippy::unnecessary_wraps))]
 
 pub mod api;

@@ -1,5 +1,5 @@
-//! Who of the other servers is alive, and whether what they lead is: heartbeats out, and what follows from those that
-//! come in. [`crate::heartbeat`] is the machinery; here its partitions are raft groups.
+//! Tracks the liveness of the other servers and of the groups they lead, by sending and handling
+//! heartbeats. It builds on [`crate::heartbeat`], with raft groups as the partitions.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
@@ -21,36 +21,37 @@ use crate::peer::PeerFrame;
 use crate::raft::eraftpb::MessageType;
 use crate::server::Server;
 
-/// How another server is.
+/// The liveness of another server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PeerLiveness {
     /// The server.
     pub server: ServerId,
-    /// Time since its last frame, of whatever kind; `None` before the first one.
+    /// The time since the server's last frame of any kind, or `None` before the first one.
     pub silent_for: Option<Duration>,
-    /// Whether that is short enough.
+    /// `true` if `silent_for` is below the failure threshold.
     pub is_alive: bool,
-    /// Groups with a member here that it leads, as it last said.
+    /// The number of groups with a local member that the server last reported leading.
     pub n_led: usize,
 }
 
-/// What is known of another server.
+/// The heartbeat state of another server.
 struct Peer {
     connection: Connection,
     heard: Option<Instant>,
     n_led: usize,
 }
 
-/// The others, as they are seen from here.
+/// The liveness of all other servers, as seen from this one.
 pub struct Liveness {
     timing: Timing,
     receiver: Receiver,
-    /// Each under a lock of its own, held for one frame: under it only the table is touched.
+    /// One lock per peer, held while one frame is handled. Only the heartbeat table is accessed
+    /// under it.
     peers: BTreeMap<ServerId, Mutex<Peer>>,
 }
 
 impl Liveness {
-    /// Begins to watch, and to say what is led here, until the server quits.
+    /// Starts watching the other servers and sending heartbeats, until the server shuts down.
     pub(crate) fn start(server: Weak<Server>, context: &Arc<Context>) -> Self {
         let (settings, timing) = (&context.settings, context.settings.heartbeats);
         let receiver = Receiver::start(
@@ -60,6 +61,7 @@ impl Liveness {
             timing,
             &context.quit,
         );
+
         let others = settings.servers.iter().filter(|id| **id != settings.id);
         let peer = |id: &ServerId| {
             (
@@ -72,7 +74,8 @@ impl Liveness {
             )
         };
         let peers = others.map(peer).collect();
-        // A server that quits says nothing.
+
+        // The spawn is refused during shutdown, when no heartbeats are needed.
         let _started = context
             .tasks
             .spawn(say_what_is_led(server, context.clone()));
@@ -83,11 +86,12 @@ impl Liveness {
         }
     }
 
-    /// A frame of another server has come.
+    /// Records a frame from another server.
     pub(crate) fn heard(&self, from: ServerId, frame: &PeerFrame) {
         let Some(peer) = self.peers.get(&from) else {
             return;
         };
+
         let now = Instant::now();
         let mut peer = peer.lock();
         peer.heard = Some(now);
@@ -113,7 +117,7 @@ impl Liveness {
         }
     }
 
-    /// The others, in their order.
+    /// Returns the liveness of the other servers, sorted by id.
     pub fn peers(&self) -> Vec<PeerLiveness> {
         let now = Instant::now();
         let seen = |(server, peer): (&ServerId, &Mutex<Peer>)| {
@@ -130,18 +134,19 @@ impl Liveness {
         self.peers.iter().map(seen).collect()
     }
 
-    /// What is watched, and what became of it.
+    /// Returns the counters of the heartbeat receiver.
     pub fn status(&self) -> ReceiverStatus {
         self.receiver.status()
     }
 
-    /// Ends the monitor and the worker, and waits until they are gone.
+    /// Stops the monitor and the worker, and waits until they have exited.
     pub(crate) async fn stop(&self) {
         self.receiver.stop().await;
     }
 }
 
-/// A group as the table names it. The meta layer is the system's own: it elects its leader by itself.
+/// Returns the partition that represents `group` in the table. The meta group maps to an internal
+/// topic, because it elects its leader by itself.
 fn partition_of(group: &GroupName) -> Partition {
     match group.as_str() {
         meta::GROUP => Partition::new(format!("__{}", meta::GROUP), 0),
@@ -149,7 +154,7 @@ fn partition_of(group: &GroupName) -> Partition {
     }
 }
 
-/// Tells each of the others, again and again, which of its groups are led here.
+/// Periodically sends each other server a heartbeat that lists its groups which this server leads.
 async fn say_what_is_led(server: Weak<Server>, context: Arc<Context>) {
     let mut beats = interval(context.settings.heartbeats.heartbeat);
     beats.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -159,6 +164,7 @@ async fn say_what_is_led(server: Weak<Server>, context: Arc<Context>) {
             () = context.quit.cancelled() => return,
             _ = beats.tick() => {}
         }
+
         let Some(server) = server.upgrade() else {
             return;
         };
@@ -177,7 +183,8 @@ async fn say_what_is_led(server: Weak<Server>, context: Arc<Context>) {
     }
 }
 
-/// For each other server, the groups of its that are led here. A server without an engine lives and leads nothing.
+/// Returns, for each other server, its groups that this server leads. A server without an engine is
+/// alive but leads nothing.
 fn led_here(context: &Context, engine: Option<&Engine>) -> BTreeMap<ServerId, Vec<GroupName>> {
     let settings = &context.settings;
     let others = settings.servers.iter().filter(|id| **id != settings.id);
@@ -197,7 +204,8 @@ fn led_here(context: &Context, engine: Option<&Engine>) -> BTreeMap<ServerId, Ve
     led
 }
 
-/// A leadership is the monitor's: a node that leads for nobody who applies is not said to lead.
+/// Adds the member's group for each peer if this server leads it. A raft leader whose monitor has
+/// not taken up leadership does not count.
 fn add_led(led: &mut BTreeMap<ServerId, Vec<GroupName>>, member: &Member) {
     let Some(node) = member.node().filter(|node| node.status().is_leader()) else {
         return;
@@ -212,7 +220,7 @@ fn add_led(led: &mut BTreeMap<ServerId, Vec<GroupName>>, member: &Member) {
     }
 }
 
-/// Has a leader elected for a group that has a member here.
+/// An elector for the raft groups that have a member on this server.
 struct GroupElector {
     server: Weak<Server>,
 }
@@ -232,19 +240,21 @@ impl Elector for GroupElector {
     }
 }
 
-/// Raft elects within an election timeout. Where a group is silent for longer and follows nobody, its member here asks
-/// for votes once more; who hears a living leader does not give one.
+/// Campaigns once more for a group that has been silent for longer than raft's election timeout and
+/// has no leader. Members that still hear from a leader refuse their vote.
 async fn elect(engine: &Engine, group: &GroupName) -> Result<(), ElectionFailed> {
-    // A group that has gone from here, or goes on under another name, is another one's business.
+    // The group was removed from this server or renamed, so there is nothing to do here.
     let Some(node) = engine.node(group) else {
         return Ok(());
     };
+
     let closed = |_| ElectionFailed("its member here is closed".to_owned());
     let mut status = node.watch();
     let (leader, is_observer) = {
         let seen = status.borrow_and_update();
         (seen.leader, seen.observer)
     };
+
     match leader {
         Some(leader) if leader == engine.me() => return Ok(()),
         Some(leader) => {
@@ -257,6 +267,7 @@ async fn elect(engine: &Engine, group: &GroupName) -> Result<(), ElectionFailed>
         }
         None => {}
     }
+
     node.campaign()
         .await
         .map_err(|error| ElectionFailed(error.to_string()))?;

@@ -1,6 +1,6 @@
-//! A server's part in a stream or consumer: its slot, its raft node, whether it leads, its write error.
+//! A server's membership in a stream or consumer: its slot, raft node, leadership and write error.
 //!
-//! Streams and consumers have one each, so that what is true of the hand-over between monitors is true of both.
+//! Streams and consumers share this type, so the handover between monitors works the same for both.
 
 use std::collections::BTreeMap;
 
@@ -17,24 +17,26 @@ use crate::raft::{Node, Role};
 use crate::slot::Slot;
 use crate::sticky::Sticky;
 
-/// How long what a member says of itself counts: it says it again and again.
+/// The time for which another member's caught-up report stays valid. Members repeat the report
+/// periodically.
 const TOLD_LATELY: Duration = Duration::from_secs(2);
 
-/// A server's part in an entity.
+/// A server's membership in a stream or consumer.
 pub struct Member {
-    /// Who drives the entity.
+    /// The slot of the task that drives the entity.
     pub slot: Slot,
-    /// The first error of a write that the entity could not do without.
+    /// The first failure of a write that the entity depends on.
     pub write_error: Sticky<WriteError>,
     /// A leaf lock: nothing is called while it is held.
     link: Mutex<Link>,
-    /// Counts assignments: the monitor reads the latest one, however many came while it was busy.
+    /// A counter of assignment updates. The monitor only reads the latest assignment, however many
+    /// arrived while it was busy.
     updates: watch::Sender<u64>,
-    /// A leaf lock.
+    /// The latest caught-up report of each other member. A leaf lock.
     whole: Mutex<BTreeMap<ServerId, Whole>>,
 }
 
-/// What another member has said of its stream: that it lacks nothing up to this entry of this group.
+/// Another member's report that its stream has all messages up to an index of a group.
 struct Whole {
     group: GroupName,
     applied: u64,
@@ -45,12 +47,12 @@ struct Link {
     group: RaftGroup,
     node: Option<Node>,
     leads_alone: bool,
-    /// Lives as long as one leadership.
+    /// The cancellation token of the current leadership, if any.
     leadership: Option<Token>,
 }
 
 impl Member {
-    /// The part in this group, not yet linked to a node.
+    /// Creates a member of `group` that is not linked to a node yet.
     pub fn new(group: RaftGroup) -> Self {
         Self {
             slot: Slot::default(),
@@ -66,7 +68,7 @@ impl Member {
         }
     }
 
-    /// Links a new assignment: its group, and the node of that group where there is one.
+    /// Stores a new assignment's group, and that group's node if there is one.
     pub fn link(&self, group: RaftGroup, node: Option<Node>) {
         let signals_early = crate::mutant!(M52);
         if signals_early {
@@ -80,7 +82,7 @@ impl Member {
                 link.leads_alone = false;
             }
         }
-        // Last: whoever is told reads what was linked.
+        // Signal last, so that notified tasks see the new group and node.
         if !signals_early {
             self.signal();
         }
@@ -90,22 +92,22 @@ impl Member {
         self.updates.send_modify(|count| *count += 1);
     }
 
-    /// The group of the last assignment.
+    /// Returns the group of the latest assignment.
     pub fn group(&self) -> RaftGroup {
         self.link.lock().group.clone()
     }
 
-    /// The raft node.
+    /// Returns the raft node, if there is one.
     pub fn node(&self) -> Option<Node> {
         self.link.lock().node.clone()
     }
 
-    /// Takes the node away: the entity has none from here on.
+    /// Removes and returns the raft node.
     pub fn take_node(&self) -> Option<Node> {
         self.link.lock().node.take()
     }
 
-    /// Notes what another member has said.
+    /// Records another member's caught-up report.
     pub(crate) fn note_whole(&self, from: ServerId, group: GroupName, applied: u64) {
         self.whole.lock().insert(
             from,
@@ -117,8 +119,8 @@ impl Member {
         );
     }
 
-    /// Whether another member has said lately that it lacks nothing up to an entry, which no snapshot will take away from
-    /// it: what it was sent of the log begins behind it.
+    /// Returns `true` if `server` recently reported having all messages up to `index`. No snapshot
+    /// can undo that, because the log sent to the server starts after that index.
     pub(crate) fn is_whole(&self, server: ServerId, group: &GroupName, index: u64) -> bool {
         let whole = self.whole.lock();
         let said = whole
@@ -127,12 +129,12 @@ impl Member {
         said.is_some_and(|said| said.applied >= index)
     }
 
-    /// Signals each new assignment.
+    /// Subscribes to assignment updates.
     pub fn updates(&self) -> watch::Receiver<u64> {
         self.updates.subscribe()
     }
 
-    /// Whether this server answers for the entity.
+    /// Returns `true` if this server leads the entity.
     pub fn leads(&self) -> bool {
         let (node, leads_alone) = {
             let link = self.link.lock();
@@ -141,7 +143,7 @@ impl Member {
         node.map_or(leads_alone, |node| node.status().role == Role::Leader)
     }
 
-    /// The server that answers for the entity, as far as is known here.
+    /// Returns the entity's leader, as far as this server knows.
     pub fn leader(&self, me: ServerId) -> Option<ServerId> {
         let (node, leads_alone) = {
             let link = self.link.lock();
@@ -153,14 +155,15 @@ impl Member {
         }
     }
 
-    /// Leads without a group from here on.
+    /// Switches to leading without a raft group.
     pub fn lead_alone(&self) {
         let mut link = self.link.lock();
         link.node = None;
         link.leads_alone = true;
     }
 
-    /// Begins a leadership: the token that ends with it. One that was there ends first.
+    /// Begins a leadership and returns a cancellation token that is cancelled when it ends. Any
+    /// previous leadership is ended.
     pub fn begin_leadership(&self) -> Token {
         let token = Token::new();
         let earlier = self.link.lock().leadership.replace(token.clone());
@@ -170,7 +173,7 @@ impl Member {
         token
     }
 
-    /// Ends the leadership, where there is one.
+    /// Ends the current leadership, if any.
     pub fn end_leadership(&self) {
         let token = self.link.lock().leadership.take();
         if let Some(token) = token {
@@ -178,17 +181,17 @@ impl Member {
         }
     }
 
-    /// The token of the leadership.
+    /// Returns the cancellation token of the current leadership, if any.
     pub fn leadership(&self) -> Option<Token> {
         self.link.lock().leadership.clone()
     }
 
-    /// Latches a write error: hands leadership over and observes from here on (O-19, W10). The node goes on until whoever
-    /// drives the entity has left. `false` where there was an error before.
+    /// Latches a write error, then steps down and becomes an observer (O-19, W10). The node keeps
+    /// running until the entity's driver has exited. Returns `false` if an error was already set.
     pub async fn fail(&self, error: WriteError) -> bool {
         let (_, is_first) = self.write_error.set(error);
         if is_first && let Some(node) = self.node() {
-            // A node that is closed leads no more.
+            // A closed node is no longer the leader, so the errors are ignored.
             if !crate::mutant!(M63) {
                 let _closed = node.step_down(None).await;
             }
@@ -201,7 +204,7 @@ impl Member {
 }
 
 impl Member {
-    /// The group as this member sees it.
+    /// Returns this member's view of the group.
     pub fn cluster_info(&self, me: ServerId) -> ClusterInfo {
         match self.node() {
             Some(node) => {

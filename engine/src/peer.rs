@@ -1,4 +1,4 @@
-//! What servers say to each other, and the network that carries it: one for all groups.
+//! The frames that servers exchange, and the network that carries them for all groups.
 
 use crate::api::{Request, Response};
 use crate::core::names::{GroupName, ServerId};
@@ -13,71 +13,74 @@ pub enum PeerFrame {
         /// The message.
         message: Box<raft::eraftpb::Message>,
     },
-    /// A proposal for the group's leader, with no answer.
+    /// A proposal forwarded to the group's leader. It gets no response.
     Proposal {
         /// The group.
         group: GroupName,
         /// The entry.
         data: bytes::Bytes,
     },
-    /// A client's request that this server must answer.
+    /// A client request forwarded to the server that must handle it.
     Request {
-        /// Number of the request at the sender.
+        /// The request's number at the sender.
         id: u64,
         /// The request.
         request: Box<Request>,
     },
-    /// The answer to a request.
+    /// The response to a forwarded request.
     Response {
-        /// Number of the request.
+        /// The request's number.
         id: u64,
-        /// The answer.
+        /// The response.
         response: Box<Response>,
     },
-    /// A follower that is behind a snapshot asks for messages.
+    /// A request for messages from a follower that is catching up to a snapshot.
     CatchupRequest {
-        /// Number of the request at the sender.
+        /// The request's number at the sender.
         id: u64,
-        /// The stream.
+        /// The stream's name.
         stream: String,
-        /// The stream's creation time: another stream of the name has other messages.
+        /// The stream's creation time, which distinguishes streams with the same name.
         created_ns: u64,
-        /// Index of the snapshot that the follower has: wanted is what was there at that index.
+        /// The index of the follower's snapshot. The follower wants the messages that were live at
+        /// that index.
         index: u64,
-        /// First sequence that is wanted.
+        /// The first requested sequence.
         first_seq: u64,
-        /// Last sequence that is wanted.
+        /// The last requested sequence.
         last_seq: u64,
     },
-    /// Some of the messages, in order; `next_seq` behind `last_seq` ends the catch-up.
+    /// A chunk of the requested messages, in order. A `next_seq` beyond `last_seq` ends the
+    /// catch-up.
     CatchupMessages {
-        /// Number of the request.
+        /// The request's number.
         id: u64,
         /// Encoded messages, each with a checksum ([`crate::stream::catchup`]).
         messages: Vec<bytes::Bytes>,
-        /// What to ask for next.
+        /// The first sequence of the next request.
         next_seq: u64,
     },
-    /// The sender cannot serve it: it lacks messages itself, or the stream.
+    /// The sender cannot serve the catch-up, because it lacks the stream or some of its messages.
     CatchupRefused {
-        /// Number of the request.
+        /// The request's number.
         id: u64,
-        /// Why.
+        /// The reason for the refusal.
         reason: String,
     },
-    /// To a group's leader while its members are to change: the sender's stream lacks no message up to an entry. That its
-    /// log has an entry says less, for after a snapshot the messages come on a way of their own.
+    /// Reports to a group's leader, during a membership change, that the sender's stream has all
+    /// messages up to an index. Having the log entry does not imply that, because after a snapshot
+    /// the messages arrive separately by catch-up.
     Whole {
-        /// The stream.
+        /// The stream's name.
         stream: String,
         /// The group.
         group: GroupName,
-        /// The entry.
+        /// The log index up to which the stream is complete.
         applied: u64,
     },
-    /// The sender is alive, and leads these (topic, partition) of those that the receiver has a part in.
+    /// The sender is alive, and leads the listed partitions of which the receiver is a member.
     Heartbeat {
-        /// What it leads: raft groups, each as partition 0 of its name.
+        /// The raft groups that the sender leads, each as its name with partition number 0.
         partitions: Vec<(String, u32)>,
     },
 }
@@ -89,12 +92,12 @@ pub trait PeerNetwork: Send + Sync + 'static {
         let _is_sent = self.try_send(to, frame);
     }
 
-    /// Whether a frame sent now has a chance to arrive, and its answer one to come back. Where they have none, whoever
-    /// would wait for an answer need not.
+    /// Returns `true` if a frame sent now could arrive and be answered. If not, the caller need not
+    /// wait for a response.
     fn is_reachable(&self, _to: ServerId) -> bool {
         true
     }
 
-    /// The same as [`Self::send`]; `false` where the frame was dropped, and so will never arrive.
+    /// Like [`Self::send`], but returns `false` if the frame was dropped and so will never arrive.
     fn try_send(&self, to: ServerId, frame: PeerFrame) -> bool;
 }

@@ -1,4 +1,4 @@
-//! A server: the order in which its parts start and stop.
+//! The server, which starts and stops its components in the right order.
 
 use std::sync::Arc;
 
@@ -22,28 +22,28 @@ pub use crate::settings::Settings;
 use crate::sticky::Sticky;
 use crate::stream::catchup::CatchupAnswer;
 
-/// How long a shutdown may take before what still runs is left behind.
+/// The time after which a shutdown abandons the tasks that are still running.
 const SHUTDOWN_LIMIT: Duration = Duration::from_secs(30);
 
-/// How often a server looks at its own health, for the sake of who reads its log only.
+/// The interval of the server's own health check, for operators who only watch the log.
 const SELF_CHECK: Duration = Duration::from_secs(3600);
 
-/// A server.
+/// A server, which owns the engine and dispatches client requests and peer frames to it.
 pub struct Server {
     context: Arc<Context>,
-    /// A leaf lock, held for a moment.
+    /// A leaf lock, held only briefly.
     engine: RwLock<Option<Arc<Engine>>>,
-    /// The write error that the engine was shut down for: whose it was, and what.
+    /// The source and description of the write error that shut the engine down.
     stopped_by: Sticky<String>,
-    /// The other servers, where there are any.
+    /// The liveness of the other servers, or `None` on a standalone server.
     liveness: Option<Liveness>,
 }
 
 impl Server {
-    /// Starts a server: recovers what it has on its disk. Does not wait for other servers.
+    /// Starts a server and recovers its state from disk. Does not wait for other servers.
     ///
     /// # Errors
-    /// The disk's.
+    /// Fails on a disk error.
     pub async fn start(
         settings: Settings,
         disk: Disk,
@@ -52,10 +52,10 @@ impl Server {
         Self::start_at(settings, disk, network, WallClock::system()).await
     }
 
-    /// The same with a clock of one's own.
+    /// Like `start`, but with a custom clock.
     ///
     /// # Errors
-    /// The disk's.
+    /// Fails on a disk error.
     pub async fn start_at(
         settings: Settings,
         disk: Disk,
@@ -72,38 +72,40 @@ impl Server {
             engine: RwLock::new(None),
             stopped_by: Sticky::default(),
         });
+
         let engine = Engine::start(context.clone()).await?;
         *server.engine.write() = Some(engine);
-        // Now, and not before: an error of the start has been kept, and there is an engine to be shut down for it. The
-        // tasks are refused only once the server has shut down.
+        // Spawn this only now that there is an engine to shut down; errors from the startup wait in
+        // the channel. The spawn is only refused after the server has shut down.
         let _started = context
             .tasks
             .spawn(deal_with_classes(server.clone(), received));
         Ok(server)
     }
 
-    /// What its parts share.
+    /// Returns the server's shared context.
     pub fn context(&self) -> &Arc<Context> {
         &self.context
     }
 
-    /// The other servers, as they are seen from here; `None` where there is no cluster.
+    /// Returns the liveness of the other servers, or `None` on a standalone server.
     pub fn liveness(&self) -> Option<&Liveness> {
         self.liveness.as_ref()
     }
 
-    /// Its engine, unless that was shut down.
+    /// Returns the engine, unless it was shut down.
     pub fn engine(&self) -> Option<Arc<Engine>> {
         self.engine.read().clone()
     }
 
-    /// Takes a frame of another server. Never blocks.
+    /// Handles a frame from another server. Never blocks.
     pub fn deliver(&self, from: ServerId, frame: PeerFrame) {
         if let Some(liveness) = &self.liveness {
             liveness.heard(from, &frame);
         }
+
         match frame {
-            // Whoever asked may have given up: a late answer is nobody's.
+            // The caller may have timed out, so a late response is dropped.
             PeerFrame::Response { id, response } => {
                 let _awaited = self.context.requests.answer(id, *response);
             }
@@ -127,8 +129,8 @@ impl Server {
         }
     }
 
-    /// A connection with another server is gone: what waits for its answer learns that it is not known what became of
-    /// it. Who catches up asks another member; what is being read for the other server is of no use.
+    /// Handles a lost connection to `peer`. Pending requests to it end with an unknown outcome,
+    /// catch-ups from it move to another member, and reads on its behalf are cancelled.
     pub fn lose(&self, peer: ServerId) {
         self.context.requests.abandon_calls_to(peer);
         self.context.catchups.abandon_calls_to(peer);
@@ -165,12 +167,12 @@ impl Server {
         }
     }
 
-    /// The write error that its engine was shut down for.
+    /// Returns the write error that shut the engine down, if any.
     pub fn stopped_by(&self) -> Option<String> {
         self.stopped_by.get()
     }
 
-    /// Answers a client.
+    /// Handles a client request.
     pub async fn handle(&self, request: Request) -> Response {
         match self.engine() {
             Some(engine) => engine.handle(request).await,
@@ -178,7 +180,7 @@ impl Server {
         }
     }
 
-    /// What is wrong with it.
+    /// Evaluates the server's health.
     pub fn health(&self, options: &Options) -> Report {
         let engine = match self.engine() {
             Some(engine) => engine.health_facts(),
@@ -193,7 +195,7 @@ impl Server {
         )
     }
 
-    /// Tells of its health where it is not well.
+    /// Checks the server's health and emits an event if there are problems.
     fn check_itself(&self) {
         let problems = self.health(&Options::default()).problems;
         if let Some((first, others)) = problems.split_first() {
@@ -212,7 +214,7 @@ impl Server {
         }
     }
 
-    /// Shuts the engine down and keeps the server: its state stays on the disk.
+    /// Shuts the engine down but keeps the server running. The engine's state stays on disk.
     pub async fn stop_engine(&self) {
         if let Some(engine) = self.engine() {
             engine.shutdown().await;
@@ -220,14 +222,14 @@ impl Server {
         }
     }
 
-    /// Shuts the server down. Returns within a limit: what hangs in the disk is left behind.
+    /// Shuts the server down within a time limit. Tasks that hang in disk I/O are abandoned.
     pub async fn shutdown(&self) {
         self.context.quit.cancel();
-        // From here on nothing starts: whoever registered for a task that is refused takes that back (O-8).
+        // No task starts from here on. A refused task drops its slot registration (O-8).
         self.context.tasks.close();
         let orderly = async {
             self.stop_engine().await;
-            // No engine is left that would ask again.
+            // The engine has stopped, so no new calls can be made.
             self.context.requests.abandon_all();
             self.context.catchups.abandon_all();
             if let Some(liveness) = &self.liveness {
@@ -244,7 +246,8 @@ impl Server {
     }
 }
 
-/// Runs the class handlers: each class once in the life of the process. They end the engine and remove nothing (W14).
+/// Handles server-wide write errors, each class once per process. The handlers stop the engine and
+/// delete nothing (W14).
 async fn deal_with_classes(server: Arc<Server>, mut received: mpsc::UnboundedReceiver<ClassError>) {
     let (mut out_of_space, mut not_permitted) = (false, false);
     let context = server.context.clone();
@@ -263,6 +266,7 @@ async fn deal_with_classes(server: Arc<Server>, mut received: mpsc::UnboundedRec
         let Some(ClassError { source, error }) = error else {
             return;
         };
+
         let class = error.class();
         let is_first = match class {
             ErrorClass::Space => !std::mem::replace(&mut out_of_space, true) || crate::mutant!(M68),
@@ -271,6 +275,7 @@ async fn deal_with_classes(server: Arc<Server>, mut received: mpsc::UnboundedRec
         if !is_first {
             continue;
         }
+
         server
             .stopped_by
             .set(format!("{source}: {}", error.report()));

@@ -8,38 +8,39 @@ use crate::core::names::ServerId;
 use crate::heartbeat;
 use crate::raft::{NodeHost, Timing};
 
-/// What a server is told at its start.
+/// The startup settings of a server.
 #[derive(Clone, Debug)]
 pub struct Settings {
-    /// Itself.
+    /// This server's id.
     pub id: ServerId,
-    /// All servers of the cluster, itself included; only itself where there is no cluster.
+    /// All servers of the cluster, including this one. A standalone server lists only itself.
     pub servers: Vec<ServerId>,
-    /// Where everything is kept.
+    /// The data directory.
     pub folder: PathBuf,
-    /// What all draws come from.
+    /// The seed of all random numbers.
     pub seed: u64,
-    /// Ticks, heartbeats and elections of raft groups.
+    /// The timing of raft ticks, heartbeats and elections.
     pub timing: Timing,
-    /// Heartbeats of servers, and what their silence means.
+    /// The timing of heartbeats between servers, and of failure detection.
     pub heartbeats: heartbeat::Timing,
-    /// What hosts raft nodes.
+    /// The ownership mode of the raft nodes.
     pub host: NodeHost,
-    /// Bytes of a message block.
+    /// The size of a message block in bytes.
     pub block_bytes: u64,
-    /// How often a group that has something new is written as a snapshot, in place of what `docs/engine/constants.md`
-    /// has; a random part comes on top, as long at most.
+    /// The snapshot interval for groups with new entries, overriding the default in
+    /// `docs/engine/constants.md`. A random jitter of up to the same length is added.
     pub snapshot_every: Option<Duration>,
-    /// How often a store is synced and gives space back, in place of what is there.
+    /// The interval at which a store is synced and reclaims space, overriding the default.
     pub sync_every: Option<Duration>,
-    /// Whether the store of a stream of one replica is synced in each call that changes it.
+    /// `true` to sync the store of an unreplicated stream in every call that changes it.
     pub sync_always: bool,
-    /// Whether a publisher to a stream of one replica is told of a failed write. Otherwise nobody answers.
+    /// `true` to send an error to a publisher when an unreplicated stream's write fails. Otherwise
+    /// there is no response.
     pub answers_failed_writes: bool,
 }
 
 impl Settings {
-    /// Defaults for a server of a cluster.
+    /// Creates the default settings for a server of a cluster.
     pub fn new(id: ServerId, servers: Vec<ServerId>, folder: PathBuf) -> Self {
         Self {
             id,
@@ -57,7 +58,7 @@ impl Settings {
         }
     }
 
-    /// Whether there are other servers.
+    /// Returns `true` if there are other servers.
     pub fn is_clustered(&self) -> bool {
         self.servers.len() > 1
     }

@@ -1,4 +1,5 @@
-//! The monitor slot: at most one task drives a stream or a consumer, and whoever replaces it waits until it is gone.
+//! The monitor slot, which ensures that at most one task drives a stream or consumer, and that a
+//! replacement waits until that task has exited.
 //!
 //! ```text
 //!          register()                enter()                       the presence ends
@@ -9,9 +10,9 @@
 //!   └────────────── stop() waits until nobody is counted ◀──┘
 //! ```
 //!
-//! Streams and consumers share it (G-1). Registering and stopping exclude each other (O-5); the token is made when a
-//! generation registers, never when somebody asks for it (O-4); a closed entity gets none, and whoever starts on it
-//! finds a token that was cancelled already.
+//! Streams and consumers share this type (G-1). Registering and stopping are mutually exclusive
+//! (O-5). The cancellation token is created when a generation registers, never on lookup (O-4). A
+//! closed entity gets none, so a task that starts on it finds an already cancelled one.
 
 use std::sync::Arc;
 
@@ -19,19 +20,19 @@ use interlock_sync::channel::watch;
 use interlock_sync::lock::{AsyncMutex, Mutex};
 use interlock_sync::token::Token;
 
-/// A slot. Clones are the same slot.
+/// A handle to a monitor slot. Clones refer to the same slot.
 #[derive(Clone)]
 pub struct Slot {
     shared: Arc<Shared>,
 }
 
 struct Shared {
-    /// Held by who registers, for a moment, and by who stops, until the slot is empty. Taken under the engine's turns
-    /// (`standalone`, `placing`) and under no lock that blocks.
+    /// Held briefly by `register`, and by `stop` until the slot is empty. May be acquired under the
+    /// engine's `standalone` and `placing` locks, but not under a blocking lock.
     handover: AsyncMutex<()>,
-    /// What is seen of the slot. A leaf: nothing is called while it is held.
+    /// The slot's state. A leaf lock: nothing is called while it is held.
     state: Mutex<State>,
-    /// Registered and running tasks. The stopper waits for zero.
+    /// The number of registered and running tasks. `stop` waits for it to reach zero.
     n_present: watch::Sender<usize>,
 }
 
@@ -43,18 +44,19 @@ struct State {
     generation: u64,
 }
 
-/// What is seen of a slot from outside.
+/// A snapshot of a slot's state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct SlotStatus {
-    /// Whether a task drives the entity.
+    /// `true` if a task drives the entity.
     pub running: bool,
-    /// How many generations have registered.
+    /// The number of generations that have registered so far.
     pub generation: u64,
-    /// Registered and running tasks.
+    /// The number of registered and running tasks.
     pub count: usize,
 }
 
-/// A registration: counted until it is dropped. Dropping it unused takes the registration back.
+/// A guard for a task's registration with a slot. The task is counted until the guard is dropped,
+/// even if it never entered.
 pub struct Presence {
     slot: Slot,
     entered: bool,
@@ -74,8 +76,8 @@ impl Default for Slot {
 }
 
 impl Slot {
-    /// Registers a generation: makes its token, unless the entity is closed, and counts it. Waits while another is being
-    /// stopped.
+    /// Registers and counts a generation, and creates its cancellation token unless the entity is
+    /// closed. Waits while another generation is being stopped.
     pub async fn register(&self) -> Presence {
         let exclusion = if crate::mutant!(M13) {
             None
@@ -96,7 +98,8 @@ impl Slot {
         }
     }
 
-    /// The token of the current generation, or one that was cancelled already where there is none. Never makes one.
+    /// Returns the current generation's cancellation token, or an already cancelled one if there is
+    /// none. Never creates a live one.
     pub fn token(&self) -> Token {
         let mut state = self.shared.state.lock();
         if crate::mutant!(M11) {
@@ -109,13 +112,13 @@ impl Slot {
         })
     }
 
-    /// Stops whoever drives the entity and waits until it is gone. May be called again, and by anyone but the task that
-    /// is to be stopped: it would wait for itself.
+    /// Stops the entity's driver and waits until it has exited. May be called repeatedly, but not
+    /// by the driver, which would wait for itself.
     pub async fn stop(&self) {
         self.stop_then(|_| ()).await;
     }
 
-    /// Stops, and looks while nobody can register.
+    /// Stops the driver, then runs `look` before any task can register again.
     async fn stop_then<T>(&self, look: impl FnOnce(&Self) -> T) -> T {
         let exclusion = if crate::mutant!(M13) {
             None
@@ -124,7 +127,7 @@ impl Slot {
         };
         let token = {
             let mut state = self.shared.state.lock();
-            // One signal for all generations: it was given to the first one.
+            // The bug: all generations share one signal, which the first one has used up.
             if crate::mutant!(M15) && state.generation > 1 {
                 None
             } else {
@@ -154,7 +157,8 @@ impl Slot {
         };
     }
 
-    /// Marks the entity as closed, and cancels: later generations find a cancelled token.
+    /// Marks the entity as closed and cancels its driver. Later generations find their cancellation
+    /// token already cancelled.
     pub fn close(&self) {
         let token = {
             let mut state = self.shared.state.lock();
@@ -166,12 +170,12 @@ impl Slot {
         }
     }
 
-    /// Whether the entity is closed.
+    /// Returns `true` if the entity is closed.
     pub fn is_closed(&self) -> bool {
         self.shared.state.lock().is_closed
     }
 
-    /// What is seen from outside.
+    /// Returns a snapshot of the slot's state.
     pub fn status(&self) -> SlotStatus {
         let state = self.shared.state.lock();
         let count = *self.shared.n_present.borrow();
@@ -182,13 +186,14 @@ impl Slot {
         }
     }
 
-    /// Stops, and says how many were registered before anyone could come in between.
+    /// Stops the driver and returns the number of registered tasks, read before any task can
+    /// register again.
     #[cfg(feature = "mutation")]
     pub async fn stop_and_look(&self) -> usize {
         self.stop_then(|slot| slot.status().count).await
     }
 
-    /// Adds a task that does not exist, until the returned presence is dropped: a stopper has to wait for it.
+    /// Counts a fake task until the returned guard is dropped, so that `stop` has to wait for it.
     #[cfg(feature = "mutation")]
     pub fn hold(&self) -> Presence {
         self.shared.n_present.send_modify(|count| *count += 1);
@@ -200,8 +205,8 @@ impl Slot {
 }
 
 impl Presence {
-    /// Enters: from here on this task drives the entity. `false` where another does; the caller must then leave without
-    /// touching what that one drives.
+    /// Makes this task the entity's driver. Returns `false` if there already is one; the caller
+    /// must then exit without touching the entity.
     #[must_use]
     pub fn enter(&mut self) -> bool {
         let mut state = self.slot.shared.state.lock();
@@ -219,7 +224,8 @@ impl Drop for Presence {
         if self.entered {
             self.slot.shared.state.lock().is_running = false;
         }
-        // Last, and without the hand-over lock: the stopper holds that while it waits for this.
+        // Decrement last, and without the `handover` lock, which `stop` holds while it waits for
+        // this.
         self.slot.shared.n_present.send_modify(|count| *count -= 1);
     }
 }

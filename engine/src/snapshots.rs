@@ -1,4 +1,5 @@
-//! When a monitor takes snapshots, and the one that is being written: `core::snapshot` with a clock.
+//! A monitor's snapshot scheduling: the policy of `core::snapshot`, with a clock and the snapshot
+//! in progress.
 
 use std::future::pending;
 use std::sync::Arc;
@@ -12,29 +13,29 @@ use crate::context::Context;
 use crate::core::snapshot::{Facts, Kind, Occasion, Snapshots, TIMER_JITTER, Verdict};
 use crate::raft::{Checkpoint, InstallError, Node};
 
-/// What a written snapshot covers.
+/// The position that a snapshot covers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Covered {
-    /// Entries up to here.
+    /// The last log index in the snapshot.
     pub(crate) index: u64,
-    /// Rejections up to here.
+    /// The number of rejected messages up to that index.
     pub(crate) clfs: u64,
 }
 
-/// How an installation ended.
+/// The result of installing a snapshot.
 pub(crate) struct Installed {
     covered: Covered,
     result: Result<(), InstallError>,
 }
 
-/// The snapshots of one monitor.
+/// The snapshot schedule of one monitor.
 pub(crate) struct Schedule {
     decisions: Snapshots,
     random: Random,
     is_recovering: bool,
     n_entries: u64,
     bytes: u64,
-    /// Entries and bytes of these that the snapshot in flight covers.
+    /// The part of `n_entries` and `bytes` that the snapshot in flight covers.
     in_flight_covers: (u64, u64),
     last: Covered,
     last_at: Option<Instant>,
@@ -72,23 +73,23 @@ impl Schedule {
                 .map_or_else(|| self.decisions.timer(jitter), |every| every + jitter);
     }
 
-    /// When the timer fires.
+    /// Returns the time at which the snapshot timer fires.
     pub(crate) fn due(&self) -> Instant {
         self.due
     }
 
-    /// The log was replayed.
+    /// Records that the log has been replayed.
     pub(crate) fn recovered(&mut self) {
         self.is_recovering = false;
     }
 
-    /// An entry was applied.
+    /// Records an applied entry of `n_bytes`.
     pub(crate) fn count(&mut self, n_bytes: usize) {
         self.n_entries += 1;
         self.bytes += n_bytes as u64;
     }
 
-    /// Whether a snapshot is to be taken.
+    /// Decides whether to take a snapshot.
     pub(crate) fn judge(&mut self, occasion: Occasion, node: &Node, clfs: u64) -> Verdict {
         let facts = Facts {
             n_entries: self.n_entries,
@@ -107,8 +108,9 @@ impl Schedule {
         verdict
     }
 
-    /// Installs a checkpoint's data: in a task of its own, so that entries are applied while it is written; after a
-    /// failure here, so that the next one is known at once. The index of [`Self::settle`], where it was done here.
+    /// Installs a checkpoint's data. This normally runs in its own task, so that entries are
+    /// applied meanwhile. After a failure it runs inline, so that another failure is seen
+    /// immediately, and returns the index from [`Self::settle`].
     pub(crate) async fn install(
         &mut self,
         context: &Arc<Context>,
@@ -124,7 +126,7 @@ impl Schedule {
         let (sender, receiver) = oneshot::channel();
         let installing = async move {
             let result = checkpoint.install(data).await;
-            // The monitor may have left: what is installed is installed.
+            // The monitor may have exited. The snapshot is installed regardless.
             let _left = sender.send(Installed { covered, result });
         };
         if context.tasks.spawn(installing) {
@@ -133,7 +135,7 @@ impl Schedule {
         None
     }
 
-    /// Waits for the one that is being written; for ever where there is none.
+    /// Waits for the snapshot in flight. Never completes if there is none.
     pub(crate) async fn finished(&mut self) -> Option<Installed> {
         match &mut self.in_flight {
             Some(receiver) => receiver.await.ok(),
@@ -141,7 +143,8 @@ impl Schedule {
         }
     }
 
-    /// Notes how an installation ended: the index up to which the log is not needed any more, where it succeeded.
+    /// Records the result of an installation. On success, returns the index up to which the log is
+    /// no longer needed.
     pub(crate) fn settle(&mut self, installed: impl Into<Option<Installed>>) -> Option<u64> {
         self.in_flight = None;
         let Installed { covered, result } = installed.into()?;
@@ -150,7 +153,7 @@ impl Schedule {
                 self.decisions.installed();
                 self.last = covered;
                 self.last_at = Some(Instant::now());
-                // What was applied while it was written is not in it.
+                // Entries applied during the write are not in the snapshot, so they stay counted.
                 self.n_entries -= self.in_flight_covers.0;
                 self.bytes -= self.in_flight_covers.1;
                 self.rearm();
@@ -164,7 +167,7 @@ impl Schedule {
         }
     }
 
-    /// Notes a snapshot that did not come about.
+    /// Records a failed snapshot.
     pub(crate) fn failed(&mut self, why: &str) {
         tracing::warn!("no snapshot: {why}");
         if let Some(wait) = self.decisions.failed() {

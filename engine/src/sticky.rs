@@ -1,8 +1,9 @@
-//! A value that is set once and stays: the first write error of a level.
+//! A write-once cell, used for the first write error of a component.
 
 use interlock_sync::lock::Mutex;
 
-/// A cell whose first value stays until the process ends (O-18, W1, I-S7). Its lock is a leaf: nothing is called under it.
+/// A cell whose first value stays until the process ends (O-18, W1, I-S7). Its lock is a leaf:
+/// nothing is called under it.
 #[derive(Debug)]
 pub struct Sticky<T>(Mutex<Option<T>>);
 
@@ -13,19 +14,20 @@ impl<T> Default for Sticky<T> {
 }
 
 impl<T: Clone> Sticky<T> {
-    /// Keeps the value, unless there is one: the one that stays, and whether it is this one.
+    /// Stores `value` unless the cell is already set. Returns the stored value, and `true` if this
+    /// call stored it.
     pub fn set(&self, value: T) -> (T, bool) {
         let mut kept = self.0.lock();
         let is_first = kept.is_none();
         (kept.get_or_insert(value).clone(), is_first)
     }
 
-    /// The value, once there is one.
+    /// Returns the value, if it is set.
     pub fn get(&self) -> Option<T> {
         self.0.lock().clone()
     }
 
-    /// Whether there is a value.
+    /// Returns `true` if the value is set.
     pub fn is_set(&self) -> bool {
         self.0.lock().is_some()
     }

@@ -1,16 +1,16 @@
-//! Warnings that would come again and again are said once in a while, with how often they were not.
+//! Rate limiting for repeated warnings, with a count of the suppressed ones.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use interlock_sync::time::{Duration, Instant};
 
-/// How long a warning is not said again.
+/// The minimum interval between two warnings.
 const PAUSE: Duration = Duration::from_secs(10);
 
-/// One kind of warning, of one owner.
+/// A rate limiter for one kind of warning from one component.
 pub(crate) struct Throttle {
     begun: Instant,
-    /// When it is said again, in milliseconds since the beginning.
+    /// The earliest time of the next warning, in milliseconds since `begun`.
     due_ms: AtomicU64,
     n_unsaid: AtomicU64,
 }
@@ -26,13 +26,14 @@ impl Default for Throttle {
 }
 
 impl Throttle {
-    /// Whether it is to be said now, and then how often it was not since the last time.
+    /// Returns `None` to suppress the warning. Otherwise returns the number of warnings suppressed
+    /// since the last one.
     pub(crate) fn admit(&self) -> Option<u64> {
         let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
         let now_ms = millis(self.begun.elapsed());
         let due_ms = self.due_ms.load(Ordering::Relaxed);
         let next_ms = now_ms + millis(PAUSE);
-        // Of several that come at once, one says it.
+        // Among concurrent callers, only one logs the warning.
         let is_said = now_ms >= due_ms
             && self
                 .due_ms

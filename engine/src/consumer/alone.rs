@@ -1,4 +1,4 @@
-//! A consumer of one replica: one task prepares its leadership and saves its state.
+//! The driver of an unreplicated consumer: a single task that makes it leader and saves its state.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -13,14 +13,14 @@ use crate::engine::Engine;
 use crate::slot::Presence;
 use crate::stream::NoAnswer;
 
-/// How long a changed state may wait to be saved where nobody waits for it. Lost with the process, it means that messages
-/// are delivered again.
+/// The maximum delay before a changed state is saved, if no request waits for the save. If the
+/// process crashes in that time, messages are redelivered.
 const SAVE_DELAY: Duration = Duration::from_secs(1);
-/// How long an acknowledgement waits for the disk.
+/// The maximum time an acknowledgement waits for the state to be saved.
 const SAVE_LIMIT: Duration = Duration::from_secs(10);
 
 impl Consumer {
-    /// Drives the consumer while this server is its only one.
+    /// Drives the consumer while this server holds its only replica.
     pub(crate) async fn drive_alone(self: Arc<Self>, engine: Arc<Engine>, mut presence: Presence) {
         if !presence.enter() {
             return;
@@ -30,9 +30,11 @@ impl Consumer {
         } else {
             self.member.slot.token()
         };
+
         self.clone().become_leader_alone(&engine).await;
         let mut dirty = self.dirty.subscribe();
         let mut wanted = self.wanted_index.subscribe();
+
         loop {
             interlock_sync::select! {
                 biased;
@@ -44,6 +46,7 @@ impl Consumer {
                     }
                 }
             }
+
             let saved_index = self.saved.borrow().index;
             interlock_sync::select! {
                 biased;
@@ -56,12 +59,14 @@ impl Consumer {
                 break;
             }
         }
+
         self.member.end_leadership();
         let _last = self.save().await;
         drop(presence);
     }
 
-    /// What leadership needs: the folder for its state, which may take as long as the disk takes; then it delivers.
+    /// Loads and saves the state, then begins leadership so that the consumer can deliver. The disk
+    /// I/O has no timeout.
     pub(crate) async fn become_leader_alone(self: Arc<Self>, engine: &Arc<Engine>) {
         if let Err(error) = self.load().await {
             self.fail(&error).await;
@@ -77,7 +82,8 @@ impl Consumer {
         self.arm_inactivity(engine, leadership);
     }
 
-    /// Saves the state. `false` where the disk failed: the consumer has a write error then.
+    /// Saves the state. On a disk failure, records the write error on the consumer and returns
+    /// `false`.
     async fn save(&self) -> bool {
         self.dirty.send_replace(false);
         match self.persist().await {
@@ -92,10 +98,10 @@ impl Consumer {
         }
     }
 
-    /// Writes the state to the disk, where it is read when there is no group.
+    /// Writes the state to the file from which an unreplicated consumer loads it.
     ///
     /// # Errors
-    /// The disk's.
+    /// Fails on a disk error.
     pub(crate) async fn persist(&self) -> Result<(), WriteError> {
         let (index, bytes) = {
             let inner = self.inner.lock();
@@ -116,7 +122,8 @@ impl Consumer {
         Ok(())
     }
 
-    /// Waits until everything up to an index is saved, where there is no group that has it: one save for all that wait.
+    /// Waits until an unreplicated consumer has saved its state up to `index`. One save serves all
+    /// waiters.
     pub(super) async fn until_saved(&self, index: u64) -> Result<(), NoAnswer> {
         self.wanted_index.send_if_modified(|wanted| {
             let grows = index > *wanted;
@@ -138,8 +145,8 @@ impl Consumer {
     }
 }
 
-/// Makes the folder of a consumer and the one that it is in: without their own folders synced they may be gone after a
-/// power loss, with everything in them.
+/// Creates a consumer's directory and that directory's parent, and syncs the directories that
+/// contain them. Without the syncs, a power loss could remove both with all their contents.
 fn create_durable(vfs: &dyn Vfs, folder: &Path) -> std::io::Result<()> {
     if vfs.exists(&folder.join("state")) {
         return Ok(());

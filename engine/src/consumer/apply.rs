@@ -1,4 +1,4 @@
-//! Applying entries to a consumer's state, with or without a group.
+//! Applies entries to a consumer's state, with or without a raft group.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ impl Consumer {
     /// Applies an entry of the group's log.
     ///
     /// # Errors
-    /// An entry that cannot be decoded: the applied index must not pass it.
+    /// Fails if the entry cannot be decoded. The applied index must not advance past such an entry.
     pub(super) fn apply_entry(&self, index: u64, data: &[u8]) -> Result<(), WriteError> {
         if data.is_empty() {
             self.inner.lock().state.apply_empty(index);
@@ -31,7 +31,7 @@ impl Consumer {
         Ok(())
     }
 
-    /// Has an entry applied: through the group, or here where there is none.
+    /// Proposes an entry to the raft group, or applies it directly if the consumer is unreplicated.
     pub(super) async fn propose(self: &Arc<Self>, entry: ConsumerEntry) -> Result<(), NoAnswer> {
         if self.member.write_error.get().is_some() {
             return Err(NoAnswer::NotWritten);
@@ -56,10 +56,12 @@ impl Consumer {
         }
     }
 
-    /// Does what the state decided. Called without the consumer's lock.
+    /// Executes the actions that the state machine returned. Called without holding the consumer's
+    /// lock.
     fn perform(&self, actions: Vec<ConsumerAction>) {
         let me = self.context.settings.id;
         let mut sent: BTreeMap<Origin, Vec<Sent>> = BTreeMap::new();
+
         for action in actions {
             match action {
                 ConsumerAction::Send {
@@ -95,7 +97,8 @@ impl Consumer {
                         n_deliveries,
                     });
                 }
-                // What has left the stream nobody has given up.
+                // Only report terminations by a client, not those of messages that were removed
+                // from the stream.
                 ConsumerAction::Terminated {
                     origin,
                     stream_seq: seq,
@@ -106,10 +109,11 @@ impl Consumer {
                 ConsumerAction::Configured => self.wants_others(),
             }
         }
+
         self.stirred.send_modify(|count| *count += 1);
     }
 
-    /// All replicas decide it, and one tells.
+    /// Emits an event on the leader only, because every replica computes the same action.
     fn tell_as_leader(&self, event: impl FnOnce(ConsumerKey) -> Event) {
         if self.member.leads() {
             self.context.events.tell(event(self.key.clone()));
@@ -118,19 +122,21 @@ impl Consumer {
 
     fn answer(&self, me: crate::core::names::ServerId, origin: Origin, answer: Answer) {
         if origin.server == me {
-            // Nobody waits any more where the client's time is over.
+            // The client may have timed out, so a late answer is dropped.
             let _told = self.answers.answer(origin.proposal, answer);
         }
     }
 
-    /// A settled message leaves a stream that keeps messages for its consumers only.
+    /// Notifies the stream that a message is settled, so that interest or work-queue retention can
+    /// remove it.
     fn let_go(&self, stream_seq: u64) {
         if let Some(stream) = self.stream.upgrade() {
             stream.note_settled(stream_seq);
         }
     }
 
-    /// It may want other messages from here on.
+    /// Makes the stream recheck retention for all messages, since this consumer may now need
+    /// different ones.
     pub(super) fn wants_others(&self) {
         if let Some(stream) = self.stream.upgrade() {
             stream.look_at_all();

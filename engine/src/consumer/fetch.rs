@@ -1,4 +1,4 @@
-//! Requests for messages, and acknowledgements.
+//! Handles a consumer's fetch requests and acknowledgements.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,15 +13,15 @@ use crate::core::entry::{Ack, AckKind, ConsumerEntry, Origin};
 use crate::core::write_error::ErrorClass;
 use crate::stream::{NoAnswer, Stream, message};
 
-/// How long a request waits before it looks again for a message that is due and could not be offered.
+/// The minimum time a fetch waits before it retries a message that is due but could not be offered.
 const DUE_PAUSE: Duration = Duration::from_millis(100);
-/// How long an offer or an acknowledgement waits to be applied.
+/// The maximum time to wait for an offer or an acknowledgement to be applied.
 const APPLY_LIMIT: Duration = Duration::from_secs(10);
 
-/// Bytes of a delivery besides those of its message.
+/// The size overhead of a delivery, in addition to its message.
 const DELIVERY_BYTES: usize = 64;
 
-/// A delivery that the log decided.
+/// A delivery that was committed in the consumer's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Sent {
     pub(crate) stream_seq: u64,
@@ -29,30 +29,30 @@ pub(crate) struct Sent {
     pub(crate) n_deliveries: u64,
 }
 
-/// Messages that may be delivered next.
+/// The candidate messages for the next delivery.
 #[derive(Default)]
 struct Offer {
     messages: BTreeMap<u64, Message>,
     seqs: Vec<u64>,
-    /// Due, and gone from the stream.
+    /// Sequences that are due for redelivery but were removed from the stream.
     gone: Vec<u64>,
     n_bytes: usize,
-    /// Whether a message was left out because of its bytes.
+    /// `true` if a message was left out because the response would be too large.
     has_no_room: bool,
-    /// Why a message could not be read, where one could not.
+    /// The read error, if a message could not be read.
     unreadable: Option<String>,
 }
 
-/// What became of an offer.
+/// The result of an offer.
 enum Offered {
-    /// These were delivered; whether bytes ended it.
+    /// The delivered messages, and `true` if the size limit cut the offer short.
     Delivered(Vec<Delivery>, bool),
-    /// Nothing can be delivered: what comes next cannot be read.
+    /// Nothing was delivered, because the next message cannot be read.
     Unreadable(String),
 }
 
-/// Counts a waiting request while it lives. Its end is activity as its begin was: a client that asks again at once is
-/// not inactive in between.
+/// A guard that counts a waiting fetch request. Both the start and the end of the request count as
+/// activity, so a client that fetches again immediately is never seen as inactive.
 struct Waiting<'a> {
     consumer: &'a Consumer,
     no_wait: bool,
@@ -72,6 +72,7 @@ impl Consumer {
     pub(crate) async fn fetch(self: &Arc<Self>, fetch: &Fetch) -> Result<Response, NoAnswer> {
         let token = self.member.leadership().ok_or(NoAnswer::NotLeader)?;
         let stream = self.stream.upgrade().ok_or(NoAnswer::NotLeader)?;
+
         let now_ns = self.context.clock.now_ns();
         {
             let mut inner = self.inner.lock();
@@ -85,12 +86,14 @@ impl Consumer {
             consumer: self,
             no_wait: fetch.expires.is_zero(),
         };
+
         let deadline = Instant::now() + fetch.expires;
         let mut last_seq = stream.watch_last_seq();
         let mut stirred = self.stirred.subscribe();
         loop {
             last_seq.borrow_and_update();
             stirred.borrow_and_update();
+
             let (delivered, has_no_room) = match self.offer(&stream, fetch.batch).await? {
                 Offered::Delivered(delivered, has_no_room) => (delivered, has_no_room),
                 Offered::Unreadable(reason) => {
@@ -109,6 +112,7 @@ impl Consumer {
             if fetch.expires.is_zero() {
                 return Ok(Response::Fetched(Vec::new(), FetchEnd::NoMessages));
             }
+
             let wake = self.next_due().map_or(deadline, |due| due.min(deadline));
             interlock_sync::select! {
                 biased;
@@ -140,7 +144,7 @@ impl Consumer {
         Some(Instant::now() + Duration::from_nanos(due_ns.saturating_sub(now_ns)).max(DUE_PAUSE))
     }
 
-    /// Offers messages and has the offer applied: what was delivered of it, and whether bytes ended it.
+    /// Selects messages, proposes their delivery and waits until the proposal is applied.
     async fn offer(
         self: &Arc<Self>,
         stream: &Arc<Stream>,
@@ -149,6 +153,7 @@ impl Consumer {
         let _one_at_a_time = self.offering.lock().await;
         self.begin().await?;
         self.skip_what_is_gone(stream).await?;
+
         let mut offer = self.next_offer(stream, batch);
         if !offer.gone.is_empty() {
             self.settle_gone(&offer.gone).await?;
@@ -159,6 +164,7 @@ impl Consumer {
                 None => Offered::Delivered(Vec::new(), false),
             });
         }
+
         let call = self.answers.begin();
         let origin = Origin {
             server: self.context.settings.id,
@@ -174,6 +180,7 @@ impl Consumer {
         let Some(Answer::Sent(sent)) = call.wait(APPLY_LIMIT).await else {
             return Err(NoAnswer::Unknown);
         };
+
         let last_seq = stream.totals().last_seq;
         let delivery = |one: Sent| {
             Some(Delivery {
@@ -189,7 +196,8 @@ impl Consumer {
         ))
     }
 
-    /// Has the log say where the consumer begins. Who created it hears of it only then.
+    /// Commits the consumer's start position to its log. The create request is answered only after
+    /// this.
     pub(crate) async fn begin(self: &Arc<Self>) -> Result<(), NoAnswer> {
         let policy = {
             let inner = self.inner.lock();
@@ -198,9 +206,10 @@ impl Consumer {
             }
             inner.state.config().deliver
         };
+
         let stream = self.stream.upgrade().ok_or(NoAnswer::NotLeader)?;
         if matches!(policy, DeliverPolicy::Last | DeliverPolicy::New) {
-            // Without the stream's leader the end is where it is known here.
+            // If the stream's leader is unreachable, the local last sequence is used.
             let _asked = stream.until_caught_up().await;
         }
         let totals = stream.totals();
@@ -210,6 +219,7 @@ impl Consumer {
             DeliverPolicy::New => totals.last_seq + 1,
             DeliverPolicy::FromSequence(seq) => seq,
         };
+
         let mut stirred = self.stirred.subscribe();
         self.propose(ConsumerEntry::Begin { next_seq }).await?;
         let begun = async {
@@ -238,10 +248,11 @@ impl Consumer {
         let wanted = batch as usize;
         let mut offer = Offer::default();
         if !stream.is_whole() {
-            // What is missing here may still come.
+            // The local replica is still catching up, so missing messages may yet arrive.
             return offer;
         }
-        // A message that this server has yet to apply is not gone.
+
+        // A message that this server has not applied yet must not be treated as removed.
         let last_seq = stream.totals().last_seq;
         for seq in due.into_iter().filter(|seq| *seq <= last_seq) {
             if offer.seqs.len() == wanted {
@@ -257,6 +268,7 @@ impl Consumer {
                 Err(error) => offer.unreadable = Some(error.to_string()),
             }
         }
+
         let (mut from, mut room) = (next_seq, room);
         while offer.seqs.len() < wanted && room > 0 {
             let stored = match stream.store().next(from, filter.as_deref()) {
@@ -276,7 +288,8 @@ impl Consumer {
         offer
     }
 
-    /// What was given up is remembered as long as the stream has it.
+    /// Proposes to forget given-up messages that the stream has removed. They are tracked only
+    /// while the stream has them.
     async fn skip_what_is_gone(self: &Arc<Self>, stream: &Arc<Stream>) -> Result<(), NoAnswer> {
         let first_given_up = self.inner.lock().state.first_given_up();
         let first_seq = stream.totals().first_seq;
@@ -300,20 +313,23 @@ impl Consumer {
         .await
     }
 
-    /// Takes an acknowledgement; answers once it is applied.
+    /// Handles an acknowledgement, and responds once it is applied.
     pub(crate) async fn acknowledge(
         self: &Arc<Self>,
         seq: u64,
         kind: api::AckKind,
     ) -> Result<Response, NoAnswer> {
-        // The token and not the role: without it the state may still be read.
+        // Check the leadership's cancellation token rather than the role: until it exists, the
+        // state may still be loading.
         let _leadership = self.member.leadership().ok_or(NoAnswer::NotLeader)?;
         let now_ns = self.context.clock.now_ns();
         let marks_late = crate::mutant!(M50);
         if !marks_late {
-            // Before it is processed: the timer must not find the consumer idle in between (O-16).
+            // Record the activity before processing, so that the inactivity timer cannot see the
+            // consumer as idle meanwhile (O-16).
             self.inner.lock().activity.mark_ack(now_ns);
         }
+
         crate::failpoint!("ack_before_processing");
         let call = self.answers.begin();
         let origin = Origin {
@@ -325,7 +341,9 @@ impl Consumer {
             stream_seq: seq,
             kind: core_kind(kind),
         };
-        // Whether it was delivered is the log's to say: a new leader has not applied all of it yet.
+
+        // Let the log decide whether the message was delivered: a new leader may not have applied
+        // every entry yet.
         let counts = self.inner.lock().state.config().ack != AckPolicy::None;
         if counts {
             self.propose(ConsumerEntry::Acks {
@@ -344,6 +362,7 @@ impl Consumer {
                 self.until_saved(applied).await?;
             }
         }
+
         if marks_late {
             self.inner.lock().activity.mark_ack(now_ns);
         }
@@ -352,7 +371,8 @@ impl Consumer {
 }
 
 impl Offer {
-    /// Adds a message, unless it is one too many for an answer. The first one always fits.
+    /// Adds a message, or returns `false` if it would make the response too large. The first
+    /// message always fits.
     fn add(&mut self, message: Message) -> bool {
         let n_bytes =
             message.subject.len() + message.headers.len() + message.payload.len() + DELIVERY_BYTES;

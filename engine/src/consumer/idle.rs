@@ -1,6 +1,8 @@
-//! The task behind a leader's inactivity timer: it waits, asks `core::inactivity`, and proposes.
+//! The task that runs a consumer leader's inactivity timer: it waits, consults `core::inactivity`,
+//! and proposes the deletion.
 //!
-//! It ends with the leadership. It never deletes a clustered consumer here: that is the meta layer's to decide.
+//! The task stops when leadership ends. It never deletes a clustered consumer itself, because only
+//! the meta layer may decide that.
 
 use std::sync::Arc;
 
@@ -16,19 +18,19 @@ use crate::core::meta::Identity;
 use crate::engine::Engine;
 use crate::events::Event;
 
-/// What becomes of the timer.
+/// The next state of the timer after it has fired.
 enum Timer {
-    /// It is armed again.
+    /// The timer fires again after this duration.
     Rearm(Duration),
-    /// It ends.
+    /// The timer stops.
     End,
 }
 
 impl Consumer {
-    /// Starts the timer of a leadership.
+    /// Starts the inactivity timer for one period of leadership.
     pub(super) fn arm_inactivity(self: &Arc<Self>, engine: &Arc<Engine>, leadership: Token) {
         let watching = self.clone().watch_inactivity(engine.clone(), leadership);
-        // A server that shuts down deletes nothing.
+        // The spawn is refused during shutdown, when no consumer should be deleted anyway.
         let _started = self.context.tasks.spawn(watching);
     }
 
@@ -37,6 +39,7 @@ impl Consumer {
         let Some(mut wait) = self.facts().threshold.or(Some(Duration::MAX)) else {
             return;
         };
+
         loop {
             let due = Instant::now()
                 .checked_add(wait)
@@ -50,12 +53,13 @@ impl Consumer {
                     if changed.is_err() {
                         return;
                     }
-                    // The old deadline is not used: the threshold may be another.
+                    // Discard the old deadline, because the threshold may have changed.
                     wait = self.facts().threshold.unwrap_or(Duration::MAX);
                     continue;
                 }
                 () = sleep_until(due) => {}
             }
+
             match self.fire(&engine, &leadership).await {
                 Timer::Rearm(after) => wait = after,
                 Timer::End => return,
@@ -64,12 +68,13 @@ impl Consumer {
     }
 
     async fn fire(self: &Arc<Self>, engine: &Arc<Engine>, leadership: &Token) -> Timer {
-        // Everything that the decision rests on is captured in one hold of the lock (O-14).
+        // Capture all inputs of the decision in one critical section (O-14).
         let mut captured = match inactivity::on_fire(&self.facts(), self.context.clock.now_ns()) {
             Fired::Return => return Timer::End,
             Fired::Rearm(after) => return Timer::Rearm(after),
             Fired::Inactive(captured) => captured,
         };
+
         crate::failpoint!("between_capture_and_proposal");
         let assigned = engine.consumer_assignment(&self.key);
         if crate::mutant!(M34) {
@@ -79,6 +84,7 @@ impl Consumer {
             assigned: assigned.as_ref(),
             is_recovering: engine.is_recovering(),
         });
+
         match inactivity::decide(&captured, meta) {
             Decision::Done => Timer::End,
             Decision::DeleteLocally => {
@@ -109,7 +115,8 @@ impl Consumer {
         });
     }
 
-    /// Proposes, and again, until the meta layer has it or this is no longer the one to ask.
+    /// Proposes the deletion repeatedly, until the meta layer has applied it or this server should
+    /// no longer propose it.
     async fn propose_until_gone(
         self: &Arc<Self>,
         engine: &Arc<Engine>,
@@ -124,6 +131,7 @@ impl Consumer {
         let (mut retry, mut step) =
             Retry::start(captured, identity, Duration::from_millis(jitter_ms));
         let mut n_proposals = 0;
+
         loop {
             let wait = match step {
                 Step::Propose {
@@ -158,6 +166,7 @@ impl Consumer {
                     return Timer::End;
                 }
             };
+
             let event = self.wait_for_event(engine, leadership, wait).await;
             step = self.look_again(engine, &mut retry, event);
         }
@@ -170,7 +179,7 @@ impl Consumer {
         wait: Duration,
     ) -> LoopEvent {
         if crate::mutant!(M48) {
-            // A timer of its own for each round, which nobody stops.
+            // The bug: each round leaks a timer task that is never stopped.
             let _left_behind = self.context.tasks.spawn(sleep(wait));
         }
         interlock_sync::select! {
@@ -204,7 +213,8 @@ impl Consumer {
 
 #[cfg(feature = "mutation")]
 impl Consumer {
-    /// Starts a timer that ends with this token and not with the leadership, as one of another server's is.
+    /// Starts an inactivity timer that stops with `token` instead of the leadership, to imitate a
+    /// timer on another server.
     pub fn watch_until(self: &Arc<Self>, engine: &Arc<Engine>, token: Token) {
         self.arm_inactivity(engine, token);
     }

@@ -1,4 +1,5 @@
-//! A consumer on one server: its state, its part in its group, and who waits for messages.
+//! One server's replica of a consumer: its state, its raft group membership and its waiting
+//! requests.
 
 mod alone;
 mod apply;
@@ -35,7 +36,7 @@ use crate::stream::Stream;
 
 pub(crate) use fetch::Sent;
 
-/// The folder of a consumer that has no group to keep its state.
+/// Returns the directory in which an unreplicated consumer stores its state.
 pub fn folder(context: &Context, assignment: &ConsumerAssignment) -> PathBuf {
     let name = format!(
         "{}-{}-{}",
@@ -44,17 +45,17 @@ pub fn folder(context: &Context, assignment: &ConsumerAssignment) -> PathBuf {
     context.settings.folder.join("consumers").join(name)
 }
 
-/// What a proposal of this server led to.
+/// The result of applying a proposal that this server made.
 pub(crate) enum Answer {
-    /// Messages were sent to the request.
+    /// These deliveries were assigned to the fetch request.
     Sent(Vec<Sent>),
-    /// An acknowledgement is applied.
+    /// The acknowledgement was applied.
     Confirmed,
-    /// An acknowledgement is of a message that was not delivered.
+    /// The acknowledgement refers to a message that was not delivered.
     NotDelivered,
 }
 
-/// A consumer.
+/// The local replica of a consumer.
 pub struct Consumer {
     key: ConsumerKey,
     created_ns: u64,
@@ -62,46 +63,51 @@ pub struct Consumer {
     stream: Weak<Stream>,
     folder: PathBuf,
     member: Member,
-    /// What it has delivered and what it waits for. Taken before the store's lock.
+    /// The delivery and acknowledgement state. Acquired before the store's lock.
     inner: Mutex<Inner>,
-    /// Offers of this server that wait to be applied.
+    /// This server's proposals that wait to be applied.
     answers: Calls<Answer>,
-    /// One offer at a time: two would offer the same messages. Held over the wait for the log.
+    /// Serializes offers, since two concurrent ones would select the same messages. Held while
+    /// waiting for the log.
     offering: AsyncMutex<()>,
-    /// Counts what may make a waiting request succeed: acknowledgements, delays that end early.
+    /// A counter that wakes waiting fetches. It is incremented on changes such as acknowledgements
+    /// and shortened redelivery delays.
     stirred: watch::Sender<u64>,
-    /// Whether the state differs from the one on the disk, where there is no group.
+    /// `true` if an unreplicated consumer's state has unsaved changes.
     dirty: watch::Sender<bool>,
-    /// Up to which index somebody waits for the state to be saved, where there is no group.
+    /// The highest index that a request is waiting to see saved. Only used when unreplicated.
     wanted_index: watch::Sender<u64>,
-    /// Up to which index it is.
+    /// The index up to which the state is saved.
     saved: watch::Sender<Saved>,
-    /// Whether the state on the disk was read, where there is no group. Held over the disk.
+    /// `true` once an unreplicated consumer's state has been loaded. Held across disk I/O.
     is_loaded: AsyncMutex<bool>,
 }
 
-/// What is known of the state on the disk.
+/// The progress of saving the state to disk.
 #[derive(Clone, Copy, Default)]
 struct Saved {
     index: u64,
-    /// Nothing more will be saved.
+    /// `true` if a save failed. Nothing more is saved after that.
     has_failed: bool,
 }
 
 struct Inner {
     state: ConsumerState,
-    /// Its own assignment: compared with the meta layer's before it is deleted.
+    /// The consumer's own copy of its assignment. It is compared with the meta layer's before the
+    /// consumer is deleted.
     assignment: Option<Arc<ConsumerAssignment>>,
     activity: Activity,
     threshold: Option<Duration>,
     n_waiting: usize,
-    /// Whether there was a cluster when it was made. Not asked again: a shutdown clears what there is to ask (G-7).
+    /// `true` if the server was clustered when the consumer was created. Cached because a shutdown
+    /// clears the state from which it would be read (G-7).
     is_clustered: bool,
     random: Random,
 }
 
 impl Consumer {
-    /// A consumer before it has read anything: who drives it alone reads its state, its monitor replays its log.
+    /// Creates a consumer with an empty state. The unreplicated driver later loads the state, or
+    /// the monitor replays the log.
     pub fn new(
         engine: &Arc<Engine>,
         stream: &Arc<Stream>,
@@ -113,6 +119,7 @@ impl Consumer {
         let owner = format!("{}/{}", assignment.stream, assignment.config.name);
         let mut random = Random::split(context.settings.seed, &owner);
         let threshold = draw_threshold(&assignment.config, &mut random);
+
         let inner = Inner {
             state,
             assignment: Some(Arc::new(assignment.clone())),
@@ -123,6 +130,7 @@ impl Consumer {
             random,
         };
         let answers = Calls::numbered_from(context.clock.now_ns());
+
         Arc::new(Self {
             key: assignment.key(),
             created_ns: assignment.created_ns,
@@ -141,10 +149,10 @@ impl Consumer {
         })
     }
 
-    /// Reads the state of a consumer without a group, once.
+    /// Loads the state of an unreplicated consumer, unless it is already loaded.
     ///
     /// # Errors
-    /// The disk's, and a state that cannot be decoded.
+    /// Fails on a disk error, or if the state cannot be decoded.
     pub(crate) async fn load(&self) -> Result<(), WriteError> {
         let mut is_loaded = self.is_loaded.lock().await;
         if !*is_loaded {
@@ -158,7 +166,7 @@ impl Consumer {
         Ok(())
     }
 
-    /// Takes over what the log of a group held that this server is the last of; then the log goes.
+    /// Applies the leftover log of a group whose last member is this server, then deletes that log.
     async fn take_over_log(&self) -> Result<(), WriteError> {
         let group = self.member.group();
         let lone_log = group
@@ -168,34 +176,38 @@ impl Consumer {
         let Some(salvaged) = self.context.lone_log(left).await? else {
             return Ok(());
         };
-        // A crash may have come between the state's file and the log's end: the file is ahead then.
+
+        // After a crash between saving the state and deleting the log, the state file is ahead of
+        // the log.
         let applied = self.inner.lock().state.applied();
         if let Some((_, data)) = salvaged.snapshot.filter(|(index, _)| *index > applied) {
             let state = ConsumerState::decode(&data)
                 .map_err(|error| WriteError::other(error.to_string()))?;
             self.inner.lock().state = state;
         }
+
         for (index, data) in salvaged.entries {
             let is_new = index > self.inner.lock().state.applied();
             if is_new {
                 self.apply_entry(index, &data)?;
             }
         }
+
         self.persist().await?;
         self.context.drop_log(left).await
     }
 
-    /// Its stream and name.
+    /// Returns the consumer's stream and name.
     pub fn key(&self) -> &ConsumerKey {
         &self.key
     }
 
-    /// Its creation time, nanoseconds since 1970.
+    /// Returns the creation time in nanoseconds since 1970.
     pub fn created_ns(&self) -> u64 {
         self.created_ns
     }
 
-    /// Whether this is its assignment.
+    /// Returns `true` if `assignment` equals the consumer's current assignment.
     pub(crate) fn is_assigned(&self, assignment: &ConsumerAssignment) -> bool {
         self.inner
             .lock()
@@ -204,41 +216,42 @@ impl Consumer {
             .is_some_and(|own| **own == *assignment)
     }
 
-    /// Whether it is a server's own.
+    /// Returns `true` for a direct consumer, which a server creates for its own use.
     pub(crate) fn is_direct(&self) -> bool {
         self.inner.lock().state.config().direct
     }
 
-    /// Where its state is kept while it has no group.
+    /// Returns the directory that holds the state while the consumer is unreplicated.
     pub(crate) fn folder(&self) -> &PathBuf {
         &self.folder
     }
 
-    /// The last entry of its group's log that it has applied.
+    /// Returns the index of the last applied log entry.
     pub(crate) fn applied(&self) -> u64 {
         self.inner.lock().state.applied()
     }
 
-    /// Its part in its group.
+    /// Returns the consumer's raft group membership.
     pub fn member(&self) -> &Member {
         &self.member
     }
 
-    /// A digest of its state, and the index that it is of.
+    /// Returns the applied index and a digest of the state at that index.
     pub fn digest(&self) -> (u64, u32) {
         let inner = self.inner.lock();
         (inner.state.applied(), inner.state.hash())
     }
 
-    /// The log has the state: a file that is left from a time without a group says nothing any more.
+    /// Marks the state as loaded. The raft log is now authoritative, so a state file from an
+    /// unreplicated period is ignored.
     pub(super) async fn is_replicated_from_here_on(&self) {
         *self.is_loaded.lock().await = true;
     }
 
-    /// What it brings into a group.
+    /// Returns the applied index and snapshot from which a new raft group starts.
     ///
     /// # Errors
-    /// The disk's, where its state was not read yet.
+    /// Fails on a disk error, if the state has to be loaded first.
     pub async fn foundation(&self) -> Result<Foundation, WriteError> {
         if self.member.group().is_founded_by(self.context.settings.id) {
             self.load().await?;
@@ -250,7 +263,8 @@ impl Consumer {
         })
     }
 
-    /// Takes over an assignment, and with it the threshold: that one is each server's own matter.
+    /// Stores a new assignment and updates the inactivity threshold, which each server computes for
+    /// itself.
     pub(crate) fn link(&self, assignment: &ConsumerAssignment) {
         let mut inner = self.inner.lock();
         let own = Some(Arc::new(assignment.clone()));
@@ -262,8 +276,8 @@ impl Consumer {
         }
     }
 
-    /// Has the configuration of the assignment applied by all, where this server leads and it is not yet. Who leads
-    /// next does it again: a proposal may be lost.
+    /// Proposes the assignment's configuration if this server is the leader and it is not applied
+    /// yet. Every new leader repeats this, because a proposal may be lost.
     pub(crate) async fn update_config(self: &Arc<Self>) {
         let wanted = {
             let inner = self.inner.lock();
@@ -283,13 +297,14 @@ impl Consumer {
         }
     }
 
-    /// Forgets its own assignment, as a start that was cut off leaves it.
+    /// Clears the consumer's own assignment, to imitate an interrupted startup.
     #[cfg(feature = "mutation")]
     pub fn forget_assignment(&self) {
         self.inner.lock().assignment = None;
     }
 
-    /// What its inactivity timer looks at, in one hold of its lock.
+    /// Returns the inputs of the inactivity timer, reading the consumer's state in one critical
+    /// section.
     pub(crate) fn facts(&self) -> Facts {
         let is_leader = self.member.leads();
         let is_closed = self.member.slot.is_closed();
@@ -311,7 +326,7 @@ impl Consumer {
         }
     }
 
-    /// Whether a message may still be delivered, or delivered again.
+    /// Returns `true` if the message may still be delivered or redelivered.
     pub(crate) fn wants(&self, stream_seq: u64, subject: &str) -> bool {
         let inner = self.inner.lock();
         let state = &inner.state;
@@ -323,7 +338,7 @@ impl Consumer {
         fits && !state.has_settled(stream_seq)
     }
 
-    /// Whether it is through with a message that it was to deliver.
+    /// Returns `true` if the message matches the consumer's filter and is settled.
     pub(crate) fn has_settled(&self, stream_seq: u64, subject: &str) -> bool {
         let inner = self.inner.lock();
         let state = &inner.state;
@@ -335,7 +350,8 @@ impl Consumer {
         fits && state.has_settled(stream_seq)
     }
 
-    /// How many messages it has yet to deliver: those that fit its filter and are still there.
+    /// Returns the number of undelivered messages that match the filter and are still in the
+    /// stream.
     pub(crate) fn n_pending(&self) -> Result<u64, StoreError> {
         let Some(stream) = self.stream.upgrade() else {
             return Ok(0);
@@ -347,7 +363,8 @@ impl Consumer {
         stream.store().count(next_seq, filter.as_deref())
     }
 
-    /// Its state for clients. What is pending is a bound: [`Self::n_pending`] counts.
+    /// Returns the state that is reported to clients. Its pending count is an upper bound;
+    /// [`Self::n_pending`] is exact.
     pub(crate) fn info(&self) -> ConsumerInfo {
         let last_seq = self
             .stream
@@ -360,6 +377,7 @@ impl Consumer {
             .assignment
             .as_ref()
             .map_or_else(|| state.config().clone(), |own| own.config.clone());
+
         ConsumerInfo {
             stream: self.key.stream.clone(),
             config,
@@ -385,7 +403,7 @@ impl Consumer {
         }
     }
 
-    /// Stops it for the shutdown of the engine or of its stream: its state is kept.
+    /// Stops the consumer when the engine or its stream shuts down. The stored state is kept.
     pub(crate) async fn shutdown(&self, _engine: &Engine) {
         self.member.end_leadership();
         self.member.slot.close();
@@ -395,13 +413,13 @@ impl Consumer {
         }
     }
 
-    /// Closes it and keeps its state.
+    /// Abandons pending calls and stops the consumer. The stored state is kept.
     pub(crate) async fn close(&self, engine: &Engine) {
         self.answers.abandon_all();
         self.shutdown(engine).await;
     }
 
-    /// Closes it and removes its state from this server.
+    /// Closes the consumer and removes its state from this server.
     pub(crate) async fn remove(&self, engine: &Engine) {
         self.close(engine).await;
         let folder = self.folder.clone();

@@ -1,4 +1,5 @@
-//! The monitor of a replicated consumer: takes what its group commits, and applies it.
+//! The monitor task of a replicated consumer, which applies the entries that its raft group
+//! commits.
 
 use std::sync::Arc;
 
@@ -15,7 +16,7 @@ use crate::raft::Apply;
 use crate::slot::Presence;
 use crate::snapshots::Covered;
 
-/// Why the monitor leaves.
+/// The reason why the monitor exits.
 enum Leave {
     Told,
     NodeGone,
@@ -23,7 +24,7 @@ enum Leave {
 }
 
 impl Consumer {
-    /// Monitors the consumer until it has to end.
+    /// Runs the consumer's monitor until it is stopped or fails.
     pub(crate) async fn monitor(self: Arc<Self>, engine: Arc<Engine>, mut presence: Presence) {
         let asset = AssetKey::Consumer(self.key.clone());
         let begun = Generation::begin(engine, &self.member, &asset, &mut presence).await;
@@ -82,6 +83,7 @@ impl Consumer {
                 }
             }
         }
+
         generation.node.applied(self.inner.lock().state.applied());
         self.take_snapshot(generation, Occasion::Drained).await;
         Ok(())
@@ -102,7 +104,7 @@ impl Consumer {
         if generation.leads
             && let Some(assignment) = generation.engine.consumer_assignment(&self.key)
             && assignment.created_ns == self.created_ns
-            // Its snapshots have all that it is.
+            // A consumer's snapshot holds its entire state, so no further catch-up check is needed.
             && generation.engine.follow_members(&assignment.group, &generation.node, |_, _| true).await
         {
             generation.engine.settle_consumer(&assignment).await;

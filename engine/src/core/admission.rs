@@ -1,5 +1,8 @@
-//! What a stream or a consumer must not be beside those that are there. Asked before it is proposed, for the client's
-//! sake, and again when it is applied: two that were proposed at once do not know of each other.
+//! Admission checks that reject a stream or consumer which is invalid or conflicts with existing
+//! ones.
+//!
+//! They run before the proposal, to answer the client early, and again when it is applied, because
+//! concurrent proposals cannot see each other.
 
 use super::api_error::ApiError;
 use super::config::{
@@ -7,7 +10,7 @@ use super::config::{
 };
 use super::subject;
 
-/// Why no consumer can have this configuration, or nothing.
+/// Validates a consumer configuration. Returns the error, or `None` if it is valid.
 pub fn refuse_config(config: &ConsumerConfig) -> Option<ApiError> {
     let reason = if config.direct {
         Some("a direct consumer is made by its server")
@@ -24,7 +27,7 @@ pub fn refuse_config(config: &ConsumerConfig) -> Option<ApiError> {
     reason.map(ApiError::invalid_config)
 }
 
-/// Whether two streams would take the same message.
+/// Returns `true` if two different streams would both store messages of some subject.
 pub fn streams_overlap(one: &StreamConfig, other: &StreamConfig) -> bool {
     let takes_too = |subject: &String| {
         other
@@ -35,8 +38,8 @@ pub fn streams_overlap(one: &StreamConfig, other: &StreamConfig) -> bool {
     one.name != other.name && one.subjects.iter().any(takes_too)
 }
 
-/// Why a consumer cannot read this stream beside the others, or nothing. In a work queue each message is one consumer's,
-/// which says itself when it is done.
+/// Returns an error if the consumer may not read this stream alongside `others`. In a work queue,
+/// each message belongs to one consumer, which must acknowledge it explicitly.
 pub fn refuse_consumer<'a>(
     stream: &StreamConfig,
     config: &ConsumerConfig,
@@ -64,7 +67,8 @@ fn filter(config: &ConsumerConfig) -> &str {
     config.filter.as_deref().unwrap_or(">")
 }
 
-/// Why a consumer cannot be changed like this, or nothing: what it has delivered and settled would mean something else.
+/// Returns an error if the configuration change would alter the meaning of the consumer's delivered
+/// and settled messages.
 pub fn refuse_change(
     stream: &StreamConfig,
     old: &ConsumerConfig,
@@ -80,7 +84,7 @@ pub fn refuse_change(
     } else if old.ack != new.ack {
         unchangeable("the acknowledgement policy")
     } else if old.filter != new.filter && stream.retention == Retention::WorkQueue {
-        // What it passed over would count as settled.
+        // Messages that the old filter skipped would count as settled.
         unchangeable("in a work queue, the filter")
     } else {
         None
@@ -124,6 +128,7 @@ mod tests {
             consumer("a", Some("T.a.>")),
             consumer("b", Some("T.b")),
         );
+
         assert_eq!(refused(&a, &[a.clone(), b.clone()]), None);
         assert_eq!(
             refused(&all, from_ref(&b)),
@@ -137,6 +142,7 @@ mod tests {
             refused(&consumer("c", Some("T.*.x")), from_ref(&a)),
             Some(ApiError::WORK_QUEUE_FILTERS_OVERLAP)
         );
+
         let by_delivery = ConsumerConfig {
             ack: AckPolicy::None,
             ..all.clone()
@@ -145,6 +151,7 @@ mod tests {
             refused(&by_delivery, &[]),
             Some(ApiError::WORK_QUEUE_NEEDS_EXPLICIT_ACK)
         );
+
         let late = ConsumerConfig {
             deliver: DeliverPolicy::New,
             ..all.clone()
@@ -160,6 +167,7 @@ mod tests {
     fn a_consumer_that_would_deliver_nothing_is_refused() {
         let good = consumer("a", Some("T.*"));
         assert_eq!(refuse_config(&good), None);
+
         let bad = [
             ConsumerConfig {
                 direct: true,
@@ -183,6 +191,7 @@ mod tests {
             },
             consumer("a", Some("T..x")),
         ];
+
         for config in bad {
             assert!(refuse_config(&config).is_some(), "{config:?}");
         }

@@ -1,18 +1,18 @@
-//! Refusals that a client sees, with the numbers that NATS clients distinguish.
+//! Errors returned to clients, with the error codes that NATS clients know.
 
 use std::borrow::Cow;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// A refusal: an HTTP-like code, the number that tells it from others, and a sentence.
+/// An error returned to a client: an HTTP-like status, a specific error code and a description.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ApiError {
     /// 400, 404, 500 or 503.
     pub code: u16,
-    /// The number that clients compare.
+    /// The specific error code that clients match on.
     pub err_code: u16,
-    /// For people. Lower case, no full stop.
+    /// A human-readable description, in lower case and without a full stop.
     pub description: Cow<'static, str>,
 }
 
@@ -34,23 +34,23 @@ macro_rules! fixed {
 }
 
 fixed! {
-    /// Too few servers can take the asset.
+    /// Too few servers are available to host the stream or consumer.
     NO_SUITABLE_PEERS = 400 10005 "no suitable peers for placement";
-    /// No leader at this time.
+    /// There is currently no leader.
     UNAVAILABLE = 503 10008 "JetStream system temporarily unavailable";
-    /// Asked of a server that does not lead.
+    /// The request reached a server that is not the leader.
     NOT_LEADER = 500 10009 "JetStream cluster can not handle request";
     /// The consumer's name is taken.
     CONSUMER_NAME_IN_USE = 400 10013 "consumer name already in use";
     /// No such consumer.
     CONSUMER_NOT_FOUND = 404 10014 "consumer not found";
-    /// Limits of the account or the server.
+    /// A limit of the account or the server is reached.
     INSUFFICIENT_RESOURCES = 503 10023 "insufficient resources";
-    /// The request is no JSON.
+    /// The request is not valid JSON.
     INVALID_JSON = 400 10025 "invalid JSON";
-    /// No message fits.
+    /// No message matches the request.
     NO_MESSAGE_FOUND = 404 10037 "no message found";
-    /// JetStream is off for this account.
+    /// JetStream is disabled for this account.
     NOT_ENABLED_FOR_ACCOUNT = 503 10039 "JetStream not enabled for account";
     /// No message has this sequence.
     SEQUENCE_NOT_FOUND = 400 10043 "sequence not found";
@@ -58,72 +58,73 @@ fixed! {
     STORAGE_EXCEEDED = 500 10047 "insufficient storage resources available";
     /// The message is larger than the stream allows.
     MESSAGE_TOO_LARGE = 400 10054 "message size exceeds maximum allowed";
-    /// The name in the request is not the one in the subject.
+    /// The stream name in the request differs from the one in the subject.
     STREAM_MISMATCH = 400 10056 "stream name in subject does not match request";
-    /// A stream of this name has another configuration.
+    /// A stream with this name exists and has a different configuration.
     STREAM_NAME_EXISTS = 400 10058 "stream name already in use with a different configuration";
     /// No such stream.
     STREAM_NOT_FOUND = 404 10059 "stream not found";
-    /// The publisher expected another stream.
+    /// The publisher expected a different stream.
     STREAM_NOT_MATCH = 400 10060 "expected stream does not match";
-    /// Another stream takes these subjects.
+    /// Another stream already stores these subjects.
     SUBJECT_OVERLAP = 400 10065 "subjects overlap with an existing stream";
-    /// More than one replica on a server without a cluster.
+    /// More than one replica was requested on a standalone server.
     REPLICAS_NOT_SUPPORTED = 500 10074 "replicas > 1 not supported in non-clustered mode";
-    /// JetStream is off.
+    /// JetStream is disabled.
     NOT_ENABLED = 503 10076 "JetStream not enabled";
-    /// More messages than the stream takes.
+    /// The stream's limit on the number of messages is reached.
     MAX_MESSAGES = 503 10077 "maximum messages exceeded";
-    /// More bytes than the stream takes.
+    /// The stream's size limit is reached.
     MAX_BYTES = 503 10077 "maximum bytes exceeded";
-    /// The store failed: only where the configuration asks for an answer at all.
+    /// Writing to the store failed. Only returned if the configuration asks for a response in that
+    /// case.
     STORE_FAILED = 503 10077 "store failed";
-    /// A consumer of a work queue says of each message that it is done.
+    /// A work-queue consumer must acknowledge each message explicitly.
     WORK_QUEUE_NEEDS_EXPLICIT_ACK = 400 10098 "workqueue stream requires explicit ack";
-    /// A consumer of all messages is the only one of a work queue.
+    /// An unfiltered consumer must be the only consumer of a work queue.
     WORK_QUEUE_HAS_A_CONSUMER = 400 10099 "multiple non-filtered consumers not allowed on workqueue stream";
-    /// Two consumers of a work queue have no message in common.
+    /// The filters of a work queue's consumers must not overlap.
     WORK_QUEUE_FILTERS_OVERLAP = 400 10100 "filtered consumer not unique on workqueue stream";
-    /// A consumer of a work queue begins at its beginning.
+    /// A work-queue consumer must start at the first message.
     WORK_QUEUE_DELIVERS_ALL = 400 10101 "consumer must be deliver all on workqueue stream";
-    /// It was passed on, or proposed, and nobody knows what became of it: it may be done, or be done later. The number is
-    /// the engine's own.
+    /// The request was forwarded or proposed, but its outcome is unknown: it may have taken effect,
+    /// or may do so later. This code is specific to the engine.
     OUTCOME_UNKNOWN = 503 19001 "no answer came: it is not known whether the request was carried out";
-    /// An acknowledgement of a message that the consumer has not delivered, or whose delivery was lost in a crash: it is
-    /// delivered again. The number is the engine's own.
+    /// The acknowledged message was never delivered, or its delivery was lost in a crash and will
+    /// be repeated. This code is specific to the engine.
     NOT_DELIVERED = 404 19002 "the message was not delivered";
-    /// The stream's servers are away.
+    /// The stream's servers are unreachable.
     STREAM_OFFLINE = 500 10118 "stream is offline";
-    /// The consumer's servers are away.
+    /// The consumer's servers are unreachable.
     CONSUMER_OFFLINE = 500 10119 "consumer is offline";
     /// A consumer cannot have more replicas than its stream.
     CONSUMER_REPLICAS = 400 10126 "consumer config replica count exceeds parent stream";
-    /// Asked to create, and it is there.
+    /// The consumer to create already exists.
     CONSUMER_EXISTS = 400 10148 "consumer already exists";
-    /// Asked to update, and it is not there.
+    /// The consumer to update does not exist.
     CONSUMER_DOES_NOT_EXIST = 400 10149 "consumer does not exist";
-    /// The same message id is in flight.
+    /// A message with the same id is in flight.
     DUPLICATE_IN_FLIGHT = 409 10158 "duplicate message id is in process";
-    /// A message on the subject is in flight, so that its last sequence is open.
+    /// A message on the subject is in flight, so the subject's last sequence is not known yet.
     WRONG_LAST_SEQUENCE_IN_FLIGHT = 400 10164 "wrong last sequence";
-    /// The stream takes no atomic batches.
+    /// The stream does not allow atomic batches.
     BATCH_DISABLED = 400 10174 "atomic publish is disabled";
-    /// A message of a batch has no sequence.
+    /// A batch message has no sequence number.
     BATCH_SEQUENCE_MISSING = 400 10175 "atomic publish sequence is missing";
     /// Parts of the batch are missing, late or could not be staged.
     BATCH_INCOMPLETE = 400 10176 "atomic publish batch is incomplete";
-    /// The id of the batch is too long or empty.
+    /// The batch id is empty or too long.
     BATCH_ID_INVALID = 400 10179 "atomic publish batch ID is invalid";
-    /// More messages than a batch takes.
+    /// The batch exceeds the maximum size.
     BATCH_TOO_LARGE = 400 10199 "atomic publish batch is too large";
-    /// A message id of the batch was seen before.
+    /// The batch contains a duplicate message id.
     BATCH_DUPLICATE = 400 10201 "atomic publish batch contains duplicate message id";
-    /// More open batches than the stream or the server takes.
+    /// The stream or the server has too many open batches.
     TOO_MANY_BATCHES = 429 10210 "atomic publish too many inflight";
 }
 
 impl ApiError {
-    /// The publisher expected another last sequence.
+    /// Returns the error for a publish that expected a different last sequence.
     pub fn wrong_last_sequence(last_seq: u64) -> Self {
         Self {
             code: 400,
@@ -132,7 +133,7 @@ impl ApiError {
         }
     }
 
-    /// The publisher expected another last message id.
+    /// Returns the error for a publish that expected a different last message id.
     pub fn wrong_last_message_id(last: &str) -> Self {
         Self {
             code: 400,
@@ -141,7 +142,7 @@ impl ApiError {
         }
     }
 
-    /// The configuration of a consumer or a stream cannot be.
+    /// Returns the error for an invalid stream or consumer configuration.
     pub fn invalid_config(reason: impl fmt::Display) -> Self {
         Self {
             code: 500,
@@ -150,7 +151,7 @@ impl ApiError {
         }
     }
 
-    /// A restore came to nothing: the stream is not there.
+    /// Returns the error for a failed restore, after which the stream does not exist.
     pub fn restore_failed(reason: impl fmt::Display) -> Self {
         Self {
             code: 500,
@@ -159,7 +160,8 @@ impl ApiError {
         }
     }
 
-    /// A message is there and cannot be read. The number is the engine's own.
+    /// Returns the error for a stored message that cannot be read. This code is specific to the
+    /// engine.
     pub fn cannot_read(reason: impl fmt::Display) -> Self {
         Self {
             code: 500,
@@ -168,7 +170,7 @@ impl ApiError {
         }
     }
 
-    /// Removing messages failed.
+    /// Returns the error for a failed purge.
     pub fn purge_failed(reason: impl fmt::Display) -> Self {
         Self {
             code: 500,
@@ -177,7 +179,7 @@ impl ApiError {
         }
     }
 
-    /// Removing one message failed.
+    /// Returns the error for a failed message deletion.
     pub fn delete_failed(reason: impl fmt::Display) -> Self {
         Self {
             code: 500,

@@ -1,6 +1,8 @@
-//! Assignments: where a stream or a consumer lives, and what a server does when that changes.
+//! Assignments, which place a stream or consumer on servers, and the plans that a server follows
+//! when an assignment changes.
 //!
-//! The plans are lists of steps in the order in which they must be taken (`docs/engine/transitions.md`); `engine/placement.rs` takes them.
+//! A plan is an ordered list of steps (`docs/engine/transitions.md`). `engine/placement.rs`
+//! executes it.
 
 use serde::{Deserialize, Serialize};
 
@@ -10,25 +12,26 @@ use super::names::{ConsumerKey, GroupName, ServerId};
 /// The raft group of a stream or consumer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RaftGroup {
-    /// Its name: another one means that the group was made anew.
+    /// The group's name. A different name means that the group was recreated.
     pub name: GroupName,
     /// Servers that hold a replica.
     pub peers: Vec<ServerId>,
-    /// Servers that hold the data when the group begins; the others join by a conf change.
+    /// Servers that hold the data when the group starts. The others join through a conf change.
     pub founders: Vec<ServerId>,
-    /// Where the replicas shall be: the group's leader changes the members, and then says so to the meta layer.
+    /// The desired replica set during a move. The group's leader changes the membership and then
+    /// reports to the meta layer.
     pub target: Option<Vec<ServerId>>,
-    /// The groups whose log this one goes on with, of the same members, the latest last: one group under new names. A
-    /// server that was away may have the log under any of them.
+    /// The group's earlier names, oldest first. A renamed group keeps its members and its log, and
+    /// a server that was offline may still have the log under any of these names.
     pub predecessors: Vec<GroupName>,
-    /// The group of one replica that this one grew out of.
+    /// The single-replica group from which this group was scaled up.
     pub grown_from: Option<GroupName>,
-    /// Who should lead.
+    /// The preferred leader.
     pub preferred: Option<ServerId>,
 }
 
 impl RaftGroup {
-    /// A new group, all of whose peers begin with nothing.
+    /// Creates a new group in which all peers start empty.
     pub fn fresh(name: GroupName, peers: Vec<ServerId>) -> Self {
         let preferred = peers.first().copied();
         Self {
@@ -42,18 +45,20 @@ impl RaftGroup {
         }
     }
 
-    /// Whether this server holds a replica.
+    /// Returns `true` if `server` holds a replica.
     pub fn has(&self, server: ServerId) -> bool {
         self.peers.contains(&server)
     }
 
-    /// Whether the group begins with the data of this server, and the others join it.
+    /// Returns `true` if the group starts from the data of `server`, with the other peers joining
+    /// later.
     pub fn is_founded_by(&self, server: ServerId) -> bool {
         self.founders == [server] && self.is_replicated()
     }
 
-    /// The group whose log this server may be the last to have: this one without replicas, or the one that it grows out of.
-    /// What was acknowledged before may be in there only.
+    /// Returns the group of whose log `server` may have the last copy: this group if it is
+    /// unreplicated, or the group it was scaled up from. Acknowledged writes may exist only in that
+    /// log.
     pub fn lone_log(&self, server: ServerId) -> Option<&GroupName> {
         if !self.is_replicated() {
             Some(&self.name)
@@ -64,18 +69,19 @@ impl RaftGroup {
         }
     }
 
-    /// Whether there is consensus to be found: one replica needs none.
+    /// Returns `true` if the group has more than one replica and so needs consensus.
     pub fn is_replicated(&self) -> bool {
         self.peers.len() > 1
     }
 }
 
-/// Who asked for something: excluded from identity, since it is about the answer only.
+/// The origin of a request. It only routes the response, so it is not part of an assignment's
+/// identity.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Asker {
-    /// The server that took the request.
+    /// The server that received the request.
     pub server: Option<ServerId>,
-    /// The request's number there.
+    /// The request's number on that server.
     pub request: u64,
 }
 
@@ -84,35 +90,37 @@ pub struct Asker {
 pub struct StreamAssignment {
     /// The stream's configuration.
     pub config: StreamConfig,
-    /// When it was created, set once by the proposer: nanoseconds since 1970.
+    /// The creation time in nanoseconds since 1970, set once by the proposer.
     pub created_ns: u64,
-    /// Where it lives.
+    /// The raft group that hosts the stream.
     pub group: RaftGroup,
-    /// Who is to be answered.
+    /// The request to respond to.
     pub asker: Asker,
-    /// Counts its changes. A change says which revision it is of: two that were made of the same one do not both count.
+    /// A counter of changes. Each change names the revision it is based on, so only one of two
+    /// concurrent changes is applied.
     pub revision: u64,
 }
 
 /// A consumer's assignment.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ConsumerAssignment {
-    /// The stream that it reads.
+    /// The stream that the consumer reads.
     pub stream: String,
     /// The consumer's configuration.
     pub config: ConsumerConfig,
-    /// When it was created, set once by the proposer: nanoseconds since 1970.
+    /// The creation time in nanoseconds since 1970, set once by the proposer.
     pub created_ns: u64,
-    /// Where it lives.
+    /// The raft group that hosts the consumer.
     pub group: RaftGroup,
-    /// Who is to be answered.
+    /// The request to respond to.
     pub asker: Asker,
-    /// Counts its changes. A change says which revision it is of: two that were made of the same one do not both count.
+    /// A counter of changes. Each change names the revision it is based on, so only one of two
+    /// concurrent changes is applied.
     pub revision: u64,
 }
 
 impl ConsumerAssignment {
-    /// Its key.
+    /// Returns the consumer's key.
     pub fn key(&self) -> ConsumerKey {
         ConsumerKey {
             stream: self.stream.clone(),
@@ -121,57 +129,59 @@ impl ConsumerAssignment {
     }
 }
 
-/// What of an assignment decides about the entity on one server.
+/// The part of an assignment that determines what a server does with the entity (a stream or
+/// consumer).
 #[derive(Clone, Copy, Debug)]
 pub struct Placement<'a> {
-    /// Its group.
+    /// The entity's raft group.
     pub group: &'a RaftGroup,
-    /// When the entity was created: another time is another entity of the same name.
+    /// The entity's creation time, which distinguishes entities with the same name.
     pub created_ns: u64,
 }
 
 /// A step of a plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Step {
-    /// Hand leadership over, to the preferred member where there is one.
+    /// Transfer leadership, to the preferred member if there is one.
     StepDown,
-    /// Stop the raft node, wait for its tasks, drop the handle. Its log stays for the group that goes on with it.
+    /// Stop the raft node, wait for its tasks and drop the handle. The log is kept for the
+    /// successor group.
     RetireNode,
-    /// The same, and its folder goes too.
+    /// Stop the raft node, wait for its tasks, drop the handle and remove the node's directory.
     DeleteNode,
-    /// Stop whoever drives the entity and wait until it is gone.
+    /// Stop the task that drives the entity, and wait until it has exited.
     StopSlot,
-    /// Note durably that this server does not lead the entity alone any more.
+    /// Durably record that this server no longer leads the entity as its only replica.
     EndAlone,
-    /// End what only a replicated entity needs: serving and receiving of catch-ups.
+    /// Stop serving and receiving catch-ups, which only a replicated entity needs.
     StopCatchup,
-    /// Forget the old group's node in the engine's table.
+    /// Remove the old group's node from the engine's table.
     ClearGroupNode,
-    /// Make durable what was applied: from here on the log is not needed.
+    /// Make the applied state durable, so that the log is no longer needed.
     Persist,
-    /// Forget the old group's node and remove its folder.
+    /// Remove the old group's node from the engine's table, and delete its directory.
     DeleteGroup,
-    /// Make the entity with its store.
+    /// Create the entity and its store.
     CreateEntity,
     /// Give the entity its new assignment.
     LinkAssignment,
-    /// Start the raft node of the group, and enter it in the engine's table.
+    /// Start the group's raft node and add it to the engine's table.
     CreateGroup,
-    /// Register with the slot and spawn the monitor; unregister where the spawn is refused.
+    /// Register with the slot and spawn the monitor. Unregister if the spawn is refused.
     SpawnMonitor,
-    /// Lead alone: no group.
+    /// Lead the entity as its only replica, without a raft group.
     LeadAlone,
-    /// Take over configuration, and tell the monitor.
+    /// Apply the new configuration and notify the monitor.
     UpdateConfig,
-    /// Close the entity and remove its data from this server only; it goes on elsewhere.
+    /// Close the entity and remove its data from this server only. It continues on other servers.
     RemoveHere,
-    /// Close the entity and remove its data: it was deleted.
+    /// Close the entity and remove its data, because it was deleted.
     Delete,
 }
 
-/// What this server does when an entity's placement changes from `old` to `new`.
+/// Returns the steps that server `me` takes when an entity's placement changes from `old` to `new`.
 ///
-/// `exists` says whether the entity runs here.
+/// `exists` is `true` if the entity is running on this server.
 pub fn plan(
     me: ServerId,
     old: Option<Placement<'_>>,
@@ -190,6 +200,7 @@ pub fn plan(
             vec![]
         };
     };
+
     let is_another = old.is_some_and(|old| old.created_ns != new.created_ns);
     match (exists, new.group.has(me)) {
         (false, false) => vec![],
@@ -213,7 +224,7 @@ fn create(me: ServerId, group: &RaftGroup) -> Vec<Step> {
     if !group.is_replicated() {
         vec![Step::CreateEntity, Step::LinkAssignment, Step::LeadAlone]
     } else if group.is_founded_by(me) {
-        // What the group begins with is the entity's.
+        // The group starts from the entity's data, so the entity is created first.
         vec![
             Step::CreateEntity,
             Step::EndAlone,
@@ -255,10 +266,12 @@ fn change(old: Option<&RaftGroup>, new: &RaftGroup) -> Vec<Step> {
     }
 }
 
-/// The group goes on under another name. First the node: its quit signal makes the monitor leave without a snapshot
-/// (O-3); then the slot, because the new monitor must not meet the old one (O-1). The engine forgets the old node before
-/// the new group is linked (O-10); the entity knows its assignment before its group begins (O-11), and its node before
-/// the monitor does (O-12).
+/// Returns the plan for renaming a group.
+///
+/// The node stops first, because its quit signal makes the monitor exit without a snapshot (O-3).
+/// The slot stops next, because the new monitor must not overlap with the old one (O-1). The engine
+/// drops the old node before the new group is linked (O-10). The entity gets its assignment before
+/// its group starts (O-11), and its node before the monitor does (O-12).
 fn remap() -> Vec<Step> {
     let mut steps = vec![Step::RetireNode];
     if !crate::mutant!(M01) {
@@ -285,7 +298,9 @@ fn scale_up() -> Vec<Step> {
     ]
 }
 
-/// What the monitor uses ends after it (O-2). What was applied may be durable by the log only: the log goes last.
+/// Returns the plan for scaling down to one replica. Whatever the monitor uses is stopped after the
+/// monitor (O-2). The log is deleted last, because it may be the only durable copy of applied
+/// entries.
 fn scale_down() -> Vec<Step> {
     let mut steps = vec![Step::RetireNode];
     if !crate::mutant!(M03) {

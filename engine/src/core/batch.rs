@@ -1,4 +1,5 @@
-//! Atomic batches: collecting the messages of one on every replica, and on the leader the end of one that is staged.
+//! Atomic batches: collecting a batch's messages on every replica, and deciding on the leader
+//! whether a staged batch is committed or abandoned.
 
 use std::fmt;
 use std::time::Duration;
@@ -7,55 +8,58 @@ use super::api_error::ApiError;
 use super::entry::Publish;
 use super::write_error::WriteError;
 
-/// Messages of a batch at most.
+/// The maximum number of messages in a batch.
 pub const MAX_MESSAGES: usize = 1000;
-/// Bytes of its subjects, headers and payloads at most: it is proposed in a row, and stands in one block of the store.
+/// The maximum total size of a batch's subjects, headers and payloads. A batch is proposed
+/// consecutively and stored in a single block.
 pub const MAX_BYTES: u64 = 32 << 20;
 
-/// A batch whose messages are coming in through the log.
+/// A batch whose messages are still arriving through the log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OpenBatch {
-    /// Its id.
+    /// The batch's id.
     pub id: String,
-    /// The index of its first message.
+    /// The log index of the first message.
     pub start_index: u64,
-    /// Its messages so far.
+    /// The messages received so far.
     pub parts: Vec<Publish>,
-    /// Their bytes.
+    /// The total size of the messages received so far.
     pub n_bytes: u64,
 }
 
-/// What a message has led to.
+/// The result of adding a message to the collector.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Collected {
-    /// More are to come.
+    /// More messages are expected.
     Waiting,
-    /// It was the last one.
+    /// The message completed the batch.
     Complete(OpenBatch),
-    /// More than a batch may have.
+    /// The batch exceeds the message or size limit.
     TooLarge(OpenBatch),
-    /// The messages before it are missing.
+    /// The preceding messages of the batch are missing.
     Orphan(Publish),
 }
 
-/// At most one batch is open: a leader proposes the messages of a batch in a row.
+/// Collects a batch from the log. At most one batch is open, because a leader proposes a batch's
+/// messages consecutively.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Collector {
     open: Option<OpenBatch>,
 }
 
 impl Collector {
-    /// The batch that is open.
+    /// Returns the open batch, if any.
     pub fn open(&self) -> Option<&OpenBatch> {
         self.open.as_ref()
     }
 
-    /// Takes the open batch away: it will not be completed.
+    /// Removes and returns the open batch, which will not be completed.
     pub fn take(&mut self) -> Option<OpenBatch> {
         self.open.take()
     }
 
-    /// Adds a message of a batch: the batch that this abandons, and what it has led to.
+    /// Adds a batch message. Returns the previously open batch if this message abandons it, and the
+    /// result for the message.
     pub fn add(&mut self, index: u64, publish: Publish) -> (Option<OpenBatch>, Collected) {
         let Some(part) = publish.batch.clone() else {
             return (self.take(), Collected::Orphan(publish));
@@ -94,28 +98,28 @@ impl Collector {
 
 // ---- the leader's side: a batch that is staged until its last message comes ----
 
-/// A batch that has not ended by then is abandoned.
+/// The time after which an unfinished batch is abandoned.
 pub const TIMEOUT: Duration = Duration::from_secs(10);
-/// Staged batches of one stream at most.
+/// The maximum number of staged batches per stream.
 pub const MAX_STAGED_PER_STREAM: usize = 50;
-/// Staged batches of one server at most.
+/// The maximum number of staged batches per server.
 pub const MAX_STAGED_PER_SERVER: usize = 1000;
 
-/// Why a staged batch is abandoned, as the event says it.
+/// The reason why a staged batch was abandoned, as reported in the event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AbandonReason {
-    /// Its last message did not come in time.
+    /// The batch's last message did not arrive in time.
     Timeout,
     /// Messages are missing.
     Incomplete,
-    /// It has too many messages, or bytes.
+    /// The batch exceeds the message or size limit.
     Large,
-    /// What was staged could not be flushed (G-4). The stream itself is healthy.
+    /// The staged data could not be flushed (G-4). The stream itself is healthy.
     FlushError,
 }
 
 impl AbandonReason {
-    /// The word in the event.
+    /// Returns the name of this reason in events.
     pub fn word(self) -> &'static str {
         match self {
             Self::Timeout => "timeout",
@@ -125,7 +129,7 @@ impl AbandonReason {
         }
     }
 
-    /// What the client learns.
+    /// Returns the error that is sent to the client.
     pub fn error(self) -> ApiError {
         match self {
             Self::Large => ApiError::BATCH_TOO_LARGE,
@@ -140,7 +144,7 @@ impl fmt::Display for AbandonReason {
     }
 }
 
-/// Why a new batch is refused, or nothing.
+/// Returns an error if a new batch has an invalid id or too many batches are staged.
 pub fn refuse_new(
     id: &str,
     n_staged_in_stream: usize,
@@ -157,19 +161,19 @@ pub fn refuse_new(
     }
 }
 
-/// What a staged batch's owner does next. Each batch is abandoned or committed once, and its staged data is cleaned by
-/// whoever is told so.
+/// The next action for the owner of a staged batch. Each batch is abandoned or committed exactly
+/// once, and the caller that gets that action cleans up the staged data.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Staged {
-    /// Keep the message, and wait for more.
+    /// Stage the message and wait for more.
     Wait,
-    /// Flush what is staged, and say how it went: [`Staging::flushed`].
+    /// Flush the staged data and report the result to [`Staging::flushed`].
     Flush,
-    /// Propose all of it, then clean what is staged.
+    /// Propose all messages, then clean up the staged data.
     Commit,
-    /// Clean what is staged, tell the client, and raise the event.
+    /// Clean up the staged data, send the client an error and emit the event.
     Abandon(AbandonReason),
-    /// Nothing: the batch has ended before.
+    /// Do nothing, because the batch has already ended.
     Ended,
 }
 
@@ -180,7 +184,7 @@ enum Phase {
     Ended,
 }
 
-/// A staged batch and its timer.
+/// The state machine of a staged batch and its timer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Staging {
     n_messages: usize,
@@ -199,9 +203,9 @@ impl Default for Staging {
 }
 
 impl Staging {
-    /// A message of so many bytes has come; `commit` where it is the last one, which stops the timer.
+    /// Records a message of `n_bytes`. `commit` marks the last message, which stops the timer.
     ///
-    /// A timer that has fired has ended the batch: stopping it then fails, and the batch must not be committed (O-29).
+    /// If the timer has already fired, the batch has ended and must not be committed (O-29).
     pub fn message(&mut self, seq: u32, n_bytes: u64, commit: bool) -> Staged {
         let is_late = self.phase != Phase::Collecting;
         if is_late && !(commit && crate::mutant!(M90)) {
@@ -221,7 +225,7 @@ impl Staging {
         }
     }
 
-    /// The timer has fired. It does nothing once the last message has stopped it.
+    /// Handles the timeout. Has no effect once the last message has arrived.
     pub fn timer_fired(&mut self) -> Staged {
         if self.phase == Phase::Collecting {
             self.abandon(AbandonReason::Timeout)
@@ -230,7 +234,7 @@ impl Staging {
         }
     }
 
-    /// What is staged was flushed, or could not be. The caller logs the cause.
+    /// Handles the result of flushing the staged data. The caller logs any error.
     pub fn flushed(&mut self, flush: Result<(), &WriteError>) -> Staged {
         if self.phase != Phase::Flushing {
             return Staged::Ended;
@@ -245,7 +249,7 @@ impl Staging {
         }
     }
 
-    /// The stream stops, or is led elsewhere.
+    /// Abandons the batch, because the stream is stopping or has lost leadership.
     pub fn give_up(&mut self) -> Staged {
         match self.phase {
             Phase::Ended => Staged::Ended,
@@ -283,6 +287,7 @@ mod tests {
             staging.message(1, 10, false);
             staging
         };
+
         assert_eq!(
             staged().timer_fired(),
             Staged::Abandon(AbandonReason::Timeout)
@@ -295,6 +300,7 @@ mod tests {
             staged().give_up(),
             Staged::Abandon(AbandonReason::Incomplete)
         );
+
         let mut large = Staging::default();
         let last = (1..=1001).map(|seq| large.message(seq, 10, false)).last();
         assert_eq!(
@@ -306,6 +312,7 @@ mod tests {
             heavy.message(2, MAX_BYTES, false),
             Staged::Abandon(AbandonReason::Large)
         );
+
         let mut failing = staged();
         failing.message(2, 10, true);
         let error = WriteError::other("flush 1.stage: EIO");
@@ -317,6 +324,7 @@ mod tests {
             AbandonReason::FlushError.error(),
             ApiError::BATCH_INCOMPLETE
         );
+
         let mut misreported = staged();
         misreported.message(2, 10, true);
         crate::mutation::set(Some(crate::mutation::Mutation::M89));

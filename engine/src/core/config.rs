@@ -1,60 +1,61 @@
-//! Configuration of streams and consumers, as clients give it and as the meta layer stores it.
+//! The configuration of streams and consumers, as clients send it and the meta layer stores it.
 
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-/// What a full stream does with a new message.
+/// The policy for a new message when the stream is full.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Discard {
-    /// Removes the oldest.
+    /// Removes the oldest messages.
     #[default]
     Old,
-    /// Rejects the new one.
+    /// Rejects the new message.
     New,
 }
 
-/// When messages leave the stream besides by its limits.
+/// The policy that removes messages in addition to the stream's limits.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Retention {
-    /// By the limits only.
+    /// Only the limits remove messages.
     #[default]
     Limits,
-    /// When every consumer acknowledged it.
+    /// A message is removed once every consumer has acknowledged it.
     Interest,
-    /// When one consumer acknowledged it.
+    /// A message is removed once one consumer has acknowledged it.
     WorkQueue,
 }
 
-/// A stream. `None` means no limit.
+/// A stream's configuration. A limit of `None` means unlimited.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct StreamConfig {
-    /// Its name: see [`super::names::refuse_name`].
+    /// The stream's name. See [`super::names::refuse_name`] for the rules.
     pub name: String,
-    /// Subjects that it takes messages of; `*` is one token and a last `>` is the rest. Empty: its own name.
+    /// The subjects that the stream stores. `*` matches one segment and a final `>` matches the
+    /// rest. If empty, the stream's name is used.
     pub subjects: Vec<String>,
     /// Number of replicas.
     pub replicas: u8,
-    /// Messages at most.
+    /// The maximum number of messages.
     pub max_msgs: Option<u64>,
-    /// Bytes of subjects, headers and payloads at most.
+    /// The maximum total size of subjects, headers and payloads.
     pub max_bytes: Option<u64>,
-    /// Age of a message at most.
+    /// The maximum age of a message.
     pub max_age: Option<Duration>,
-    /// Messages of one subject at most.
+    /// The maximum number of messages per subject.
     pub max_msgs_per_subject: Option<u64>,
-    /// Bytes of one message at most.
+    /// The maximum size of one message.
     pub max_msg_bytes: Option<u64>,
-    /// What happens at a limit.
+    /// The policy for new messages once a limit is reached.
     pub discard: Discard,
-    /// When messages leave besides.
+    /// The policy that removes messages in addition to the limits.
     pub retention: Retention,
-    /// How long a message id is remembered.
+    /// The time for which a message id is remembered for deduplication.
     pub duplicate_window: Duration,
-    /// Whether messages may come in atomic batches.
+    /// `true` if the stream accepts atomic batches.
     pub allow_atomic: bool,
 }
 
@@ -77,76 +78,80 @@ impl Default for StreamConfig {
     }
 }
 
-/// Where a new consumer begins.
+/// The start position of a new consumer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum DeliverPolicy {
     /// At the first message of the stream.
     #[default]
     All,
-    /// At the last one.
+    /// At the last message of the stream.
     Last,
-    /// Behind the last one.
+    /// After the last message of the stream.
     New,
     /// At this sequence.
     FromSequence(u64),
 }
 
-/// Which messages an acknowledgement covers.
+/// The policy that determines which messages an acknowledgement covers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum AckPolicy {
-    /// Each message needs its own.
+    /// Each message needs its own acknowledgement.
     #[default]
     Explicit,
-    /// One covers all up to it.
+    /// An acknowledgement also covers all earlier messages.
     All,
-    /// Delivery is enough.
+    /// Messages need no acknowledgement.
     None,
 }
 
-/// How messages reach a consumer's client.
+/// The mode in which a consumer's messages reach the client.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum DeliverMode {
-    /// The client asks for them.
+    /// The client fetches messages.
     #[default]
     Pull,
-    /// They are sent while somebody is interested.
+    /// The server sends messages while a client is subscribed.
     Push,
 }
 
-/// A consumer.
+/// A consumer's configuration.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct ConsumerConfig {
-    /// Its name: see [`super::names::refuse_name`].
+    /// The consumer's name. See [`super::names::refuse_name`] for the rules.
     pub name: String,
-    /// Whether it survives its clients: a durable one without a threshold never expires.
+    /// `true` if the consumer outlives its clients. A durable consumer without an inactivity
+    /// threshold never expires.
     pub durable: bool,
-    /// Number of replicas; 0 means the stream's for a durable one and 1 for an ephemeral one.
+    /// The number of replicas. 0 means the stream's number for a durable consumer, and 1 for an
+    /// ephemeral one.
     pub replicas: u8,
-    /// Where it begins.
+    /// The start position in the stream.
     pub deliver: DeliverPolicy,
-    /// How it delivers.
+    /// The delivery mode: pull or push.
     pub mode: DeliverMode,
-    /// What an acknowledgement covers.
+    /// The acknowledgement policy.
     pub ack: AckPolicy,
-    /// How long it waits for an acknowledgement before it delivers again.
+    /// The time to wait for an acknowledgement before redelivering.
     pub ack_wait: Duration,
-    /// Waits of the first, second, ... delivery; the last one goes on. Takes the place of `ack_wait` where not empty.
+    /// The acknowledgement timeouts for the first, second, ... delivery; the last one repeats.
+    /// Overrides `ack_wait` unless empty.
     pub backoff: Vec<Duration>,
-    /// Deliveries of one message at most.
+    /// The maximum number of deliveries per message.
     pub max_deliver: Option<u32>,
-    /// Only messages of subjects that fit.
+    /// If set, only messages whose subject matches this filter are delivered.
     pub filter: Option<String>,
-    /// Unacknowledged messages at most.
+    /// The maximum number of unacknowledged messages.
     pub max_ack_pending: u64,
-    /// Waiting pull requests at most.
+    /// The maximum number of waiting pull requests.
     pub max_waiting: usize,
-    /// Deleted after so long without activity; zero means the default (5 s ephemeral, never for a durable one).
+    /// The idle time after which the consumer is deleted. Zero means the default: 5 s if ephemeral,
+    /// never if durable.
     pub inactive_threshold: Duration,
-    /// Internal: made by a server for itself, unknown to the meta layer.
+    /// `true` for an internal consumer that a server creates for itself, unknown to the meta layer.
     pub direct: bool,
 }
 

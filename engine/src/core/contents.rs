@@ -1,7 +1,9 @@
-//! What a stream holds, logically: which sequences live, how many messages and bytes, and of which subjects.
+//! The logical contents of a stream: the live sequences, the message and byte counts, and the
+//! subjects.
 //!
-//! The store is asked only for facts that cannot change: the subject and size of a sequence. Whether a message lives is
-//! decided here, so that a store that is ahead (it kept what a crash made this state forget) leads to the same answers.
+//! The store is only asked for immutable facts, such as the subject and size of a sequence.
+//! Liveness is decided here, so a store that is ahead of this state after a crash yields the same
+//! answers.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -11,45 +13,48 @@ use serde::{Deserialize, Serialize};
 
 use super::ranges::Ranges;
 
-/// What the store knows of a message.
+/// The metadata that the store keeps for a message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Facts {
-    /// Its subject.
+    /// The message's subject.
     pub subject: Arc<str>,
-    /// Bytes of subject, headers and payload.
+    /// The total size of subject, headers and payload.
     pub bytes: u64,
-    /// When the leader took it.
+    /// The time at which the leader accepted the message.
     pub time_ns: u64,
 }
 
-/// The messages of a store, dead ones that are still there included.
+/// Read access to the messages of a store, including removed ones that are still physically
+/// present.
 pub trait StoreView {
-    /// The facts of a sequence.
+    /// Returns the metadata of the message at `seq`.
     fn facts(&self, seq: u64) -> Option<Facts>;
-    /// The first sequence of a subject at or behind `from`.
+    /// Returns the first sequence of `subject` at or after `from`.
     ///
     /// # Errors
-    /// Where that cannot be read: it need not be that there is none.
+    /// Fails if the store cannot be read. A matching message may still exist.
     fn next_of_subject(&self, subject: &str, from: u64) -> Result<Option<u64>, LostMessage>;
-    /// The last sequence of a subject below `below`.
+    /// Returns the last sequence of `subject` below `below`.
     ///
     /// # Errors
-    /// As above.
+    /// Fails if the store cannot be read. A matching message may still exist.
     fn previous_of_subject(&self, subject: &str, below: u64) -> Result<Option<u64>, LostMessage>;
 }
 
-/// The store does not have a message that lives. Nothing can be decided on it: the stream has a write error.
+/// The store is missing a live message. The state machine cannot continue, so the stream gets a
+/// write error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the store has lost sequence {seq}")]
 pub struct LostMessage {
-    /// The sequence.
+    /// The sequence of the missing message.
     pub seq: u64,
 }
 
 #[derive(Clone, Debug)]
 struct OfSubject {
     n_messages: u64,
-    /// None lives below this: where a search begins. How close it is depends on what was asked before.
+    /// A lower bound of the subject's live sequences, at which searches start. Its tightness
+    /// depends on earlier operations.
     first_from: u64,
     last_seq: u64,
 }
@@ -62,18 +67,18 @@ impl PartialEq for OfSubject {
 
 impl Eq for OfSubject {}
 
-/// The part of [`Contents`] that a snapshot carries; the subjects follow from the store.
+/// The part of [`Contents`] that a snapshot carries. The subjects are rebuilt from the store.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Extent {
-    /// The first sequence that lives; one behind the last where none does.
+    /// The first live sequence, or `last_seq + 1` if there is none.
     pub first_seq: u64,
-    /// The last sequence that was given out.
+    /// The last sequence that was assigned.
     pub last_seq: u64,
-    /// Those between them that are gone.
+    /// The removed sequences between `first_seq` and `last_seq`.
     pub deleted: Ranges,
-    /// How many live.
+    /// The number of live messages.
     pub n_messages: u64,
-    /// Their bytes.
+    /// The total size of the live messages.
     pub bytes: u64,
 }
 
@@ -88,12 +93,12 @@ impl Extent {
         }
     }
 
-    /// Whether a message of this sequence lives.
+    /// Returns `true` if the message at `seq` exists and has not been removed.
     pub fn is_live(&self, seq: u64) -> bool {
         (self.first_seq..=self.last_seq).contains(&seq) && !self.deleted.contains(seq)
     }
 
-    /// The first living sequence at or behind `from`.
+    /// Returns the first live sequence at or after `from`.
     pub fn next_live(&self, from: u64) -> Option<u64> {
         let candidate = from.max(self.first_seq);
         let live = self
@@ -103,12 +108,12 @@ impl Extent {
         (live <= self.last_seq).then_some(live)
     }
 
-    /// The living sequences, in order.
+    /// Iterates over the live sequences in order.
     pub fn live(&self) -> impl Iterator<Item = u64> + '_ {
         std::iter::successors(self.next_live(0), |seq| self.next_live(seq + 1))
     }
 
-    /// Living sequences that the store does not have: what a catch-up must bring.
+    /// Returns the live sequences that the store lacks, which a catch-up must fetch.
     pub fn missing(&self, view: &dyn StoreView) -> Vec<RangeInclusive<u64>> {
         let missing: Ranges = self
             .live()
@@ -118,7 +123,7 @@ impl Extent {
     }
 }
 
-/// What a stream holds.
+/// The logical contents of a stream: its extent and per-subject counts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Contents {
     extent: Extent,
@@ -135,10 +140,10 @@ impl Default for Contents {
 }
 
 impl Contents {
-    /// The contents of a snapshot, with the subjects read from the store.
+    /// Rebuilds the contents from a snapshot's extent, reading the subjects from the store.
     ///
     /// # Errors
-    /// Where the store lacks a living message.
+    /// Fails if the store lacks a live message.
     pub fn of(extent: Extent, view: &dyn StoreView) -> Result<Self, LostMessage> {
         let mut contents = Self::default();
         for seq in extent.live() {
@@ -157,29 +162,29 @@ impl Contents {
         Ok(contents)
     }
 
-    /// Sequences and totals.
+    /// Returns the sequence range and the totals.
     pub fn extent(&self) -> &Extent {
         &self.extent
     }
 
-    /// Living messages of a subject.
+    /// Returns the number of live messages on `subject`.
     pub fn n_of_subject(&self, subject: &str) -> u64 {
         self.subjects
             .get(subject)
             .map_or(0, |of_subject| of_subject.n_messages)
     }
 
-    /// The last living sequence of a subject; 0 for none.
+    /// Returns the last live sequence of `subject`, or 0 if there is none.
     pub fn last_of_subject(&self, subject: &str) -> u64 {
         self.subjects
             .get(subject)
             .map_or(0, |of_subject| of_subject.last_seq)
     }
 
-    /// The first living sequence of a subject.
+    /// Returns the first live sequence of `subject`.
     ///
     /// # Errors
-    /// Where that cannot be read.
+    /// Fails if the store cannot be read.
     pub fn first_of_subject(
         &self,
         subject: &str,
@@ -198,21 +203,21 @@ impl Contents {
         Ok(None)
     }
 
-    /// The subjects with their numbers of living messages, in order.
+    /// Iterates over the subjects in order, each with its number of live messages.
     pub fn subjects(&self) -> impl Iterator<Item = (&str, u64)> {
         self.subjects
             .iter()
             .map(|(subject, of_subject)| (&**subject, of_subject.n_messages))
     }
 
-    /// Takes a message in, as the next sequence.
+    /// Adds a message at the next sequence and returns that sequence.
     pub fn push(&mut self, facts: &Facts) -> u64 {
         let seq = self.extent.last_seq + 1;
         self.adopt(seq, facts);
         seq
     }
 
-    /// Takes in a message that has its sequence; those it leaves out are gone.
+    /// Adds a message that already has a sequence. Skipped sequences count as removed.
     pub fn adopt(&mut self, seq: u64, facts: &Facts) {
         debug_assert!(seq > self.extent.last_seq, "sequences grow");
         if self.extent.n_messages == 0 {
@@ -226,7 +231,8 @@ impl Contents {
         self.count(seq, facts);
     }
 
-    /// Ends the adoption at a last sequence: those behind the last message are gone.
+    /// Finishes a series of `adopt` calls. Sequences after the last message, up to `last_seq`,
+    /// count as removed.
     pub fn adopt_end(&mut self, last_seq: u64) {
         let extent = &mut self.extent;
         if last_seq <= extent.last_seq {
@@ -256,10 +262,11 @@ impl Contents {
         of_subject.last_seq = seq;
     }
 
-    /// Takes a message out. False where it did not live.
+    /// Removes a message. Returns `false` if it was not live.
     ///
     /// # Errors
-    /// Where the store lacks it or another one of its subject; nothing has changed then.
+    /// Fails without changing anything if the store lacks this message or another one on its
+    /// subject.
     pub fn remove(&mut self, seq: u64, view: &dyn StoreView) -> Result<bool, LostMessage> {
         if !self.extent.is_live(seq) {
             return Ok(false);
@@ -290,12 +297,14 @@ impl Contents {
             self.subjects.remove(subject);
             return Ok(());
         }
+
         let is_last = before.last_seq == seq;
         let last_seq = if is_last {
             self.live_before(subject, seq, view)?.ok_or(lost)?
         } else {
             before.last_seq
         };
+
         let of_subject = self.subjects.get_mut(subject).ok_or(lost)?;
         of_subject.n_messages -= 1;
         of_subject.last_seq = last_seq;
@@ -321,7 +330,7 @@ impl Contents {
         Ok(None)
     }
 
-    /// Takes all messages out; their sequences are not given out again.
+    /// Removes all messages and returns their number. Their sequences are not reused.
     pub fn clear(&mut self) -> u64 {
         let last_seq = self.extent.last_seq;
         let n_messages = self.extent.n_messages;

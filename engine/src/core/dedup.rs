@@ -1,30 +1,33 @@
-//! The duplicate window: which message ids were stored lately, and as which sequence.
+//! The duplicate window, which maps recently stored message ids to their sequences.
 //!
-//! Its time is that of the entries, so that every replica forgets an id at the same entry. It is part of each snapshot of
-//! the stream, which a server has to send in one frame: so its ids have a bound in bytes, too.
+//! It uses the timestamps of log entries, so every replica expires an id at the same entry. The
+//! window is part of each stream snapshot, which must fit into one frame, so its size is bounded
+//! too.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-/// Bytes of the ids that are remembered, with [`ID_BYTES`] for each; the oldest go before their time where it is exceeded.
+/// The maximum total size of the remembered ids, counting [`ID_BYTES`] extra for each. Beyond that,
+/// the oldest ids are evicted early.
 const WINDOW_BYTES: usize = 16 << 20;
-/// What an id is counted with besides its own bytes.
+/// The overhead that is counted per id, in addition to its length.
 const ID_BYTES: usize = 32;
 
 /// A remembered message id.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Remembered {
-    /// The id.
+    /// The message id.
     pub msg_id: String,
-    /// The sequence that was stored.
+    /// The sequence at which the message was stored.
     pub seq: u64,
-    /// When.
+    /// The time at which the message was stored.
     pub time_ns: u64,
 }
 
-/// The ids of the window. Invariant: `order` has each id of `by_id` once, oldest first.
+/// The message ids in the duplicate window. Invariant: `order` has each id of `by_id` once, oldest
+/// first.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Dedup {
     by_id: BTreeMap<String, u64>,
@@ -33,12 +36,12 @@ pub struct Dedup {
 }
 
 impl Dedup {
-    /// The sequence that was stored with this id.
+    /// Returns the sequence of the message that was stored with this id.
     pub fn seq_of(&self, msg_id: &str) -> Option<u64> {
         self.by_id.get(msg_id).copied()
     }
 
-    /// Remembers an id. It must not be remembered already.
+    /// Records an id, which must not be in the window already.
     pub fn remember(&mut self, msg_id: &str, seq: u64, time_ns: u64) {
         let earlier = self.by_id.insert(msg_id.to_owned(), seq);
         debug_assert_eq!(earlier, None, "a duplicate was stored");
@@ -61,7 +64,7 @@ impl Dedup {
         self.n_bytes -= oldest.msg_id.len() + ID_BYTES;
     }
 
-    /// Forgets what is older than the window.
+    /// Evicts the ids that are older than `window`.
     pub fn forget_before(&mut self, now_ns: u64, window: Duration) {
         let window_ns = u64::try_from(window.as_nanos()).unwrap_or(u64::MAX);
         let bound_ns = now_ns.saturating_sub(window_ns);
@@ -74,12 +77,12 @@ impl Dedup {
         }
     }
 
-    /// What is remembered, oldest first.
+    /// Returns the remembered ids, oldest first.
     pub fn to_vec(&self) -> Vec<Remembered> {
         self.order.iter().cloned().collect()
     }
 
-    /// The window that remembers this, oldest first.
+    /// Rebuilds a window from remembered ids, oldest first.
     pub fn from_vec(remembered: Vec<Remembered>) -> Self {
         let by_id = remembered
             .iter()
@@ -96,7 +99,7 @@ impl Dedup {
         }
     }
 
-    /// How many ids it remembers.
+    /// Returns the number of remembered ids.
     pub fn n_ids(&self) -> usize {
         self.order.len()
     }

@@ -1,7 +1,8 @@
-//! What the groups of streams and consumers replicate, and its encoding: a version, the family, then the entry.
+//! The log entries of stream and consumer groups, and their encoding: a version byte, a family
+//! byte, then the entry.
 //!
-//! An entry names the server and the proposal that it came from, so that the client who waits there can be answered.
-//! Everything that applying needs, times included, stands in the entry.
+//! An entry names its originating server and proposal, so that the waiting client can be answered.
+//! It contains everything needed to apply it, including timestamps.
 
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
@@ -11,83 +12,84 @@ use std::sync::Arc;
 use super::config::{ConsumerConfig, StreamConfig};
 use super::names::ServerId;
 
-/// The version that this build writes, and the only one that it reads.
+/// The only encoding version that this build writes and reads.
 pub const VERSION: u8 = 1;
 
-/// Bytes in which the length of a message's id is stored.
+/// The size of the stored length prefix of a message id.
 pub const ID_LENGTH_BYTES: usize = 2;
 
-/// Where an entry came from, and which waiting client it settles. Proposal 0 settles none.
+/// The source of an entry, which identifies the waiting client. Proposal 0 means that no client is
+/// waiting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Origin {
-    /// The server that proposed it.
+    /// The server that proposed the entry.
     pub server: ServerId,
-    /// Its number there.
+    /// The proposal's number on that server.
     pub proposal: u64,
 }
 
 impl Origin {
-    /// Nobody waits.
+    /// The origin of an entry that no client waits for.
     pub const NOBODY: Self = Self {
         server: ServerId(0),
         proposal: 0,
     };
 
-    /// Whether a client waits for the outcome.
+    /// Returns `true` if a client waits for the outcome.
     pub fn is_awaited(self) -> bool {
         self.proposal != 0
     }
 }
 
-/// A message's place in an atomic batch.
+/// A message's position in an atomic batch.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BatchPart {
-    /// The batch.
+    /// The batch's id.
     pub id: String,
-    /// 1 for the first message.
+    /// The position in the batch, starting at 1.
     pub seq: u32,
-    /// Whether it is the last one.
+    /// `true` for the last message of the batch.
     pub commit: bool,
 }
 
-/// What a message removes as it is stored.
+/// The earlier messages that are removed when a message is stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Rollup {
-    /// All earlier ones of its subject.
+    /// All earlier messages on the same subject.
     Subject,
-    /// All earlier ones of the stream.
+    /// All earlier messages in the stream.
     All,
 }
 
-/// A message on its way into a stream.
+/// A message that is proposed for storage in a stream.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Publish {
-    /// Where it came from.
+    /// The server and proposal that the message came from.
     pub origin: Origin,
-    /// Its subject.
+    /// The message's subject.
     pub subject: Arc<str>,
-    /// Its header block as the client sent it; empty for none.
+    /// The header block as the client sent it; empty if there are no headers.
     pub headers: Bytes,
-    /// Its payload.
+    /// The message's payload.
     pub payload: Bytes,
-    /// When the leader took it.
+    /// The time at which the leader accepted the message.
     pub time_ns: u64,
-    /// Its id for the duplicate window.
+    /// The message id for deduplication.
     pub msg_id: Option<String>,
-    /// The last sequence of the stream must be this.
+    /// If set, the required last sequence of the stream.
     pub expected_last_seq: Option<u64>,
-    /// The last sequence of its subject must be this; 0 for no message.
+    /// If set, the required last sequence on the subject; 0 requires that there is no message.
     pub expected_last_subject_seq: Option<u64>,
-    /// The id of the last stored message must be this.
+    /// If set, the required id of the last stored message.
     pub expected_last_msg_id: Option<String>,
-    /// What it removes.
+    /// The earlier messages that this one replaces, if any.
     pub rollup: Option<Rollup>,
-    /// Its place in a batch.
+    /// The message's position in an atomic batch, if any.
     pub batch: Option<BatchPart>,
 }
 
 impl Publish {
-    /// A message without conditions.
+    /// Creates a message without preconditions.
     pub fn plain(
         origin: Origin,
         subject: impl AsRef<str>,
@@ -109,148 +111,151 @@ impl Publish {
         }
     }
 
-    /// What it counts towards the stream's bytes: all that is stored of it, its id and the id's length included.
+    /// Returns the size that counts towards the stream's limit: everything stored, including the id
+    /// and its length prefix.
     pub fn stored_bytes(&self) -> u64 {
         let n_id = self.msg_id.as_ref().map_or(0, String::len);
         (ID_LENGTH_BYTES + n_id + self.subject.len() + self.headers.len() + self.payload.len())
             as u64
     }
 
-    /// What the client sent.
+    /// Returns the size of the headers and the payload.
     pub fn message_bytes(&self) -> u64 {
         (self.headers.len() + self.payload.len()) as u64
     }
 }
 
-/// An entry of a stream's group.
+/// A log entry of a stream's raft group.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum StreamEntry {
-    /// A message.
+    /// Stores a message.
     Publish(Publish),
-    /// One message goes.
+    /// Removes one message.
     Remove {
-        /// Where it came from.
+        /// The server and proposal that the entry came from.
         origin: Origin,
-        /// Its sequence.
+        /// The message's sequence.
         seq: u64,
     },
-    /// Messages go.
+    /// Removes a set of messages.
     Purge {
-        /// Where it came from.
+        /// The server and proposal that the entry came from.
         origin: Origin,
-        /// Only those of subjects that fit.
+        /// If set, only messages whose subject matches are removed.
         filter: Option<String>,
-        /// Only those below this sequence.
+        /// If set, only messages below this sequence are removed.
         below_seq: Option<u64>,
-        /// The last so many stay.
+        /// The number of newest matching messages to keep.
         keep: u64,
     },
-    /// Messages older than this go. Proposed by the leader, whose clock it is.
+    /// Removes messages older than `before_ns`. The leader proposes this, using its own clock.
     Expire {
         /// Nanoseconds since 1970.
         before_ns: u64,
     },
-    /// The configuration of the stream from here on.
+    /// Replaces the stream's configuration.
     Configure(Box<StreamConfig>),
 }
 
-/// How a delivered message is acknowledged.
+/// The kind of acknowledgement for a delivered message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum AckKind {
-    /// Done.
+    /// The message was processed.
     Ack,
-    /// Deliver again after so many nanoseconds; 0 for at once.
+    /// Redeliver the message after a delay.
     Nak {
-        /// Nanoseconds.
+        /// The delay in nanoseconds; 0 redelivers immediately.
         delay_ns: u64,
     },
-    /// Still at work: the wait begins anew.
+    /// The client is still processing the message: restart the acknowledgement timeout.
     Progress,
-    /// Never again.
+    /// Never redeliver the message.
     Term,
 }
 
-/// An entry of a consumer's group.
+/// A log entry of a consumer's raft group.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ConsumerEntry {
-    /// Where the consumer begins: the leader read its deliver policy against the stream. Only the first one counts.
+    /// Sets the start position, which the leader resolved from the deliver policy. Only the first
+    /// such entry has an effect.
     Begin {
-        /// The first sequence that may come.
+        /// The first sequence that may be delivered.
         next_seq: u64,
     },
-    /// The leader offers messages to a client: unseen ones that fit the filter, or ones whose wait is over.
+    /// Offers messages to a client: new messages that match the filter, or messages due for
+    /// redelivery.
     Deliver {
         /// The waiting pull request.
         origin: Origin,
         /// Sequences in the stream, in the order of delivery.
         seqs: Vec<u64>,
-        /// When.
+        /// The time of the offer.
         time_ns: u64,
     },
-    /// Clients settle messages.
+    /// Applies acknowledgements from clients.
     Acks {
-        /// Each acknowledgement, in the order of arrival.
+        /// The acknowledgements, in order of arrival.
         acks: Vec<Ack>,
-        /// When.
+        /// The time at which the acknowledgements arrived.
         time_ns: u64,
     },
-    /// The stream has lost messages: those below this sequence will never come.
+    /// Skips the sequences below `first_seq`, which the stream has removed.
     Skip {
-        /// The first sequence that may come.
+        /// The first sequence that may still be delivered.
         first_seq: u64,
     },
-    /// The configuration of the consumer from here on.
+    /// Replaces the consumer's configuration.
     Configure(Box<ConsumerConfig>),
 }
 
 /// One acknowledgement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ack {
-    /// Where it came from, where the client waits for a confirmation.
+    /// The client that waits for a confirmation, if any.
     pub origin: Origin,
-    /// The message in the stream.
+    /// The message's sequence in the stream.
     pub stream_seq: u64,
-    /// What it says.
+    /// The kind of acknowledgement.
     pub kind: AckKind,
 }
 
-/// Why bytes are no entry.
+/// An error from decoding an entry.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DecodeError {
-    /// There are none.
+    /// The input is empty.
     #[error("the entry is empty")]
     Empty,
-    /// Written by another version.
+    /// The entry has a different encoding version.
     #[error("the entry has version {0}, this build reads version {VERSION}")]
     Version(u8),
-    /// An entry of another kind of group.
+    /// The entry belongs to a different kind of group.
     #[error("the entry belongs to family {found}, not {expected}")]
     Family {
-        /// What was read.
+        /// The family byte that was read.
         found: u8,
-        /// What the group replicates.
+        /// The family byte of this group.
         expected: u8,
     },
-    /// Neither of the kinds known here, or cut off, or longer than it should be.
+    /// The entry is of an unknown kind, is truncated, or has trailing bytes.
     #[error("the entry cannot be decoded: {0}")]
     Malformed(String),
 }
 
-/// What is encoded with a version and a family in front: entries and snapshots of one kind of group.
+/// An entry or snapshot type whose encoding starts with a version byte and a family byte.
 pub trait Encoded: Serialize + DeserializeOwned {
-    /// Its number in the encoding.
+    /// The byte that identifies this type in the encoding.
     const FAMILY: u8;
 
-    /// Its bytes.
+    /// Encodes the value.
     fn encode(&self) -> Vec<u8> {
         postcard::to_extend(self, vec![VERSION, Self::FAMILY])
             .expect("numbers, texts and maps of known length can be encoded")
     }
 
-    /// What these bytes encode.
+    /// Decodes a value.
     ///
     /// # Errors
-    /// Where they are not one of this version and family.
+    /// Fails if the bytes are not a valid encoding of this version and family.
     fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         let (&version, rest) = bytes.split_first().ok_or(DecodeError::Empty)?;
         if version != VERSION {

@@ -1,7 +1,8 @@
 //! The meta layer's state machine: which streams and consumers exist, and where.
 //!
-//! It is the only authority on existence. Applying is a function of the entry and the state, so that every server comes
-//! to the same map. Long because the machine stands with the tests of its refusals.
+//! The meta layer is the only authority on which of them exist. Applying an entry is deterministic,
+//! so every server computes the same assignments. Long because the state machine shares this file
+//! with the tests of its rejections.
 
 use std::collections::BTreeMap;
 
@@ -12,14 +13,14 @@ use super::assignment::{ConsumerAssignment, StreamAssignment};
 use super::names::{ConsumerKey, GroupName};
 use super::subjects::Subjects;
 
-/// The version that entries and snapshots begin with.
+/// The version byte at the start of meta entries and snapshots.
 const FORMAT: u8 = 1;
 
-/// What decides whether two assignments mean the same consumer. Client, reply and configuration are left out on
-/// purpose: an update of the configuration keeps the identity.
+/// The fields that decide whether two assignments refer to the same consumer. Client, reply and
+/// configuration are deliberately left out, so a configuration update keeps the identity.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Identity {
-    /// Stream and name.
+    /// The consumer's stream and name.
     pub key: ConsumerKey,
     /// Creation time, nanoseconds since 1970.
     pub created_ns: u64,
@@ -28,7 +29,7 @@ pub struct Identity {
 }
 
 impl Identity {
-    /// The identity of an assignment.
+    /// Returns the identity of an assignment.
     pub fn of(assignment: &ConsumerAssignment) -> Self {
         Self {
             key: assignment.key(),
@@ -37,49 +38,52 @@ impl Identity {
         }
     }
 
-    /// The same consumer in another group: it was remapped.
+    /// Returns `true` if `other` is the same consumer, remapped to another group.
     pub fn differs_in_group_only(&self, other: &Self) -> bool {
         self.key == other.key && self.created_ns == other.created_ns && self.group != other.group
     }
 }
 
-/// An entry of the meta log. The proposal number answers who waits for it.
+/// A change of the assignments, as carried by an entry of the meta log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum MetaChange {
     /// A stream is created.
     AssignStream(StreamAssignment),
-    /// A stream's configuration or placement changes; the creation time says which stream is meant.
+    /// A stream's configuration or placement changes. The creation time identifies the stream.
     UpdateStream(StreamAssignment),
-    /// The stream of this creation time is removed with its consumers.
+    /// The stream with this creation time is removed, along with its consumers.
     RemoveStream {
-        /// Its name.
+        /// The stream's name.
         name: String,
-        /// Its creation time: a delayed removal cannot hit a stream made since.
+        /// The stream's creation time, so that a delayed removal cannot affect a newer stream of
+        /// the same name.
         created_ns: u64,
     },
     /// A consumer is created, or its configuration or placement changes.
     AssignConsumer(ConsumerAssignment),
-    /// The members of a group are where they were to be.
+    /// A group's membership has reached its target.
     Settle(Settled),
-    /// The consumer of this identity is removed; the group does not matter, a remapped one is the same consumer.
+    /// The consumer with this identity is removed. The group is ignored, because a remapped
+    /// consumer is still the same consumer.
     RemoveConsumer(Identity),
 }
 
-/// A group whose members are where they were to be. It counts only of the assignment that it was seen of: where that has
-/// changed since, the members may have moved on, even where the target is the same again.
+/// A report that a group's membership has reached its target. It only applies to the assignment
+/// revision for which it was observed: after a later change the members may have moved, even if the
+/// target is the same again.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Settled {
-    /// The stream.
+    /// The stream's name.
     pub stream: String,
-    /// The consumer, where the group is not the stream's own.
+    /// The consumer's name, or `None` for the stream's own group.
     pub consumer: Option<String>,
     /// Creation time of the stream or consumer.
     pub created_ns: u64,
-    /// The group.
+    /// The group's name.
     pub group: GroupName,
-    /// Its members.
+    /// The group's members.
     pub peers: Vec<super::names::ServerId>,
-    /// The revision of the assignment whose target they are.
+    /// The revision of the assignment whose target was reached.
     pub revision: u64,
 }
 
@@ -101,40 +105,40 @@ impl Settled {
     }
 }
 
-/// An entry as it stands in the log.
+/// An entry of the meta log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MetaEntry {
-    /// The server that proposed it.
+    /// The server that proposed the entry.
     pub origin: super::names::ServerId,
-    /// The proposal's number on that server; 0 where nobody waits.
+    /// The proposal's number on that server, or 0 if no caller is waiting.
     pub proposal: u64,
-    /// What changes.
+    /// The change to apply.
     pub change: MetaChange,
 }
 
-/// Bytes that are no entry or snapshot of this version.
+/// An error from decoding a meta entry or snapshot.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("cannot decode {what}: {reason}")]
 pub struct DecodeError {
-    /// What was to be decoded.
+    /// The kind of value that was being decoded.
     pub what: &'static str,
-    /// Why it cannot be.
+    /// The cause of the failure.
     pub reason: String,
 }
 
-/// Encodes with a version in front.
+/// Encodes `value`, prefixed with the version byte.
 ///
 /// # Panics
-/// Never: the types encoded here hold nothing that cannot be encoded.
+/// Does not panic in practice: all types passed here are encodable.
 pub fn encode<T: Serialize>(value: &T) -> Vec<u8> {
     postcard::to_extend(value, vec![FORMAT])
         .expect("maps of known length, numbers and text can be encoded")
 }
 
-/// Decodes what [`encode`] wrote.
+/// Decodes a value written by [`encode`].
 ///
 /// # Errors
-/// Another version, or bytes that are no such value.
+/// Fails on a different version or malformed bytes.
 pub fn decode<'a, T: Deserialize<'a>>(
     what: &'static str,
     bytes: &'a [u8],
@@ -149,17 +153,17 @@ pub fn decode<'a, T: Deserialize<'a>>(
     }
 }
 
-/// A stream and its consumers.
+/// The assignments of a stream and its consumers.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AssignedStream {
     /// The stream's own assignment.
     pub assignment: StreamAssignment,
-    /// Its consumers, by name.
+    /// The assignments of the stream's consumers, by name.
     pub consumers: BTreeMap<String, ConsumerAssignment>,
 }
 
 impl AssignedStream {
-    /// Whether none of its consumers lives elsewhere than on these servers.
+    /// Returns `true` if all replicas of the stream's consumers are on `servers`.
     pub fn consumers_live_in(&self, servers: &[super::names::ServerId]) -> bool {
         self.consumers.values().all(|consumer| {
             consumer
@@ -171,7 +175,7 @@ impl AssignedStream {
     }
 }
 
-/// The assignments: the meta layer's state.
+/// The meta layer's state: the assignments of all streams and consumers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "Streams")]
 pub struct Assignments {
@@ -180,7 +184,7 @@ pub struct Assignments {
     subjects: Subjects,
 }
 
-/// The assignments as they are stored.
+/// The serialized form of the assignments.
 #[derive(Deserialize)]
 struct Streams {
     streams: BTreeMap<String, AssignedStream>,
@@ -196,67 +200,68 @@ impl From<Streams> for Assignments {
     }
 }
 
-/// What an entry, or a snapshot, changed for one entity.
+/// The change that an entry or snapshot made to one assignment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Changed {
-    /// A stream.
+    /// A stream's assignment changed.
     Stream {
-        /// The assignment before.
+        /// The previous assignment, if any.
         old: Option<StreamAssignment>,
-        /// The assignment from here on.
+        /// The new assignment, or `None` if the stream was removed.
         new: Option<StreamAssignment>,
     },
-    /// A consumer.
+    /// A consumer's assignment changed.
     Consumer {
-        /// The assignment before.
+        /// The previous assignment, if any.
         old: Option<ConsumerAssignment>,
-        /// The assignment from here on.
+        /// The new assignment, or `None` if the consumer was removed.
         new: Option<ConsumerAssignment>,
     },
 }
 
-/// Why an entry changed nothing. It is counted as applied all the same, on every server.
+/// The reason why an entry was rejected. A rejected entry still counts as applied on every server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Refused {
-    /// The stream is there already.
+    /// The stream already exists.
     StreamExists,
-    /// There is no such stream, or one that was created at another time.
+    /// The stream does not exist, or has a different creation time.
     NoStream,
-    /// There is no such consumer, or one that was created at another time.
+    /// The consumer does not exist, or has a different creation time.
     NoConsumer,
-    /// It changed since the proposer looked.
+    /// The assignment changed after the proposer read it.
     Outdated,
-    /// Another stream takes some of the subjects.
+    /// Another stream already stores some of the subjects.
     StreamsOverlap,
-    /// The stream's retention does not allow it beside the other consumers.
+    /// The stream's retention policy does not allow this consumer alongside the existing ones.
     ConsumersOverlap,
 }
 
 impl Assignments {
-    /// The streams in the order of their names.
+    /// Iterates over the streams in name order.
     pub fn streams(&self) -> impl Iterator<Item = &AssignedStream> {
         self.streams.values()
     }
 
-    /// A stream.
+    /// Looks up a stream by name.
     pub fn stream(&self, name: &str) -> Option<&AssignedStream> {
         self.streams.get(name)
     }
 
-    /// A consumer.
+    /// Looks up a consumer's assignment.
     pub fn consumer(&self, key: &ConsumerKey) -> Option<&ConsumerAssignment> {
         self.streams.get(&key.stream)?.consumers.get(&key.name)
     }
 
-    /// The stream that takes a subject.
+    /// Returns the name of the stream that stores `subject`.
     pub fn stream_of(&self, subject: &str) -> Option<&str> {
         self.subjects.stream_of(subject)
     }
 
-    /// Applies an entry: what changed, in the order in which it is to be carried out.
+    /// Applies an entry and returns the resulting changes, in the order in which they must be
+    /// carried out.
     ///
     /// # Errors
-    /// Why nothing changed.
+    /// Returns the reason if the entry is rejected. The state is then unchanged.
     pub fn apply(&mut self, change: MetaChange) -> Result<Vec<Changed>, Refused> {
         match change {
             MetaChange::AssignStream(new) => self.assign_stream(new),
@@ -343,7 +348,8 @@ impl Assignments {
 
     fn assign_consumer(&mut self, new: ConsumerAssignment) -> Result<Vec<Changed>, Refused> {
         let stream = self.streams.get_mut(&new.stream).ok_or(Refused::NoStream)?;
-        // It was meant for the servers that the stream had then.
+
+        // Reject a placement that was computed for an earlier replica set of the stream.
         let of_stream = &stream.assignment.group;
         let is_at_home = |server| {
             of_stream.has(server) || of_stream.target.iter().flatten().any(|to| *to == server)
@@ -351,18 +357,22 @@ impl Assignments {
         if !new.group.peers.iter().all(|server| is_at_home(*server)) && new.group.target.is_none() {
             return Err(Refused::Outdated);
         }
+
         match stream.consumers.get(&new.config.name) {
             Some(known) if known.created_ns != new.created_ns || known.revision != new.revision => {
                 return Err(Refused::Outdated);
             }
-            // A change of a consumer that has been removed since: it would come back, in a group that has ended.
+            // The consumer was removed after this update was proposed. Applying it would revive the
+            // consumer in a group that has ended.
             None if new.revision > 0 => return Err(Refused::NoConsumer),
             _ => {}
         }
+
         let others = stream.consumers.values().map(|other| &other.config);
         if refuse_consumer(&stream.assignment.config, &new.config, others).is_some() {
             return Err(Refused::ConsumersOverlap);
         }
+
         let new = ConsumerAssignment {
             revision: new.revision + 1,
             ..new
@@ -383,10 +393,12 @@ impl Assignments {
             .ok_or(Refused::NoStream)?;
         match &settled.consumer {
             None => {
-                // Another consumer may have come to a server that the stream leaves since the stream's leader looked.
+                // Since the stream's leader checked, a consumer may have been placed on a server
+                // that the stream is leaving.
                 if !stream.consumers_live_in(&settled.peers) {
                     return Err(Refused::Outdated);
                 }
+
                 let old = stream.assignment.clone();
                 let StreamAssignment {
                     group, revision, ..
@@ -403,6 +415,7 @@ impl Assignments {
                     Err(Refused::NoStream)
                 }
             }
+
             Some(name) => {
                 let consumer = stream.consumers.get_mut(name).ok_or(Refused::NoConsumer)?;
                 let old = consumer.clone();
@@ -436,11 +449,12 @@ impl Assignments {
         Ok(vec![Changed::Consumer { old, new: None }])
     }
 
-    /// Takes over another state (a snapshot's): what changed, removals first.
+    /// Replaces the state with that of a snapshot. Returns the differences, removals first.
     pub fn replace(&mut self, new: Self) -> Vec<Changed> {
         let old = std::mem::replace(self, new);
         let mut removed = Vec::new();
         let mut changed = Vec::new();
+
         for (name, before) in &old.streams {
             let after = self.streams.get(name);
             for (consumer, assignment) in &before.consumers {
@@ -458,6 +472,7 @@ impl Assignments {
                 });
             }
         }
+
         for (name, after) in &self.streams {
             let before = old.streams.get(name);
             let old_assignment = before.map(|before| before.assignment.clone());
@@ -477,6 +492,7 @@ impl Assignments {
                 }
             }
         }
+
         removed.extend(changed);
         removed
     }
@@ -567,6 +583,7 @@ mod tests {
             assignments.apply(MetaChange::AssignStream(second)),
             Err(Refused::StreamsOverlap)
         );
+
         let mut queue = stream("Q", 7);
         queue.config.retention = Retention::WorkQueue;
         assignments
@@ -604,6 +621,7 @@ mod tests {
                 revision,
             })
         };
+
         assert!(assignments.apply(aim(0)).is_ok());
         assert!(assignments.apply(aim(1)).is_ok());
         assert_eq!(assignments.apply(settle(1)), Err(Refused::NoStream));
@@ -620,6 +638,7 @@ mod tests {
         leaving.group.peers = vec![ServerId(1), ServerId(2)];
         leaving.group.target = Some(vec![ServerId(2)]);
         assert!(assignments.apply(MetaChange::UpdateStream(leaving)).is_ok());
+
         let settled = MetaChange::Settle(Settled {
             stream: "T".to_owned(),
             consumer: None,
@@ -629,6 +648,7 @@ mod tests {
             revision: 1,
         });
         assert_eq!(assignments.apply(settled.clone()), Err(Refused::Outdated));
+
         let mut follows = first_revision();
         follows.group.peers = vec![ServerId(2)];
         assert!(

@@ -1,5 +1,5 @@
-//! Pure decisions: events and state in, decisions out. No clock, disk, thread or randomness; times and draws are
-//! arguments.
+//! Pure decision logic: events and state in, decisions out. It uses no clock, disk, thread or
+//! randomness; times and random numbers are passed as arguments.
 
 pub mod admission;
 pub mod api_error;

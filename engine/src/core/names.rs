@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-/// A server of the cluster; also its raft id in every group. Never 0.
+/// The id of a server in the cluster, which is also its raft id in every group. Never 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct ServerId(pub u64);
 
@@ -15,17 +15,17 @@ impl fmt::Display for ServerId {
     }
 }
 
-/// A raft group. A group that is made anew for the same stream has another name.
+/// The name of a raft group. A group that is recreated for the same stream gets a new name.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct GroupName(Arc<str>);
 
 impl GroupName {
-    /// The group of this name.
+    /// Creates a group name.
     pub fn new(name: impl AsRef<str>) -> Self {
         Self(name.as_ref().into())
     }
 
-    /// The name.
+    /// Returns the name as a string.
     pub fn as_str(&self) -> &str {
         &self.0
     }
@@ -37,12 +37,12 @@ impl fmt::Display for GroupName {
     }
 }
 
-/// A consumer: its stream and its own name.
+/// The key of a consumer: its stream and its own name.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct ConsumerKey {
-    /// The stream that it reads.
+    /// The stream that the consumer reads.
     pub stream: String,
-    /// Its name within the stream.
+    /// The consumer's name within the stream.
     pub name: String,
 }
 
@@ -52,7 +52,8 @@ impl fmt::Display for ConsumerKey {
     }
 }
 
-/// Why a name is refused, or nothing: names are parts of subjects and of paths.
+/// Returns the reason why `name` is invalid, if it is. Names are restricted because they appear in
+/// subjects and file paths.
 pub fn refuse_name(name: &str) -> Option<&'static str> {
     let is_forbidden = |c: char| c.is_whitespace() || c.is_control() || ".*>/\\".contains(c);
     if name.is_empty() {

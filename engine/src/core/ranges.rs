@@ -1,16 +1,17 @@
-//! A set of numbers kept as ranges: sequences that are gone, sequences that are missing.
+//! A set of numbers stored as ranges, used for removed and for missing sequences.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use serde::{Deserialize, Serialize};
 
-/// Invariant: ranges are not empty, and between two of them lies at least one number.
+/// A set of numbers, stored as inclusive ranges. Invariant: the ranges are neither empty nor
+/// adjacent.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ranges(BTreeMap<u64, u64>);
 
 impl Ranges {
-    /// Adds a number. True where it was not there.
+    /// Adds a number. Returns `true` if it was not in the set.
     pub fn insert(&mut self, number: u64) -> bool {
         let before = self
             .0
@@ -32,7 +33,7 @@ impl Ranges {
         true
     }
 
-    /// Adds numbers that lie behind all that are there.
+    /// Appends a range that lies above all numbers in the set.
     pub fn push_range(&mut self, range: RangeInclusive<u64>) {
         let (start, end) = range.into_inner();
         if start > end {
@@ -44,7 +45,7 @@ impl Ranges {
         }
     }
 
-    /// Whether the number is there.
+    /// Returns `true` if `number` is in the set.
     pub fn contains(&self, number: u64) -> bool {
         self.0
             .range(..=number)
@@ -52,7 +53,7 @@ impl Ranges {
             .is_some_and(|(_, end)| *end >= number)
     }
 
-    /// The end of the range that has this number.
+    /// Returns the end of the range that contains `number`.
     pub fn end_of_range_with(&self, number: u64) -> Option<u64> {
         self.0
             .range(..=number)
@@ -61,7 +62,7 @@ impl Ranges {
             .filter(|end| *end >= number)
     }
 
-    /// Takes away all numbers below this one.
+    /// Removes all numbers below `bound`.
     pub fn remove_below(&mut self, bound: u64) {
         while let Some(first) = self.0.first_entry().filter(|first| *first.key() < bound) {
             let end = first.remove();
@@ -71,22 +72,22 @@ impl Ranges {
         }
     }
 
-    /// The ranges, in order.
+    /// Iterates over the ranges in order.
     pub fn iter(&self) -> impl Iterator<Item = RangeInclusive<u64>> + '_ {
         self.0.iter().map(|(start, end)| *start..=*end)
     }
 
-    /// How many numbers there are.
+    /// Returns the count of numbers in the set.
     pub fn n_numbers(&self) -> u64 {
         self.0.iter().map(|(start, end)| end - start + 1).sum()
     }
 
-    /// Whether there are none.
+    /// Returns `true` if the set is empty.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Forgets all.
+    /// Removes all numbers.
     pub fn clear(&mut self) {
         self.0.clear();
     }
@@ -109,7 +110,7 @@ mod tests {
 
     #[test]
     fn it_holds_what_a_set_of_numbers_holds() {
-        // All orders of eight numbers, by a fixed walk: 5 is a generator modulo 23.
+        // Generate scrambled insertion orders deterministically: 5 is a generator modulo 23.
         for start in 1..23_u64 {
             let order: Vec<u64> = std::iter::successors(Some(start), |last| Some(last * 5 % 23))
                 .take(15)

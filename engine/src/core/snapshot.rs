@@ -1,8 +1,9 @@
-//! When a group's state is written as a snapshot, so that its log can be compacted (`docs/engine/transitions.md`, `docs/engine/constants.md`).
+//! The policy that decides when to snapshot a group's state so that its log can be compacted
+//! (`docs/engine/transitions.md`, `docs/engine/constants.md`).
 
 use std::time::Duration;
 
-/// What the group replicates.
+/// The kind of state that a group replicates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     /// A stream.
@@ -13,18 +14,18 @@ pub enum Kind {
     Meta,
 }
 
-/// The jitter of a timer is drawn below this, for streams and consumers.
+/// The exclusive upper bound of the timer's random jitter, for streams and consumers.
 pub const TIMER_JITTER: Duration = Duration::from_secs(60);
-/// The wait after a first failure.
+/// The delay before the timer retries after a first failure.
 pub const TIMER_AFTER_FAILURE: Duration = Duration::from_secs(15);
 
 const MIB: u64 = 1024 * 1024;
 
-/// Growth of the log that asks for a snapshot.
+/// The amount of log growth that triggers a snapshot.
 struct Triggers {
     n_entries: u64,
     bytes: u64,
-    /// Not sooner after the last one.
+    /// The minimum interval between snapshots.
     apart: Duration,
 }
 
@@ -50,72 +51,72 @@ impl Kind {
     }
 }
 
-/// What asks for a snapshot.
+/// The event that prompts a snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Occasion {
     /// All committed entries were applied.
     Drained,
-    /// The timer.
+    /// The periodic snapshot timer fired.
     Timer,
-    /// A follower has asked for a newer snapshot: it can use no other.
+    /// A follower requested a newer snapshot, because it cannot use the current one.
     Requested,
-    /// The engine shuts down; the node stays until the snapshot is written.
+    /// The engine is shutting down. The node keeps running until the snapshot is written.
     Shutdown,
 }
 
-/// The group, at the occasion.
+/// The state of the group when a snapshot is considered.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Facts {
-    /// Entries applied since the last snapshot.
+    /// The number of entries applied since the last snapshot.
     pub n_entries: u64,
-    /// Their bytes.
+    /// The total size of the entries applied since the last snapshot.
     pub bytes: u64,
-    /// Messages were rejected since the last snapshot.
+    /// `true` if messages were rejected since the last snapshot.
     pub clfs_grew: bool,
-    /// The log is being read again, or the state restored.
+    /// `true` while the log is being replayed or the state restored.
     pub is_recovering: bool,
-    /// A snapshot is being written.
+    /// `true` while a snapshot is being written.
     pub is_in_progress: bool,
-    /// The node is closed.
+    /// `true` if the node is closed.
     pub is_closed: bool,
-    /// The node has a write error.
+    /// `true` if the node has a write error.
     pub has_write_error: bool,
-    /// Time since the last snapshot, where there is one.
+    /// The time since the last snapshot, if there was one.
     pub since_last: Option<Duration>,
 }
 
-/// What to do.
+/// The decision whether to take a snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// Write one.
+    /// Take a snapshot.
     Take {
-        /// A peer that is brought up does not stand in the way, and one that is being written is aborted.
+        /// `true` to proceed even while a peer is catching up, and to abort a snapshot in progress.
         forced: bool,
     },
-    /// Not on this occasion.
+    /// Do not take a snapshot now.
     Skip(SkipReason),
 }
 
-/// Why not.
+/// The reason why a snapshot is skipped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SkipReason {
-    /// The log is being read again.
+    /// The log is being replayed.
     Recovering,
-    /// Closed, or broken.
+    /// The node is closed or has a write error.
     NodeUnusable,
-    /// Nothing was applied since the last one.
+    /// No entry was applied since the last snapshot.
     NothingNew,
-    /// Not enough was.
+    /// The log has not grown enough.
     TooLittle,
-    /// The last one is too close.
+    /// The last snapshot is too recent.
     TooSoon,
-    /// One has failed: the timer's turn.
+    /// The last attempt failed, so the retry is left to the timer.
     WaitsForTimer,
-    /// One is being written.
+    /// A snapshot is already being written.
     InProgress,
 }
 
-/// The counter of failures of one group, and what follows from it.
+/// The snapshot policy of one group, with its count of consecutive failures.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Snapshots {
     kind: Kind,
@@ -123,7 +124,7 @@ pub struct Snapshots {
 }
 
 impl Snapshots {
-    /// No failures yet.
+    /// Creates a policy with no recorded failures.
     pub fn new(kind: Kind) -> Self {
         Self {
             kind,
@@ -131,12 +132,12 @@ impl Snapshots {
         }
     }
 
-    /// Failures in a row.
+    /// Returns the number of consecutive failures.
     pub fn n_failures(&self) -> u32 {
         self.n_failures
     }
 
-    /// Whether to write one.
+    /// Decides whether to take a snapshot.
     pub fn judge(&self, occasion: Occasion, facts: &Facts) -> Verdict {
         if facts.is_recovering {
             return Verdict::Skip(SkipReason::Recovering);
@@ -144,12 +145,14 @@ impl Snapshots {
         if facts.is_closed || facts.has_write_error {
             return Verdict::Skip(SkipReason::NodeUnusable);
         }
-        // Who asks knows that there is something new, which need not be entries that count.
+        // A requesting follower knows of a change that may not be among the counted entries.
         if facts.n_entries == 0 && occasion != Occasion::Requested {
             return Verdict::Skip(SkipReason::NothingNew);
         }
+
         let skip = match occasion {
-            // It is the last chance: neither failures nor one in flight stand in its way.
+            // Shutdown is the last chance, so earlier failures and a snapshot in progress do not
+            // prevent it.
             Occasion::Shutdown if !crate::mutant!(M16) => None,
             Occasion::Shutdown => self.reason_to_wait().or_else(|| busy(facts)),
             Occasion::Timer | Occasion::Requested => busy(facts),
@@ -158,6 +161,7 @@ impl Snapshots {
                 .or_else(|| self.not_due(facts))
                 .or_else(|| busy(facts)),
         };
+
         match skip {
             Some(reason) => Verdict::Skip(reason),
             None => Verdict::Take {
@@ -184,19 +188,19 @@ impl Snapshots {
         }
     }
 
-    /// One was written, synced, renamed and adopted.
+    /// Records that a snapshot was written, synced, renamed and adopted.
     pub fn installed(&mut self) {
         self.n_failures = 0;
     }
 
-    /// One could not be written. The wait until the timer, where it changes. A closed node or an aborted checkpoint is
-    /// no failure, and is not reported here.
+    /// Records a failed snapshot. Returns the timer's new delay, if it changes. Do not call this
+    /// for a closed node or an aborted checkpoint, which are not failures.
     pub fn failed(&mut self) -> Option<Duration> {
         self.n_failures += 1;
         (self.n_failures == 1).then_some(TIMER_AFTER_FAILURE)
     }
 
-    /// The timer's regular wait, with a jitter drawn below [`TIMER_JITTER`].
+    /// Returns the timer's regular interval. `jitter` is a random duration below [`TIMER_JITTER`].
     pub fn timer(&self, jitter: Duration) -> Duration {
         match self.kind {
             Kind::Stream | Kind::Consumer => Duration::from_secs(120) + jitter,
@@ -287,6 +291,7 @@ mod tests {
                 TAKE,
             ),
         ];
+
         for (kind, facts, expected) in cases {
             assert_eq!(
                 Snapshots::new(kind).judge(Occasion::Drained, &facts),

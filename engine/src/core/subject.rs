@@ -1,6 +1,7 @@
-//! Subjects: tokens between dots; a filter may have `*` for one token and a last `>` for the rest.
+//! Subjects and filters. A subject consists of dot-separated segments. In a filter, `*` matches one
+//! segment and a final `>` matches the rest.
 
-/// Whether a subject fits a filter.
+/// Returns `true` if `subject` matches `filter`.
 pub fn fits(filter: &str, subject: &str) -> bool {
     let mut tokens = subject.split('.');
     for part in filter.split('.') {
@@ -14,15 +15,15 @@ pub fn fits(filter: &str, subject: &str) -> bool {
     tokens.next().is_none()
 }
 
-/// Whether a filter names one subject only.
+/// Returns `true` if `filter` has no wildcards.
 pub fn is_literal(filter: &str) -> bool {
     filter.split('.').all(|part| part != "*" && part != ">")
 }
 
-/// Bytes of a subject.
+/// The maximum length of a subject in bytes.
 const BYTES_MAX: usize = 4096;
 
-/// Why a message cannot have this subject, or nothing.
+/// Returns the reason why `subject` is invalid for a message, if it is.
 pub fn refuse_subject(subject: &str) -> Option<&'static str> {
     if subject.len() > BYTES_MAX {
         Some("a subject may have 4,096 bytes")
@@ -35,7 +36,7 @@ pub fn refuse_subject(subject: &str) -> Option<&'static str> {
     }
 }
 
-/// Why this is no filter, or nothing.
+/// Returns the reason why `filter` is invalid, if it is.
 pub fn refuse_filter(filter: &str) -> Option<&'static str> {
     let is_open = |part: &str| part == ">";
     if filter.len() > BYTES_MAX {
@@ -49,7 +50,7 @@ pub fn refuse_filter(filter: &str) -> Option<&'static str> {
     }
 }
 
-/// Whether some subject fits both filters.
+/// Returns `true` if some subject matches both filters.
 pub fn overlap(left: &str, right: &str) -> bool {
     let (mut lefts, mut rights) = (left.split('.'), right.split('.'));
     loop {

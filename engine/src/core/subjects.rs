@@ -1,42 +1,43 @@
-//! Which stream takes a subject, without a look at each stream. No two streams take the same subject.
+//! An index from subjects to streams, which avoids scanning every stream. No two streams store the
+//! same subject.
 
 use std::collections::BTreeMap;
 
 use super::config::StreamConfig;
 
-/// The filters of all streams, token by token.
+/// A trie of all streams' subject filters, with one level per segment.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Subjects {
     root: Node,
 }
 
-/// What filters have in common up to a token.
+/// A trie node, which represents a common prefix of filters.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Node {
     /// The stream whose filter ends here.
     ends: Option<String>,
-    /// The stream whose filter goes on with `>`.
+    /// The stream whose filter continues with `>`.
     takes_rest: Option<String>,
-    /// By the next token, which may be `*`.
+    /// The children by next segment, which may be `*`.
     next: BTreeMap<String, Node>,
 }
 
 impl Subjects {
-    /// Takes the filters of a stream in.
+    /// Adds a stream's filters.
     pub fn insert(&mut self, config: &StreamConfig) {
         for filter in &config.subjects {
             *self.root.place(filter) = Some(config.name.clone());
         }
     }
 
-    /// Forgets the filters of a stream.
+    /// Removes a stream's filters.
     pub fn remove(&mut self, config: &StreamConfig) {
         for filter in &config.subjects {
             self.root.forget(&mut filter.split('.'));
         }
     }
 
-    /// The stream that takes a subject.
+    /// Returns the name of the stream that stores `subject`.
     pub fn stream_of(&self, subject: &str) -> Option<&str> {
         self.root.find(subject)
     }
@@ -70,7 +71,7 @@ impl Node {
         }
     }
 
-    /// `subject` is what is left of it.
+    /// Finds the stream for `subject`, which is the part of the subject that is not matched yet.
     fn find(&self, subject: &str) -> Option<&str> {
         let (token, rest) = match subject.split_once('.') {
             Some((token, rest)) => (token, Some(rest)),
@@ -136,6 +137,7 @@ mod tests {
             let mut draw = |choices: &[&'static str]| {
                 choices[usize::try_from(random.below(choices.len() as u64)).unwrap()]
             };
+
             let (mut subjects, mut streams) = (Subjects::default(), Vec::<StreamConfig>::new());
             for name in ["A", "B", "C", "D", "E"] {
                 let filter = [draw(&["a", "b", "*"]), draw(&[".a", ".b", ".*", ".>", ""])].concat();
@@ -147,6 +149,7 @@ mod tests {
                     subjects.insert(&streams[streams.len() - 1]);
                 }
             }
+
             if let Some(gone) = (streams.len() > 1).then(|| streams.remove(0)) {
                 subjects.remove(&gone);
             }

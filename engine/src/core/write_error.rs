@@ -1,4 +1,4 @@
-//! Classes of errors that reach a write path, and which of them stay.
+//! Classification of errors on write paths, and which classes are sticky (kept until a restart).
 //!
 //! `docs/engine/write-errors.md` has the table.
 
@@ -6,16 +6,17 @@ use std::fmt;
 use std::io;
 use std::sync::Arc;
 
-/// What an I/O error means for the thing that was written.
+/// The class of an I/O error, which determines its consequences for the component that was writing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum ErrorClass {
-    /// The store was closed, or nothing was there to do.
+    /// The store was closed, or there was nothing to do.
     Ignored,
-    /// A file is missing. Whether that is a loss depends on whether it should be there: the caller knows.
+    /// A file is missing. Only the caller knows whether the file should exist, and so whether data
+    /// was lost.
     NotFound,
     /// A read or a decoding failed; nothing was written.
     Read,
-    /// The process may not write: permission, or a file system mounted for reading only.
+    /// Permission was denied, or the file system is read-only.
     Permission,
     /// The volume or the quota is full.
     Space,
@@ -24,7 +25,7 @@ pub enum ErrorClass {
 }
 
 impl ErrorClass {
-    /// The class of an error that a write, sync, rename, create or remove gave.
+    /// Classifies an error from a write, sync, rename, create or remove.
     pub fn of_write(error: &io::Error) -> Self {
         match error.kind() {
             io::ErrorKind::NotFound => Self::NotFound,
@@ -34,7 +35,8 @@ impl ErrorClass {
         }
     }
 
-    /// Whether an error of this class stays until a restart. `NotFound` is the caller's to decide.
+    /// Returns `true` if an error of this class is kept until a restart. For `NotFound`, the caller
+    /// decides.
     pub fn latches(self) -> bool {
         matches!(self, Self::Permission | Self::Space | Self::Other)
     }
@@ -53,7 +55,8 @@ impl fmt::Display for ErrorClass {
     }
 }
 
-/// A write error: what failed, where, and its class. Cheap to clone, since it is kept at several levels.
+/// A write error: what failed, where, and its class. Cheap to clone, because several layers store
+/// it.
 #[derive(Clone, Debug)]
 pub struct WriteError {
     class: ErrorClass,
@@ -61,7 +64,7 @@ pub struct WriteError {
 }
 
 impl WriteError {
-    /// The error of an operation on a path, in the operation's words ("write", "sync", "rename").
+    /// Creates an error for a failed `operation` ("write", "sync", "rename") on `path`.
     pub fn io(operation: &str, path: &std::path::Path, error: &io::Error) -> Self {
         let text = format!("{operation} {}: {error}", path.display());
         Self {
@@ -70,7 +73,8 @@ impl WriteError {
         }
     }
 
-    /// An error that is not the disk's: an entry that cannot be decoded, a checksum that differs.
+    /// Creates an error that is not an I/O error, such as an undecodable entry or a checksum
+    /// mismatch.
     pub fn other(text: impl AsRef<str>) -> Self {
         Self {
             class: ErrorClass::Other,
@@ -78,18 +82,19 @@ impl WriteError {
         }
     }
 
-    /// The same failure in another class: a missing file of a live store is a loss, a race is not.
+    /// Returns the error with a different class. For example, a missing file is data loss in a live
+    /// store, but not after a race.
     pub fn reclassified(mut self, class: ErrorClass) -> Self {
         self.class = class;
         self
     }
 
-    /// Its class.
+    /// Returns the error's class.
     pub fn class(&self) -> ErrorClass {
         self.class
     }
 
-    /// What operators read: the error with its class.
+    /// Formats the error with its class, for operators.
     pub fn report(&self) -> String {
         format!("{self} (class: {})", self.class)
     }

@@ -1,7 +1,8 @@
-//! An engine that nobody has started, for models of its parts: no task, no meta layer, nothing that is assigned.
+//! An engine that is never started, for models of its parts. It has no tasks, no meta layer and no
+//! assignments.
 //!
-//! Whoever makes one is its meta layer: says what is decided, and takes what is proposed from the node that
-//! [`Engine::swap_meta`] gives it. Everything that runs in it is the engine's own.
+//! The model plays the meta layer: it supplies the decisions, and reads proposals from the node
+//! that it installs with [`Engine::swap_meta`]. All code that runs is the real engine's.
 
 use std::sync::Arc;
 
@@ -10,14 +11,14 @@ use crate::context::Context;
 use crate::core::meta::{Changed, MetaChange, MetaEntry};
 
 impl Engine {
-    /// An engine that has read all of a log in which there was nothing.
+    /// Creates an engine that has finished recovering from an empty log.
     pub fn bare(context: Arc<Context>) -> Arc<Self> {
         let engine = Self::new(context);
         engine.recovering.send_replace(false);
         engine
     }
 
-    /// Has a change decided and carried out, as the meta monitor does.
+    /// Applies a change and carries it out, as the meta monitor does.
     pub async fn decide(self: &Arc<Self>, change: MetaChange) {
         self.apply_entry(MetaEntry {
             origin: self.me(),
@@ -27,10 +28,11 @@ impl Engine {
         .await;
     }
 
-    /// Has changes decided that this server learns at once, by a snapshot for one: what is yet to be carried out.
+    /// Applies several changes at once, as a snapshot would. Returns the differences that still
+    /// have to be carried out.
     ///
     /// # Panics
-    /// Where one of them is refused.
+    /// Panics if a change is rejected.
     #[must_use]
     pub fn learn(&self, changes: Vec<MetaChange>) -> Vec<Changed> {
         let mut assignments = self.assignments();
@@ -42,7 +44,7 @@ impl Engine {
         self.state.write().assignments.replace(assignments)
     }
 
-    /// Carries out what was learned.
+    /// Carries out the differences returned by `learn`.
     pub async fn carry_out_all(self: &Arc<Self>, all_changed: Vec<Changed>) {
         for changed in all_changed {
             self.carry_out(changed).await;

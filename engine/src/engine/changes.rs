@@ -15,28 +15,29 @@ use crate::disk::{Open, replace_file};
 use crate::peer::PeerFrame;
 use crate::raft::ProposeError;
 
-/// How long a change is waited for.
+/// The maximum time to wait for a change to be applied.
 const CHANGE_LIMIT: Duration = Duration::from_secs(10);
 
-/// Why a change did not come about, as far as is known.
+/// The reason why a change was not applied, as far as this server knows.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ChangeError {
-    /// The state did not allow it.
+    /// The meta state machine rejected the change.
     #[error("refused: {0:?}")]
     Refused(Refused),
     /// Another server leads the meta layer.
     #[error("another server leads the meta layer")]
     NotLeader(Option<ServerId>),
-    /// It is not known whether it will come about.
+    /// The outcome is unknown: the change may still be applied.
     #[error("no answer in time")]
     Unknown,
-    /// The meta layer cannot take it.
+    /// The meta layer cannot accept proposals.
     #[error("the meta layer is not available: {0}")]
     Unavailable(String),
 }
 
 impl Engine {
-    /// Proposes a change and waits until it is applied here. On the meta layer's leader, or without a cluster.
+    /// Proposes a change and waits until it is applied locally. Call this on the meta leader or on
+    /// a standalone server.
     ///
     /// # Errors
     /// See [`ChangeError`].
@@ -44,6 +45,7 @@ impl Engine {
         if !self.context.settings.is_clustered() {
             return self.change_standalone(change).await;
         }
+
         let call = self.changes.begin();
         let entry = MetaEntry {
             origin: self.me(),
@@ -52,30 +54,32 @@ impl Engine {
         };
         let data =
             encode_readable(&entry).map_err(|error| ChangeError::Unavailable(error.to_string()))?;
+
         let Some(node) = self.meta() else {
             return Err(ChangeError::Unavailable("it is shut down".to_owned()));
         };
         let proposed = node.propose(None, data).await;
         proposed.map_err(|error| match error {
             ProposeError::NotLeader { leader } => ChangeError::NotLeader(leader),
-            // It may have been taken.
+            // The node may have accepted the proposal before it closed.
             ProposeError::Closed(_) => ChangeError::Unknown,
             other => ChangeError::Unavailable(other.to_string()),
         })?;
+
         match call.wait(CHANGE_LIMIT).await {
             Some(outcome) => outcome.map_err(ChangeError::Refused),
             None => Err(ChangeError::Unknown),
         }
     }
 
-    /// Proposes the removal of a consumer, here or through the leader. Nobody learns whether it arrived: the evidence is
-    /// the meta layer's map.
+    /// Proposes the removal of a consumer, locally or through the leader. There is no confirmation:
+    /// only the meta layer's assignments show whether it succeeded.
     pub async fn propose_removal(self: &Arc<Self>, identity: Identity) {
         self.propose_change(MetaChange::RemoveConsumer(identity))
             .await;
     }
 
-    /// Proposes a change, here or through the leader, that nobody waits for.
+    /// Proposes a change, locally or through the leader, without waiting for the result.
     pub(crate) async fn propose_change(self: &Arc<Self>, change: MetaChange) {
         let entry = MetaEntry {
             origin: self.me(),
@@ -131,10 +135,10 @@ impl Engine {
         })
     }
 
-    /// Recovers the assignments of a server without a cluster.
+    /// Recovers the assignments of a standalone server.
     ///
     /// # Errors
-    /// The disk's, or a file that cannot be decoded.
+    /// Fails on a disk error, or if the file cannot be decoded.
     pub(super) async fn recover_standalone(self: &Arc<Self>) -> Result<(), WriteError> {
         let folder = self.context.settings.folder.clone();
         let path = folder.join("assignments");
@@ -160,7 +164,8 @@ impl Engine {
     }
 }
 
-/// What cannot be read back would stop every server at the same entry (G-21).
+/// Encodes an entry and checks that it decodes again. An undecodable entry would stop every server
+/// at the same index (G-21).
 fn encode_readable(entry: &MetaEntry) -> Result<Bytes, DecodeError> {
     let data = encode(entry);
     decode::<MetaEntry>("meta entry", &data)?;

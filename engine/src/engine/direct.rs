@@ -1,6 +1,8 @@
-//! Consumers that a server makes for itself: no assignment names them, and no other server knows of them.
+//! Direct consumers, which a server creates for its own use. They have no assignment in the meta
+//! layer, and other servers do not know them.
 //!
-//! They live on one server, end with its engine, and are deleted there when nobody uses them.
+//! A direct consumer runs on one server, stops with its engine, and is deleted locally when it
+//! becomes inactive.
 
 use std::sync::Arc;
 
@@ -12,10 +14,10 @@ use crate::core::config::ConsumerConfig;
 use crate::core::names::GroupName;
 
 impl Engine {
-    /// Makes a consumer of this server. Its name is drawn: one that no client can give.
+    /// Creates a direct consumer with a generated name that no client can use.
     ///
     /// # Errors
-    /// The stream does not run here.
+    /// Fails if the stream is not running on this server.
     pub async fn add_direct_consumer(
         self: &Arc<Self>,
         stream: &str,
@@ -26,11 +28,13 @@ impl Engine {
             return Err(ApiError::UNAVAILABLE);
         }
         let of_stream = self.stream(stream).ok_or(ApiError::STREAM_NOT_FOUND)?;
+
         let mut created_ns = self.context.clock.now_ns();
         let name = |at_ns: u64| format!("direct.{at_ns:x}");
         while of_stream.consumer(&name(created_ns)).is_some() {
             created_ns += 1;
         }
+
         let config = ConsumerConfig {
             name: name(created_ns),
             durable: false,
@@ -51,6 +55,7 @@ impl Engine {
             asker,
             revision: 0,
         };
+
         let consumer = Consumer::new(self, &of_stream, &assignment);
         of_stream.add_consumer(consumer.clone());
         self.lead_consumer_alone(consumer.clone()).await;

@@ -1,4 +1,5 @@
-//! How a raft group begins: with nothing, with an entity's data, with its predecessor's log, or by joining.
+//! Starts raft groups: empty, from the data of a stream or consumer, from a predecessor's log, or
+//! by joining an existing group.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -15,20 +16,21 @@ use crate::core::write_error::WriteError;
 use crate::disk::sync_folder;
 use crate::raft::{ApplyQueue, GroupOptions, Node, NodeContext, has_begun};
 
-/// What an entity that exists brings into its group.
+/// The initial state that an existing stream or consumer contributes to its new group.
 pub struct Foundation {
-    /// The index up to which it has applied.
+    /// The entity's applied index.
     pub applied: u64,
-    /// Its state at that index.
+    /// The entity's encoded state at that index.
     pub snapshot: Bytes,
 }
 
 impl Engine {
-    /// What the group begins with is durable, and nothing is added to it meanwhile (O-21). What has failed founds nothing:
-    /// who leads a group has to be able to write.
+    /// Stops unreplicated leadership, so that the state from which the group starts is durable and
+    /// no longer changes (O-21). A failed entity may not found a group, because a leader must be
+    /// able to write.
     ///
     /// # Errors
-    /// The entity's, or the disk's.
+    /// Fails if the entity has failed, or on a disk error.
     pub(super) async fn end_lone_leadership(
         &self,
         entity: &Entity,
@@ -38,7 +40,8 @@ impl Engine {
             Some(Running::Stream(stream)) => {
                 stream.set_alone(false);
                 if let Some(reason) = stream.unreadable() {
-                    // State and store may have parted: nothing is founded on that.
+                    // The state and the store may have diverged, so a group must not start from
+                    // them.
                     return Err(WriteError::other(reason));
                 }
                 stream.persist().await?;
@@ -48,6 +51,7 @@ impl Engine {
             }
             None => {}
         }
+
         match entity
             .new_group()
             .and_then(|group| group.grown_from.as_ref())
@@ -57,10 +61,10 @@ impl Engine {
         }
     }
 
-    /// Starts the node of the group of an entity, unless it runs.
+    /// Starts the raft node of an entity's group, unless it is already running.
     ///
     /// # Errors
-    /// The disk's.
+    /// Fails on a disk error.
     pub(super) async fn create_group(
         self: &Arc<Self>,
         entity: &Entity,
@@ -72,6 +76,7 @@ impl Engine {
         if self.node(&group.name).is_some() {
             return Ok(());
         }
+
         if running.is_some() && self.has_failed_to_found(&group.name) {
             self.remove_unfounded(&group.name)
                 .await
@@ -80,14 +85,15 @@ impl Engine {
         let founds =
             running.is_some() && group.is_founded_by(self.me()) && !self.has_log(group).await?;
         if let (true, Some(Running::Stream(stream))) = (founds, running) {
-            // Also where an earlier attempt has failed: what a group is founded on is durable (O-21).
+            // Persist on retries too: the state from which a group starts must be durable (O-21).
             stream.persist().await.inspect_err(|_| {
-                // The first failure is the stream's own.
+                // The stream itself reports the first failure.
                 if self.has_failed_to_found(&group.name) {
                     self.note_unfounded(&group.name);
                 }
             })?;
         }
+
         let starting = async {
             let foundation = match running {
                 Some(running) => Some(running.foundation().await?),
@@ -100,6 +106,7 @@ impl Engine {
                 self.note_unfounded(&group.name);
             }
         })?;
+
         let entry = TableEntry {
             node,
             queue: Some(queue),
@@ -110,7 +117,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Whether the log of the group is here, under whichever of its names.
+    /// Returns `true` if this server has the group's log, under its current or an earlier name.
     pub(super) async fn has_log(&self, group: &RaftGroup) -> Result<bool, WriteError> {
         let names = group.predecessors.iter().chain([&group.name]);
         let places: Vec<_> = names.map(|name| self.context.group_folder(name)).collect();
@@ -125,10 +132,11 @@ impl Engine {
             .map_err(|error: std::io::Error| WriteError::io("list", &folder, &error))
     }
 
-    /// Starts the node of a group, which begins as its assignment says; one that has a folder goes on from there.
+    /// Starts a group's raft node. It resumes from the group's directory if that exists, and
+    /// otherwise starts as the assignment specifies.
     ///
     /// # Errors
-    /// The disk's.
+    /// Fails on a disk error.
     pub(super) async fn found(
         self: &Arc<Self>,
         group: &RaftGroup,
@@ -137,9 +145,11 @@ impl Engine {
         let context = &self.context;
         let settings = &context.settings;
         let folder = context.group_folder(&group.name);
+
         self.refuse_ended(self.context.group_tombstone(&group.name))
             .await?;
         self.inherit(&group.predecessors, folder.clone()).await?;
+
         let applied = foundation
             .as_ref()
             .map_or(0, |foundation| foundation.applied);
@@ -147,12 +157,13 @@ impl Engine {
         let snapshot = foundation
             .filter(|_| is_founded_here)
             .map(|found| (found.applied.max(1), found.snapshot));
-        // Who joins begins without members, and learns of them from the leader.
+        // A joining node starts without voters and learns the membership from the leader.
         let voters = if group.founders.contains(&settings.id) {
             group.founders.clone()
         } else {
             Vec::new()
         };
+
         let options = GroupOptions {
             host: settings.host,
             timing: settings.timing.clone(),
@@ -169,8 +180,11 @@ impl Engine {
         Node::start(options, node_context).await
     }
 
-    /// A member that begins anew with an empty log would vote as if it had never promised anything. A server that starts
-    /// with an old state of the meta layer may be told to do that; it waits until the meta layer has caught up.
+    /// Fails if `tombstone` exists.
+    ///
+    /// A member that restarts with an empty log would vote as if it had never made any promise. An
+    /// outdated meta state can ask for that after a restart, so the server waits until the meta
+    /// layer has caught up.
     async fn refuse_ended(&self, tombstone: PathBuf) -> Result<(), WriteError> {
         let looked_for = tombstone.clone();
         if self
@@ -191,41 +205,44 @@ impl Engine {
         Ok(())
     }
 
-    /// Whether this server may lead the only replica of a group: it has not given that up before, in a change that the
-    /// meta layer's state here does not know of yet.
+    /// Checks that this server may lead a group as its only replica. It may have given that up in a
+    /// change that its local meta state does not contain yet.
     ///
     /// # Errors
-    /// It may not.
+    /// Fails if a tombstone records that the server gave up this leadership.
     pub(super) async fn may_lead_alone(&self, group: &GroupName) -> Result<(), WriteError> {
         self.refuse_ended(self.context.alone_tombstone(group)).await
     }
 
-    /// Notes durably that this server does not lead the only replica of a group any more.
+    /// Durably records that this server no longer leads a group as its only replica.
     ///
     /// # Errors
-    /// The disk's.
+    /// Fails on a disk error.
     pub(super) async fn end_alone(&self, group: &GroupName) -> Result<(), WriteError> {
         self.context
             .note_ended(self.context.alone_tombstone(group))
             .await
     }
 
-    /// Notes durably that a group ends on this server, before anything of it goes.
+    /// Durably records that a group has ended on this server. Call this before removing any of its
+    /// data.
     ///
     /// # Errors
-    /// The disk's.
+    /// Fails on a disk error.
     pub(super) async fn end_group(&self, group: &GroupName) -> Result<(), WriteError> {
         self.context
             .note_ended(self.context.group_tombstone(group))
             .await
     }
 
-    /// The log of the latest predecessor that is here becomes the group's: the members are the same, so nothing that was
-    /// acknowledged is left behind. Done once; the folders of the predecessors are gone then.
+    /// Moves the log of the newest local predecessor to the group's directory. The members are the
+    /// same, so no acknowledged entry is lost. This happens once, because it removes all
+    /// predecessor directories.
     async fn inherit(&self, predecessors: &[GroupName], to: PathBuf) -> Result<(), WriteError> {
         if predecessors.is_empty() {
             return Ok(());
         }
+
         let place = |name: &GroupName| {
             (
                 self.context.group_folder(name),
@@ -234,6 +251,7 @@ impl Engine {
         };
         let predecessors: Vec<(PathBuf, PathBuf)> = predecessors.iter().rev().map(place).collect();
         let path = to.clone();
+
         let renamed = self.context.disk.run(&path, move |vfs| {
             for (from, tombstone) in predecessors.iter().filter(|(from, _)| vfs.exists(from)) {
                 make_durably(vfs, tombstone)?;

@@ -1,4 +1,5 @@
-//! Gathers what health is judged by. The engine's lock is released before a stream or consumer is asked.
+//! Gathers the facts for the health evaluation. The engine's lock is released before a stream or
+//! consumer is queried.
 
 use std::time::Duration;
 
@@ -8,7 +9,7 @@ use crate::core::health::{AssetFacts, EngineFacts, EntityFacts, MetaFacts, NodeF
 use crate::member::Member;
 use crate::raft::Node;
 
-/// An asset that is assigned to this server, copied out of the assignments.
+/// A stream or consumer that is assigned to this server, copied out of the assignments.
 struct Assigned {
     asset: AssetKey,
     stream: String,
@@ -18,7 +19,7 @@ struct Assigned {
 }
 
 impl Engine {
-    /// What health is judged by.
+    /// Returns the engine's facts for the health evaluation.
     pub fn health_facts(&self) -> EngineFacts {
         let assets = self
             .assigned_here()
@@ -50,10 +51,12 @@ impl Engine {
         }
     }
 
-    /// The assets of this server, in the order of their names: streams, each followed by its consumers.
+    /// Returns the assets assigned to this server in name order, each stream followed by its
+    /// consumers.
     fn assigned_here(&self) -> Vec<Assigned> {
         let me = self.me();
         let state = self.state.read();
+
         let mut assets = Vec::new();
         for stream in state.assignments.streams() {
             let name = &stream.assignment.config.name;
@@ -109,6 +112,7 @@ impl Engine {
                 .consumer(key)
                 .map(|consumer| entity_facts(consumer.member())),
         };
+
         let age_ns = self
             .context
             .clock
@@ -130,7 +134,8 @@ impl Engine {
 
 fn entity_facts(member: &Member) -> EntityFacts {
     let (node, status) = (member.node(), member.slot.status());
-    // Who leads alone is registered before the creation is answered, and begins soon.
+    // An unreplicated driver registers before the create request is answered and starts soon after,
+    // so it counts too.
     let is_monitored = status.running || (node.is_none() && status.count > 0);
     EntityFacts {
         node: node.map(|node| node_facts(&node)),

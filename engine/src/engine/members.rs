@@ -1,7 +1,9 @@
-//! The members of a group follow its assignment: the group's leader changes them, by joint consensus.
+//! Reconciles a group's membership with its assignment. The group's leader makes the changes, using
+//! joint consensus.
 //!
-//! A server that joins is a learner until it has almost everything. Once the members are the target, the meta layer is
-//! told, and the servers that left remove their copies: so a copy goes only when nothing that was acknowledged needs it.
+//! A joining server is a learner until it has almost caught up. Once the membership equals the
+//! target, the meta layer is notified and the departed servers remove their copies. A copy is
+//! therefore never removed while an acknowledged write depends on it.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -14,21 +16,21 @@ use crate::member::Member;
 use crate::raft::eraftpb::{ConfChangeSingle, ConfChangeType, ConfChangeV2};
 use crate::raft::{Node, Status};
 
-/// How many entries a learner may lack when it becomes a voter.
+/// The maximum number of entries that a learner may lag behind when it becomes a voter.
 const ALMOST: u64 = 256;
 
-/// What the leader has to do about the members.
+/// The next membership action for the leader.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Move {
-    /// They are as they shall be.
+    /// The membership already matches the target.
     Done,
-    /// Who joins has not got almost all yet, or a change is under way.
+    /// A joining server is still catching up, or a change is in progress.
     Wait,
-    /// Add these as learners.
+    /// Add these servers as learners.
     Learn(Vec<ServerId>),
-    /// These are the voters from here on, and nobody else is a member.
+    /// Make these servers the voters, and remove all other members.
     Vote(Vec<ServerId>),
-    /// Hand leadership to this one: the leader itself leaves.
+    /// Transfer leadership to this server, because the current leader is leaving the group.
     HandOver(ServerId),
 }
 
@@ -41,19 +43,22 @@ fn next_move(
     let wanted: BTreeSet<ServerId> = wanted.iter().copied().collect();
     let voters: BTreeSet<ServerId> = status.voters.iter().copied().collect();
     let learners: BTreeSet<ServerId> = status.learners.iter().copied().collect();
+
     if status.is_changing {
-        // What the members are is what they were: a change of them is in the log already.
+        // The reported membership is stale, because a change is already in the log.
         return Move::Wait;
     }
     if voters == wanted && learners.is_empty() {
         return Move::Done;
     }
+
     let has_almost_all = |server: &ServerId| {
         let peer = status.peers.iter().find(|peer| peer.server == *server);
         let has_log =
             || peer.is_some_and(|peer| peer.heard && peer.matched + ALMOST >= status.commit);
         *server == me || voters.contains(server) && has_log() || has_log() && is_whole(*server)
     };
+
     let unknown: Vec<ServerId> = wanted
         .iter()
         .filter(|server| !voters.contains(server) && !learners.contains(server))
@@ -65,8 +70,9 @@ fn next_move(
     if !wanted.iter().all(has_almost_all) {
         return Move::Wait;
     }
+
     match wanted.iter().find(|server| voters.contains(server)) {
-        // Who leaves cannot see the change through: another member of both sets takes over.
+        // A departing leader cannot complete the change, so a voter that stays takes over.
         Some(heir) if !wanted.contains(&me) => Move::HandOver(*heir),
         _ => Move::Vote(wanted.into_iter().collect()),
     }
@@ -90,7 +96,7 @@ fn learners(servers: &[ServerId]) -> ConfChangeV2 {
     }
 }
 
-/// From the members of a status to these voters and nobody else, by joint consensus.
+/// Builds the joint-consensus change from the members in `status` to exactly the `wanted` voters.
 fn voters(wanted: &[ServerId], status: &Status) -> ConfChangeV2 {
     let members = status.voters.iter().chain(&status.learners);
     let leaving = members
@@ -109,19 +115,22 @@ fn voters(wanted: &[ServerId], status: &Status) -> ConfChangeV2 {
 }
 
 impl Engine {
-    /// Who is preferred asks for votes as long as nobody leads: a new group does not wait for an election timeout.
+    /// Campaigns if this server is the preferred leader and there is no leader, so that a new group
+    /// need not wait for an election timeout.
     pub(crate) async fn seek_leadership(&self, member: &Member, node: &Node) {
         let status = node.status();
         let is_preferred = member.group().preferred == Some(self.me());
         if is_preferred && status.leader.is_none() && !status.observer {
-            // A node that is closed asks for nothing.
+            // A closed node cannot campaign, so the error is ignored.
             let _closed = node.campaign().await;
         }
     }
 
-    /// Takes the next step towards the members that an assignment names: whether they are its target. On the group's
-    /// leader, again and again. `is_whole` says of a server whether its state machine lacks nothing up to an entry: a
-    /// voter that does could come to lead a group in which nobody has what it lacks.
+    /// Takes the next step towards the membership in `group`, and returns `true` once its target is
+    /// reached. The group's leader calls this periodically.
+    ///
+    /// `is_whole` checks that a server's state machine is complete up to an index. An incomplete
+    /// voter could become leader of a group in which no member has the missing data.
     pub(crate) async fn follow_members(
         self: &Arc<Self>,
         group: &RaftGroup,
@@ -133,11 +142,12 @@ impl Engine {
         }
         let wanted = group.target.clone().unwrap_or_else(|| group.peers.clone());
         let status = node.status();
+
         let outcome = match next_move(self.me(), &wanted, &status, |server| {
             is_whole(server, status.snapshot_index)
         }) {
             Move::Done => {
-                // The log of a lone replica goes: everything in it has to be applied before.
+                // A single remaining replica deletes its log, so every entry must be applied first.
                 let needs_log = wanted.len() == 1 && status.applied < status.commit;
                 return group.target.is_some() && !needs_log;
             }
@@ -145,18 +155,19 @@ impl Engine {
             Move::Learn(servers) => node.change_members(learners(&servers)).await,
             Move::Vote(servers) => node.change_members(voters(&servers, &status)).await,
             Move::HandOver(heir) => {
-                // A node that is closed leads no more.
+                // A closed node is no longer the leader, so the error is ignored.
                 let _closed = node.step_down(Some(heir)).await;
                 return false;
             }
         };
+
         if let Err(error) = outcome {
             tracing::debug!("group {}: members stay: {error}", group.name);
         }
         false
     }
 
-    /// Tells the meta layer that a stream's members are where they shall be.
+    /// Reports to the meta layer that a stream's membership has reached its target.
     pub(crate) async fn settle_stream(self: &Arc<Self>, assignment: &StreamAssignment) {
         let Some(peers) = assignment.group.target.clone() else {
             return;
@@ -172,7 +183,7 @@ impl Engine {
         self.propose_change(MetaChange::Settle(settled)).await;
     }
 
-    /// The same of a consumer.
+    /// Reports to the meta layer that a consumer's membership has reached its target.
     pub(crate) async fn settle_consumer(self: &Arc<Self>, assignment: &ConsumerAssignment) {
         let Some(peers) = assignment.group.target.clone() else {
             return;
@@ -188,7 +199,7 @@ impl Engine {
         self.propose_change(MetaChange::Settle(settled)).await;
     }
 
-    /// Whether no consumer lives on a server that the stream leaves.
+    /// Returns `true` if no consumer has a replica on a server that the stream is leaving.
     pub(crate) fn consumers_live_in(&self, assignment: &StreamAssignment) -> bool {
         let Some(target) = &assignment.group.target else {
             return true;

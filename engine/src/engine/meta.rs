@@ -1,6 +1,7 @@
-//! The meta monitor: applies what the cluster decided about streams and consumers, one entry after the other.
+//! The meta monitor, which applies the cluster's committed decisions about streams and consumers
+//! one entry at a time.
 //!
-//! It waits for monitors that have to end; so no monitor may wait for it.
+//! It waits for other monitors to exit, so no monitor may wait for it.
 
 use std::sync::Arc;
 
@@ -20,14 +21,14 @@ use crate::snapshots::{Covered, Schedule};
 /// The name of the meta layer's group.
 pub const GROUP: &str = "meta";
 
-/// How long the meta layer is asked for what it has decided.
+/// The maximum time to wait for this server to catch up with the meta layer's committed entries.
 const KNOWN_LIMIT: Duration = Duration::from_secs(5);
 const KNOWN_PAUSE: Duration = Duration::from_millis(2);
 
 /// Starts the meta layer's node and monitor.
 ///
 /// # Errors
-/// The disk's.
+/// Fails on a disk error.
 pub async fn start(engine: &Arc<Engine>) -> Result<(), WriteError> {
     let context = &engine.context;
     let settings = &context.settings;
@@ -47,10 +48,12 @@ pub async fn start(engine: &Arc<Engine>) -> Result<(), WriteError> {
         network: context.clone(),
         reactions: context.clone(),
     };
+
     let (node, queue) = Node::start(options, node_context).await?;
     engine.state.write().meta = Some(node.clone());
+
     let presence = engine.meta_slot.register().await;
-    // Refused where the server shuts down already; the registration ends with the future.
+    // The spawn is refused during shutdown. Dropping the future then ends the registration.
     let _started = context
         .tasks
         .spawn(run(engine.clone(), node, queue, presence));
@@ -63,6 +66,7 @@ async fn run(engine: Arc<Engine>, node: Node, mut queue: ApplyQueue, mut presenc
     }
     let mut schedule = Schedule::new(&engine.context, Kind::Meta, GROUP);
     let node_quit = node.quit();
+
     loop {
         let due = schedule.due();
         let items = interlock_sync::select! {
@@ -79,32 +83,38 @@ async fn run(engine: Arc<Engine>, node: Node, mut queue: ApplyQueue, mut presenc
                 continue;
             }
         };
+
         let Some(items) = items else { return };
         for item in items {
             if let Apply::Entry { data, .. } = &item {
                 schedule.count(data.len());
             }
             if !apply(&engine, &node, item).await {
-                // Frozen: everything else goes on, health tells.
+                // The meta layer is frozen. The rest of the server keeps running, and the health
+                // check reports the error.
                 return;
             }
         }
+
         if !engine.is_recovering() {
             schedule.recovered();
         }
         take_snapshot(&engine, &node, &mut schedule, Occasion::Drained).await;
     }
+
     take_last_snapshot(&engine, &node, &mut schedule).await;
     drop(presence);
 }
 
-/// Applies one item; `false` where the meta layer can go no further.
+/// Applies one item. Returns `false` if the meta layer cannot continue.
 async fn apply(engine: &Arc<Engine>, node: &Node, item: Apply) -> bool {
     if engine.is_stopping() {
-        // Nothing is placed any more: the next start finds it in the log. Nor is it taken into the state, which would be
-        // ahead of what the last snapshot covers: read again, an entry that was refused could be taken.
+        // Skip the item, since the next start finds it in the log. Applying it would put the state
+        // ahead of the index that the last snapshot records, and on replay a rejected entry could
+        // then be accepted.
         return true;
     }
+
     match item {
         Apply::RecoveryDone => {
             engine.finish_recovery().await;
@@ -121,7 +131,8 @@ async fn apply(engine: &Arc<Engine>, node: &Node, item: Apply) -> bool {
         Apply::Entry { index, data, .. } => match decode::<MetaEntry>("meta entry", &data) {
             Ok(entry) => {
                 engine.apply_entry(entry).await;
-                // Also where the engine began to stop meanwhile: the state has it, and the next start carries it out.
+                // Do this even if shutdown began meanwhile: the state includes the entry, and the
+                // next start carries it out.
                 node.applied(index);
                 true
             }
@@ -153,8 +164,9 @@ impl Engine {
         false
     }
 
-    /// Waits until everything is known here that the meta layer had decided when this was asked; `false` where it cannot
-    /// be asked. A monitor must not wait for this: the meta layer waits for monitors.
+    /// Waits until this server has applied everything that the meta layer had committed at the time
+    /// of the call. Returns `false` if that cannot be confirmed. A monitor must not await this,
+    /// because the meta layer waits for monitors.
     pub(crate) async fn knows_assignments(&self) -> bool {
         if !self.context.settings.is_clustered() {
             return true;
@@ -180,7 +192,8 @@ impl Engine {
     pub(super) async fn apply_entry(self: &Arc<Self>, entry: MetaEntry) {
         let applied = self.state.write().assignments.apply(entry.change);
         let outcome = applied.as_ref().map(|_| ()).map_err(|refused| *refused);
-        // While recovering only the end of the log counts: what was in between is not carried out.
+        // During recovery only the final state matters, so intermediate changes are not carried
+        // out.
         if let Ok(all_changed) = applied
             && !self.is_recovering()
         {
@@ -202,7 +215,7 @@ impl Engine {
         }
     }
 
-    /// Carries out what the replayed log comes to.
+    /// Carries out the assignments that result from replaying the log.
     pub(super) async fn finish_recovery(self: &Arc<Self>) {
         let assignments = self.state.read().assignments.clone();
         self.recovering.send_replace(false);
@@ -210,14 +223,15 @@ impl Engine {
             self.carry_out(changed).await;
         }
         let engine = self.clone();
-        // A server that shuts down looks for no orphans.
+        // The spawn is refused during shutdown, when orphans are not removed.
         let _started = self
             .context
             .tasks
             .spawn(async move { engine.remove_orphans().await });
     }
 
-    /// Notes why an asset does not run here, or that it does.
+    /// Records why an asset is not running on this server, or clears the error if `error` is
+    /// `None`.
     pub(super) fn note_error(&self, asset: AssetKey, error: Option<String>) {
         let mut state = self.state.write();
         match error {
@@ -239,6 +253,7 @@ async fn take_snapshot(
     let Verdict::Take { forced } = schedule.judge(occasion, node, 0) else {
         return;
     };
+
     match node.checkpoint(forced) {
         Ok(checkpoint) => {
             let covered = Covered {

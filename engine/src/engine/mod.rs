@@ -1,4 +1,5 @@
-//! The engine of a server: its streams, its part in the meta layer, its raft nodes.
+//! The engine of a server, which owns its streams, its raft nodes and its replica of the meta
+//! layer.
 
 #[cfg(feature = "mutation")]
 mod bare;
@@ -39,18 +40,18 @@ use crate::stream::Stream;
 pub use changes::ChangeError;
 pub use founding::Foundation;
 
-/// How long a shutdown waits for changes of what runs here and for the meta monitor, both together.
+/// The total time that a shutdown waits for a running placement change and for the meta monitor.
 const STOP_LIMIT: Duration = Duration::from_secs(10);
-/// The least that is left of it for the meta monitor.
+/// The minimum time that a shutdown waits for the meta monitor.
 const STOP_AT_LEAST: Duration = Duration::from_secs(1);
 
-/// How long another server is waited for that leads the meta layer from here on.
+/// The maximum time that a shutdown waits for another server to take over the meta leadership.
 const META_TRANSFER_LIMIT: Duration = Duration::from_secs(2);
-/// How long the way back to a server that asked is waited for.
+/// The maximum time to wait for a connection on which to respond to another server.
 const REACH_LIMIT: Duration = Duration::from_secs(5);
 const REACH_PAUSE: Duration = Duration::from_millis(20);
 
-/// A stream or a consumer.
+/// The key of an asset, which is a stream or a consumer.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum AssetKey {
     /// A stream.
@@ -74,51 +75,53 @@ struct TableEntry {
     queue: Option<ApplyQueue>,
 }
 
-/// What the engine's lock guards. Behind those of streams and stores, and never held across a call to a stream or
-/// consumer.
+/// The state under the engine's lock. That lock comes after those of streams and stores in the lock
+/// order, and is never held across a call to a stream or consumer.
 #[derive(Default)]
 struct State {
     meta: Option<Node>,
     assignments: Assignments,
     nodes: BTreeMap<GroupName, TableEntry>,
     streams: BTreeMap<String, Arc<Stream>>,
-    /// Why an asset that is assigned here does not run here.
+    /// The error for each asset that is assigned to this server but not running.
     errors: BTreeMap<AssetKey, String>,
-    /// Groups that could not be founded here, and how often that was tried.
+    /// The number of failed attempts for each group that this server could not found.
     unfounded: BTreeMap<GroupName, u32>,
-    /// When streams were opened again the last time.
+    /// The time at which each stream was last reopened.
     opened_again: BTreeMap<String, Instant>,
 }
 
-/// An engine.
+/// The stream engine of one server.
 pub struct Engine {
     context: Arc<Context>,
     state: RwLock<State>,
-    /// The first error of the meta layer: its entries are applied no further.
+    /// The first error of the meta layer. Once it is set, no more meta entries are applied.
     meta_error: Sticky<WriteError>,
-    /// Whether the meta layer still replays what was there before this start.
+    /// `true` while the meta layer is replaying its log after a start.
     recovering: watch::Sender<bool>,
     /// Cancelled when the engine's shutdown begins, before anything is stopped (O-37).
     stopping: Token,
     /// Cancelled once the streams are stopped.
     cluster_quit: Token,
-    /// Changes of assignments that were proposed here.
+    /// Pending assignment changes that this server proposed.
     changes: Calls<Result<(), Refused>>,
-    /// One change at a time where there is no cluster. Before every other lock of the engine.
+    /// Serializes assignment changes on a standalone server. Acquired before every other lock of
+    /// the engine.
     standalone: interlock_sync::lock::AsyncMutex<()>,
-    /// One change of what runs here at a time: the meta monitor's, or a reset's. Before every lock of a stream or consumer.
+    /// Serializes placement changes, made by the meta monitor or by a reset. Acquired before every
+    /// lock of a stream or consumer.
     placing: interlock_sync::lock::AsyncMutex<()>,
-    /// Streams that were made anew lately. A leaf lock.
+    /// The recent resets of each stream. A leaf lock.
     resets: interlock_sync::lock::Mutex<removal::Resets>,
-    /// Whether the meta monitor runs.
+    /// The slot that tracks the meta monitor task.
     meta_slot: crate::slot::Slot,
 }
 
 impl Engine {
-    /// Starts the engine: recovers the meta layer, and with it everything that is assigned here.
+    /// Starts the engine: recovers the meta layer, then everything that is assigned to this server.
     ///
     /// # Errors
-    /// The disk's.
+    /// Fails on a disk error.
     pub async fn start(context: Arc<Context>) -> Result<Arc<Self>, WriteError> {
         let engine = Self::new(context);
         if engine.context.settings.is_clustered() {
@@ -146,69 +149,69 @@ impl Engine {
         })
     }
 
-    /// What the parts of the server share.
+    /// Returns the server's shared context.
     pub fn context(&self) -> &Arc<Context> {
         &self.context
     }
 
-    /// This server.
+    /// Returns this server's id.
     pub fn me(&self) -> ServerId {
         self.context.settings.id
     }
 
-    /// Whether its shutdown has begun. The server may go on.
+    /// Returns `true` once the engine's shutdown has begun. The server itself may keep running.
     pub fn is_stopping(&self) -> bool {
         self.stopping.is_cancelled()
     }
 
-    /// Cancelled when its shutdown begins.
+    /// Returns the cancellation token that is cancelled when the engine's shutdown begins.
     pub fn stopping(&self) -> &Token {
         &self.stopping
     }
 
-    /// Cancelled when its meta layer ends.
+    /// Returns the cancellation token that is cancelled when the meta layer stops.
     pub fn cluster_quit(&self) -> &Token {
         &self.cluster_quit
     }
 
-    /// Whether the meta layer still replays.
+    /// Returns `true` while the meta layer is replaying its log.
     pub fn is_recovering(&self) -> bool {
         *self.recovering.borrow()
     }
 
-    /// The node of the meta layer.
+    /// Returns the meta layer's raft node, if there is one.
     pub fn meta(&self) -> Option<Node> {
         self.state.read().meta.clone()
     }
 
-    /// The first error of the meta layer.
+    /// Returns the first error of the meta layer, if any.
     pub fn meta_error(&self) -> Option<WriteError> {
         self.meta_error.get()
     }
 
-    /// Whether the meta monitor runs.
+    /// Returns `true` if the meta monitor is running.
     pub fn meta_is_monitored(&self) -> bool {
         self.meta_slot.status().running
     }
 
-    /// A stream that runs here.
+    /// Looks up a stream that runs on this server.
     pub fn stream(&self, name: &str) -> Option<Arc<Stream>> {
         self.state.read().streams.get(name).cloned()
     }
 
-    /// The streams that run here, in the order of their names.
+    /// Returns the streams that run on this server, sorted by name.
     pub fn streams(&self) -> Vec<Arc<Stream>> {
         self.state.read().streams.values().cloned().collect()
     }
 
-    /// A consumer that runs here.
+    /// Looks up a consumer that runs on this server.
     pub fn consumer(&self, key: &ConsumerKey) -> Option<Arc<Consumer>> {
-        // The engine's lock is released before the stream is asked.
+        // The engine's lock is released before calling into the stream.
         let stream = self.stream(&key.stream)?;
         stream.consumer(&key.name)
     }
 
-    /// Where a stream is assigned.
+    /// Returns a stream's assignment.
     pub fn stream_assignment(&self, name: &str) -> Option<StreamAssignment> {
         self.state
             .read()
@@ -217,22 +220,22 @@ impl Engine {
             .map(|stream| stream.assignment.clone())
     }
 
-    /// A stream's assignment, and those of its consumers.
+    /// Returns the assignments of a stream and its consumers.
     pub(crate) fn assigned_stream(&self, name: &str) -> Option<AssignedStream> {
         self.state.read().assignments.stream(name).cloned()
     }
 
-    /// Where a consumer is assigned.
+    /// Returns a consumer's assignment.
     pub fn consumer_assignment(&self, key: &ConsumerKey) -> Option<ConsumerAssignment> {
         self.state.read().assignments.consumer(key).cloned()
     }
 
-    /// Looks at the assignments, where they are: a copy of all of them is dear.
+    /// Runs `look` on the assignments in place, because cloning them all is expensive.
     pub(crate) fn with_assignments<T>(&self, look: impl FnOnce(&Assignments) -> T) -> T {
         look(&self.state.read().assignments)
     }
 
-    /// The first assigned stream that the look finds something in.
+    /// Returns the first `Some` that `look` yields for a stream assignment.
     pub(crate) fn find_assigned<T>(
         &self,
         look: impl Fn(&StreamAssignment) -> Option<T>,
@@ -244,7 +247,8 @@ impl Engine {
             .find_map(|stream| look(&stream.assignment))
     }
 
-    /// The consumers that the stream of this creation time has: names and creation times. `None` where it has gone.
+    /// Returns the names and creation times of a stream's consumers, or `None` if no stream has
+    /// this name and creation time.
     pub(crate) fn consumers_of(&self, stream: &str, created_ns: u64) -> Option<Vec<(String, u64)>> {
         let state = self.state.read();
         let assigned = state
@@ -260,22 +264,22 @@ impl Engine {
         )
     }
 
-    /// Whether there is a meta layer to be asked.
+    /// Returns `true` if the meta layer is available, which is always so on a standalone server.
     pub fn has_meta(&self) -> bool {
         !self.context.settings.is_clustered() || self.meta().is_some()
     }
 
-    /// All assignments.
+    /// Returns a copy of all assignments.
     pub fn assignments(&self) -> Assignments {
         self.state.read().assignments.clone()
     }
 
-    /// Why an asset does not run here although it should.
+    /// Returns the error that keeps an assigned asset from running on this server.
     pub fn assignment_error(&self, asset: &AssetKey) -> Option<String> {
         self.state.read().errors.get(asset).cloned()
     }
 
-    /// The node of a group that has a member here.
+    /// Returns the local raft node of `group`, if there is one.
     pub fn node(&self, group: &GroupName) -> Option<Node> {
         self.state
             .read()
@@ -284,17 +288,18 @@ impl Engine {
             .map(|entry| entry.node.clone())
     }
 
-    /// The groups that have a member here.
+    /// Returns the names of the groups that have a node on this server.
     pub fn groups(&self) -> Vec<GroupName> {
         self.state.read().nodes.keys().cloned().collect()
     }
 
-    /// Takes the queue of a node, once.
+    /// Takes a node's apply queue. Only the first call returns it.
     pub(crate) fn take_queue(&self, group: &GroupName) -> Option<ApplyQueue> {
         self.state.write().nodes.get_mut(group)?.queue.take()
     }
 
-    /// Gives a message to a node. Messages for groups without a member here are dropped: raft repeats them.
+    /// Passes a raft message to its group's node. Messages for groups without a local node are
+    /// dropped, since raft resends them.
     pub fn step(&self, group: &GroupName, message: raft::eraftpb::Message) {
         let node = if group.as_str() == meta::GROUP {
             self.meta()
@@ -306,25 +311,25 @@ impl Engine {
         }
     }
 
-    /// Takes a change of the meta layer that another server passed on. Nobody is told what became of it.
+    /// Proposes a meta change that another server forwarded. The sender gets no response.
     pub fn take_proposal(self: &Arc<Self>, group: &GroupName, data: Bytes) {
         let Some(node) = self.meta().filter(|_| group.as_str() == meta::GROUP) else {
             return;
         };
-        // What cannot be read would stop every server at the same entry (G-21).
+        // An undecodable entry would stop every server at the same index (G-21).
         if let Err(error) = decode::<MetaEntry>("meta entry", &data) {
             tracing::warn!(%error, "a change that was passed on is not proposed");
             return;
         }
         let proposing = async move {
-            // Not passed on again: who sent it repeats it.
+            // Do not forward the proposal again: the sender retries it.
             let _outcome = node.propose(None, data).await;
         };
-        // A server that shuts down proposes nothing.
+        // The spawn is refused during shutdown, when nothing should be proposed.
         let _started = self.context.tasks.spawn(proposing);
     }
 
-    /// Answers another server's request on behalf of a client there.
+    /// Handles a client request that another server forwarded, and sends the response back.
     pub fn answer_peer(self: &Arc<Self>, from: ServerId, id: u64, request: crate::api::Request) {
         if !self.context.seen.is_first(from, id) {
             return;
@@ -338,41 +343,48 @@ impl Engine {
                 .network
                 .send(from, PeerFrame::Response { id, response });
         };
-        // Begun here: requests of one server keep their order. A server that shuts down answers nothing.
+        // Start the future inline, so that requests from one server keep their order. During
+        // shutdown the spawn is refused and no response is sent.
         if let Err(waits) = interlock_sync::task::begin(answering) {
             let _started = self.context.tasks.spawn(waits);
         }
     }
 
-    /// Who has just started may ask before there is a connection to answer on: it is waited for.
+    /// Waits until `server` is reachable. A server that has just started may send a request before
+    /// the connection back to it exists.
     async fn until_reachable(&self, server: ServerId) {
         let reaching = async {
             while !self.context.network.is_reachable(server) {
                 sleep(REACH_PAUSE).await;
             }
         };
-        // Who is not reached by then has given up, or is gone.
+        // After the timeout, the requester has given up or is down.
         let _reached = timeout(REACH_LIMIT, reaching).await;
     }
 
-    /// Shuts the engine down. Everything on the disk stays; each stream has a snapshot of what it has applied.
+    /// Shuts the engine down. All data stays on disk, and each stream snapshots its applied state.
     pub async fn shutdown(&self) {
         self.stopping.cancel();
         self.changes.abandon_all();
         if let Some(meta) = self.meta().filter(|meta| meta.status().is_leader()) {
-            // Whoever else can lead does so at once, and not after an election timeout.
+            // Hand over leadership now, so that the other servers need not wait for an election
+            // timeout.
             let _in_time = timeout(META_TRANSFER_LIMIT, meta.step_down(None)).await;
         }
-        // What is being changed ends first: a plan that goes on under closed streams could drop a log that is still
-        // needed. None begins from here on: whoever comes to its turn looks whether the engine stops.
+
+        // Wait for the running placement change first: a plan that continues on closed streams
+        // could delete a log that is still needed. No new change starts, because each checks for
+        // shutdown after taking the lock.
         let deadline = Instant::now() + STOP_LIMIT;
         let has_ended = timeout(STOP_LIMIT, self.placing.lock()).await.is_ok();
         if !has_ended {
             tracing::warn!("a change of what runs here did not end in {STOP_LIMIT:?}");
         }
+
         for stream in self.streams() {
             stream.shutdown(self).await;
         }
+
         let meta = self.meta();
         self.cluster_quit.cancel();
         let left = deadline
@@ -384,7 +396,8 @@ impl Engine {
         if let Some(meta) = meta {
             meta.stop().await;
         }
-        // A change that did not end in time may have started others since.
+
+        // A placement change that did not finish in time may have started more streams since.
         for stream in self.streams() {
             stream.shutdown(self).await;
         }
@@ -393,6 +406,7 @@ impl Engine {
                 node.stop().await;
             }
         }
+
         let mut state = self.state.write();
         state.meta = None;
         state.streams.clear();

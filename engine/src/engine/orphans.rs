@@ -1,4 +1,5 @@
-//! Removes what no assignment names: streams and groups that were deleted while this server was away.
+//! Removes orphans: directories of streams and groups that were deleted while this server was
+//! offline.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -10,17 +11,17 @@ use super::Engine;
 use crate::core::assignment::RaftGroup;
 use crate::disk::Vfs;
 
-/// How long after the recovery orphans are looked for.
+/// The delay between the end of recovery and the search for orphans.
 const GRACE: Duration = Duration::from_secs(30);
-/// The pause before the meta layer is asked again.
+/// The delay before the meta layer is queried again.
 const PAUSE: Duration = Duration::from_secs(1);
 
 impl Engine {
-    /// Waits, and removes folders that no assignment names.
+    /// Waits for the grace period, then removes the directories that no assignment refers to.
     pub(super) async fn remove_orphans(self: Arc<Self>) {
         let current = async {
             sleep(GRACE).await;
-            // An old state calls orphan what has been assigned since.
+            // With an outdated meta state, newly assigned assets would look like orphans.
             while !self.knows_assignments().await {
                 sleep(PAUSE).await;
             }
@@ -30,6 +31,7 @@ impl Engine {
             () = self.stopping.cancelled() => return,
             () = current => {}
         }
+
         let parents = ["groups", "streams", "consumers", "ended"]
             .map(|name| self.context.settings.folder.join(name));
         for parent in parents {
@@ -53,12 +55,15 @@ impl Engine {
             }
         };
         let folders = self.context.disk.run(parent, list).await?;
-        // Asked after listing: what is listed and is to stay was assigned before it was made.
+
+        // Read the assignments after listing: a directory in use was assigned before it was
+        // created, so it is never missed.
         let kept = self.named_folders();
         let orphans: Vec<PathBuf> = folders
             .into_iter()
             .filter(|folder| !kept.contains(folder))
             .collect();
+
         let n_orphans = orphans.len();
         let remove = move |vfs: &dyn Vfs| {
             orphans
@@ -69,8 +74,9 @@ impl Engine {
         Ok(n_orphans)
     }
 
-    /// What this server keeps of a group: its log where it is a member, under any of its names; and where it is none, the
-    /// tombstones, which it needs when it starts with an old state of the meta layer.
+    /// Returns the paths that this server keeps for a group: its log under any of its names, if
+    /// this server is a member, and its tombstones. The tombstones are needed after a restart with
+    /// an outdated meta state.
     fn traces_of(&self, group: &RaftGroup) -> Vec<PathBuf> {
         let names = || group.predecessors.iter().chain([&group.name]);
         let logs = names()
@@ -85,13 +91,15 @@ impl Engine {
     }
 
     fn named_folders(&self) -> BTreeSet<PathBuf> {
-        // Consumers of this server alone, which no assignment names. Asked before the engine's lock is taken.
+        // Direct consumers have no assignment, so include all running ones. Do this before taking
+        // the engine's lock.
         let running = self
             .streams()
             .into_iter()
             .flat_map(|stream| stream.consumers());
         let mut folders: BTreeSet<PathBuf> =
             running.map(|consumer| consumer.folder().clone()).collect();
+
         let state = self.state.read();
         for stream in state.assignments.streams() {
             let assignment = &stream.assignment;
@@ -106,6 +114,7 @@ impl Engine {
                 }
             }
         }
+
         folders.extend(
             state
                 .nodes

@@ -1,4 +1,5 @@
-//! Carries out the plans of `core::assignment`: what a change of an assignment means for what runs here.
+//! Executes the plans of `core::assignment`, which update what runs on this server when an
+//! assignment changes.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -17,7 +18,8 @@ use crate::events::Event;
 use crate::failpoint;
 use crate::stream::Stream;
 
-/// An entity that a plan is carried out for. It may not exist yet, or no longer.
+/// The stream or consumer that a plan is executed for. It may not exist yet, or may have been
+/// removed.
 pub(super) enum Entity {
     Stream {
         name: String,
@@ -46,17 +48,18 @@ impl Entity {
 }
 
 impl Engine {
-    /// Carries out what changed for one entity. Waits for monitors that have to end.
+    /// Carries out an assignment change for one entity. Waits for any monitors that have to exit.
     pub(super) async fn carry_out(self: &Arc<Self>, changed: Changed) {
         failpoint!("before_placing");
         let _one_at_a_time = self.placing.lock().await;
-        // What is placed behind a shutdown nobody would stop. The next start finds it in the meta layer's log.
+        // Anything started after shutdown would never be stopped. The next start finds the change
+        // in the meta log.
         if !self.is_stopping() {
             self.place(changed).await;
         }
     }
 
-    /// The same for who holds the placing already.
+    /// Carries out an assignment change. The caller must hold the `placing` lock.
     pub(super) async fn place(self: &Arc<Self>, changed: Changed) {
         match changed {
             Changed::Stream { old, new } => self.place_stream(old, new).await,
@@ -64,7 +67,7 @@ impl Engine {
         }
     }
 
-    /// The same for a task that a placing may start.
+    /// A boxed version of `place`, for a task that `place` itself may spawn.
     pub(super) fn place_boxed<'a>(
         self: &'a Arc<Self>,
         changed: Changed,
@@ -92,6 +95,7 @@ impl Engine {
             self.close_unless_sound(Running::Stream(stream), groups)
                 .await;
         }
+
         let old = old.filter(|old| {
             let entity = self.stream(&name).map(Running::Stream);
             self.was_placed(
@@ -100,6 +104,7 @@ impl Engine {
                 new.as_ref().map(|new| &new.group),
             )
         });
+
         let steps = plan(
             self.me(),
             old.as_ref().map(|old| Placement {
@@ -112,6 +117,7 @@ impl Engine {
             }),
             self.stream(&name).is_some(),
         );
+
         let is_made = steps.contains(&Step::CreateEntity);
         let old_group = old.map(|old| old.group);
         self.take_steps(
@@ -123,8 +129,9 @@ impl Engine {
             steps,
         )
         .await;
+
         if is_made && self.stream(&name).is_some() {
-            // A stream that is made later than its consumers were assigned has them now.
+            // Place any consumers that were assigned before the stream was created here.
             let assigned = self
                 .assignments()
                 .stream(&name)
@@ -148,9 +155,10 @@ impl Engine {
             && running.is_assigned(new)
             && !self.is_to_found(&Running::Consumer(running.clone()), &new.group)
         {
-            // It came with its stream.
+            // The consumer was already placed together with its stream.
             return;
         }
+
         if let Some(running) = running {
             let groups = (
                 old.as_ref().map(|old| &old.group),
@@ -159,6 +167,7 @@ impl Engine {
             self.close_unless_sound(Running::Consumer(running), groups)
                 .await;
         }
+
         let old = old.filter(|old| {
             let entity = self.consumer(&key).map(Running::Consumer);
             self.was_placed(
@@ -167,6 +176,7 @@ impl Engine {
                 new.as_ref().map(|new| &new.group),
             )
         });
+
         let steps = plan(
             self.me(),
             old.as_ref().map(|old| Placement {
@@ -184,8 +194,8 @@ impl Engine {
             .await;
     }
 
-    /// Whether what runs here is where its assignment was. A group that was to be founded here and is not comes about by
-    /// the next change of its assignment, whatever changes.
+    /// Returns `true` if the `old` assignment has taken effect here. A group that this server has
+    /// failed to found counts as not placed, so any change of its assignment retries.
     fn was_placed(
         &self,
         running: Option<&Running>,
@@ -197,9 +207,12 @@ impl Engine {
         !new.is_some_and(|group| old.name == group.name && is_to_found(group))
     }
 
-    /// Closes an entity that a plan must not go on with: whoever opens it again has what is on the disk. It is one that
-    /// could not read, whose state and store may have parted; or one that goes on without its group and has not applied
-    /// all of the group's log, after a restart for one: what is opened as the only replica takes the log over.
+    /// Closes an entity that a plan must not continue with, so that it is reopened from disk. There
+    /// are two cases.
+    ///
+    /// After a read failure, its state and store may have diverged. Or it is scaling down to one
+    /// replica without having applied the whole log, for example after a restart; the reopened
+    /// replica then takes over that log.
     async fn close_unless_sound(
         self: &Arc<Self>,
         running: Running,
@@ -238,12 +251,12 @@ impl Engine {
                 return;
             }
         }
-        // A success takes back what an earlier failure left in health (O-39).
+        // A success clears any error that an earlier failure left for the health check (O-39).
         self.note_error(entity.asset(), None);
     }
 
-    /// A step failed. What leads alone and was to found a group is read on, and nothing else (W8): as long as the group
-    /// is not founded nobody else has it.
+    /// Handles a failed step. An unreplicated leader that was about to found a group stays
+    /// available for reads only (W8), because no other server has its data until the group exists.
     async fn end_plan(self: &Arc<Self>, entity: &Entity, step: Step, error: &WriteError) {
         let founds = matches!(step, Step::EndAlone | Step::CreateGroup);
         let group = entity
@@ -253,11 +266,11 @@ impl Engine {
             .running(entity)
             .filter(|running| founds && running.member().leads())
         {
-            // It is opened again by who drove it, and placed then.
+            // The entity's driver reopens it, and it is placed again then.
             Some(running) if running.is_unreadable() => {}
             Some(_) if group.is_some() => {}
             Some(running) => {
-                // What it has cannot be made durable.
+                // The entity's data cannot be made durable.
                 running.fail(error).await;
                 self.note_failure(entity, error);
             }
@@ -286,7 +299,8 @@ impl Engine {
             (Step::CreateGroup, running) => self.create_group(entity, running.as_ref()).await?,
             (Step::CreateEntity, None) => self.create_entity(entity).await?,
             (Step::ClearGroupNode, _) => self.forget_group(old).await?,
-            // What the store could not make durable is in the log only, and is taken from there at the next start.
+            // Keep the log: it is the only copy of what the store failed to make durable, and the
+            // next start recovers from it.
             (Step::DeleteGroup, Some(running)) if running.member().write_error.is_set() => {
                 self.forget_node(old)
             }
@@ -295,7 +309,7 @@ impl Engine {
             (Step::StepDown, Some(running)) => {
                 let preferred = entity.new_group().and_then(|group| group.preferred);
                 if let Some(node) = running.member().node() {
-                    // A node that is closed leads no more.
+                    // A closed node is no longer the leader, so the error is ignored.
                     let _closed = node.step_down(preferred).await;
                 }
             }
@@ -344,7 +358,8 @@ impl Engine {
         running.member().slot.stop().await;
     }
 
-    /// Forgets the old group's node; one that nobody was linked to is deleted.
+    /// Removes the old group's node from the table. Deletes the node if it still runs, which means
+    /// that no entity was linked to it.
     async fn forget_group(&self, old: Option<&RaftGroup>) -> Result<(), WriteError> {
         let Some(old) = old else { return Ok(()) };
         let entry = self.state.write().nodes.remove(&old.name);
@@ -357,7 +372,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Forgets the old group's node, and removes its folder.
+    /// Removes the old group's node from the table and deletes its directory.
     async fn delete_group(&self, old: Option<&RaftGroup>) -> Result<(), WriteError> {
         let Some(old) = old else { return Ok(()) };
         let entry = self.state.write().nodes.remove(&old.name);
@@ -368,7 +383,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Forgets a node that was stopped, and leaves its log.
+    /// Removes a stopped node from the table and keeps its log.
     fn forget_node(&self, old: Option<&RaftGroup>) {
         let entry = old.and_then(|old| self.state.write().nodes.remove(&old.name));
         drop(entry);
@@ -386,7 +401,7 @@ impl Engine {
             return;
         }
         running.link(entity);
-        // Last: it signals whoever reads what was linked.
+        // Link the member last, because that notifies the tasks that read the new assignment.
         running.member().link(group.clone(), node);
     }
 
@@ -407,13 +422,16 @@ impl Engine {
             if !group.is_replicated() {
                 self.may_lead_alone(&group.name).await?;
             } else if self.has_failed_to_found(&group.name) {
-                // What is left of the attempt is no log: the group is founded on the entity's own files, once it is open.
+                // The remains of the failed attempt are not a valid log. The group is founded from
+                // the entity's own files once it is open.
                 self.remove_unfounded(&group.name).await?;
             } else if self.has_log(group).await? {
-                // It was founded before: what it has now is in its log, and not in the entity's own files.
+                // The group was founded earlier, so the current state is in its log and not in the
+                // entity's own files.
                 self.create_group(entity, None).await?;
             }
         }
+
         match entity {
             Entity::Stream {
                 name,
@@ -455,7 +473,7 @@ impl Engine {
         if !started && crate::mutant!(M09) {
             std::mem::forget(slot.register().await);
         }
-        // A refused future is dropped, and the registration with it (O-8).
+        // A refused future is dropped, which also ends the registration (O-8).
         if !started {
             tracing::debug!("the server shuts down: no monitor");
         }
@@ -466,7 +484,8 @@ impl Engine {
         if let Running::Consumer(consumer) = &running
             && crate::mutant!(M07)
         {
-            // Counted elsewhere: the slot of the consumer does not know of it.
+            // The bug: the task registers with another slot, so the consumer's slot does not know
+            // about it.
             let unregistered = crate::slot::Slot::default().register().await;
             let _started = self
                 .context
@@ -480,6 +499,7 @@ impl Engine {
             consumer.clone().become_leader_alone(self).await;
             return;
         }
+
         let presence = running.member().slot.register().await;
         let _started = match running {
             Running::Stream(stream) => self
@@ -493,7 +513,7 @@ impl Engine {
         };
     }
 
-    /// Leads a consumer that no plan is carried out for.
+    /// Starts the unreplicated driver of a consumer that has no plan, such as a direct consumer.
     pub(super) async fn lead_consumer_alone(self: &Arc<Self>, consumer: Arc<Consumer>) {
         self.lead_alone(Running::Consumer(consumer)).await;
     }
@@ -514,6 +534,7 @@ impl Engine {
         if let Some(old) = old.filter(|old| !old.is_replicated()) {
             self.end_alone(&old.name).await?;
         }
+
         match running {
             Running::Stream(stream) => {
                 self.state.write().streams.remove(stream.name());
@@ -567,7 +588,8 @@ impl Engine {
         }
     }
 
-    /// Takes a stream out of the tables, with the nodes of its consumers: these end with it, and come again with it.
+    /// Removes a stream and its consumers' nodes from the tables. Those nodes stop and restart
+    /// together with the stream.
     pub(super) fn forget_stream(&self, stream: &Stream) {
         let groups: Vec<_> = stream
             .consumers()
@@ -581,7 +603,8 @@ impl Engine {
         }
     }
 
-    /// A step failed: the asset does not run here, and health says why. What is on the disk stays.
+    /// Stops an asset after a failed step and records the error for the health check. Its data
+    /// stays on disk.
     async fn give_up(self: &Arc<Self>, entity: &Entity, error: &WriteError) {
         if self.is_stopping() {
             tracing::debug!("{}: {error}", entity.asset());
@@ -595,14 +618,15 @@ impl Engine {
         }
         if let Some(running) = self.running(entity) {
             running.member().slot.stop().await;
-            // The next change makes it anew: nothing can be done with what is closed.
+            // A closed entity is unusable, so the next assignment change recreates it.
             self.forget(&running);
             self.close(running).await;
         }
     }
 }
 
-/// Deletes a node; a folder that cannot be removed is an orphan, and is looked for at the next start.
+/// Deletes a node. A directory that cannot be removed becomes an orphan, which is cleaned up at the
+/// next start.
 async fn delete(node: &crate::raft::Node) {
     if let Err(error) = node.delete().await {
         tracing::warn!("group {}: its folder stays: {error}", node.group());

@@ -1,4 +1,4 @@
-//! Removals and resets that do not begin with the meta layer.
+//! Removals and resets that a server initiates itself, rather than the meta layer.
 
 use std::collections::BTreeMap;
 use std::future::Future;
@@ -15,20 +15,23 @@ use crate::events::Event;
 use crate::failpoint;
 use crate::stream::Stream;
 
-/// A stream that has to be opened again sooner than this after the last time has not been helped by it.
+/// If a stream must be reopened again within this time, the previous reopening is considered to
+/// have failed.
 const LASTS: Duration = Duration::from_secs(60);
-/// The pause before the second reset of a stream in a row; each further one is twice as long.
+/// The delay before a stream's second consecutive reset. It doubles with each further reset.
 const PAUSE: Duration = Duration::from_secs(1);
 const PAUSE_MAX: Duration = Duration::from_secs(16);
-/// A stream that was made anew longer ago begins without a pause again.
+/// The time after a stream's last reset at which its backoff is forgotten.
 const MEMORY: Duration = Duration::from_secs(120);
 
-/// The resets of the streams that were made anew lately: how many in a row, and when the last one was due.
+/// The backoff state of recently reset streams: the number of consecutive resets, and when the last
+/// one was due.
 #[derive(Default)]
 pub(super) struct Resets(BTreeMap<String, (u32, Instant)>);
 
 impl Resets {
-    /// Notes a reset: how long it has to wait. What did not help just now does not help at once either.
+    /// Records a reset and returns the delay before it may run. Repeating a reset that just failed
+    /// would not help immediately.
     fn pause(&mut self, stream: &str, now: Instant) -> Duration {
         self.0
             .retain(|_, (_, due)| now.saturating_duration_since(*due) < MEMORY);
@@ -44,8 +47,8 @@ impl Resets {
 }
 
 impl Engine {
-    /// Deletes a consumer that nobody uses, where that is not the meta layer's to decide: without a cluster, or where the
-    /// consumer is a server's own.
+    /// Deletes an inactive consumer that the cluster does not manage: one on a standalone server,
+    /// or a direct consumer.
     pub(crate) async fn delete_inactive(self: &Arc<Self>, consumer: &Arc<Consumer>) {
         let key = consumer.key().clone();
         let assigned = self.consumer_assignment(&key);
@@ -67,18 +70,19 @@ impl Engine {
             .tell(Event::ConsumerDeleted { consumer: key });
     }
 
-    /// Makes a stream anew from its group: its messages come from the log and from the leader. Runs on a task of its own:
-    /// it waits for the monitor that asked for it.
+    /// Wipes a stream and rebuilds it from its group's log and leader. Must run on its own task,
+    /// because it waits for the monitor that requested it.
     pub(crate) fn reset_stream(
         self: Arc<Self>,
         stream: Arc<Stream>,
     ) -> Pin<Box<dyn Future<Output = ()> + Send>> {
-        // Boxed: it starts a monitor, and a monitor may start it.
+        // Boxed because of recursion: a reset starts a monitor, and a monitor may start a reset.
         Box::pin(self.make_anew(stream, true))
     }
 
-    /// Opens a stream again that could not read: its index is built from the disk. Runs on a task of its own, too. Where
-    /// that does not last, the replicas are asked; one that has none is not written any more.
+    /// Reopens a stream after a read failure, rebuilding its index from disk. Must run on its own
+    /// task. If the failure recurs soon, a replicated stream is reset from its peers and an
+    /// unreplicated one stops accepting writes.
     pub(crate) fn open_again(
         self: Arc<Self>,
         stream: Arc<Stream>,
@@ -102,7 +106,7 @@ impl Engine {
         })
     }
 
-    /// Makes a stream anew, from nothing or from what is on the disk.
+    /// Recreates a stream: empty if `is_wiped`, otherwise from its data on disk.
     async fn make_anew(self: Arc<Self>, stream: Arc<Stream>, is_wiped: bool) {
         if is_wiped {
             let pause = self.resets.lock().pause(stream.name(), Instant::now());
@@ -114,11 +118,13 @@ impl Engine {
                 () = sleep(pause) => {}
             }
         }
+
         let _one_at_a_time = self.placing.lock().await;
         let is_the_same = |running: Arc<Stream>| Arc::ptr_eq(&running, &stream);
         if self.is_stopping() || !self.stream(stream.name()).is_some_and(is_the_same) {
             return;
         }
+
         stream.member().slot.stop().await;
         if let Some(node) = stream.member().take_node() {
             node.stop().await;
@@ -128,16 +134,18 @@ impl Engine {
             .write()
             .nodes
             .remove(&stream.member().group().name);
+
         if is_wiped {
             stream.remove(&self).await;
         } else {
             stream.close(&self).await;
         }
+
         failpoint!("between_close_and_place");
         let Some(assignment) = self.stream_assignment(stream.name()) else {
             return;
         };
-        // Its consumers come with it.
+        // Placing the stream also places its consumers.
         self.place(Changed::Stream {
             old: None,
             new: Some(assignment),
@@ -148,7 +156,8 @@ impl Engine {
 
 #[cfg(feature = "mutation")]
 impl Engine {
-    /// Spawns a monitor where one runs already, as no code of the engine does.
+    /// Spawns a second monitor for a stream that already has one. The engine itself never does
+    /// this.
     pub async fn spawn_second_monitor(self: &Arc<Self>, stream: &Arc<Stream>) {
         let presence = stream.member().slot.register().await;
         let _started = self
@@ -157,7 +166,7 @@ impl Engine {
             .spawn(stream.clone().monitor(self.clone(), presence));
     }
 
-    /// Takes the handle of the meta layer away, or gives it back: the one that was there.
+    /// Replaces the meta layer's node and returns the previous one.
     pub fn swap_meta(&self, node: Option<crate::raft::Node>) -> Option<crate::raft::Node> {
         std::mem::replace(&mut self.state.write().meta, node)
     }

@@ -1,7 +1,8 @@
-//! Groups that could not be founded: the server that has the data keeps it, and tries again.
+//! Retries the founding of groups. After a failure, the server that has the data keeps it and tries
+//! again.
 //!
-//! Nobody else can found them. What a failed attempt left of a log is removed before the next one: nobody has been
-//! promised anything by it, and what could not be synced is not trusted (W7).
+//! No other server can found such a group. The partial log of a failed attempt is removed before
+//! the next one: no promise depends on it, and data that could not be synced is not trusted (W7).
 
 use std::sync::Arc;
 
@@ -16,12 +17,13 @@ use crate::core::write_error::WriteError;
 use crate::disk::sync_folder;
 use crate::events::Event;
 
-/// The pause before the second attempt; each further one is twice as long.
+/// The delay before the second attempt. It doubles with each further attempt.
 const PAUSE: Duration = Duration::from_secs(1);
 const PAUSE_MAX: Duration = Duration::from_secs(32);
 
 impl Engine {
-    /// Whether an entity that runs here alone is still to found the group that it is assigned to.
+    /// Returns `true` if an entity still runs unreplicated here and has yet to found its assigned
+    /// group.
     pub(super) fn is_to_found(&self, running: &Running, group: &RaftGroup) -> bool {
         let member = running.member();
         group.is_founded_by(self.me())
@@ -30,12 +32,12 @@ impl Engine {
             && self.node(&group.name).is_none()
     }
 
-    /// Whether an attempt to found a group has failed here since the start.
+    /// Returns `true` if an attempt to found `group` has failed since this server started.
     pub(super) fn has_failed_to_found(&self, group: &GroupName) -> bool {
         self.state.read().unfounded.contains_key(group)
     }
 
-    /// Notes that an attempt to found a group has failed.
+    /// Records a failed attempt to found `group`.
     pub(super) fn note_unfounded(&self, group: &GroupName) {
         *self
             .state
@@ -45,7 +47,7 @@ impl Engine {
             .or_insert(0) += 1;
     }
 
-    /// Removes what an attempt that failed has left of a group's log.
+    /// Removes the partial log that a failed attempt left behind.
     pub(super) async fn remove_unfounded(&self, group: &GroupName) -> Result<(), WriteError> {
         let folder = self.context.group_folder(group);
         let removed = folder.clone();
@@ -63,7 +65,7 @@ impl Engine {
             .map_err(|error| WriteError::io("remove", &folder, &error))
     }
 
-    /// Tells of an attempt that has failed, and has the next one made after a pause.
+    /// Reports a failed attempt and schedules the next one after a backoff.
     pub(super) fn found_later(
         self: &Arc<Self>,
         asset: AssetKey,
@@ -73,6 +75,7 @@ impl Engine {
         let Some(n_failed) = self.state.read().unfounded.get(&group).copied() else {
             return;
         };
+
         let n_earlier = n_failed.saturating_sub(1);
         let (name, text) = (asset.to_string(), error.to_string());
         self.context.events.tell(Event::FoundingFailed {
@@ -85,9 +88,10 @@ impl Engine {
             asset.clone(),
             Some(format!("its group is not founded: {text}")),
         );
+
         let pause = PAUSE.saturating_mul(1 << n_earlier.min(10)).min(PAUSE_MAX);
         let engine = self.clone();
-        // A server that shuts down founds nothing: its next start does.
+        // The spawn is refused during shutdown. The next start founds the group.
         let _started = self
             .context
             .tasks
@@ -108,7 +112,7 @@ impl Engine {
             () = sleep(pause) => {}
         }
         let _one_at_a_time = self.placing.lock().await;
-        // A change of the assignment may have tried since: that attempt has its own successor.
+        // An assignment change may have made another attempt since, which schedules its own retry.
         let is_latest = self.state.read().unfounded.get(&group) == Some(&n_failed);
         if self.is_stopping() || !is_latest {
             return;
@@ -119,7 +123,8 @@ impl Engine {
         }
     }
 
-    /// The assignment of an asset as something new, where it is to this group.
+    /// Returns an asset's current assignment as a creation, if the asset is still assigned to
+    /// `group`.
     fn assigned_to(&self, asset: &AssetKey, group: &GroupName) -> Option<Changed> {
         match asset {
             AssetKey::Stream(name) => {

@@ -1,4 +1,4 @@
-//! What runs on this server under an assignment, a stream or a consumer alike.
+//! A common interface to the streams and consumers that run on this server.
 
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ use crate::core::write_error::WriteError;
 use crate::member::Member;
 use crate::stream::Stream;
 
-/// What runs here.
+/// A stream or consumer that runs on this server.
 pub(super) enum Running {
     Stream(Arc<Stream>),
     Consumer(Arc<Consumer>),
@@ -38,7 +38,7 @@ impl Running {
         }
     }
 
-    /// The last entry of the group's log that has had its effect.
+    /// Returns the index of the last log entry that has taken effect.
     pub(super) fn processed(&self) -> u64 {
         match self {
             Self::Stream(stream) => stream.digest().0,
@@ -46,7 +46,8 @@ impl Running {
         }
     }
 
-    /// Gives it its assignment: what is its own of it, and not its part's in the group.
+    /// Passes the new assignment to the stream or consumer itself. Its `Member` is linked
+    /// separately.
     pub(super) fn link(&self, entity: &Entity) {
         match (entity, self) {
             (Entity::Stream { new: Some(new), .. }, Self::Stream(stream)) => stream.link(new),

@@ -1,4 +1,4 @@
-//! What an engine does for other servers' members: catch-ups.
+//! Serves catch-up requests from replicas on other servers.
 
 use std::sync::Arc;
 
@@ -8,7 +8,7 @@ use crate::events::Event;
 use crate::peer::PeerFrame;
 
 impl Engine {
-    /// Another member of a stream's group has told how far it lacks nothing.
+    /// Records the index up to which another member of a stream's group reports being caught up.
     pub(crate) fn note_whole(&self, from: ServerId, stream: &str, group: &GroupName, applied: u64) {
         if let Some(stream) = self.stream(stream) {
             stream.member().note_whole(from, group.clone(), applied);
@@ -28,6 +28,7 @@ impl Engine {
         else {
             return;
         };
+
         let refuse = |reason: &str| PeerFrame::CatchupRefused {
             id,
             reason: reason.to_owned(),
@@ -44,14 +45,17 @@ impl Engine {
             network.send(from, refuse("this server does not have all of it"));
             return;
         }
+
         stream.hold(index);
         let (disk, folder) = (
             self.context.disk.clone(),
             stream.store().folder().to_owned(),
         );
         let (name, engine) = (stream.name().to_owned(), self.clone());
-        // Taken before anything is waited for: a connection that is lost meanwhile ends this.
+        // Get the cancellation token before the first await, so that losing the connection at any
+        // later point cancels the task.
         let token = self.context.served.token(from);
+
         let serving = async move {
             let reading = disk.run(&folder, move |_vfs| {
                 stream.chunk(index, first_seq, last_seq)
@@ -84,7 +88,7 @@ impl Engine {
                         with: from,
                         reason,
                     });
-                    // Where the connection is lost nobody hears it.
+                    // If the connection is lost, this refusal is simply dropped.
                     network.send(
                         from,
                         PeerFrame::CatchupRefused {
@@ -95,7 +99,7 @@ impl Engine {
                 }
             }
         };
-        // A server that shuts down serves nobody.
+        // The spawn is refused during shutdown, when no catch-ups are served.
         let _started = self.context.tasks.spawn(serving);
     }
 }

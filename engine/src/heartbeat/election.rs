@@ -1,5 +1,5 @@
-//! The election worker: takes triggers, and is alone allowed to ask the elector, for one partition at a time and each no
-//! longer than its limit.
+//! The election worker, which receives triggers and is the only caller of the elector. It runs at
+//! most one election per partition, each with a timeout.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -14,24 +14,24 @@ use interlock_sync::token::Token;
 use super::trigger::TriggerQueue;
 use super::{Partition, Table, Timing};
 
-/// No leader was elected: whose turn it is, or what failed.
+/// The error for an election that produced no leader, with a description of the cause.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("no leader elected: {0}")]
 pub struct ElectionFailed(pub String);
 
-/// Has a leader elected. Whoever is not in a position to propose one does nothing.
+/// Runs leader elections. A server that cannot propose a leader does nothing.
 pub trait Elector: Send + Sync + 'static {
-    /// Has a new leader elected for this partition.
+    /// Elects a new leader for `partition`.
     fn elect<'a>(
         &'a self,
         partition: &'a Partition,
     ) -> Pin<Box<dyn Future<Output = Result<(), ElectionFailed>> + Send + 'a>>;
 }
 
-/// The partitions whose election runs.
+/// The partitions that have an election in progress.
 type Marks = Arc<ConcurrentMap<Partition, ()>>;
 
-/// The worker.
+/// The task that starts an election for each trigger.
 pub struct ElectionWorker {
     elector: Arc<dyn Elector>,
     table: Arc<Table>,
@@ -40,8 +40,9 @@ pub struct ElectionWorker {
     elections: JoinSet<()>,
 }
 
-/// A running election. On every way out (done, failed, timed out, panicked, dropped) its mark goes; and but for the
-/// first, its partition is watched again, so that its silence leads to another attempt.
+/// A guard for a running election. However the election ends (success, failure, timeout, panic,
+/// drop), its mark is removed. Unless it succeeded, the partition is watched again, so that
+/// continued silence triggers another attempt.
 struct Election {
     marks: Marks,
     table: Arc<Table>,
@@ -59,7 +60,7 @@ impl Drop for Election {
 }
 
 impl ElectionWorker {
-    /// A worker without elections. Partitions whose election fails are watched again in this table.
+    /// Creates an idle worker. Partitions whose election fails are watched again in `table`.
     pub fn new(elector: Arc<dyn Elector>, table: Arc<Table>, timing: Timing) -> Self {
         Self {
             elector,
@@ -70,12 +71,13 @@ impl ElectionWorker {
         }
     }
 
-    /// How many elections run.
+    /// Returns the number of running elections.
     pub fn n_running(&self) -> usize {
         self.marks.len()
     }
 
-    /// Takes triggers until its owner ends; elections that run then are dropped.
+    /// Handles triggers until `quit` is cancelled. Elections that are still running are then
+    /// dropped.
     pub async fn run(mut self, mut queue: TriggerQueue, quit: Token) {
         loop {
             let has_room = self.elections.len() < self.timing.max_elections.max(1);
@@ -95,7 +97,7 @@ impl ElectionWorker {
         }
     }
 
-    /// Starts an election, unless one runs for this partition or it needs none.
+    /// Starts an election, unless the partition already has one running or does not need one.
     pub fn start(&mut self, partition: Partition) {
         if partition.is_internal() {
             return;
@@ -118,7 +120,7 @@ impl ElectionWorker {
             .spawn(elect(election, self.elector.clone(), self.timing));
     }
 
-    /// Marks a partition, in one operation (G-19). False where it was marked.
+    /// Marks a partition in one atomic operation (G-19). Returns `false` if it was already marked.
     fn mark(&self, partition: &Partition) -> bool {
         match self.marks.entry(partition.clone()) {
             Entry::Occupied(_) => false,
@@ -160,7 +162,7 @@ mod tests {
     use std::pin::Pin;
     use std::sync::Arc;
 
-    /// Ends as the topic says.
+    /// A mock elector whose outcome depends on the topic's name.
     #[derive(Default)]
     struct ByTopic {
         asked: Mutex<Vec<Partition>>,

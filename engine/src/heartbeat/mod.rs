@@ -1,12 +1,14 @@
-//! Who is alive: a table of the partitions that others send to this server, a scan for those that fell silent, and a
-//! worker that has a new leader elected for them (`docs/engine/heartbeats.md`).
+//! Failure detection by heartbeats (`docs/engine/heartbeats.md`). A table tracks the partitions
+//! that other servers send to this one, a scan finds those that fell silent, and a worker elects
+//! new leaders for them.
 //!
 //! ```text
 //! connections ──refresh──▶ Table ──scan──▶ TimeoutMonitor ──try_send──▶ triggers ──▶ ElectionWorker ──▶ Elector
 //! ```
 //!
-//! The guards of the table are leaves of the lock order: nothing is called, sent or awaited while one lives. A key
-//! leaves the table only after its trigger was queued, and only if nothing was heard since (I-S21).
+//! The table's guards are leaves of the lock order: nothing is called, sent or awaited while one is
+//! held. A key is removed only after its trigger was queued, and only if no frame has arrived since
+//! (I-S21).
 
 mod election;
 mod monitor;
@@ -30,12 +32,12 @@ pub use trigger::{Offer, TriggerQueue, TriggerSender, triggers};
 pub struct Partition {
     /// The topic.
     pub topic: Arc<str>,
-    /// Its number within the topic.
+    /// The partition's number within the topic.
     pub number: u32,
 }
 
 impl Partition {
-    /// A partition of a topic.
+    /// Creates the id of a partition.
     pub fn new(topic: impl AsRef<str>, number: u32) -> Self {
         Self {
             topic: topic.as_ref().into(),
@@ -43,7 +45,7 @@ impl Partition {
         }
     }
 
-    /// Topics of the system itself have no leader of their own to be elected.
+    /// Returns `true` for a system topic, for which no leader is elected here.
     pub fn is_internal(&self) -> bool {
         self.topic.starts_with("__")
     }
@@ -55,20 +57,20 @@ impl fmt::Display for Partition {
     }
 }
 
-/// Intervals and limits.
+/// The intervals and limits of failure detection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Timing {
-    /// Between two heartbeats of a sender.
+    /// The interval between a sender's heartbeats.
     pub heartbeat: Duration,
-    /// Between two scans of the table.
+    /// The interval between scans of the table.
     pub scan: Duration,
-    /// Silence that counts as a failure.
+    /// The duration of silence that counts as a failure.
     pub silence: Duration,
-    /// An election at most.
+    /// The timeout of an election.
     pub election: Duration,
-    /// Triggers that wait at most.
+    /// The maximum number of queued triggers.
     pub max_queued: usize,
-    /// Elections at one time at most.
+    /// The maximum number of concurrent elections.
     pub max_elections: usize,
 }
 

@@ -1,4 +1,5 @@
-//! The timeout monitor: scans the table, queues a trigger for each partition that fell silent.
+//! The timeout monitor, which scans the table and queues a trigger for each partition that fell
+//! silent.
 
 use std::sync::Arc;
 
@@ -12,30 +13,31 @@ use super::Elector;
 use super::trigger::{Offer, TriggerSender};
 use super::{Table, Timing};
 
-/// What the monitors of a table do and have done.
+/// Counters for the timeout monitors of a table.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct MonitorStatus {
-    /// Tasks that scan.
+    /// The number of running scan tasks.
     pub n_running: usize,
-    /// Triggers that were queued.
+    /// The number of triggers that were queued.
     pub n_queued: u64,
-    /// Triggers that found the queue full or closed. Their partitions are still watched.
+    /// The number of triggers that found the queue full or closed. Their partitions are still
+    /// watched.
     pub n_refused: u64,
 }
 
-/// Scans one table. There is one for each receiver, and it ends with it.
+/// Scans one table for silent partitions. Each receiver has one monitor, which stops with it.
 #[derive(Clone)]
 pub struct TimeoutMonitor {
     table: Arc<Table>,
     triggers: TriggerSender,
     timing: Timing,
-    /// A leaf lock, held for one addition.
+    /// A leaf lock, held for a single counter update.
     status: Arc<Mutex<MonitorStatus>>,
     #[cfg(feature = "mutation")]
     elector: Option<Arc<dyn Elector>>,
 }
 
-/// Counts a running monitor for as long as it lives.
+/// A guard that counts a monitor as running.
 struct Running(Arc<Mutex<MonitorStatus>>);
 
 impl Running {
@@ -52,7 +54,7 @@ impl Drop for Running {
 }
 
 impl TimeoutMonitor {
-    /// A monitor that does not run yet.
+    /// Creates a monitor without starting it.
     pub fn new(table: Arc<Table>, triggers: TriggerSender, timing: Timing) -> Self {
         Self {
             table,
@@ -64,7 +66,7 @@ impl TimeoutMonitor {
         }
     }
 
-    /// Gives it what it should not have.
+    /// Gives the monitor direct access to the elector, which only a mutation uses.
     #[cfg(feature = "mutation")]
     pub fn knowing(self, elector: Arc<dyn Elector>) -> Self {
         Self {
@@ -73,12 +75,12 @@ impl TimeoutMonitor {
         }
     }
 
-    /// What it does and has done, its clones included.
+    /// Returns the counters, which are shared with all clones.
     pub fn status(&self) -> MonitorStatus {
         *self.status.lock()
     }
 
-    /// Scans until its owner ends.
+    /// Scans periodically until `quit` is cancelled.
     pub async fn run(self, quit: Token) {
         let _running = Running::enter(self.status.clone());
         let mut scans = interval(self.timing.scan);
@@ -92,8 +94,8 @@ impl TimeoutMonitor {
         }
     }
 
-    /// One scan. The table is looked at first, and changed when no guard of it lives. A key goes after its trigger was
-    /// queued, and stays where there is no room (O-34, G-19).
+    /// Runs one scan. The table is read first, and only modified once no guard is held. A key is
+    /// removed after its trigger was queued, and kept if the queue is full (O-34, G-19).
     pub async fn scan(&self, now: Instant) {
         #[cfg(feature = "mutation")]
         if crate::mutant!(M101) {
@@ -135,7 +137,8 @@ mod tests {
     use std::collections::BTreeMap;
     use std::sync::Arc;
 
-    /// I-S21 and I-L7, over random frames, scans and a worker that takes triggers when it likes.
+    /// Checks I-S21 and I-L7 under random frames, scans, and a worker that takes triggers at random
+    /// times.
     #[tokio::test(start_paused = true)]
     async fn a_partition_is_watched_or_was_triggered_since_it_was_heard_of() {
         let partitions: Vec<Partition> = (0..8).map(|number| Partition::new("t", number)).collect();
@@ -147,6 +150,7 @@ mod tests {
             let mut heard: BTreeMap<&Partition, Instant> = BTreeMap::new();
             let mut triggered: BTreeMap<Partition, Instant> = BTreeMap::new();
             let mut n_gone = 0;
+
             for second in 0..400 {
                 let is_quiet = second >= 200;
                 for partition in partitions.iter().filter(|_| !is_quiet) {
@@ -155,6 +159,7 @@ mod tests {
                         heard.insert(partition, Instant::now());
                     }
                 }
+
                 if second % 5 == 0 {
                     let before = table.silent(Instant::now(), timing.silence);
                     monitor.scan(Instant::now()).await;
@@ -176,6 +181,7 @@ mod tests {
                         () = std::future::ready(()) => {}
                     }
                 }
+
                 for (partition, heard) in &heard {
                     let is_covered = triggered
                         .get(*partition)

@@ -1,4 +1,5 @@
-//! The receiver: the connections that partitions come in on, one monitor and one worker for all of them.
+//! The receiver, which handles the connections on which partitions arrive. All connections share
+//! one monitor and one worker.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -10,7 +11,8 @@ use interlock_sync::token::Token;
 use super::monitor::{MonitorStatus, TimeoutMonitor};
 use super::{ElectionWorker, Elector, Partition, Table, Timing, triggers};
 
-/// A receiver. Its monitor and worker end with it, and do not come with connections (G-18).
+/// The receiving side of failure detection. Its monitor and worker stop with it, and are not
+/// spawned per connection (G-18).
 pub struct Receiver {
     table: Arc<Table>,
     monitor: TimeoutMonitor,
@@ -18,17 +20,18 @@ pub struct Receiver {
     tasks: Tracker,
 }
 
-/// What is seen of a receiver from outside.
+/// A snapshot of a receiver's counters.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ReceiverStatus {
-    /// Partitions that are watched.
+    /// The number of watched partitions.
     pub n_watched: usize,
-    /// Its monitor.
+    /// The counters of the timeout monitor.
     pub monitor: MonitorStatus,
 }
 
 impl Receiver {
-    /// Starts the monitor and the worker. They end with the token, if the receiver does not end before.
+    /// Starts the monitor and the worker. They stop when `quit` is cancelled or the receiver is
+    /// dropped.
     pub fn start(elector: Arc<dyn Elector>, timing: Timing, quit: &Token) -> Self {
         let (table, quit, tasks) = (
             Arc::new(Table::default()),
@@ -54,7 +57,7 @@ impl Receiver {
         }
     }
 
-    /// A peer has connected.
+    /// Registers a connection from a peer.
     pub fn connect(&self) -> Connection {
         #[cfg(feature = "mutation")]
         if crate::mutant!(M107) {
@@ -66,12 +69,12 @@ impl Receiver {
         }
     }
 
-    /// What it watches.
+    /// Returns the table of watched partitions.
     pub fn table(&self) -> &Arc<Table> {
         &self.table
     }
 
-    /// What is seen of it.
+    /// Returns the receiver's counters.
     pub fn status(&self) -> ReceiverStatus {
         ReceiverStatus {
             n_watched: self.table.n_watched(),
@@ -79,7 +82,7 @@ impl Receiver {
         }
     }
 
-    /// Ends the monitor and the worker, and waits until they are gone.
+    /// Stops the monitor and the worker, and waits until they have exited.
     pub async fn stop(&self) {
         self.quit.cancel();
         self.tasks.close();
@@ -93,15 +96,15 @@ impl Drop for Receiver {
     }
 }
 
-/// A connection and the partitions that are multiplexed on it. When it goes they stay watched: their silence is what
-/// the monitor looks for.
+/// A connection and the partitions multiplexed on it. They stay watched after the connection is
+/// dropped, so that the monitor notices their silence.
 pub struct Connection {
     table: Arc<Table>,
     partitions: BTreeSet<Partition>,
 }
 
 impl Connection {
-    /// A frame with data of a partition: the partition is alive, and from here on one of this connection's.
+    /// Handles a data frame: refreshes the partition and associates it with this connection.
     pub fn data_frame(&mut self, partition: &Partition, now: Instant) {
         if self.table.refresh(partition, now).is_some() {
             tracing::debug!(%partition, "watched");
@@ -111,7 +114,8 @@ impl Connection {
         }
     }
 
-    /// The peer has said which partitions it carries. Those that are new are watched; of the others it says no more.
+    /// Replaces the set of partitions that the peer carries. New ones are watched, and omitted ones
+    /// are no longer refreshed by this connection.
     pub fn carries(&mut self, partitions: BTreeSet<Partition>, now: Instant) {
         for partition in partitions.difference(&self.partitions) {
             self.table.watch(partition, now);
@@ -119,7 +123,7 @@ impl Connection {
         self.partitions = partitions;
     }
 
-    /// A frame without data: the peer is alive, and with it all partitions of this connection (G-16).
+    /// Handles a heartbeat frame, which refreshes all partitions of this connection (G-16).
     pub fn heartbeat_frame(&self, now: Instant) {
         if crate::mutant!(M106) {
             return;

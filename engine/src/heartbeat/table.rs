@@ -1,4 +1,4 @@
-//! The table: partition to the time of its last frame.
+//! The heartbeat table, which maps each partition to the time of its last frame.
 
 use interlock_sync::map::{ConcurrentMap, Entry};
 use interlock_sync::time::{Duration, Instant};
@@ -8,7 +8,8 @@ use super::Partition;
 /// Fixed, so that the same keys share shards on every machine.
 const N_SHARDS: usize = 16;
 
-/// When each partition was last heard of. Each call takes one shard's lock at a time and releases it before it returns.
+/// The time of each partition's last frame. Each call locks one shard at a time and releases it
+/// before returning.
 pub struct Table {
     seen: ConcurrentMap<Partition, Instant>,
 }
@@ -23,7 +24,8 @@ impl Default for Table {
 }
 
 impl Table {
-    /// A frame has come. Times only grow. For a partition that is new: how many are watched with it.
+    /// Records a frame; the stored time never decreases. If the partition is new, returns the
+    /// number of watched partitions.
     pub fn refresh(&self, partition: &Partition, now: Instant) -> Option<usize> {
         let is_new = match self.seen.entry(partition.clone()) {
             Entry::Occupied(mut seen) => {
@@ -35,7 +37,7 @@ impl Table {
                 let _guard = unseen.insert(now);
                 #[cfg(feature = "mutation")]
                 if crate::mutant!(M103) {
-                    // The length takes the lock of each shard, and this one's is held.
+                    // `len` locks every shard, and this shard's lock is already held.
                     return Some(self.seen.len());
                 }
                 true
@@ -44,23 +46,23 @@ impl Table {
         is_new.then(|| self.seen.len())
     }
 
-    /// Watches a partition from now on, unless something was heard of it.
+    /// Starts watching a partition at `now`, unless it is already in the table.
     pub fn watch(&self, partition: &Partition, now: Instant) {
         self.seen.entry(partition.clone()).or_insert(now);
     }
 
-    /// When this partition was last heard of; nothing where it is not watched.
+    /// Returns the time of the partition's last frame, or `None` if it is not watched.
     pub fn last_seen(&self, partition: &Partition) -> Option<Instant> {
         self.seen.get(partition).map(|seen| *seen)
     }
 
-    /// How many partitions are watched.
+    /// Returns the number of watched partitions.
     pub fn n_watched(&self) -> usize {
         self.seen.len()
     }
 
-    /// Partitions that were silent for so long, with their times, in the order of their names. Nothing is changed before
-    /// the iteration's guards are gone (O-33).
+    /// Returns the partitions that have been silent for at least `silence`, with their last times,
+    /// sorted by name. The table is not modified while the iteration holds guards (O-33).
     pub fn silent(&self, now: Instant, silence: Duration) -> Vec<(Partition, Instant)> {
         let mut silent = Vec::new();
         for entry in &self.seen {
@@ -69,7 +71,7 @@ impl Table {
                 silent.push((entry.key().clone(), seen));
                 #[cfg(feature = "mutation")]
                 if crate::mutant!(M102) {
-                    // The iterator holds the lock of the shard that this needs.
+                    // The iterator holds the lock of the shard that `remove` needs.
                     self.seen.remove(entry.key());
                 }
             }
@@ -78,13 +80,14 @@ impl Table {
         silent
     }
 
-    /// Forgets a partition, unless something was heard of it since it was observed (G-17). Whether it is forgotten.
+    /// Removes a partition unless a frame has arrived since `observed` (G-17). Returns `true` if it
+    /// was removed.
     pub fn remove_observed(&self, partition: &Partition, observed: Instant) -> bool {
         let is_observed = |_: &Partition, seen: &Instant| *seen == observed || crate::mutant!(M104);
         self.seen.remove_if(partition, is_observed).is_some()
     }
 
-    /// What the bug of M-101 needs: the elector is called from within the iteration.
+    /// Implements mutation M-101, which calls the elector from within the iteration.
     #[cfg(feature = "mutation")]
     pub(super) async fn elect_within_iteration(
         &self,
@@ -95,7 +98,7 @@ impl Table {
         let mut elected = Vec::new();
         for entry in &self.seen {
             if now.saturating_duration_since(*entry.value()) >= silence {
-                // The guard of the shard lives while the elector waits for the node.
+                // The shard's guard is held while the elector waits for the node.
                 elector.elect(entry.key()).await.ok();
                 elected.push(entry.key().clone());
             }

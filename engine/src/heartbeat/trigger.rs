@@ -1,4 +1,5 @@
-//! The queue between the monitor and the worker: bounded, never waited for by the sender, each partition once.
+//! The bounded queue from the monitor to the worker. Sending never blocks, and each partition is
+//! queued at most once.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -8,36 +9,36 @@ use interlock_sync::lock::Mutex;
 
 use super::Partition;
 
-/// What became of a trigger.
+/// The result of queueing a trigger.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Offer {
-    /// The worker will take it.
+    /// The trigger was queued.
     Queued,
-    /// One for the same partition waits already.
+    /// A trigger for the same partition is already queued.
     AlreadyQueued,
-    /// Too many wait.
+    /// The queue is full.
     Full,
     /// There is no worker.
     Closed,
 }
 
-/// The partitions whose triggers wait. A leaf lock, held for one set operation.
+/// The partitions that have a queued trigger. A leaf lock, held for one set operation.
 type Waiting = Arc<Mutex<BTreeSet<Partition>>>;
 
-/// The monitor's end. Clones send to the same queue.
+/// The monitor's end of the trigger queue. Clones send to the same queue.
 #[derive(Clone)]
 pub struct TriggerSender {
     sender: mpsc::Sender<Partition>,
     waiting: Waiting,
 }
 
-/// The worker's end.
+/// The worker's end of the trigger queue.
 pub struct TriggerQueue {
     receiver: mpsc::Receiver<Partition>,
     waiting: Waiting,
 }
 
-/// A queue for so many triggers.
+/// Creates a queue with capacity for `max_queued` triggers.
 pub fn triggers(max_queued: usize) -> (TriggerSender, TriggerQueue) {
     let (sender, receiver) = mpsc::channel(max_queued.max(1));
     let waiting = Waiting::default();
@@ -53,7 +54,7 @@ pub fn triggers(max_queued: usize) -> (TriggerSender, TriggerQueue) {
 impl TriggerSender {
     /// Queues a trigger, without waiting.
     pub fn offer(&self, partition: &Partition) -> Offer {
-        // Marked before it is sent: the worker takes the mark away as it receives.
+        // Mark the partition before sending, because the worker clears the mark when it receives.
         if !self.waiting.lock().insert(partition.clone()) {
             return Offer::AlreadyQueued;
         }
@@ -68,7 +69,7 @@ impl TriggerSender {
 }
 
 impl TriggerQueue {
-    /// The next trigger; nothing once all senders are gone.
+    /// Waits for the next trigger. Returns `None` once all senders are dropped.
     pub async fn next(&mut self) -> Option<Partition> {
         let partition = self.receiver.recv().await?;
         self.waiting.lock().remove(&partition);

@@ -1,4 +1,4 @@
-//! Creating, changing and deleting consumers: on the meta layer's leader.
+//! Handles requests to create, change and delete consumers, on the meta leader.
 
 use std::sync::Arc;
 
@@ -30,6 +30,7 @@ impl Engine {
         let Some(of_stream) = self.stream_assignment(stream) else {
             return Response::Error(ApiError::STREAM_NOT_FOUND);
         };
+
         if config.name.is_empty() && !config.durable {
             config.name = format!("e{:x}", self.context().clock.now_ns());
         }
@@ -39,6 +40,7 @@ impl Engine {
         if let Some(reason) = refuse_name(&config.name) {
             return Response::Error(ApiError::invalid_config(reason));
         }
+
         let key = ConsumerKey {
             stream: stream.to_owned(),
             name: config.name.clone(),
@@ -59,6 +61,7 @@ impl Engine {
                 Err(error) => return Response::Error(error),
             },
         };
+
         match self.change(MetaChange::AssignConsumer(assignment)).await {
             Ok(()) => self.consumer_info_once_it_runs(&key).await,
             Err(error) => refusal(error),
@@ -74,7 +77,8 @@ impl Engine {
         )
     }
 
-    /// A consumer with another configuration, and with that perhaps with another number of replicas.
+    /// Returns a consumer's assignment with a new configuration, which may change its number of
+    /// replicas.
     fn changed_consumer(
         &self,
         of_stream: &StreamAssignment,
@@ -84,6 +88,7 @@ impl Engine {
         if let Some(error) = refuse_change(&of_stream.config, &old.config, &config) {
             return Err(error);
         }
+
         let peers = of_stream
             .group
             .target
@@ -94,6 +99,7 @@ impl Engine {
         if n_replicas == current.len() {
             return Ok(ConsumerAssignment { config, ..old });
         }
+
         let wanted = servers_of_consumer(peers, current, n_replicas);
         let name = self.new_group_name("C", &format!("{}-{}", old.stream, config.name));
         Ok(ConsumerAssignment {
@@ -114,8 +120,9 @@ impl Engine {
             .as_ref()
             .unwrap_or(&of_stream.group.peers);
         let n_replicas = n_replicas(&config, of_stream.config.retention, peers.len())?;
+
         let created_ns = self.context().clock.now_ns();
-        // Not always the first one: consumers of one replica spread over their stream's servers.
+        // Vary the first server, so that single-replica consumers spread over the stream's servers.
         let offset = usize::try_from(created_ns / 1000 % peers.len() as u64).unwrap_or(0);
         let servers = peers
             .iter()
@@ -124,6 +131,7 @@ impl Engine {
             .take(n_replicas)
             .copied()
             .collect();
+
         let stream = of_stream.config.name.clone();
         let group = RaftGroup::fresh(
             self.new_group_name("C", &format!("{stream}-{}", config.name)),
@@ -208,7 +216,7 @@ impl Engine {
     }
 }
 
-/// A consumer's replicas, unless it asks for a number that cannot be.
+/// Returns a consumer's number of replicas, or an error if the requested number is not possible.
 fn n_replicas(
     config: &ConsumerConfig,
     retention: Retention,

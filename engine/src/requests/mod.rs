@@ -1,4 +1,4 @@
-//! Requests of clients: who answers them, and passing them on to that server.
+//! Routes each client request to the server that can handle it.
 
 mod consumers;
 mod placing;
@@ -16,34 +16,34 @@ use crate::engine::Engine;
 use crate::peer::PeerFrame;
 use crate::stream::{NoAnswer, Stream};
 
-/// How long a leader is looked for.
+/// The maximum time to search for a leader.
 const LEADER_LIMIT: Duration = Duration::from_secs(4);
-/// The pause between two looks.
+/// The delay between attempts to find a leader.
 const LEADER_PAUSE: Duration = Duration::from_millis(50);
-/// The same, until what another server has decided is known here.
+/// The polling interval while waiting for another server's decision to be applied locally.
 const KNOWN_PAUSE: Duration = Duration::from_millis(5);
-/// How long another server's answer is waited for, besides what the request itself may wait.
+/// The maximum time to wait for another server's response, on top of the request's own wait.
 const PEER_LIMIT: Duration = Duration::from_secs(12);
 
-/// How long a restore may take besides.
+/// The additional time allowed for a restore.
 const RESTORE_LIMIT: Duration = Duration::from_secs(300);
 
-/// Who can answer a request.
+/// The server that can handle a request.
 enum Route {
     /// The leader of the meta layer.
     MetaLeader,
     /// The leader of a stream.
     Stream(String),
-    /// A server that has a stream.
+    /// Any server that has a replica of the stream.
     Replica(String),
     /// The leader of a consumer.
     Consumer(ConsumerKey),
-    /// Nobody.
+    /// No server: the request fails with this error.
     Nobody(ApiError),
 }
 
 impl Engine {
-    /// Answers a client: here, or through the server that can.
+    /// Handles a client request, locally or by forwarding it to the responsible server.
     pub async fn handle(self: &Arc<Self>, request: Request) -> Response {
         let deadline = Instant::now() + LEADER_LIMIT;
         loop {
@@ -64,7 +64,7 @@ impl Engine {
 
     async fn try_once(self: &Arc<Self>, request: &Request) -> Response {
         let route = match self.route(request) {
-            // Who has not read all assignments does not know that there is none.
+            // A server that is behind on the assignments cannot know that the asset does not exist.
             Route::Nobody(_) if !self.knows_assignments().await => {
                 return Response::Error(ApiError::NOT_LEADER);
             }
@@ -89,6 +89,7 @@ impl Engine {
         if server == self.me() {
             return self.handle_here(request.clone()).await;
         }
+
         let call = self.context().requests.begin_to(server);
         let frame = PeerFrame::Request {
             id: call.number(),
@@ -96,30 +97,33 @@ impl Engine {
         };
         let network = &self.context().network;
         if !network.is_reachable(server) || !network.try_send(server, frame) {
-            // Nothing was asked: another attempt does no harm, and by then another server may lead.
+            // The request was not sent, so a retry is safe, and by then another server may lead.
             return Response::Error(ApiError::NOT_LEADER);
         }
+
         let own_wait = match request {
             Request::Fetch { fetch, .. } => fetch.expires,
             Request::StreamRestore { .. } | Request::StreamFill { .. } => RESTORE_LIMIT,
             _ => Duration::ZERO,
         };
         let response = match call.wait(PEER_LIMIT + own_wait).await {
-            // Its engine is shut down, so nothing was done: another server will lead.
+            // The other server's engine is shut down, so the request had no effect and another
+            // server will take over.
             Some(Response::Error(error)) if error == ApiError::NOT_ENABLED => {
                 Response::Error(ApiError::NOT_LEADER)
             }
             Some(response) => response,
-            // Asked again, of who leads then.
+            // The request is idempotent, so it is retried with the next leader.
             None if may_be_repeated(request) => Response::Error(ApiError::NOT_LEADER),
             None => Response::Error(ApiError::OUTCOME_UNKNOWN),
         };
+
         self.until_known_here(request, &response).await;
         response
     }
 
-    /// What another server has created is known here before its creator hears of it, who may ask for it next. Gives up
-    /// after a while: this server may be cut off from the others' decisions.
+    /// Waits until a stream or consumer that another server created is known locally, since the
+    /// client may use it next. Times out, because this server may be partitioned from the others.
     async fn until_known_here(&self, request: &Request, response: &Response) {
         let deadline = Instant::now() + LEADER_LIMIT;
         let is_known = || match (request, response) {
@@ -192,24 +196,26 @@ impl Engine {
         }
     }
 
-    /// The stream that takes a subject.
+    /// Returns the name of the stream that stores `subject`.
     fn stream_of(&self, subject: &str) -> Option<String> {
         self.with_assignments(|assignments| assignments.stream_of(subject).map(str::to_owned))
     }
 
-    /// Servers that may lead, the likeliest first.
+    /// Returns the servers that may be the leader, most likely first.
     fn candidates(&self, route: &Route) -> Vec<ServerId> {
         if let Route::Replica(name) = route {
             let peers = self
                 .stream_assignment(name)
                 .map(|assignment| assignment.group.peers)
                 .unwrap_or_default();
-            // This one first, where it is one. Where it lacks messages it says so, and the others are asked.
+            // Try this server first if it has a replica. If that is incomplete it declines, and the
+            // others are tried.
             let here = peers.iter().copied().filter(|peer| *peer == self.me());
             return here
                 .chain(peers.iter().copied().filter(|peer| *peer != self.me()))
                 .collect();
         }
+
         let (leader, peers) = match route {
             Route::MetaLeader if !self.context().settings.is_clustered() => {
                 (Some(self.me()), vec![])
@@ -235,9 +241,10 @@ impl Engine {
             }
             Route::Replica(_) | Route::Nobody(_) => (None, vec![]),
         };
+
         match leader {
             Some(leader) => vec![leader],
-            // A member knows better who leads; this server is none, or its member knows of no leader either.
+            // This server is not a member or knows no leader, so try the other members.
             None => peers
                 .into_iter()
                 .filter(|peer| *peer != self.me())
@@ -245,7 +252,7 @@ impl Engine {
         }
     }
 
-    /// Answers what this server can answer; `NOT_LEADER` where it cannot.
+    /// Handles a request locally. Returns `NOT_LEADER` if this server cannot handle it.
     pub(crate) async fn handle_here(self: &Arc<Self>, request: Request) -> Response {
         match request {
             Request::StreamCreate(config) => self.create_stream(config).await,
@@ -302,6 +309,7 @@ impl Engine {
         let Some(stream) = name.and_then(|name| self.stream(&name)) else {
             return Response::Error(ApiError::NOT_LEADER);
         };
+
         let answered = match request {
             Request::Publish(publish) => stream.publish(publish).await,
             Request::StreamInfo(_) => stream
@@ -342,9 +350,10 @@ impl Engine {
         else {
             return Response::Error(ApiError::NOT_LEADER);
         };
+
         let answered = match request {
             Request::ConsumerInfo { .. } => match consumer.begin().await {
-                // What cannot be written can still be looked at.
+                // A consumer with a write error can still report its state.
                 Ok(()) | Err(NoAnswer::NotWritten) => {
                     let mut info = consumer.info();
                     info.n_pending = consumer.n_pending().unwrap_or(info.n_pending);
@@ -354,7 +363,7 @@ impl Engine {
             },
             Request::ConsumerStepDown { .. } => {
                 if let Some(node) = consumer.member().node() {
-                    // It is closed where it fails: then it does not lead.
+                    // This only fails if the node is closed, and then it is not the leader.
                     let _closed = node.step_down(None).await;
                 }
                 Ok(Response::Done)
@@ -373,13 +382,15 @@ impl Engine {
             NoAnswer::NotWritten if self.context().settings.answers_failed_writes => {
                 Response::Error(ApiError::STORE_FAILED)
             }
-            // No acknowledgement, and no rejection that replicas would have to agree on (W9).
+            // Send neither an acknowledgement nor a rejection, on which the replicas would have to
+            // agree (W9).
             NoAnswer::NotWritten => Response::Silence,
         }
     }
 }
 
-/// Whether it makes no difference that a request may have been done already.
+/// Returns `true` if a request is idempotent, so that it can be retried when its outcome is
+/// unknown.
 fn may_be_repeated(request: &Request) -> bool {
     match request {
         Request::StreamInfo(_)

@@ -1,4 +1,4 @@
-//! Which servers get the replicas; consumers live where their stream does.
+//! Chooses the servers for replicas. Consumers are placed on their stream's servers.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,8 +10,8 @@ use crate::core::names::{GroupName, ServerId};
 use crate::engine::Engine;
 
 impl Engine {
-    /// Servers for so many replicas: those of `keep` first, then those that are heard of, and of these those with the fewest.
-    /// `None` where there are too few.
+    /// Chooses `n_replicas` servers, preferring those in `keep`, then reachable ones, then those
+    /// with the fewest streams. Returns `None` if there are too few.
     pub(super) fn choose_servers(
         &self,
         n_replicas: usize,
@@ -29,6 +29,7 @@ impl Engine {
                 *n_assets.entry(*server).or_default() += 1;
             }
         }
+
         let mut chosen: Vec<ServerId> = keep.iter().copied().take(n_replicas).collect();
         let is_silent = |server: ServerId| {
             let peers = self
@@ -45,6 +46,7 @@ impl Engine {
             .map(|(server, n)| (is_silent(server), n, server))
             .collect();
         others.sort_unstable();
+
         chosen.extend(
             others
                 .into_iter()
@@ -54,7 +56,7 @@ impl Engine {
         (chosen.len() == n_replicas).then_some(chosen)
     }
 
-    /// A name that no group has had.
+    /// Returns a group name that has never been used.
     pub(super) fn new_group_name(&self, kind: &str, asset: &str) -> GroupName {
         GroupName::new(format!(
             "{kind}-{asset}-{:x}",
@@ -62,7 +64,7 @@ impl Engine {
         ))
     }
 
-    /// The group after its replicas were told to be on these servers.
+    /// Returns the group that results from moving the replicas of `old` to the `wanted` servers.
     pub(super) fn moved_group(
         &self,
         old: &RaftGroup,
@@ -73,12 +75,13 @@ impl Engine {
         peers.extend(wanted.iter().filter(|server| !old.peers.contains(server)));
         let is_same = wanted.len() == old.peers.len()
             && wanted.iter().all(|server| old.peers.contains(server));
+
         match (old.is_replicated(), is_same) {
-            // A new name and nothing else: the group goes on with its predecessor's log.
+            // A pure rename: the group continues with its predecessor's log.
             (true, true) => {
                 let mut predecessors = old.predecessors.clone();
                 predecessors.push(old.name.clone());
-                // Who founded the group stays who has its data, should it not have begun yet.
+                // Keep the founders, which still hold the data if the group has not started yet.
                 RaftGroup {
                     name,
                     predecessors,
@@ -87,7 +90,7 @@ impl Engine {
                 }
             }
             (false, true) => old.clone(),
-            // The leader changes the members one step at a time, and settles it with the meta layer.
+            // The leader changes the membership step by step, then reports to the meta layer.
             (true, false) => RaftGroup {
                 peers,
                 target: Some(wanted),
@@ -96,7 +99,8 @@ impl Engine {
             (false, false) => {
                 let target = (peers.len() != wanted.len()).then(|| wanted.clone());
                 let founders = old.peers.clone();
-                // Who has the data votes alone at first, and leads at once; who joins has nothing to lead with.
+                // The server with the data starts as the only voter and leads immediately. Joining
+                // servers have no data to lead with.
                 let preferred = founders.first().copied();
                 let grown_from = Some(old.name.clone());
                 RaftGroup {
@@ -112,7 +116,8 @@ impl Engine {
         }
     }
 
-    /// Has the consumers of a stream go where it goes. On the meta layer's leader, when it has moved the stream.
+    /// Moves a stream's consumers to the stream's servers. The meta leader calls this after moving
+    /// the stream.
     pub(super) async fn move_consumers(self: &Arc<Self>, stream: &str) {
         let Some(assigned) = self.assigned_stream(stream) else {
             return;
@@ -125,8 +130,9 @@ impl Engine {
         }
     }
 
-    /// The same on the stream's leader, again and again: whoever moved the stream may have come to nothing before its
-    /// consumers were moved. A change of an assignment that is another by then does not count.
+    /// Proposes to move a stream's consumers to its servers. The stream's leader calls this
+    /// periodically, because the meta leader may have failed before moving them. A proposal based
+    /// on an outdated assignment is rejected.
     pub(crate) async fn have_consumers_follow(self: &Arc<Self>, stream: &str) {
         let Some(assigned) = self.assigned_stream(stream) else {
             return;
@@ -139,6 +145,7 @@ impl Engine {
     fn to_be_moved(&self, assigned: &AssignedStream) -> Vec<ConsumerAssignment> {
         let StreamAssignment { config, group, .. } = &assigned.assignment;
         let servers = group.target.as_ref().unwrap_or(&group.peers);
+
         let mut moved = Vec::new();
         for consumer in assigned.consumers.values() {
             let current = consumer
@@ -163,8 +170,9 @@ impl Engine {
     }
 }
 
-/// Replicas of a consumer whose stream has so many. By default as many, and one where it is ephemeral; not more. Where the
-/// stream lets go of what its consumers have settled, each of its members has to know of that.
+/// Returns the number of replicas for a consumer whose stream has `of_stream`. The default is the
+/// stream's number, or one if the consumer is ephemeral, and the stream's number is the maximum. If
+/// the stream removes settled messages, each of its members needs a replica to know about them.
 pub(super) fn n_replicas_in(
     config: &ConsumerConfig,
     retention: Retention,
@@ -181,7 +189,8 @@ pub(super) fn n_replicas_in(
     }
 }
 
-/// The servers of a consumer: of its stream's, and of these those that have it already first.
+/// Chooses a consumer's servers among those of its stream, preferring the servers that already host
+/// it.
 pub(super) fn servers_of_consumer(
     of_stream: &[ServerId],
     current: &[ServerId],

@@ -1,4 +1,5 @@
-//! Restoring a stream: created by the meta layer's leader, filled by its own, and removed again where that fails.
+//! Restores a stream: the meta leader creates it, the stream's leader fills it, and it is deleted
+//! again if that fails.
 
 use std::sync::Arc;
 
@@ -20,11 +21,14 @@ impl Engine {
         if self.stream_assignment(&stream).is_some() {
             return Response::Error(ApiError::STREAM_NAME_EXISTS);
         }
+
         let created = self.create_stream(config).await;
         if !matches!(created, Response::Stream(_)) {
             return created;
         }
-        // Asked once: a second leader would be given what the first one has stored already.
+
+        // Do not retry: a new leader would be sent messages that the previous one has already
+        // stored.
         let filled = Box::pin(self.try_once(&Request::StreamFill {
             stream: stream.clone(),
             messages,
@@ -33,6 +37,7 @@ impl Engine {
         if matches!(filled, Response::Stream(_)) {
             return filled;
         }
+
         let removed = Box::pin(self.handle(Request::StreamDelete(stream.clone()))).await;
         if removed != Response::Done {
             tracing::warn!("half of stream {stream} stays: {removed:?}");

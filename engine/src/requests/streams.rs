@@ -1,4 +1,4 @@
-//! Creating, changing and deleting streams: on the meta layer's leader.
+//! Handles requests to create, change and delete streams, on the meta leader.
 
 use std::sync::Arc;
 
@@ -14,11 +14,11 @@ use crate::core::names::{ServerId, refuse_name};
 use crate::core::subject::refuse_filter;
 use crate::engine::{ChangeError, Engine};
 
-/// How long a new asset's leader is waited for before the client is answered.
+/// The maximum time to wait for a new stream's leader before responding to the client.
 const START_LIMIT: Duration = Duration::from_secs(10);
 const START_PAUSE: Duration = Duration::from_millis(20);
 
-/// What a failed change means to a client.
+/// Converts a failed assignment change into an error response.
 pub(super) fn refusal(error: ChangeError) -> Response {
     Response::Error(match error {
         ChangeError::Refused(Refused::StreamExists) => ApiError::STREAM_NAME_EXISTS,
@@ -26,7 +26,7 @@ pub(super) fn refusal(error: ChangeError) -> Response {
         ChangeError::Refused(Refused::ConsumersOverlap) => ApiError::WORK_QUEUE_FILTERS_OVERLAP,
         ChangeError::Refused(Refused::NoStream) => ApiError::STREAM_NOT_FOUND,
         ChangeError::Refused(Refused::NoConsumer) => ApiError::CONSUMER_NOT_FOUND,
-        // Asked again: another server leads, or somebody else changed the asset first.
+        // `NOT_LEADER` causes a retry: another server leads, or a concurrent change won.
         ChangeError::NotLeader(_) | ChangeError::Refused(Refused::Outdated) => ApiError::NOT_LEADER,
         ChangeError::Unknown => ApiError::OUTCOME_UNKNOWN,
         ChangeError::Unavailable(_) => ApiError::UNAVAILABLE,
@@ -34,7 +34,7 @@ pub(super) fn refusal(error: ChangeError) -> Response {
 }
 
 impl Engine {
-    /// Whether this server decides about assets.
+    /// Returns `true` if this server is the meta leader or is standalone.
     pub(super) fn leads_meta(&self) -> bool {
         !self.context().settings.is_clustered()
             || self.meta().is_some_and(|meta| meta.status().is_leader())
@@ -44,6 +44,7 @@ impl Engine {
         if !self.leads_meta() {
             return Response::Error(ApiError::NOT_LEADER);
         }
+
         if config.subjects.is_empty() {
             config.subjects = vec![config.name.clone()];
         }
@@ -54,12 +55,14 @@ impl Engine {
                 Response::Error(ApiError::STREAM_NAME_EXISTS)
             };
         }
+
         if let Some(error) = self.refuse_stream(&config) {
             return Response::Error(error);
         }
         let Some(servers) = self.choose_servers(usize::from(config.replicas), &[]) else {
             return Response::Error(ApiError::NO_SUITABLE_PEERS);
         };
+
         let name = config.name.clone();
         let assignment = StreamAssignment {
             group: RaftGroup::fresh(self.new_group_name("S", &name), servers),
@@ -71,6 +74,7 @@ impl Engine {
             },
             revision: 0,
         };
+
         match self.change(MetaChange::AssignStream(assignment)).await {
             Ok(()) => self.info_once_it_runs(&name).await,
             Err(error) => refusal(error),
@@ -100,7 +104,7 @@ impl Engine {
             .map(|()| ApiError::SUBJECT_OVERLAP)
     }
 
-    /// A new asset's leader answers for it, once it runs.
+    /// Waits until a stream is running, and returns the state that its leader reports.
     async fn info_once_it_runs(self: &Arc<Self>, name: &str) -> Response {
         let deadline = Instant::now() + START_LIMIT;
         loop {
@@ -118,6 +122,7 @@ impl Engine {
         if !self.leads_meta() {
             return Response::Error(ApiError::NOT_LEADER);
         }
+
         if config.subjects.is_empty() {
             config.subjects = vec![config.name.clone()];
         }
@@ -132,18 +137,20 @@ impl Engine {
                 "the retention of a stream cannot change",
             ));
         }
+
         let mut keep = old
             .group
             .target
             .clone()
             .unwrap_or_else(|| old.group.peers.clone());
-        // Who leads is kept: it has everything that was acknowledged.
+        // Keep the leader, because it has every acknowledged message.
         if let Some(leader) = self.leader_of_stream(&config.name).await {
             keep.sort_by_key(|server| *server != leader);
         }
         let Some(servers) = self.choose_servers(usize::from(config.replicas), &keep) else {
             return Response::Error(ApiError::NO_SUITABLE_PEERS);
         };
+
         let is_moved = servers.len() != old.group.peers.len();
         let group = if is_moved {
             self.moved_group(
@@ -154,6 +161,7 @@ impl Engine {
         } else {
             old.group.clone()
         };
+
         let name = config.name.clone();
         let changed = self
             .change(MetaChange::UpdateStream(StreamAssignment {
@@ -165,6 +173,7 @@ impl Engine {
         if let Err(error) = changed {
             return refusal(error);
         }
+
         if is_moved {
             crate::failpoint!("stream_moved");
             self.move_consumers(&name).await;
@@ -196,11 +205,13 @@ impl Engine {
         let Some(old) = self.stream_assignment(name) else {
             return Response::Error(ApiError::STREAM_NOT_FOUND);
         };
+
         let known = &self.context().settings.servers;
         let are_known = peers.iter().all(|peer| known.contains(peer));
         if peers.len() != usize::from(old.config.replicas) || !are_known {
             return Response::Error(ApiError::NO_SUITABLE_PEERS);
         }
+
         let group = self.moved_group(&old.group, peers.clone(), self.new_group_name("S", name));
         match self
             .change(MetaChange::UpdateStream(StreamAssignment { group, ..old }))

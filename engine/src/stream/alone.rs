@@ -1,4 +1,5 @@
-//! A stream of one replica: one task makes it durable, lets messages expire and syncs the store.
+//! The driver of an unreplicated stream: a single task that makes writes durable, expires messages
+//! and syncs the store.
 
 use std::sync::Arc;
 
@@ -13,30 +14,33 @@ use crate::engine::Engine;
 use crate::events::Event;
 use crate::slot::Presence;
 
-/// [`Stream::sync_interval`] where the settings have none.
+/// The default for [`Stream::sync_interval`].
 const SYNC_INTERVAL: Duration = Duration::from_secs(120);
-/// How often messages are looked at that may be too old.
+/// The interval between checks for expired messages.
 pub(super) const EXPIRY_INTERVAL: Duration = Duration::from_secs(1);
 
-/// How long a client's entry may wait for the disk.
+/// The maximum time a client's entry waits to become durable.
 const DURABLE_LIMIT: Duration = Duration::from_secs(10);
 
 impl Stream {
-    /// Drives the stream while this server is its only one.
+    /// Drives the stream while this server holds its only replica.
     pub(crate) async fn drive_alone(self: Arc<Self>, engine: Arc<Engine>, mut presence: Presence) {
         if !presence.enter() {
             return;
         }
         let token = self.member.slot.token();
         let leadership = self.member.begin_leadership();
+
         self.store.set_reclaim_floor(u64::MAX);
         self.set_alone(true);
         self.enforce_limits().await;
         self.keep_for_consumers(&engine, leadership);
+
         let mut wanted = self.wanted_index.subscribe();
         let mut sync_due = Instant::now() + self.sync_interval();
         let mut expiry_due = Instant::now() + EXPIRY_INTERVAL;
-        // What was accepted before this task began is no change that it would see.
+        // Flush once up front, because the watch does not report entries accepted before this task
+        // subscribed.
         let mut can_write = self.make_durable(&mut wanted).await;
         while can_write {
             interlock_sync::select! {
@@ -56,16 +60,18 @@ impl Stream {
                 }
             }
         }
+
         if let Some(reason) = self.unreadable() {
             self.open_again(&engine, reason);
         }
-        // What was accepted and waits for the disk is made durable, or its client learns nothing.
+        // Make the remaining accepted entries durable, or their clients would get no response.
         let _last = self.make_durable(&mut wanted).await;
         self.member.end_leadership();
         drop(presence);
     }
 
-    /// Has the stream opened again, by a task of its own: it waits for whoever drives the stream.
+    /// Reopens the stream in a separate task, because reopening waits for the stream's driver to
+    /// exit.
     pub(super) fn open_again(self: &Arc<Self>, engine: &Arc<Engine>, reason: String) {
         engine.context().events.tell(Event::OpenedAgain {
             stream: self.name.clone(),
@@ -77,7 +83,8 @@ impl Stream {
             .spawn(engine.clone().open_again(self.clone(), reason));
     }
 
-    /// Asks for everything up to an index to be durable, and waits. `false` where it failed or will not be done.
+    /// Requests that everything up to `index` be made durable, and waits. Returns `false` on
+    /// failure or timeout.
     pub(super) async fn until_durable(&self, index: u64) -> bool {
         self.wanted_index.send_if_modified(|wanted| {
             let grows = index > *wanted;
@@ -86,7 +93,7 @@ impl Stream {
         });
         let mut durable = self.durable_index.subscribe();
         let waiting = durable.wait_for(|seen| seen.index >= index || seen.has_failed);
-        // Who makes it durable may have left: then the client learns nothing.
+        // The driver may have exited. The wait then times out and the client is not acknowledged.
         let reached = timeout(DURABLE_LIMIT, waiting)
             .await
             .ok()
@@ -95,11 +102,11 @@ impl Stream {
         reached.is_some_and(|seen| seen.index >= index || (seen.has_failed && crate::mutant!(M61)))
     }
 
-    /// Makes durable what was applied, before the group's log goes. A failed write is the stream's error: it is read on,
-    /// and keeps its log.
+    /// Makes the applied state durable before the group's log is deleted. A failed write becomes
+    /// the stream's write error: the stream stays readable and keeps its log.
     ///
     /// # Errors
-    /// Whether it is durable is not known: the store is closed, or cannot be read.
+    /// Fails if durability is unknown, because the store is closed or cannot be read.
     pub(crate) async fn outlive_log(&self) -> Result<(), WriteError> {
         let Err(error) = self.flush().await else {
             return Ok(());
@@ -114,17 +121,18 @@ impl Stream {
         }
     }
 
-    /// How often the store is synced although nobody asked.
+    /// Returns the interval of the periodic store sync.
     pub(super) fn sync_interval(&self) -> Duration {
         self.context.settings.sync_every.unwrap_or(SYNC_INTERVAL)
     }
 
-    /// One flush for all that wait. `false` where it failed.
+    /// Flushes the store once for all waiters. Returns `false` on failure.
     async fn make_durable(&self, wanted: &mut watch::Receiver<u64>) -> bool {
         let index = *wanted.borrow_and_update();
         if self.durable_index.borrow().index >= index {
             return true;
         }
+
         let (store, folder) = (self.store.clone(), self.store.folder().to_owned());
         let flushed = self
             .context
@@ -146,9 +154,11 @@ impl Stream {
         }
     }
 
-    /// What a limit has removed may be back after a power loss: nobody waited for that removal to be durable.
+    /// Reapplies the stream's limits. Messages that a limit removed may reappear after a power
+    /// loss, because such removals are not flushed.
     async fn enforce_limits(&self) {
-        // Looked at and applied in one hold: the configuration may be another one right after.
+        // Check and apply in one critical section, because the configuration may change right
+        // afterwards.
         let enforced = self.apply_alone_as(|state| {
             state
                 .exceeds_limits()
@@ -159,7 +169,8 @@ impl Stream {
         }
     }
 
-    /// What the flusher could not write shows soon, also where nothing else is written.
+    /// Latches any error of the background flusher, so that it surfaces even if nothing else is
+    /// written.
     pub(super) async fn look_at_store(&self) {
         if let Err(error) = self.store.look_for_error()
             && self.member.write_error.get().is_none()
@@ -168,7 +179,7 @@ impl Stream {
         }
     }
 
-    /// Has messages removed that are too old. On the leader, whose clock decides.
+    /// Proposes the removal of expired messages. Only the leader does this, using its own clock.
     pub(super) async fn expire(self: &Arc<Self>) {
         let Some(max_age) = self.config().max_age else {
             return;
@@ -182,7 +193,7 @@ impl Stream {
         }
     }
 
-    /// The regular sync pass of the store.
+    /// Runs the store's periodic sync pass.
     pub(super) async fn sync_store(&self) {
         let (store, folder) = (self.store.clone(), self.store.folder().to_owned());
         let synced = self

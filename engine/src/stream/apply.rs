@@ -1,4 +1,4 @@
-//! Applying committed entries to the state and the store.
+//! Applies committed entries to a stream's state and store.
 
 use bytes::Bytes;
 
@@ -11,16 +11,17 @@ use crate::core::write_error::{ErrorClass, WriteError};
 use crate::events::Event;
 use crate::store::{NewMessage, StoreError};
 
-/// Why an entry was not applied.
+/// The reason why an entry was not applied.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Failure {
-    /// The stream was closed: nothing is wrong.
+    /// The stream was closed, which is not an error.
     Closed,
     /// The stream has a write error.
     Write(WriteError),
-    /// State and store do not fit together: the stream has to be made anew.
+    /// The state and the store are inconsistent, so the stream must be recreated.
     Diverged(String),
-    /// The store cannot read what the entry needs, so state and store may have parted: the stream has to be opened again.
+    /// The store cannot read data that the entry needs. State and store may have diverged, so the
+    /// stream must be reopened.
     Unreadable(String),
 }
 
@@ -30,18 +31,19 @@ impl From<StoreError> for Failure {
             StoreError::Closed if !crate::mutant!(M94) => Self::Closed,
             StoreError::Write(error) => Self::Write(error),
             StoreError::Sequence { .. } => Self::Diverged(error.to_string()),
-            // It never latches: nothing was written.
+            // A read error never latches, because nothing was written.
             StoreError::Read { .. } => Self::Unreadable(error.to_string()),
             other => Self::Write(WriteError::other(other.to_string())),
         }
     }
 }
 
-/// What an applied entry settles.
+/// The answers that an applied entry produced, by proposal number.
 type Settled = Vec<(u64, Answer)>;
 
 impl Stream {
-    /// Applies an entry of the group's log. An error means that the applied index must not pass the entry.
+    /// Applies an entry of the group's log. An error means that the applied index must not pass the
+    /// entry.
     pub(super) fn apply_entry(&self, index: u64, data: &[u8]) -> Result<(), Failure> {
         let decoded = match self.decode(data) {
             Ok(decoded) => decoded,
@@ -62,7 +64,8 @@ impl Stream {
         Ok(())
     }
 
-    /// The stream goes no further: what there is of a batch has no effect, and the state ends before it.
+    /// Discards an incomplete batch when the stream stops applying entries, and rewinds the state
+    /// to before it.
     pub(super) fn drop_open_batch(&self) {
         let mut inner = self.inner.lock();
         let was_open = inner.state.drop_open_batch();
@@ -71,8 +74,8 @@ impl Stream {
         }
     }
 
-    /// Applies entries on a stream that leads alone, at the next indices and with nothing between them: the last of
-    /// these, and what they settle.
+    /// Applies entries to an unreplicated stream, at consecutive indices. Returns the last index
+    /// and the resulting answers.
     pub(super) fn apply_alone(
         &self,
         entries: impl IntoIterator<Item = StreamEntry>,
@@ -80,7 +83,8 @@ impl Stream {
         self.apply_alone_as(|_| entries)
     }
 
-    /// The same with entries that what there is decides.
+    /// Like `apply_alone`, but `choose` picks the entries from the current state under the same
+    /// lock.
     pub(super) fn apply_alone_as<E: IntoIterator<Item = StreamEntry>>(
         &self,
         choose: impl FnOnce(&StreamState) -> E,
@@ -91,7 +95,7 @@ impl Stream {
         }
     }
 
-    /// The entry; none where a new leader's empty one was committed.
+    /// Decodes an entry. Returns `None` for the empty entry that a new leader commits.
     fn decode(&self, data: &[u8]) -> Result<Option<StreamEntry>, Failure> {
         if data.is_empty() {
             return Ok(None);
@@ -106,8 +110,8 @@ impl Stream {
         }
     }
 
-    /// Applies entries to the state and to the store, in one hold of the stream's lock.
-    /// Without an index of the log's, at the next ones, as long as this server leads alone.
+    /// Applies entries to the state and the store in one critical section. Without a log index,
+    /// uses the next indices, which is only allowed while the stream is unreplicated.
     fn apply<E: IntoIterator<Item = StreamEntry>>(
         &self,
         of_log: Option<u64>,
@@ -117,6 +121,7 @@ impl Stream {
         if of_log.is_none() && !inner.is_alone {
             return Err(Failure::Closed);
         }
+
         let first = of_log.unwrap_or(inner.state.processed() + 1);
         let entries = choose(&inner.state);
         let (mut last, mut settled) = (first, Vec::new());
@@ -126,6 +131,7 @@ impl Stream {
             let actions = applied.map_err(|lost| Failure::Unreadable(lost.to_string()))?;
             settled.extend(self.perform(index, actions)?);
         }
+
         let last_seq = inner.state.extent().last_seq;
         let goes_unwanted = inner.state.config().retention == Retention::Interest;
         drop(inner);
@@ -134,15 +140,18 @@ impl Stream {
             before = std::mem::replace(known, last_seq);
             before != last_seq
         });
+
         if goes_unwanted && before < last_seq {
             self.note_stored(before + 1, last_seq);
         }
         Ok((last, settled))
     }
 
-    /// Does what the state decided. Called with the stream's lock held, so that nobody sees half of a batch.
+    /// Executes the state machine's actions. Called with the stream's lock held, so that no reader
+    /// sees half of a batch.
     fn perform(&self, index: u64, actions: Vec<StreamAction>) -> Result<Settled, Failure> {
-        // First what comes in, all of it at once: the disk has all of a batch or nothing.
+        // Append all new messages first and in one call, so that a batch reaches the disk
+        // completely or not at all.
         match self.append(index, &actions) {
             Err(StoreError::Write(_)) if crate::mutant!(M61) => {}
             result => result?,
@@ -176,6 +185,7 @@ impl Stream {
         let packed: Vec<Vec<u8>> = actions.iter().filter_map(pack).collect();
         let mut of_message = packed.iter();
         let mut messages = Vec::with_capacity(packed.len());
+
         for action in actions {
             if let StreamAction::Store {
                 seq,
@@ -196,6 +206,7 @@ impl Stream {
                 });
             }
         }
+
         if messages.is_empty() {
             Ok(())
         } else {
@@ -212,30 +223,33 @@ impl Stream {
         });
     }
 
-    /// Tells who waits. Called without the stream's lock.
+    /// Sends the answers to the waiting callers. Called without holding the stream's lock.
     pub(super) fn settle(&self, settled: Settled) {
         for (proposal, answer) in settled {
-            // Nobody waits any more where the client's time is over.
+            // The client may have timed out, so a late answer is dropped.
             let _told = self.answers.answer(proposal, answer);
         }
     }
 
-    /// Latches what stopped an entry from being applied, and has its class dealt with.
+    /// Latches the failure that stopped an entry from being applied, and reports server-wide error
+    /// classes.
     pub(super) async fn latch(&self, failure: &Failure) {
         let error = match failure {
             Failure::Write(error) => error,
-            // Without a group there is nothing to make it anew from.
+            // Without a group, there is no replica from which to recreate the stream.
             Failure::Diverged(reason) => &WriteError::other(reason),
             Failure::Unreadable(reason) => {
-                // Until whoever drives the stream has seen to it, nothing is applied to what may have parted.
+                // Apply nothing to the possibly diverged state until the stream's driver has
+                // handled this.
                 self.set_alone(false);
                 self.unreadable.send_replace(Some(reason.clone()));
                 return;
             }
             Failure::Closed => return,
         };
-        // An unreplicated stream on a full volume latches, and the engine goes on: other streams may be elsewhere (W15).
-        // A replicated one has the engine shut down, and latches all the same (G-6).
+        // On a full volume, an unreplicated stream latches the error and the engine keeps running,
+        // since other streams may be on other volumes (W15). A replicated stream shuts the engine
+        // down, and also latches (G-6).
         let is_replicated = self.member.group().is_replicated();
         let concerns_all = error.class() == ErrorClass::Permission || is_replicated;
         if concerns_all {
@@ -244,7 +258,7 @@ impl Stream {
         self.fail(error).await;
     }
 
-    /// The number of messages that an entry took out, or the refusal.
+    /// Returns the number of messages that an entry removed, or its rejection.
     pub(super) fn removed(answer: Answer) -> Result<u64, ApiError> {
         match answer {
             Answer::Removed { n_messages } => Ok(n_messages),
@@ -253,7 +267,7 @@ impl Stream {
         }
     }
 
-    /// The bytes of an entry, for the group's log.
+    /// Encodes an entry for the group's log.
     pub(super) fn encode(entry: &StreamEntry) -> Bytes {
         Bytes::from(entry.encode())
     }

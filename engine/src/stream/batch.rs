@@ -1,5 +1,5 @@
-//! Atomic batches of a stream that is led here: staged until their last message comes, then proposed in a row. What a
-//! replica does with them is `core::stream`'s.
+//! Atomic batches on a stream's leader, which stages them until the last message arrives and then
+//! proposes them consecutively. `core::stream` handles them on the replicas.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -16,10 +16,10 @@ use crate::core::entry::{self, Origin, StreamEntry};
 use crate::core::write_error::WriteError;
 use crate::events::Event;
 
-/// The staged batches of the current leadership, once there was one.
+/// The staged batches of the current leadership, created on first use.
 #[derive(Default)]
 pub(super) struct Stage {
-    /// Held while a leadership's stage is made. Held over the disk.
+    /// Serializes the creation of a leadership's staging area. Held across disk I/O.
     making: AsyncMutex<()>,
     /// A leaf lock: nothing is called while it is held.
     made: Mutex<Option<(Token, Arc<Batches>)>>,
@@ -35,7 +35,7 @@ impl Stage {
 }
 
 impl Stream {
-    /// Batches that wait for their last message.
+    /// Returns the number of batches that wait for their last message.
     pub fn n_staged_batches(&self) -> usize {
         let batches = self
             .stage
@@ -46,7 +46,8 @@ impl Stream {
         batches.map_or(0, |batches| batches.n_open())
     }
 
-    /// Takes a message of a batch. With the last one all are proposed, and their fate is waited for.
+    /// Stages one message of a batch. On the last message, proposes the whole batch and waits for
+    /// the result.
     pub(super) async fn publish_part(
         self: &Arc<Self>,
         publish: Publish,
@@ -55,6 +56,7 @@ impl Stream {
         if !self.config().allow_atomic {
             return Ok(Response::Error(ApiError::BATCH_DISABLED));
         }
+
         let batches = match self.batches().await? {
             Ok(batches) => batches,
             Err(error) => {
@@ -62,6 +64,7 @@ impl Stream {
                 return Ok(Response::Error(ApiError::BATCH_INCOMPLETE));
             }
         };
+
         match batches
             .message(entry_of(
                 publish,
@@ -81,16 +84,18 @@ impl Stream {
         }
     }
 
-    /// The stage of this leadership: made for its first batch.
+    /// Returns the current leadership's staging area, creating it for the first batch.
     async fn batches(self: &Arc<Self>) -> Result<Result<Arc<Batches>, WriteError>, NoAnswer> {
         if let Some(batches) = self.stage.batches() {
             return Ok(Ok(batches));
         }
+
         let _one_at_a_time = self.stage.making.lock().await;
         if let Some(batches) = self.stage.batches() {
             return Ok(Ok(batches));
         }
         let leadership = self.member.leadership().ok_or(NoAnswer::NotLeader)?;
+
         let (context, stream) = (self.context.clone(), self.name.clone());
         let tell = Box::new(move |abandoned| context.events.tell(event(&stream, abandoned)));
         let disk = self.context.disk.clone();
@@ -106,12 +111,13 @@ impl Stream {
             Err(error) => return Ok(Err(error)),
         };
         *self.stage.made.lock() = Some((leadership.clone(), batches.clone()));
+
         let watched = batches.clone();
         let watching = async move {
             watched.watch(leadership).await;
             watched.give_up().await;
         };
-        // Refused where the server shuts down: what is staged goes with the next start.
+        // The spawn is refused during shutdown. The next start removes the staged data.
         let _started = self.context.tasks.spawn(watching);
         Ok(Ok(batches))
     }
@@ -124,7 +130,7 @@ impl Stream {
             .join(format!("{}-{}", self.name, self.created_ns))
     }
 
-    /// Removes what an earlier life of the stream has staged.
+    /// Removes the staged data left by an earlier run of the stream.
     pub(super) async fn remove_staged(&self) {
         let (folder, gone) = (self.staged_folder(), self.staged_folder());
         let removed = self.context.disk.run(&folder, move |vfs| {
@@ -155,7 +161,7 @@ fn event(stream: &str, abandoned: Abandoned) -> Event {
     }
 }
 
-/// The entries of a batch. Its client waits for the last one.
+/// Converts a batch into log entries. The client waits for the last one.
 fn in_a_row(mut parts: Vec<entry::Publish>, origin: Origin) -> Vec<StreamEntry> {
     if let Some(last) = parts.last_mut() {
         last.origin = origin;

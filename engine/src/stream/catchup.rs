@@ -1,4 +1,4 @@
-//! Catching up: a follower that was sent a snapshot fetches the messages that it lacks from the leader.
+//! Catch-up: a follower that received a snapshot fetches the messages it lacks from the leader.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -20,44 +20,45 @@ use crate::peer::PeerFrame;
 use crate::raft::Node;
 use crate::store::{NewMessage, StoredMessage};
 
-/// How long the first messages are waited for.
+/// The maximum time to wait for each catch-up response.
 const START_LIMIT: Duration = Duration::from_secs(5);
-/// Attempts, and the pause between them.
+/// The number of catch-up attempts. `PAUSE` is the delay between them.
 const ATTEMPTS: u32 = 3;
 const PAUSE: Duration = Duration::from_secs(2);
 
-/// A leader's answer.
+/// The response to a catch-up request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CatchupAnswer {
-    /// Messages in order, and what to ask for next.
+    /// A chunk of messages, in order.
     Messages {
         /// Encoded messages.
         messages: Vec<Bytes>,
-        /// Behind the range: there is no more.
+        /// The next sequence to request. A value beyond the requested range ends the catch-up.
         next_seq: u64,
     },
-    /// The leader cannot serve it.
+    /// The server cannot serve the request.
     Refused(String),
 }
 
-/// How the adoption of a snapshot ended.
+/// The result of adopting a snapshot.
 pub(super) enum CatchupEnd {
-    /// Everything is here, and durable.
+    /// All messages are present and durable.
     Complete,
-    /// The monitor has to leave.
+    /// The monitor was asked to exit.
     Told,
-    /// It failed, and would fail again.
+    /// The catch-up failed, and a retry would fail too.
     Failed(Failure),
-    /// What is here cannot be completed: the store has to be filled anew.
+    /// The local data cannot be completed, so the store must be refilled from scratch.
     Hopeless(String),
-    /// Nobody who was asked has the messages of this snapshot: a newer one is needed.
+    /// None of the members that were asked has this snapshot's messages, so a newer snapshot is
+    /// needed.
     Gone(String),
 }
 
-/// Why one attempt ended.
+/// The reason why one catch-up attempt failed.
 enum AttemptEnd {
     Again(String),
-    /// The connection with who was asked is lost, which says nothing about the messages.
+    /// The connection to the source was lost. The source may still have the messages.
     Lost(&'static str),
     Failed(Failure),
 }
@@ -74,7 +75,7 @@ impl From<Failure> for AttemptEnd {
     }
 }
 
-/// The bytes of a message for the way: a checksum, then its fields.
+/// Encodes a message for transfer: a checksum, then its fields.
 pub(super) fn encode_message(message: &StoredMessage) -> Bytes {
     let mut body = Vec::with_capacity(
         32 + message.subject.len() + message.headers.len() + message.payload.len(),
@@ -92,7 +93,7 @@ pub(super) fn encode_message(message: &StoredMessage) -> Bytes {
     bytes.into()
 }
 
-/// The message of these bytes; `None` where they are not what was sent.
+/// Decodes a transferred message. Returns `None` if it is corrupt.
 pub(super) fn decode_message(bytes: &Bytes) -> Option<StoredMessage> {
     let number = |at: usize| Some(u32::from_le_bytes(bytes.get(at..at + 4)?.try_into().ok()?));
     let long = |at: usize| Some(u64::from_le_bytes(bytes.get(at..at + 8)?.try_into().ok()?));
@@ -116,7 +117,8 @@ pub(super) fn decode_message(bytes: &Bytes) -> Option<StoredMessage> {
 }
 
 impl Stream {
-    /// Adopts a snapshot: its deletions, then the messages that are missing here, then its state.
+    /// Adopts a snapshot: applies its deletions, fetches the missing messages, then installs its
+    /// state.
     pub(super) async fn adopt_snapshot(
         self: &Arc<Self>,
         engine: &Arc<Engine>,
@@ -130,10 +132,12 @@ impl Stream {
                 return CatchupEnd::Failed(Failure::Write(WriteError::other(error.to_string())));
             }
         };
+
         self.inner.lock().is_whole = false;
         if let Err(failure) = self.adopt_deletes(&snapshot).await {
             return CatchupEnd::Failed(failure);
         }
+
         self.catching_up.send_replace(true);
         let node_quit = node.quit();
         let caught_up = interlock_sync::select! {
@@ -143,9 +147,10 @@ impl Stream {
             () = engine.context().quit.cancelled() => None,
             end = self.fetch_missing(engine, node, &snapshot) => Some(end),
         };
-        // Who waits for a newer snapshot still catches up.
+        // A stream that waits for a newer snapshot still counts as catching up.
         self.catching_up
             .send_replace(matches!(caught_up, Some(Err(CatchupEnd::Gone(_)))));
+
         match caught_up {
             None => CatchupEnd::Told,
             Some(Err(end)) => end,
@@ -160,7 +165,8 @@ impl Stream {
         }
         self.store.compact(extent.first_seq, snapshot.applied)?;
         for gone in extent.deleted.iter() {
-            // Who reads asks the store: what the others have deleted must not be in it.
+            // Reads go to the store, so it must not contain messages that the other replicas
+            // deleted.
             let mut from = *gone.start();
             while let Some(seq) = self
                 .store
@@ -195,6 +201,7 @@ impl Stream {
                     range.start()
                 )));
             }
+
             if n_asked > 0 {
                 sleep(PAUSE).await;
             }
@@ -204,6 +211,7 @@ impl Stream {
                 "nobody is there to be asked".clone_into(&mut why);
                 continue;
             };
+
             match self.attempt(engine, source, snapshot, range).await {
                 Ok(()) => {}
                 Err(AttemptEnd::Failed(failure)) => return Err(CatchupEnd::Failed(failure)),
@@ -216,11 +224,13 @@ impl Stream {
                         reason,
                     };
                     engine.context().events.tell(lost);
-                    // As long as attempts without an answer would take it is not counted.
+                    // A lost connection does not count as a failure until all attempts would have
+                    // timed out anyway.
                     n_failed -= u32::from(begun.elapsed() < START_LIMIT * ATTEMPTS);
                 }
             }
         }
+
         if snapshot.extent.missing(self.store.as_ref()).is_empty() {
             return Ok(());
         }
@@ -238,7 +248,7 @@ impl Stream {
     ) -> Result<(), AttemptEnd> {
         let mut next = *range.start();
         while next <= *range.end() {
-            // Waited for before it is asked: no answer comes to nobody (O-40).
+            // Register the call before sending, so that the response always finds it (O-40).
             let context = engine.context();
             let call = context.catchups.begin_to(source);
             let request = PeerFrame::CatchupRequest {
@@ -252,6 +262,7 @@ impl Stream {
             if !context.network.is_reachable(source) || !context.network.try_send(source, request) {
                 return Err(AttemptEnd::Lost("there is no connection"));
             }
+
             match call.outcome(START_LIMIT).await {
                 Err(Unanswered::Late) => return Err(AttemptEnd::again("no answer came")),
                 Err(Unanswered::Ended) => return Err(AttemptEnd::Lost("the connection is lost")),
@@ -271,8 +282,8 @@ impl Stream {
         Ok(())
     }
 
-    /// Who is asked: the leader first, then the other members in turn. A member may lead a group whose snapshot it has and
-    /// whose messages it still lacks; another one has them.
+    /// Chooses the server to fetch from: the leader first, then the other members in turn. A leader
+    /// may have the snapshot and still lack its messages, which another member has.
     async fn source(&self, engine: &Arc<Engine>, node: &Node, attempt: u32) -> Option<ServerId> {
         if attempt == 0 {
             let mut status = node.watch();
@@ -306,13 +317,14 @@ impl Stream {
                 if crate::mutant!(M87) {
                     return Err(AttemptEnd::again("a message is damaged"));
                 }
-                // The leader would send the same again.
+                // Do not retry: the leader would send the same bytes again.
                 let error = WriteError::other(format!(
                     "stream {}: a catch-up message is damaged",
                     self.name
                 ));
                 return Err(Failure::Write(error).into());
             };
+
             if !snapshot.extent.is_live(message.seq) || self.store.totals().last_seq >= message.seq
             {
                 continue;
@@ -324,8 +336,8 @@ impl Stream {
         Ok(())
     }
 
-    /// Fails where a message that lives below a sequence was left out: the store ends before it, so that another source
-    /// can give it.
+    /// Fails if a live message below `seq` was skipped. The store then ends before the gap, so that
+    /// another source can fill it.
     fn look_for_gap(&self, snapshot: &StreamSnapshot, seq: u64) -> Result<(), AttemptEnd> {
         let next = snapshot.extent.next_live(self.store.totals().last_seq + 1);
         match next.filter(|live| *live < seq) {
@@ -348,7 +360,8 @@ impl Stream {
         })?)
     }
 
-    /// Flush first: a follower that says it has what is not on its disk may be believed by a leader (O-21).
+    /// Flushes the store, then installs the snapshot's state. The flush comes first because a
+    /// leader may rely on whatever a follower claims to have (O-21).
     async fn finish_catchup(&self, snapshot: StreamSnapshot) -> CatchupEnd {
         if snapshot.extent.last_seq > self.store.totals().last_seq
             && let Err(error) = self.store.skip(snapshot.extent.last_seq, snapshot.applied)

@@ -1,11 +1,12 @@
-//! What the store keeps as a message's headers: its id, and the client's own block.
+//! The envelope that the store keeps in a message's header field: the message id and the client's
+//! header block.
 
 use bytes::Bytes;
 
-/// Packs an id and a header block. No id packs as an empty one.
+/// Packs an id and a header block. A missing id is packed as an empty one.
 pub(super) fn pack(msg_id: Option<&str>, headers: &[u8]) -> Vec<u8> {
     let msg_id = msg_id.unwrap_or_default().as_bytes();
-    // An id longer than this is refused when it is published.
+    // Longer ids are rejected at publish time.
     let n_bytes = u16::try_from(msg_id.len()).unwrap_or(u16::MAX);
     let mut packed = Vec::with_capacity(2 + msg_id.len() + headers.len());
     packed.extend_from_slice(&n_bytes.to_le_bytes());
@@ -14,7 +15,8 @@ pub(super) fn pack(msg_id: Option<&str>, headers: &[u8]) -> Vec<u8> {
     packed
 }
 
-/// The id, where there is one, and the header block. `None` where the bytes were not packed here.
+/// Unpacks the optional id and the header block. Returns `None` if the bytes are not a valid
+/// envelope.
 pub(super) fn unpack(packed: &Bytes) -> Option<(Option<String>, Bytes)> {
     let n_bytes = usize::from(u16::from_le_bytes([*packed.first()?, *packed.get(1)?]));
     let msg_id = std::str::from_utf8(packed.get(2..2 + n_bytes)?).ok()?;

@@ -1,4 +1,4 @@
-//! A stream on one server: its state, its store, its part in the group.
+//! One server's replica of a stream: its state, its store and its raft group membership.
 
 mod alone;
 mod apply;
@@ -46,79 +46,81 @@ pub(crate) use publish::{NoAnswer, not_proposed};
 pub(crate) use read::message;
 use retention::Candidates;
 
-/// How often what cannot be read is read again, and the pause before.
+/// The number of retries after a read error. `REREAD_PAUSE` is the delay before each.
 const REREADS: usize = 3;
 const REREAD_PAUSE: Duration = Duration::from_millis(100);
 
-/// The folder of a stream. One that is created anew has another.
+/// Returns a stream's directory. A recreated stream of the same name gets a different one.
 pub fn folder(context: &Context, assignment: &StreamAssignment) -> PathBuf {
     let name = format!("{}-{}", assignment.config.name, assignment.created_ns);
     context.settings.folder.join("streams").join(name)
 }
 
-/// A stream.
+/// The local replica of a stream.
 pub struct Stream {
     name: String,
     created_ns: u64,
     context: Arc<Context>,
     member: Member,
     store: Arc<Store>,
-    /// The logical state, and with it who reads and writes the store. Before the store's locks and the engine's.
+    /// The logical state. This lock also serializes access to the store, and is acquired before the
+    /// store's and the engine's locks.
     inner: Mutex<Inner>,
-    /// Proposals of this server that wait to be applied.
+    /// This server's proposals that wait to be applied.
     answers: Calls<Answer>,
     /// A leaf lock: nothing is called while it is held.
     consumers: Mutex<BTreeMap<String, Arc<Consumer>>>,
-    /// The last sequence: consumers wait for it to grow.
+    /// The last sequence, which consumers watch for new messages.
     last_seq: watch::Sender<u64>,
-    /// Up to which index everything shall be durable, where the stream leads alone.
+    /// The highest index that a request needs to be durable. Only used when unreplicated.
     wanted_index: watch::Sender<u64>,
-    /// Up to which index everything is.
+    /// The index up to which all entries are durable.
     durable_index: watch::Sender<Durable>,
-    /// Whether messages are fetched from the leader.
+    /// `true` while missing messages are being fetched from the leader.
     catching_up: watch::Sender<bool>,
-    /// Why it has to be opened again.
+    /// The read error that requires the stream to be reopened, if any.
     unreadable: watch::Sender<Option<String>>,
-    /// Up to which index the group's entries are applied: readers wait for it.
+    /// The index up to which the group's entries are applied. Readers wait on it.
     applied_index: watch::Sender<u64>,
-    /// Messages that may have to go because of what consumers want and have settled.
+    /// Messages that interest or work-queue retention may have to remove.
     candidates: Candidates,
     /// Atomic batches that wait for their last message.
     stage: Stage,
-    /// Followers that are being caught up. A leaf lock.
+    /// The hold on space reclamation for followers that are catching up. A leaf lock.
     hold: Mutex<Option<Hold>>,
 }
 
 struct Inner {
     state: StreamState,
-    /// Whether the state is that of the group. It is not while a snapshot's messages are missing.
+    /// `true` if the state matches the group's. It is `false` while a snapshot's messages are
+    /// missing.
     is_whole: bool,
-    /// Whether entries may be applied without a group: while this server leads alone, and not while a group is founded on
-    /// what is here.
+    /// `true` if entries may be applied without a group. That holds while the stream is
+    /// unreplicated, but not while a group is being founded from its data.
     is_alone: bool,
 }
 
-/// What is known of durability.
+/// The progress of making entries durable.
 #[derive(Clone, Copy, Default)]
 struct Durable {
     index: u64,
-    /// Nothing more will be.
+    /// `true` if a flush failed. Nothing more becomes durable after that.
     has_failed: bool,
 }
 
 impl Stream {
-    /// Opens a stream: recovers its store. A replicated one begins at its group's snapshot, and its monitor replays the
-    /// log from there.
+    /// Opens a stream and recovers its store. A replicated stream starts at its group's snapshot,
+    /// from which its monitor replays the log.
     ///
     /// # Errors
-    /// The disk's, and damage that the store cannot repair.
+    /// Fails on a disk error, or on corruption that the store cannot repair.
     pub async fn open(
         engine: &Arc<Engine>,
         assignment: &StreamAssignment,
     ) -> Result<Arc<Self>, WriteError> {
         let context = engine.context().clone();
         let node = engine.node(&assignment.group.name);
-        // A group that has begun took it over then.
+        // If the group has started, any leftover log was already taken over at that time.
         let lone_log = assignment
             .group
             .lone_log(context.settings.id)
@@ -132,6 +134,7 @@ impl Stream {
             .as_ref()
             .map(|node| node.status().snapshot_index)
             .or(salvaged.as_ref().map(covered));
+
         let options = StoreOptions {
             block_bytes: context.settings.block_bytes,
             ..StoreOptions::new(folder(&context, assignment), context.disk.clone())
@@ -143,11 +146,13 @@ impl Stream {
             })
             .await;
         let store = opened.map_err(|error| write_error(&assignment.config.name, &error))?;
+
         let mut state = StreamState::new(assignment.config.clone());
         if replay_from.is_none() {
             adopt_all(&mut state, &store, context.clock.now_ns())
                 .map_err(|error| write_error(&assignment.config.name, &error))?;
         }
+
         let last_seq = store.totals().last_seq;
         let answers = Calls::numbered_from(context.clock.now_ns());
         let stream = Self {
@@ -173,12 +178,14 @@ impl Stream {
             stage: Stage::default(),
             hold: Mutex::default(),
         };
+
         stream.remove_staged().await;
         if let (Some(salvaged), Some(group)) = (salvaged, lone_log) {
             stream.take_over(salvaged, group).await?;
         }
+
         let quit = stream.context.quit.clone();
-        // A server that quits flushes what it closes.
+        // The spawn is refused during shutdown, which flushes the stores as it closes them.
         let _started = stream
             .context
             .tasks
@@ -186,7 +193,7 @@ impl Stream {
         Ok(Arc::new(stream))
     }
 
-    /// Takes over what the log of its group held; then the log goes.
+    /// Applies the leftover log of the stream's former group, then deletes that log.
     async fn take_over(&self, salvaged: Salvage, group: &GroupName) -> Result<(), WriteError> {
         let failed = |error: &dyn std::fmt::Display| {
             WriteError::other(format!("stream {}: {error}", self.name))
@@ -209,53 +216,53 @@ impl Stream {
         self.context.drop_log(group).await
     }
 
-    /// Its name.
+    /// Returns the stream's name.
     pub fn name(&self) -> &str {
         &self.name
     }
 
-    /// Its creation time, nanoseconds since 1970.
+    /// Returns the creation time in nanoseconds since 1970.
     pub fn created_ns(&self) -> u64 {
         self.created_ns
     }
 
-    /// Its part in the group.
+    /// Returns the stream's raft group membership.
     pub fn member(&self) -> &Member {
         &self.member
     }
 
-    /// Its store.
+    /// Returns the stream's message store.
     pub fn store(&self) -> &Arc<Store> {
         &self.store
     }
 
-    /// Its configuration, as far as entries are applied here.
+    /// Returns the configuration as of the last entry applied on this server.
     pub fn config(&self) -> StreamConfig {
         self.inner.lock().state.config().clone()
     }
 
-    /// The index up to which it has applied.
+    /// Returns the applied index.
     pub fn applied(&self) -> u64 {
         self.inner.lock().state.applied()
     }
 
-    /// A digest of the logical state, and the index that it is of.
+    /// Returns the last processed index and a digest of the logical state.
     pub fn digest(&self) -> (u64, u32) {
         let inner = self.inner.lock();
         (inner.state.processed(), inner.state.hash())
     }
 
-    /// Whether messages are fetched from the leader.
+    /// Returns `true` while missing messages are being fetched from the leader.
     pub fn is_catching_up(&self) -> bool {
         *self.catching_up.borrow()
     }
 
-    /// Signals the last sequence.
+    /// Subscribes to changes of the last sequence.
     pub fn watch_last_seq(&self) -> watch::Receiver<u64> {
         self.last_seq.subscribe()
     }
 
-    /// What it brings into a group.
+    /// Returns the applied index and snapshot from which a new raft group starts.
     pub fn foundation(&self) -> Foundation {
         let inner = self.inner.lock();
         let snapshot = Bytes::from(encode(&inner.state.snapshot()));
@@ -265,18 +272,19 @@ impl Stream {
         }
     }
 
-    /// A consumer of this stream that runs here.
+    /// Looks up a consumer of this stream that runs on this server.
     pub fn consumer(&self, name: &str) -> Option<Arc<Consumer>> {
         self.consumers.lock().get(name).cloned()
     }
 
-    /// The consumers that run here, in the order of their names.
+    /// Returns the stream's consumers that run on this server, sorted by name.
     pub fn consumers(&self) -> Vec<Arc<Consumer>> {
-        // Copied out under its lock: the map is never read without.
+        // Copy the consumers out under the lock. The map is never read without it.
         self.consumers.lock().values().cloned().collect()
     }
 
-    /// The bug: the map stays locked while a consumer is asked, which asks its stream.
+    /// Implements a mutation: the map stays locked during a call into a consumer, which calls back
+    /// into its stream.
     #[cfg(feature = "mutation")]
     pub(crate) fn with_consumer<T>(
         &self,
@@ -304,10 +312,12 @@ impl Stream {
         self.look_at_all();
     }
 
-    /// Takes over an assignment: the number of replicas and the group. Everything else comes through the group's log.
+    /// Accepts a new assignment, which needs no work here: `Member` stores the group, and
+    /// everything else arrives through the group's log.
     pub(crate) fn link(&self, _assignment: &StreamAssignment) {}
 
-    /// Has the configuration changed: the leader proposes it, so that all replicas change at the same entry.
+    /// Proposes the assignment's configuration if this server is the leader, so that all replicas
+    /// change at the same entry.
     pub(crate) async fn update_config(self: &Arc<Self>, assignment: &StreamAssignment) {
         if self.member.leads() && self.config() != assignment.config {
             self.propose_config(assignment.config.clone()).await;
@@ -325,15 +335,15 @@ impl Stream {
         }
     }
 
-    /// Makes durable what was applied.
+    /// Makes the applied entries durable.
     ///
     /// # Errors
-    /// The store's.
+    /// Fails if the store cannot be flushed.
     pub(crate) async fn persist(&self) -> Result<(), WriteError> {
         let index = self.inner.lock().state.processed();
         let mut flushed = self.flush().await;
         for _ in 0..REREADS {
-            // Nothing was written, so nothing is lost: a read that fails once may succeed.
+            // A read error loses no data and may be transient, so retry.
             if !matches!(flushed, Err(StoreError::Read { .. })) {
                 break;
             }
@@ -341,16 +351,17 @@ impl Stream {
             flushed = self.flush().await;
         }
         flushed.map_err(|error| write_error(&self.name, &error))?;
-        // Who waits for that does not wait for a task that has left.
+        // Wake the waiters here, because the driver task may have exited.
         self.durable_index
             .send_modify(|durable| durable.index = durable.index.max(index));
         Ok(())
     }
 
-    /// Takes entries without a group from here on, or no more.
+    /// Enables or disables applying entries without a group.
     pub(crate) fn set_alone(&self, is_alone: bool) {
         self.inner.lock().is_alone = is_alone;
-        // What a replica has applied stands in its log, which is synced for each append.
+        // A replica needs no sync here: its applied entries are in its log, which is synced on
+        // every append.
         let is_synced = is_alone && self.context.settings.sync_always;
         self.store.set_sync(if is_synced {
             SyncPolicy::Always
@@ -359,11 +370,11 @@ impl Stream {
         });
     }
 
-    /// Makes the store forget its end, as damage that goes unnoticed does.
+    /// Drops the store's last message, to imitate undetected corruption.
     #[cfg(feature = "mutation")]
     pub fn diverge(&self) {
         let last_seq = self.store.totals().last_seq;
-        // It fails only where there is a write error already.
+        // This only fails if there is already a write error.
         let _truncated = self.store.truncate(last_seq.saturating_sub(1));
     }
 
@@ -372,13 +383,15 @@ impl Stream {
         self.catching_up.send_replace(false);
     }
 
-    /// Stops it for the engine's shutdown: whoever drives it snapshots and leaves, then the store is closed (O-9).
+    /// Stops the stream for the engine's shutdown: its driver takes a snapshot and exits, then the
+    /// store is closed (O-9).
     pub(crate) async fn shutdown(&self, engine: &Engine) {
         for consumer in self.consumers() {
             consumer.shutdown(engine).await;
         }
         self.member.end_leadership();
-        // Closed first: from here on the node is this one's to stop, and not the monitor's that leaves (O-7).
+        // Close the slot first, so that this function stops the node and the exiting monitor does
+        // not (O-7).
         self.member.slot.close();
         if !crate::mutant!(M16) {
             self.member.slot.stop().await;
@@ -386,12 +399,12 @@ impl Stream {
         if let Some(node) = self.member.node() {
             node.stop().await;
         }
-        // Nothing is applied from here on: whoever waits for an answer learns no more.
+        // No more entries are applied, so pending calls will never be answered.
         self.answers.abandon_all();
         self.close_store().await;
     }
 
-    /// Closes it and keeps its data.
+    /// Closes the stream and keeps its data.
     pub(crate) async fn close(&self, engine: &Engine) {
         for consumer in self.consumers() {
             consumer.shutdown(engine).await;
@@ -402,12 +415,12 @@ impl Stream {
         self.close_store().await;
     }
 
-    /// Why it has to be opened again, where that is so.
+    /// Returns the read error that requires the stream to be reopened, if any.
     pub(crate) fn unreadable(&self) -> Option<String> {
         self.unreadable.borrow().clone()
     }
 
-    /// The same, once it is so.
+    /// Waits until the stream must be reopened, and returns the read error.
     pub(super) async fn until_unreadable(&self) -> String {
         let mut unreadable = self.unreadable.subscribe();
         // The sender lives as long as this stream.
@@ -418,7 +431,7 @@ impl Stream {
         reason.ok().flatten().unwrap_or_default()
     }
 
-    /// Closes it and removes its data from this server.
+    /// Closes the stream and removes its data from this server.
     pub(crate) async fn remove(&self, engine: &Engine) {
         self.close(engine).await;
         let (store, folder) = (self.store.clone(), self.store.folder().to_owned());
@@ -445,13 +458,14 @@ impl Stream {
             .await;
         if let Err(error) = closed {
             tracing::warn!("stream {}: {error}", self.name);
-            // Whoever was about to drop the log that has it keeps it.
+            // Record the error, so that the log that still holds this data is not deleted.
             let _first = self.member.write_error.set(write_error(&self.name, &error));
         }
     }
 }
 
-/// Takes in what a store without a log has kept. Only the latest messages are read: of the others the index knows enough.
+/// Rebuilds the state from the store of a stream that has no log. Only recent messages are read in
+/// full; the index suffices for the others.
 fn adopt_all(state: &mut StreamState, store: &Store, now_ns: u64) -> Result<(), StoreError> {
     let window_ns = u64::try_from(state.config().duplicate_window.as_nanos()).unwrap_or(u64::MAX);
     let remembered_from_ns = now_ns.saturating_sub(window_ns);
@@ -478,7 +492,7 @@ fn msg_id_of(store: &Store, seq: u64) -> Result<Option<String>, StoreError> {
     Ok(envelope::unpack(&stored.headers).and_then(|(msg_id, _)| msg_id))
 }
 
-/// What a store's error means to the stream.
+/// Converts a store error into the stream's write error.
 fn write_error(stream: &str, error: &StoreError) -> WriteError {
     match error {
         StoreError::Write(error) => error.clone(),

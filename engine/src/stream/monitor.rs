@@ -1,7 +1,8 @@
-//! The monitor of a replicated stream: takes what its group commits, and applies it.
+//! The monitor task of a replicated stream, which applies the entries that its raft group commits.
 //!
-//! It is the only one that does. It leaves on the slot's token, on its node's quit signal, on the server's, and when an
-//! entry cannot be applied; whoever leaves makes sure that the raft node does not pile up entries for nobody.
+//! No other task applies them. The monitor exits when the slot's cancellation token is cancelled,
+//! when its node or the server quits, or when an entry cannot be applied. On exit it ensures that
+//! the raft node stops queueing entries.
 
 use std::sync::Arc;
 
@@ -21,18 +22,18 @@ use crate::peer::PeerFrame;
 use crate::raft::{Apply, Node};
 use crate::slot::Presence;
 
-/// Why the monitor leaves.
+/// The reason why the monitor exits.
 #[derive(Debug)]
 enum Leave {
-    /// The server or the engine ends, or the slot was stopped.
+    /// The server or the engine is shutting down, or the slot was stopped.
     Told,
-    /// The node is gone: nothing is left to be done.
+    /// The raft node has stopped, so there is nothing left to do.
     NodeGone,
-    /// An entry could not be applied, or the catch-up failed for good (W11).
+    /// An entry could not be applied, or the catch-up failed permanently (W11).
     Failed(Failure),
-    /// The stream has to be made anew.
+    /// The stream must be wiped and recreated.
     Reset(String),
-    /// The stream has to be opened again.
+    /// The stream must be reopened after a read error.
     Unreadable(String),
 }
 
@@ -46,16 +47,16 @@ impl From<Failure> for Leave {
     }
 }
 
-/// A stream's own work: when it is due, and what keeps it from being done.
+/// The deadlines of a stream's periodic work, and the snapshot that it may be waiting for.
 struct Work {
     sync: Instant,
     expiry: Instant,
-    /// While this is waited for, nothing else is applied.
+    /// The newer snapshot that the stream waits for. No entries are applied meanwhile.
     awaited: Option<Awaited>,
 }
 
 impl Stream {
-    /// Monitors the stream until it has to end.
+    /// Runs the stream's monitor until it is stopped or fails.
     pub(crate) async fn monitor(self: Arc<Self>, engine: Arc<Engine>, mut presence: Presence) {
         let asset = AssetKey::Stream(self.name.clone());
         let begun = Generation::begin(engine, &self.member, &asset, &mut presence).await;
@@ -74,6 +75,7 @@ impl Stream {
             expiry: now + EXPIRY_INTERVAL,
             awaited: None,
         };
+
         loop {
             let done = match generation.next(Some(work.sync.min(work.expiry))).await {
                 Happening::Told => return Leave::Told,
@@ -93,7 +95,7 @@ impl Stream {
         }
     }
 
-    /// What does not end the monitor.
+    /// Handles the events that cannot make the monitor exit.
     async fn follow(
         self: &Arc<Self>,
         generation: &Generation,
@@ -101,7 +103,7 @@ impl Stream {
         work: &mut Work,
     ) {
         match happening {
-            // Who lacks messages answers for nothing.
+            // A replica that lacks messages must not act as leader.
             Happening::Leads(true) | Happening::Updated if work.awaited.is_some() => {}
             Happening::Leads(true) => self.begin_to_lead(generation).await,
             Happening::Leads(false) => self.member.end_leadership(),
@@ -134,7 +136,8 @@ impl Stream {
         self.give_newer_snapshot(generation).await
     }
 
-    /// Takes a snapshot that a follower asks for, once this leader has applied what it must cover.
+    /// Takes the snapshot that a follower requested, once this leader has applied up to the
+    /// requested index.
     async fn give_newer_snapshot(
         self: &Arc<Self>,
         generation: &mut Generation,
@@ -166,10 +169,11 @@ impl Stream {
         for item in items {
             failpoint!("apply_stream");
             if generation.is_told() {
-                // The rest is in the log. A last snapshot must know how far this went.
+                // The remaining items stay in the log. A final snapshot needs the applied index.
                 self.tell_applied(&generation.node);
                 return Err(Leave::Told);
             }
+
             match item {
                 Apply::RecoveryDone => self.finish_recovery(generation),
                 Apply::Snapshot { index, data, .. } => {
@@ -188,6 +192,7 @@ impl Stream {
                 }
             }
         }
+
         if work.awaited.is_some() {
             return Ok(());
         }
@@ -195,7 +200,8 @@ impl Stream {
         self.snapshot(generation, Occasion::Drained).await
     }
 
-    /// Entries may be left out of the log up to here, and reads see them.
+    /// Publishes the applied index, so that the log can be compacted up to it and readers see the
+    /// entries.
     fn tell_applied(&self, node: &Node) {
         let (applied, processed) = {
             let inner = self.inner.lock();
@@ -248,7 +254,8 @@ impl Stream {
         }
     }
 
-    /// Reads the latest assignment: on the leader, members and configuration follow it.
+    /// Reads the latest assignment. On the leader, reconciles the membership and the configuration
+    /// with it.
     async fn follow_update(self: &Arc<Self>, generation: &Generation) {
         if !generation.leads {
             self.say_whether_whole(generation);
@@ -273,11 +280,13 @@ impl Stream {
         }
     }
 
-    /// Where the members are to change, the leader waits for this of who joins.
+    /// Reports to the leader that this replica is caught up. During a membership change, the leader
+    /// waits for this from each joining server.
     fn say_whether_whole(&self, generation: &Generation) {
         let Generation { engine, node, .. } = generation;
         let status = node.status();
-        // Also where all members stay: one that was added has no vote yet.
+        // Also report if the assignment has no target, because a newly added member is not a voter
+        // yet.
         let is_changing =
             self.member.group().target.is_some() || !status.voters.contains(&engine.me());
         let leader = status.leader.filter(|leader| *leader != engine.me());
@@ -319,7 +328,7 @@ impl Stream {
             self.name
         );
         self.member.end_leadership();
-        // The next generation is given all of its entries again.
+        // The next generation receives all entries of the open batch again.
         self.drop_open_batch();
         match leave {
             Leave::Told if generation.shuts_down() => {
@@ -342,7 +351,7 @@ impl Stream {
             engine.clone().reset_stream(self.clone()).await;
             return;
         }
-        // A task of its own: it waits for this monitor.
+        // Use a separate task, because the reset waits for this monitor to exit.
         let resetting = engine.clone().reset_stream(self.clone());
         let _started = engine.context().tasks.spawn(resetting);
     }

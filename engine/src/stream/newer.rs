@@ -1,4 +1,4 @@
-//! A snapshot whose messages nobody has any more: the group is asked for a newer one, whose messages are there.
+//! Requests a newer snapshot when no member has the messages of the current one any more.
 
 use std::sync::Arc;
 
@@ -8,17 +8,17 @@ use super::Stream;
 use super::apply::Failure;
 use crate::raft::Node;
 
-/// How long a newer snapshot is waited for before the stream is made anew.
+/// The maximum time to wait for a newer snapshot before the stream is recreated.
 const LIMIT: Duration = Duration::from_secs(20);
 
-/// A newer snapshot that is waited for. What is committed meanwhile is in it.
+/// A wait for a newer snapshot, which will include the entries committed meanwhile.
 pub(super) struct Awaited {
     since: Instant,
     reason: String,
 }
 
 impl Awaited {
-    /// One whose messages are gone as well continues the wait.
+    /// Starts a wait, or continues `earlier` if the newer snapshot's messages are also gone.
     pub(super) fn from(earlier: Option<Self>, reason: String) -> Self {
         Self {
             since: earlier.map_or_else(Instant::now, |awaited| awaited.since),
@@ -28,7 +28,8 @@ impl Awaited {
 }
 
 impl Stream {
-    /// Asks for the newer snapshot, again and again. A leader cannot: it makes room for one that has the messages.
+    /// Requests a newer snapshot; called periodically. A leader cannot request one, so it steps
+    /// down for a member that has the messages.
     pub(super) async fn seek_newer_snapshot(
         self: &Arc<Self>,
         node: &Node,
@@ -38,7 +39,7 @@ impl Stream {
             return Err(Failure::Diverged(awaited.reason.clone()));
         }
         if self.member.leads() {
-            // A node that is closed leads no more.
+            // A closed node is no longer the leader, so the error is ignored.
             let _closed = node.step_down(None).await;
         }
         node.request_snapshot();

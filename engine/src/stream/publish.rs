@@ -1,4 +1,5 @@
-//! Changing a stream on behalf of a client: through the group's log, or alone.
+//! Client writes to a stream, which go through the group's log or are applied directly if the
+//! stream is unreplicated.
 
 use std::sync::Arc;
 
@@ -15,10 +16,11 @@ use crate::core::subject::refuse_subject;
 use crate::failpoint;
 use crate::raft::ProposeError;
 
-/// How long a client waits for its entry to be applied.
+/// The maximum time a client waits for its entry to be applied.
 const ANSWER_LIMIT: Duration = Duration::from_secs(10);
 
-/// What no stream can take: an entry of the log, a record of the store and a frame have room for the rest.
+/// Returns an error if a message breaks the limits common to all streams. Any other message fits
+/// into a log entry, a store record and a frame.
 fn refuse(publish: &Publish) -> Option<ApiError> {
     let Publish {
         subject,
@@ -42,14 +44,14 @@ fn refuse(publish: &Publish) -> Option<ApiError> {
     }
 }
 
-/// Why there is no answer to give.
+/// The reason why a request has no regular response.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum NoAnswer {
-    /// Another server leads.
+    /// This server is not the leader.
     NotLeader,
-    /// It is not known what became of it.
+    /// The outcome of the request is unknown.
     Unknown,
-    /// It was not written: silence, or an error where the server is told to answer.
+    /// The write failed. The client gets no response, or an error if the settings ask for one.
     NotWritten,
 }
 
@@ -76,7 +78,8 @@ impl Stream {
         Ok(self.response(answer))
     }
 
-    /// Stores the messages of a restore. An answer, also where leadership is lost on the way: nobody repeats it.
+    /// Stores the messages of a restore. Always returns a response, even if leadership is lost
+    /// midway, because the request is never retried.
     pub(crate) async fn fill(self: &Arc<Self>, messages: Vec<Publish>) -> Response {
         let failed = |reason: &str| Response::Error(ApiError::restore_failed(reason));
         for publish in messages {
@@ -165,17 +168,18 @@ impl Stream {
             .unwrap_or_default()
     }
 
-    /// Proposes a configuration; nobody waits for it.
+    /// Proposes a configuration without waiting for the result.
     pub(crate) async fn propose_config(self: &Arc<Self>, config: StreamConfig) {
         self.propose_unawaited(StreamEntry::Configure(Box::new(config)))
             .await;
     }
 
-    /// Proposes an entry that nobody waits for, or applies it where the stream leads alone.
+    /// Proposes an entry without waiting for the result, or applies it directly if the stream is
+    /// unreplicated.
     pub(super) async fn propose_unawaited(self: &Arc<Self>, entry: StreamEntry) {
         match self.member.node() {
-            // Who leads next proposes it again where it is still wanted. Its outcome is not waited for: the monitor
-            // proposes too, and is the one that applies.
+            // If the proposal is lost, the next leader repeats it as needed. Do not wait for it to
+            // be applied: the caller may be the monitor, which is the task that applies it.
             Some(node) => {
                 let proposed = node.propose(None, Self::encode(&entry)).await;
                 #[cfg(feature = "mutation")]
@@ -194,7 +198,7 @@ impl Stream {
         }
     }
 
-    /// Has an entry applied, and waits for what it leads to.
+    /// Proposes an entry and waits for its answer.
     async fn change(
         self: &Arc<Self>,
         entry: impl FnOnce(Origin) -> StreamEntry,
@@ -217,7 +221,7 @@ impl Stream {
         call.wait(ANSWER_LIMIT).await.ok_or(NoAnswer::Unknown)
     }
 
-    /// Has entries applied with nothing between them, and waits for what the last one leads to.
+    /// Proposes entries consecutively, and waits for the answer to the last one.
     pub(super) async fn change_in_a_row(
         self: &Arc<Self>,
         entries: impl FnOnce(Origin) -> Vec<StreamEntry>,
@@ -241,9 +245,9 @@ impl Stream {
         call.wait(ANSWER_LIMIT).await.ok_or(NoAnswer::Unknown)
     }
 
-    /// Whether this server leads the stream, and may write.
+    /// Checks that this server leads the stream and has no write error.
     pub(super) fn look_whether_it_writes(&self) -> Result<(), NoAnswer> {
-        // Who has an error and does not lead knows nothing of those who do.
+        // Check leadership first: a follower's write error says nothing about the leader.
         if !self.member.leads() {
             Err(NoAnswer::NotLeader)
         } else if self.member.write_error.is_set() && !crate::mutant!(M61) {
@@ -253,7 +257,7 @@ impl Stream {
         }
     }
 
-    /// Applies and makes durable; only then is there an answer.
+    /// Applies entries to an unreplicated stream, and answers only once they are durable.
     async fn change_alone(
         self: &Arc<Self>,
         entries: impl IntoIterator<Item = StreamEntry>,
@@ -279,7 +283,7 @@ impl Stream {
 
 pub(crate) fn not_proposed(error: &ProposeError) -> NoAnswer {
     match error {
-        // Nothing was proposed, so it may be asked again.
+        // Nothing was proposed, so the request can be retried.
         ProposeError::NotLeader { .. } | ProposeError::StaleTerm { .. } | ProposeError::Dropped => {
             NoAnswer::NotLeader
         }

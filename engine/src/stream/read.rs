@@ -1,4 +1,4 @@
-//! Reading a stream: messages and numbers. Reads go on whatever happened to writes.
+//! Reads a stream's messages and totals. Reads keep working after a write error.
 
 use std::sync::Arc;
 
@@ -11,12 +11,12 @@ use crate::core::api_error::ApiError;
 use crate::core::contents::Extent;
 use crate::store::{StoreError, StoredMessage, Totals};
 
-/// How long a reader waits for this server to have applied what was committed when it asked.
+/// The maximum time a read waits for this server to apply the entries committed before it.
 const READ_LIMIT: Duration = Duration::from_secs(5);
 
 impl Stream {
-    /// Waits until this leader has applied everything that was committed when it was asked: what is read then is
-    /// linearizable.
+    /// Waits until this leader has applied everything committed before the call, which makes a
+    /// following read linearizable.
     pub(crate) async fn until_current(&self) -> Result<(), NoAnswer> {
         let leads = self
             .member
@@ -29,7 +29,8 @@ impl Stream {
         }
     }
 
-    /// The same on any member: it asks the leader.
+    /// Waits until this member has applied everything committed before the call. A follower gets
+    /// that index from the leader.
     pub(crate) async fn until_caught_up(&self) -> Result<(), NoAnswer> {
         let Some(node) = self.member.node() else {
             return Ok(());
@@ -44,16 +45,17 @@ impl Stream {
             .unwrap_or(Err(NoAnswer::Unknown))
     }
 
-    /// Waits until the monitor has applied the group's log so far. Not for the monitor itself.
+    /// Waits until the monitor has applied the log up to `index`. The monitor itself must not call
+    /// this.
     pub(super) async fn until_applied(&self, index: u64) {
         let mut applied = self.applied_index.subscribe();
-        // The sender is this stream's: it is there as long as anybody waits.
+        // The stream owns the sender, so it outlives every waiter.
         let _reached = applied.wait_for(|applied| *applied >= index).await;
     }
 
     /// Reads a message.
     pub(crate) fn message(&self, at: &MessageAt) -> Result<Message, ApiError> {
-        // The stream's lock is held: half of a batch is never seen.
+        // Hold the stream's lock, so that a half-applied batch is never seen.
         let inner = self.inner.lock();
         let found = match at {
             MessageAt::Sequence(seq) => self.store.load(*seq).map(Some),
@@ -73,7 +75,8 @@ impl Stream {
         }
     }
 
-    /// Its numbers. Of a store that has failed, what is in it: the state has decided on more.
+    /// Returns the stream's totals. After a write error, returns the store's actual totals, because
+    /// the state machine is ahead of it.
     pub fn totals(&self) -> StreamTotals {
         if self.store.write_error().is_some() {
             let Totals {
@@ -94,8 +97,8 @@ impl Stream {
         self.decided_totals()
     }
 
-    /// The numbers that the state has decided on. In a group they hold, whatever became of this server's store: what is
-    /// acknowledged is in the log of a majority.
+    /// Returns the state machine's totals. In a group they are valid even if the local store
+    /// failed, because acknowledged entries are in the logs of a majority.
     fn decided_totals(&self) -> StreamTotals {
         let consumers = self.consumers().len() as u64;
         let inner = self.inner.lock();
@@ -115,7 +118,7 @@ impl Stream {
         }
     }
 
-    /// Its state for clients.
+    /// Returns the state that is reported to clients.
     pub(crate) fn info(self: &Arc<Self>) -> StreamInfo {
         StreamInfo {
             config: self.config(),
@@ -130,7 +133,7 @@ impl Stream {
     }
 }
 
-/// A stored message without its envelope.
+/// Converts a stored message to an API message by removing its envelope.
 pub(crate) fn message(stored: StoredMessage) -> Message {
     let headers = envelope::unpack(&stored.headers)
         .map(|(_, headers)| headers)

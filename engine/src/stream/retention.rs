@@ -1,8 +1,9 @@
-//! Messages that leave a stream because its consumers are through with them, or because no consumer wants them.
+//! Interest and work-queue retention: removes messages that the consumers have settled, or that no
+//! consumer wants.
 //!
-//! Every replica of a consumer hears what is settled, and every member of the stream has one, so its leader knows. It
-//! has messages removed by entries of the log. What was not removed when a leadership ended, or when a server did, is
-//! found by the next one: it looks through the stream once.
+//! Every member of the stream has a replica of each consumer, so the stream's leader sees which
+//! messages are settled. It removes them through log entries. Each new leader scans the stream once
+//! for messages that an earlier leader or server run failed to remove.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -19,14 +20,14 @@ use crate::core::config::Retention;
 use crate::core::entry::{Origin, StreamEntry};
 use crate::engine::Engine;
 
-/// The pause between two looks: what comes in between is looked at together.
+/// The delay before a pass, so that candidates which arrive meanwhile are checked together.
 const PAUSE: Duration = Duration::from_millis(5);
-/// When what could not be removed is tried again.
+/// The delay before retrying messages that could not be removed.
 const RETRY: Duration = Duration::from_secs(1);
-/// Messages that are looked at without a break.
+/// The number of messages that are checked between yields.
 const AT_ONCE: usize = 256;
 
-/// What the leader has to look at.
+/// The messages that the leader has to check for removal.
 #[derive(Default)]
 pub(super) struct Candidates {
     /// A leaf lock: nothing is called while it is held.
@@ -38,11 +39,11 @@ pub(super) struct Candidates {
 struct State {
     /// Messages that a consumer has settled.
     settled: BTreeSet<u64>,
-    /// Messages that came in.
+    /// Newly stored messages.
     stored: BTreeSet<u64>,
-    /// All messages: consumers came, went or changed, or another server led.
+    /// `true` if all messages must be checked, because the consumers or the leader changed.
     all: bool,
-    /// Proposed to be removed; proposals may be lost.
+    /// Messages whose removal was proposed. They are checked again, because a proposal may be lost.
     proposed: BTreeSet<u64>,
 }
 
@@ -63,10 +64,10 @@ impl Candidates {
     }
 }
 
-/// The consumers of a stream, as far as they run here.
+/// The consumers of a stream that run on this server.
 struct Readers {
     running: Vec<Arc<Consumer>>,
-    /// Whether that is all of them, those included that were created before this was asked.
+    /// `true` if `running` includes every consumer that was created before this check.
     are_all: bool,
 }
 
@@ -85,15 +86,15 @@ impl Readers {
 }
 
 impl Stream {
-    /// Notes a message that a consumer has settled.
+    /// Records that a consumer has settled a message.
     pub(crate) fn note_settled(&self, seq: u64) {
-        // Who leads next looks through the whole stream.
+        // A follower records nothing, because a new leader scans the whole stream.
         if self.keeps_for_consumers() && self.member.leads() {
             self.candidates.note(|state| state.settled.extend([seq]));
         }
     }
 
-    /// Notes messages that came in: where nobody wants them they go at once.
+    /// Records newly stored messages, which are removed immediately if no consumer wants them.
     pub(super) fn note_stored(&self, first_seq: u64, last_seq: u64) {
         if self.member.leads() {
             self.candidates
@@ -101,7 +102,7 @@ impl Stream {
         }
     }
 
-    /// Has the whole stream looked through: its consumers are others, or have another state.
+    /// Requests a scan of the whole stream, because the set of consumers or their state changed.
     pub(crate) fn look_at_all(&self) {
         if self.keeps_for_consumers() {
             self.candidates.note(|state| state.all = true);
@@ -116,7 +117,7 @@ impl Stream {
         self.inner.lock().state.config().retention
     }
 
-    /// Removes what nobody needs, as long as this server leads.
+    /// Spawns the task that removes unneeded messages for as long as this server leads.
     pub(super) fn keep_for_consumers(self: &Arc<Self>, engine: &Arc<Engine>, leadership: Token) {
         if !self.keeps_for_consumers() {
             return;
@@ -131,7 +132,7 @@ impl Stream {
                 () = stream.keep(&engine) => {}
             }
         };
-        // A server that shuts down leaves it to who leads next.
+        // The spawn is refused during shutdown, which leaves the work to the next leader.
         let _started = self.context.tasks.spawn(keeping);
     }
 
@@ -153,11 +154,13 @@ impl Stream {
         }
     }
 
-    /// Has removed what nobody needs of the candidates: what is to be looked at again.
+    /// Proposes the removal of the unneeded candidates. Returns the candidates that must be checked
+    /// again.
     async fn look_at(self: &Arc<Self>, engine: &Arc<Engine>, mut candidates: State) -> State {
         if !self.is_whole() {
             return candidates;
         }
+
         let retention = self.retention();
         let readers = self.readers(engine, retention).await;
         if retention == Retention::Interest && !readers.are_all {
@@ -167,7 +170,8 @@ impl Stream {
             all: candidates.all && !readers.are_all,
             ..State::default()
         };
-        // What was proposed and is still there was lost on the way.
+
+        // If a proposed message is still present, its proposal was lost.
         let mut seqs = std::mem::take(&mut candidates.settled);
         seqs.append(&mut candidates.proposed);
         let settled = seqs.clone();
@@ -175,6 +179,7 @@ impl Stream {
         if candidates.all {
             seqs.extend(self.inner.lock().state.extent().live());
         }
+
         for (n, seq) in seqs.into_iter().enumerate() {
             if n % AT_ONCE == AT_ONCE - 1 {
                 yield_now().await;
@@ -196,13 +201,13 @@ impl Stream {
         left
     }
 
-    /// A message that a new consumer wants must not go: so where interest decides, the meta layer is asked first for
-    /// what it has decided.
+    /// Returns the consumers that decide retention. With interest retention, first catches up with
+    /// the meta layer, so that no message is removed that a new consumer wants.
     async fn readers(&self, engine: &Arc<Engine>, retention: Retention) -> Readers {
         let is_current = retention == Retention::WorkQueue || engine.knows_assignments().await;
         let assigned = engine.consumers_of(&self.name, self.created_ns);
         let mut running = self.consumers();
-        // What a server reads for itself keeps nothing, and lets nothing go.
+        // Direct consumers neither retain nor release messages.
         running.retain(|consumer| !consumer.is_direct());
         let runs = |(name, created_ns): (String, u64)| {
             running
@@ -214,7 +219,7 @@ impl Stream {
     }
 
     fn is_done(&self, seq: u64, readers: &Readers) -> bool {
-        // What cannot be read stays.
+        // A message that cannot be read is kept.
         view::facts_of(&self.store, seq)
             .is_ok_and(|facts| facts.is_some_and(|facts| readers.has_settled(seq, &facts.subject)))
     }

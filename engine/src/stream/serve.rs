@@ -1,4 +1,5 @@
-//! The other side of a catch-up: what this replica has for a follower, and what it keeps for it.
+//! The serving side of a catch-up: reads messages for a follower, and keeps them from being
+//! reclaimed meanwhile.
 
 use bytes::Bytes;
 use interlock_sync::time::{Duration, Instant};
@@ -7,15 +8,16 @@ use super::Stream;
 use super::catchup::encode_message;
 use crate::store::StoreError;
 
-/// What one answer carries at most.
+/// The maximum number of messages in one response. `CHUNK_BYTES` limits its size.
 const CHUNK_MESSAGES: usize = 512;
 const CHUNK_BYTES: usize = 1 << 20;
-/// How long after a request its follower may still come back.
+/// The time for which a hold lasts after a follower's latest request.
 const HOLD: Duration = Duration::from_secs(10);
-/// How long followers that come back and back are kept up with.
+/// The maximum duration of a hold, even if followers keep sending requests.
 const HOLD_LIMIT: Duration = Duration::from_secs(600);
 
-/// Followers that are being caught up: what was there at this index is not reclaimed meanwhile.
+/// A hold for followers that are catching up. Messages that were live at `index` are not reclaimed
+/// while it lasts.
 pub(super) struct Hold {
     index: u64,
     since: Instant,
@@ -29,13 +31,13 @@ impl Hold {
 }
 
 impl Stream {
-    /// Whether it has every message that lives, up to a sequence.
+    /// Returns `true` if this replica has every live message up to `seq`.
     pub(crate) fn has_all_up_to(&self, seq: u64) -> bool {
         let inner = self.inner.lock();
         inner.is_whole && inner.state.extent().last_seq >= seq
     }
 
-    /// A follower catches up to its snapshot of this index.
+    /// Starts or extends the hold for a follower that is catching up to the snapshot at `index`.
     pub(crate) fn hold(&self, index: u64) {
         let now = Instant::now();
         let mut hold = self.hold.lock();
@@ -47,14 +49,14 @@ impl Stream {
                     asked: now,
                 })
             }
-            // One that is over stays so until the space was given back.
+            // An expired hold is not renewed until the space has been reclaimed.
             Some(held) if held.is_over(now) => {}
             Some(held) => (held.index, held.asked) = (held.index.min(index), now),
         }
     }
 
-    /// The log is never replayed from below this index: what was removed up to there can go, unless a follower that is
-    /// being caught up still wants it.
+    /// Lets the store reclaim messages removed up to `index`, since the log is never replayed from
+    /// below it. A hold for a follower that is catching up lowers that bound.
     pub(super) fn raise_floor(&self, index: u64) {
         let held = {
             let mut hold = self.hold.lock();
@@ -69,11 +71,12 @@ impl Stream {
         self.store.set_reclaim_floor(index.min(held));
     }
 
-    /// Some of the messages of a range that were there at an index, and what comes behind them. A message that was
-    /// removed later and is reclaimed is left out: the follower sees that.
+    /// Returns a chunk of the messages in a range that were live at `index`, and the next sequence
+    /// to request. A message that was since removed and reclaimed is omitted, and the follower
+    /// detects the gap.
     ///
     /// # Errors
-    /// The store is closed, or its first message cannot be read.
+    /// Fails if the store is closed, or if the chunk's first message cannot be read.
     pub(crate) fn chunk(
         &self,
         index: u64,
@@ -85,6 +88,7 @@ impl Stream {
             .store
             .seqs_as_of((first_seq, last_seq), index, CHUNK_MESSAGES)?;
         let is_all = seqs.len() < CHUNK_MESSAGES;
+
         for seq in seqs {
             if n_bytes >= CHUNK_BYTES {
                 return Ok((messages, next));
@@ -97,7 +101,7 @@ impl Stream {
                 }
                 Ok(None) => {}
                 Err(error) if messages.is_empty() => return Err(error),
-                // It begins the next chunk.
+                // The unreadable message starts the next chunk.
                 Err(_) => return Ok((messages, next)),
             }
             next = seq + 1;

@@ -1,4 +1,5 @@
-//! Snapshots of a stream: the order in which flush, state and installation follow each other.
+//! Takes stream snapshots, with the flush, the encoding of the state and the installation in the
+//! required order.
 
 use std::sync::Arc;
 
@@ -14,7 +15,8 @@ use crate::snapshots::{Covered, Schedule};
 use crate::store::StoreError;
 
 impl Stream {
-    /// Takes a snapshot if it is time: checkpoint, then flush (O-28), then encode (O-21), then install.
+    /// Takes a snapshot if one is due: checkpoint, then flush (O-28), then encode (O-21), then
+    /// install.
     pub(super) async fn take_snapshot(
         self: &Arc<Self>,
         node: &Node,
@@ -27,6 +29,7 @@ impl Stream {
         if !self.is_whole() {
             return Ok(());
         }
+
         let checkpoint = match node.checkpoint(forced) {
             Ok(checkpoint) => checkpoint,
             Err(refused) => {
@@ -34,13 +37,16 @@ impl Stream {
                 return Ok(());
             }
         };
+
         if let Err(error) = self.flush().await {
             if crate::mutant!(M65) {
                 node.stop().await;
             }
-            // The error comes before the node's end: it hands leadership over, which a stopped node cannot (O-19).
+            // Report the error before the node stops: handling it transfers leadership, which a
+            // stopped node cannot do (O-19).
             return Err(Failure::from(error));
         }
+
         failpoint!("between_flush_and_encode");
         let (covered, data) = self.encoded_state();
         if let Some(index) = schedule
@@ -52,7 +58,8 @@ impl Stream {
         Ok(())
     }
 
-    /// The snapshot of a shutdown: whatever failed before, and whatever is under way.
+    /// Takes the final snapshot at shutdown, despite earlier snapshot failures or a snapshot in
+    /// progress.
     pub(super) async fn take_last_snapshot(&self, node: &Node, schedule: &mut Schedule) {
         let is_wanted = matches!(
             schedule.judge(Occasion::Shutdown, node, self.covered().clfs),
@@ -92,7 +99,7 @@ impl Stream {
         self.inner.lock().is_whole
     }
 
-    /// The state and what it covers, of one moment.
+    /// Returns the encoded state and the position it covers, read in one critical section.
     fn encoded_state(&self) -> (Covered, Bytes) {
         let inner = self.inner.lock();
         let covered = Covered {

@@ -1,12 +1,12 @@
-//! The store as the state machine sees it: facts that cannot change, from the index.
+//! The state machine's view of the store: immutable message metadata, read from the index.
 
 use crate::core::contents::{Facts, LostMessage, StoreView};
 use crate::store::{Store, StoreError};
 
-/// The facts of a message.
+/// Returns the metadata of the message at `seq`.
 ///
 /// # Errors
-/// Its block cannot be read.
+/// Fails if the message's block cannot be read.
 pub(super) fn facts_of(store: &Store, seq: u64) -> Result<Option<Facts>, StoreError> {
     let found = store.described(seq)?;
     Ok(found.map(|found| Facts {
@@ -16,7 +16,8 @@ pub(super) fn facts_of(store: &Store, seq: u64) -> Result<Option<Facts>, StoreEr
     }))
 }
 
-/// What cannot be read is logged, and looks as if it were lost: the stream can decide nothing without it.
+/// Logs a read error and treats the message as lost, since the stream cannot decide anything
+/// without it.
 fn readable<T>(store: &Store, found: Result<Option<T>, StoreError>) -> Option<T> {
     found.unwrap_or_else(|error| {
         store.warn_of(&error);

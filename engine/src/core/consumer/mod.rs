@@ -1,7 +1,9 @@
-//! A consumer as its group replicates it: what was delivered, what is acknowledged, what is due again.
+//! The replicated state machine of a consumer: which messages are delivered, acknowledged or due
+//! for redelivery.
 //!
-//! The leader offers messages, the log decides: an offer that another one overtook delivers nothing. Where a message that
-//! is due has left its stream, the leader settles it with [`AckKind::Term`].
+//! The leader proposes messages for delivery (an *offer*), and applying the log decides which are
+//! delivered: an offer that was overtaken by another delivers nothing. If a due message was removed
+//! from the stream, the leader settles it with [`AckKind::Term`].
 
 #[cfg(test)]
 mod tests;
@@ -14,83 +16,83 @@ use serde::{Deserialize, Serialize};
 use super::config::{AckPolicy, ConsumerConfig};
 use super::entry::{Ack, AckKind, ConsumerEntry, Encoded, Origin};
 
-/// A place in the stream, and in the deliveries of the consumer.
+/// A position in the stream and in the consumer's sequence of deliveries.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Position {
-    /// Sequence in the stream.
+    /// The sequence in the stream.
     pub stream_seq: u64,
-    /// Number of the delivery.
+    /// The sequence number of the delivery.
     pub consumer_seq: u64,
 }
 
 /// A message that waits for its acknowledgement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Pending {
-    /// When it was last delivered, or last said to be at work.
+    /// The time of the last delivery or progress acknowledgement.
     pub delivered_ns: u64,
-    /// The number of its first delivery.
+    /// The consumer sequence of the message's first delivery.
     pub consumer_seq: u64,
-    /// When it is due, where the client said so.
+    /// The redelivery time, if the client set one with a negative acknowledgement.
     pub due_ns: Option<u64>,
 }
 
-/// What the owner of the consumer has to do.
+/// A side effect that the owner of the consumer state must execute.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ConsumerAction {
-    /// Send a message to the pull request, where this server is the origin and still knows it.
+    /// Send a message to the pull request, if it originated on this server and is still waiting.
     Send {
         /// The waiting pull request.
         origin: Origin,
-        /// The message in the stream.
+        /// The message's sequence in the stream.
         stream_seq: u64,
-        /// The number of this delivery.
+        /// The sequence number of this delivery.
         consumer_seq: u64,
-        /// How often it was delivered, this time included.
+        /// The number of times the message was delivered, including this time.
         n_deliveries: u32,
-        /// When it was handed out.
+        /// The time of the delivery.
         time_ns: u64,
     },
-    /// An offer was applied: so many of its messages were sent.
+    /// An offer was applied, and `n_sent` of its messages were sent.
     Offered {
         /// The waiting pull request.
         origin: Origin,
-        /// How many.
+        /// The number of messages sent.
         n_sent: u64,
     },
-    /// A message is settled: the stream may let go of it where its retention says so.
+    /// A message is settled, so the stream may remove it if its retention policy says so.
     Settled {
-        /// Its sequence.
+        /// The message's sequence in the stream.
         stream_seq: u64,
     },
-    /// A client gave a message up; it is settled too.
+    /// A client terminated a message, which also settles it.
     Terminated {
-        /// Where the client waits; nobody where the message has left the stream.
+        /// The waiting client, or `Origin::NOBODY` if the message was removed from the stream.
         origin: Origin,
-        /// Its sequence.
+        /// The message's sequence in the stream.
         stream_seq: u64,
     },
-    /// A message was delivered as often as is allowed, and is not delivered again.
+    /// A message reached the delivery limit and is not redelivered.
     Exhausted {
-        /// Its sequence.
+        /// The message's sequence in the stream.
         stream_seq: u64,
-        /// How often.
+        /// The number of times the message was delivered.
         n_deliveries: u32,
     },
-    /// Tell the client that its acknowledgement came to nothing: as far as is known here nothing was delivered.
+    /// Reject the client's acknowledgement, because this state has no record of the delivery.
     NotDelivered {
-        /// Where it waits.
+        /// The waiting client.
         origin: Origin,
     },
-    /// Tell the client that its acknowledgement is durable.
+    /// Confirm to the client that its acknowledgement is durable.
     Confirm {
-        /// Where it waits.
+        /// The waiting client.
         origin: Origin,
     },
     /// The configuration has changed.
     Configured,
 }
 
-/// A consumer. Its encoding is its snapshot.
+/// The replicated state of a consumer. Its encoding serves as its snapshot.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ConsumerState {
     config: ConsumerConfig,
@@ -98,12 +100,13 @@ pub struct ConsumerState {
     has_begun: bool,
     delivered: Position,
     ack_floor: Position,
-    /// By sequence in the stream. Invariant: each is above the floor and not above what was delivered.
+    /// Unacknowledged messages by stream sequence. Invariant: each is above `ack_floor` and not
+    /// above `delivered`.
     pending: BTreeMap<u64, Pending>,
-    /// Deliveries after the first, by sequence in the stream. Invariant: each of them is pending.
+    /// The number of redeliveries by stream sequence. Invariant: each of these messages is pending.
     redelivered: BTreeMap<u64, u32>,
-    /// Messages that were delivered as often as is allowed, and that nobody has settled: a stream that lets go of what is
-    /// settled keeps them. Invariant: none of them is pending, and none is above what was delivered.
+    /// Unsettled messages that reached the delivery limit. A stream that removes settled messages
+    /// keeps these. Invariant: none is pending, and none is above `delivered`.
     given_up: BTreeSet<u64>,
 }
 
@@ -112,7 +115,7 @@ impl Encoded for ConsumerState {
 }
 
 impl ConsumerState {
-    /// A consumer before the first entry.
+    /// Creates the state before the first log entry.
     pub fn new(config: ConsumerConfig) -> Self {
         Self {
             config,
@@ -128,58 +131,60 @@ impl ConsumerState {
 
     // ---- what is seen of it ----
 
-    /// The configuration.
+    /// Returns the configuration.
     pub fn config(&self) -> &ConsumerConfig {
         &self.config
     }
 
-    /// The index of the last entry that was applied.
+    /// Returns the index of the last applied entry.
     pub fn applied(&self) -> u64 {
         self.applied
     }
 
-    /// Whether the log says where it begins.
+    /// Returns `true` if the start position has been applied from the log.
     pub fn has_begun(&self) -> bool {
         self.has_begun
     }
 
-    /// The last delivery of a new message.
+    /// Returns the highest stream sequence and consumer sequence delivered so far.
     pub fn delivered(&self) -> Position {
         self.delivered
     }
 
-    /// All up to here is settled.
+    /// Returns the position up to which no message is pending.
     pub fn ack_floor(&self) -> Position {
         self.ack_floor
     }
 
-    /// Messages that wait for their acknowledgement, by sequence in the stream.
+    /// Returns the messages that wait for an acknowledgement, by stream sequence.
     pub fn pending(&self) -> &BTreeMap<u64, Pending> {
         &self.pending
     }
 
-    /// Whether a message is settled: delivered, or passed over by its beginning, and neither pending nor given up.
+    /// Returns `true` if a message is settled: it was delivered or precedes the start position, and
+    /// it is neither pending nor given up.
     pub fn has_settled(&self, stream_seq: u64) -> bool {
         let is_open = self.pending.contains_key(&stream_seq) || self.given_up.contains(&stream_seq);
         self.has_begun && stream_seq <= self.delivered.stream_seq && !is_open
     }
 
-    /// The first message that was given up and may still be in the stream.
+    /// Returns the first message that reached the delivery limit and may still be in the stream.
     pub fn first_given_up(&self) -> Option<u64> {
         self.given_up.first().copied()
     }
 
-    /// How many of them were delivered more than once.
+    /// Returns the number of pending messages that were delivered more than once.
     pub fn n_redelivered(&self) -> u64 {
         self.redelivered.len() as u64
     }
 
-    /// The first sequence that was not delivered yet.
+    /// Returns the first sequence that has not been delivered yet.
     pub fn next_seq(&self) -> u64 {
         self.delivered.stream_seq + 1
     }
 
-    /// How many new messages may be delivered.
+    /// Returns the number of new messages that may be delivered before `max_ack_pending` is
+    /// reached.
     pub fn room(&self) -> u64 {
         match self.config.ack {
             AckPolicy::None => u64::MAX,
@@ -190,7 +195,7 @@ impl ConsumerState {
         }
     }
 
-    /// Pending messages whose wait is over, the longest overdue first.
+    /// Returns the pending messages that are due for redelivery, most overdue first.
     pub fn due(&self, now_ns: u64) -> Vec<u64> {
         let deadlines = self
             .pending
@@ -203,7 +208,7 @@ impl ConsumerState {
         due.into_iter().map(|(_, seq)| seq).collect()
     }
 
-    /// When the next pending message is due.
+    /// Returns the earliest redelivery deadline of the pending messages.
     pub fn next_due_ns(&self) -> Option<u64> {
         self.pending
             .iter()
@@ -211,10 +216,12 @@ impl ConsumerState {
             .min()
     }
 
-    /// When the last pending message is due: until then a client may be at work.
+    /// Returns the latest redelivery deadline of the pending messages. Until then, a client may
+    /// still be processing one.
     pub fn last_due_ns(&self) -> Option<u64> {
         let deadline_ns = |(seq, pending): (&u64, &Pending)| {
-            // The count is of a message of the stream; the consumer's own number is another one's, or nobody's.
+            // Delivery counts are keyed by stream sequence. The consumer sequence would find
+            // another message's count, or none.
             let seq = if crate::mutant!(M49) {
                 pending.consumer_seq
             } else {
@@ -225,7 +232,7 @@ impl ConsumerState {
         self.pending.iter().map(deadline_ns).max()
     }
 
-    /// How often a pending message was delivered.
+    /// Returns the number of times a pending message was delivered.
     pub fn n_deliveries(&self, stream_seq: u64) -> u32 {
         self.redelivered
             .get(&stream_seq)
@@ -247,7 +254,7 @@ impl ConsumerState {
         backoff.copied().unwrap_or(self.config.ack_wait)
     }
 
-    /// A digest, to compare replicas that have applied the same index.
+    /// Returns a digest for comparing replicas at the same applied index.
     pub fn hash(&self) -> u32 {
         crc32c::crc32c(&self.encode())
     }
@@ -258,6 +265,7 @@ impl ConsumerState {
     pub fn apply(&mut self, index: u64, entry: ConsumerEntry) -> Vec<ConsumerAction> {
         debug_assert!(index > self.applied, "entries come in order");
         self.applied = index;
+
         let mut actions = Vec::new();
         match entry {
             ConsumerEntry::Begin { next_seq } => self.begin(next_seq),
@@ -277,11 +285,12 @@ impl ConsumerState {
                 actions.push(ConsumerAction::Configured);
             }
         }
+
         self.raise_floor();
         actions
     }
 
-    /// Applies an entry without contents, which a new leader begins with.
+    /// Applies an empty entry, such as the one that a new leader appends.
     pub fn apply_empty(&mut self, index: u64) {
         self.applied = index;
     }
@@ -322,6 +331,7 @@ impl ConsumerState {
             } else if !self.redeliver(seq, time_ns, actions) {
                 continue;
             }
+
             n_sent += 1;
             actions.push(ConsumerAction::Send {
                 origin,
@@ -334,12 +344,14 @@ impl ConsumerState {
                 actions.push(ConsumerAction::Settled { stream_seq: seq });
             }
         }
+
         if origin.is_awaited() {
             actions.push(ConsumerAction::Offered { origin, n_sent });
         }
     }
 
-    /// Counts one more delivery of a message that is due. False where it is not, or has had all of them.
+    /// Records a redelivery. Returns `false` if the message is not due or has reached the delivery
+    /// limit.
     fn redeliver(&mut self, seq: u64, time_ns: u64, actions: &mut Vec<ConsumerAction>) -> bool {
         let Some(pending) = self.pending.get(&seq).copied() else {
             return false;
@@ -347,6 +359,7 @@ impl ConsumerState {
         if self.deadline_ns(seq, &pending) > time_ns {
             return false;
         }
+
         let n_deliveries = self.n_deliveries(seq);
         if self
             .config
@@ -361,6 +374,7 @@ impl ConsumerState {
             });
             return false;
         }
+
         self.redelivered.insert(seq, n_deliveries);
         self.delivered.consumer_seq += 1;
         self.pending.insert(
@@ -382,7 +396,8 @@ impl ConsumerState {
         match ack.origin {
             origin if !origin.is_awaited() => {}
             origin if is_delivered => actions.push(ConsumerAction::Confirm { origin }),
-            // A state that was saved before its delivery: what is confirmed now would be delivered again.
+            // The state was saved before the delivery, so a message confirmed now would still be
+            // redelivered.
             origin => actions.push(ConsumerAction::NotDelivered { origin }),
         }
     }
@@ -442,7 +457,8 @@ impl ConsumerState {
         self.delivered.stream_seq = self.delivered.stream_seq.max(first_seq.saturating_sub(1));
     }
 
-    /// Whether it was still open. Who answers late has still done it: given up is not settled.
+    /// Stops tracking a message. Returns `true` if it was pending or given up. A given-up message
+    /// is not settled yet, so a late acknowledgement still counts.
     fn forget(&mut self, seq: u64) -> bool {
         self.redelivered.remove(&seq);
         let was_given_up = self.given_up.remove(&seq);

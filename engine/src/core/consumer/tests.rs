@@ -1,4 +1,4 @@
-//! Entries and the exact actions that they lead to.
+//! Tests the exact actions that each consumer entry produces.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ const PULL: Origin = Origin {
     proposal: 5,
 };
 
-/// A consumer that waits 30 ns.
+/// Returns a configuration with an acknowledgement timeout of 30 ns.
 fn config() -> ConsumerConfig {
     ConsumerConfig {
         ack_wait: Duration::from_nanos(30),
@@ -20,7 +20,7 @@ fn config() -> ConsumerConfig {
     }
 }
 
-/// A consumer and the index of its last entry.
+/// A consumer state and the index of its last entry.
 struct Log(ConsumerState, u64);
 
 impl Log {
@@ -33,7 +33,7 @@ impl Log {
         self.0.apply(self.1, entry)
     }
 
-    /// Offers messages that nobody asked for: the sends alone.
+    /// Offers messages without a waiting request, so that no `Offered` action is returned.
     fn deliver(&mut self, seqs: &[u64], time_ns: u64) -> Vec<ConsumerAction> {
         self.apply(ConsumerEntry::Deliver {
             origin: Origin::NOBODY,
@@ -191,6 +191,7 @@ fn what_is_given_up_is_not_settled_until_somebody_says_so() {
     log.deliver(&[1, 2, 3], 0);
     log.ack(1, AckKind::Ack, 1);
     log.deliver(&[2, 3], 30);
+
     let settled_ones = |log: &Log| {
         (1..=4)
             .filter(|seq| log.0.has_settled(*seq))
@@ -200,11 +201,13 @@ fn what_is_given_up_is_not_settled_until_somebody_says_so() {
         (settled_ones(&log), log.0.first_given_up()),
         (vec![1], Some(2))
     );
+
     assert_eq!(log.ack(2, AckKind::Ack, 40), [settled(2)]);
     assert_eq!(
         (settled_ones(&log), log.0.first_given_up()),
         (vec![1, 2], Some(3))
     );
+
     log.apply(ConsumerEntry::Skip { first_seq: 4 });
     assert_eq!(log.0.first_given_up(), None);
 }
@@ -243,7 +246,7 @@ fn no_more_are_delivered_than_may_be_pending() {
     });
     assert_eq!(log.deliver(&[1, 2], 0), [sent(1, 1, 1, 0)]);
     assert_eq!((log.0.room(), log.0.next_seq()), (0, 2));
-    // One that is pending already needs no room.
+    // Redelivering a pending message does not count against the limit.
     assert_eq!(log.deliver(&[1], 30), [sent(1, 2, 2, 30)]);
     log.ack(1, AckKind::Ack, 31);
     assert_eq!(log.deliver(&[2], 32), [sent(2, 3, 1, 32)]);
@@ -263,7 +266,7 @@ fn a_client_that_asked_is_told_that_its_acknowledgement_holds() {
         time_ns: 1,
     });
     let confirmed = ConsumerAction::Confirm { origin: PULL };
-    // One that was never delivered changes nothing.
+    // Acknowledging a message that was never delivered changes nothing.
     let refused = ConsumerAction::NotDelivered { origin: PULL };
     assert_eq!(actions, [settled(1), confirmed.clone(), confirmed, refused]);
 }

@@ -1,7 +1,8 @@
-//! Health: what is wrong with a server, from facts that were gathered before, in the order of `docs/engine/health.md`.
+//! Evaluates a server's health from previously gathered facts, in the order given in
+//! `docs/engine/health.md`.
 //!
-//! Gathering takes the engine's lock to copy the assignments, releases it, and then asks each entity: no lock is held
-//! over another here, because none is held here.
+//! Gathering copies the assignments under the engine's lock, releases it, and then queries each
+//! stream and consumer. The evaluation itself takes no locks, so it cannot nest them.
 
 #[cfg(test)]
 mod tests;
@@ -11,109 +12,109 @@ use std::time::Duration;
 
 use super::names::GroupName;
 
-/// A consumer that is not there yet is tolerated for so long after its creation.
+/// The time after its creation for which a consumer may be missing without being reported.
 pub const CONSUMER_GRACE: Duration = Duration::from_secs(5);
 
-/// What a request asks for.
+/// The options of a health request.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Options {
-    /// Stop after "the engine is enabled".
+    /// Only check that the engine is enabled.
     pub enabled_only: bool,
-    /// Stop after "connections are taken".
+    /// Only check that the server accepts connections.
     pub server_only: bool,
-    /// Stop after the meta layer.
+    /// Stop after checking the meta layer.
     pub meta_only: bool,
-    /// The account of the asset.
+    /// The account of the stream or consumer to check.
     pub account: Option<String>,
-    /// Only this stream.
+    /// If set, check only this stream.
     pub stream: Option<String>,
-    /// Only this consumer of it.
+    /// If set, check only this consumer of the stream.
     pub consumer: Option<String>,
 }
 
-/// A raft node, as the engine or an entity knows it.
+/// The state of a raft node, as seen from the engine or from a stream or consumer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeFacts {
-    /// Its group.
+    /// The node's group.
     pub group: GroupName,
-    /// Another number is another node, also of the same group.
+    /// A number that distinguishes node instances, even of the same group.
     pub incarnation: u64,
-    /// Its write error.
+    /// The node's write error, if any.
     pub write_error: Option<String>,
-    /// It has a leader, and is not far behind.
+    /// `true` if the node is open and knows a leader.
     pub is_healthy: bool,
 }
 
-/// A stream or consumer that runs here.
+/// The state of a stream or consumer that runs on this server.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct EntityFacts {
-    /// The node that it uses.
+    /// The raft node that the entity uses.
     pub node: Option<NodeFacts>,
-    /// Its write error.
+    /// The entity's write error, if any.
     pub write_error: Option<String>,
-    /// A task drives it.
+    /// `true` if a task drives the entity.
     pub is_monitored: bool,
-    /// It is being brought up to a snapshot.
+    /// `true` if the entity is catching up to a snapshot.
     pub is_catching_up: bool,
 }
 
 /// A stream or consumer that is assigned to this server.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct AssetFacts {
-    /// The stream.
+    /// The stream's name.
     pub stream: String,
-    /// The consumer, where it is one.
+    /// The consumer's name, if the asset is a consumer.
     pub consumer: Option<String>,
-    /// Its peers.
+    /// The number of replicas.
     pub n_replicas: usize,
-    /// How long ago it was created.
+    /// The time since the asset was created.
     pub age: Duration,
-    /// What went wrong when its assignment was processed.
+    /// The error from processing the asset's assignment, if any.
     pub assignment_error: Option<String>,
-    /// The node of its group in the engine's table.
+    /// The node of the asset's group in the engine's table.
     pub node: Option<NodeFacts>,
-    /// The entity; `None` where it does not run here.
+    /// The running stream or consumer, or `None` if it is not running on this server.
     pub entity: Option<EntityFacts>,
 }
 
 /// The meta layer on this server.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct MetaFacts {
-    /// The write error of its node or its state.
+    /// The write error of the meta layer's node or state.
     pub write_error: Option<String>,
-    /// Why an entry could not be applied.
+    /// The error from applying an entry, if any.
     pub apply_error: Option<String>,
-    /// Its node is closed.
+    /// `true` if the meta node is closed.
     pub is_closed: bool,
-    /// It has not read its whole log yet.
+    /// `true` while the log is still being replayed.
     pub is_recovering: bool,
-    /// It knows a leader.
+    /// `true` if a leader is known.
     pub has_leader: bool,
-    /// It has applied what the leader had committed a moment ago.
+    /// `true` if this server has applied the leader's recent commits.
     pub is_current: bool,
 }
 
 /// The engine on this server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum EngineFacts {
-    /// It was shut down: for this error, where there was one.
+    /// The engine was shut down, with the error that caused this, if any.
     Disabled(Option<String>),
-    /// Without a cluster: one asset for each stream folder and each consumer.
+    /// A standalone engine, with one asset per stream directory and per consumer.
     Standalone(Vec<AssetFacts>),
-    /// In a cluster: the assets assigned to this server.
+    /// A clustered engine, with the assets assigned to this server.
     Clustered(MetaFacts, Vec<AssetFacts>),
 }
 
-/// A server.
+/// The inputs of a server's health evaluation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ServerFacts {
-    /// It takes connections.
+    /// `true` if the server accepts connections.
     pub is_ready: bool,
-    /// Its engine.
+    /// The state of the server's engine.
     pub engine: EngineFacts,
 }
 
-/// What a problem is about.
+/// The component that a problem concerns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Subject {
     /// The request.
@@ -142,25 +143,25 @@ impl fmt::Display for Subject {
     }
 }
 
-/// Something that is wrong.
+/// A failed health check.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
-    /// What with.
+    /// The affected component.
     pub subject: Subject,
-    /// The stream.
+    /// The affected stream, if any.
     pub stream: Option<String>,
-    /// The consumer.
+    /// The affected consumer, if any.
     pub consumer: Option<String>,
-    /// What.
+    /// A description of the problem.
     pub error: String,
 }
 
-/// An evaluation.
+/// The result of a health evaluation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Report {
     /// The HTTP status.
     pub http_status: u16,
-    /// What is wrong, in the order of the evaluation.
+    /// The problems found, in order of evaluation.
     pub problems: Vec<Problem>,
 }
 
@@ -185,7 +186,7 @@ impl Report {
         }
     }
 
-    /// The word for the status.
+    /// Returns the status as text: `ok`, `unavailable` or `error`.
     pub fn word(&self) -> &'static str {
         match self.http_status {
             200 => "ok",
@@ -211,12 +212,14 @@ pub fn evaluate(facts: &ServerFacts, options: &Options) -> Report {
             "stream must be set when checking for a consumer",
         );
     }
+
     if !facts.is_ready {
         return Report::of(500, Subject::Connection, "not ready for connections");
     }
     if options.server_only {
         return Report::healthy();
     }
+
     match &facts.engine {
         EngineFacts::Disabled(reason) => {
             let reason = reason
@@ -269,6 +272,7 @@ fn of_assets(assets: &[AssetFacts], options: &Options) -> Report {
         is_of_stream && (options.consumer.is_none() || asset.consumer == options.consumer)
     };
     let asked: Vec<&AssetFacts> = assets.iter().filter(is_asked).collect();
+
     if let (Some(stream), true) = (&options.stream, asked.is_empty()) {
         let (subject, name) = match &options.consumer {
             Some(consumer) => (
@@ -279,6 +283,7 @@ fn of_assets(assets: &[AssetFacts], options: &Options) -> Report {
         };
         return Report::of(404, subject, format!("{name} not found"));
     }
+
     let problems: Vec<Problem> = asked.into_iter().filter_map(problem_of_asset).collect();
     Report {
         http_status: if problems.is_empty() { 200 } else { 503 },
@@ -309,7 +314,8 @@ fn error_of_asset(asset: &AssetFacts) -> Option<String> {
         let is_tolerated = asset.consumer.is_some() && asset.age < CONSUMER_GRACE;
         return (!is_tolerated).then(|| "not found".to_owned());
     };
-    // One replica has no node, and still has a disk (G-11).
+
+    // A single replica has no raft node, but its disk can still fail (G-11).
     if asset.n_replicas <= 1 && crate::mutant!(M62) {
         return None;
     }
@@ -317,6 +323,7 @@ fn error_of_asset(asset: &AssetFacts) -> Option<String> {
     if asset.n_replicas <= 1 {
         return error_of_write(entity).or_else(not_running);
     }
+
     let Some(group_node) = &asset.node else {
         return Some("group node missing".to_owned());
     };
@@ -329,6 +336,7 @@ fn error_of_asset(asset: &AssetFacts) -> Option<String> {
             node.group, group_node.group
         ));
     }
+
     let error_of_node = node
         .write_error
         .as_ref()

@@ -1,4 +1,4 @@
-//! The order of the evaluation, one fact worse at a time.
+//! Tests the order of the health evaluation by breaking one fact at a time.
 
 use std::time::Duration;
 
@@ -44,7 +44,7 @@ fn clustered(assets: Vec<AssetFacts>) -> ServerFacts {
     }
 }
 
-/// Status and errors.
+/// Returns the HTTP status and the error messages.
 fn of(facts: &ServerFacts, options: &Options) -> (u16, Vec<String>) {
     let report = evaluate(facts, options);
     (
@@ -79,6 +79,7 @@ fn a_server_is_as_healthy_as_its_worst_part() {
         500,
         &["not ready for connections"],
     );
+
     let of_engine = |engine| ServerFacts {
         is_ready: true,
         engine,
@@ -94,6 +95,7 @@ fn a_server_is_as_healthy_as_its_worst_part() {
         503,
         &["the stream engine is not enabled: stream T: EROFS"],
     );
+
     let lost = AssetFacts {
         n_replicas: 1,
         entity: None,
@@ -106,7 +108,8 @@ fn a_server_is_as_healthy_as_its_worst_part() {
     );
 }
 
-/// Breaks one more thing at a time, from the last check to the first: each time, the error of the newest is reported.
+/// Adds one fault at a time, from the last check to the first. The newest fault must be the one
+/// reported.
 #[test]
 fn an_asset_reports_the_first_error_of_the_order() {
     type Break = fn(&mut AssetFacts);
@@ -117,6 +120,7 @@ fn an_asset_reports_the_first_error_of_the_order() {
         break_one(asset.node.as_mut().expect("it has one"));
         break_one(entity(asset).node.as_mut().expect("it has one"));
     }
+
     let breaks: [(Break, &str); 10] = [
         (
             |asset| both_nodes(asset, |node| node.is_healthy = false),
@@ -152,6 +156,7 @@ fn an_asset_reports_the_first_error_of_the_order() {
             "assignment error: no space",
         ),
     ];
+
     let mut asset = stream();
     for (break_one_more, error) in breaks {
         break_one_more(&mut asset);
@@ -190,6 +195,7 @@ fn one_replica_has_to_be_driven_too() {
         ..stream()
     };
     check(&clustered(vec![alone.clone()]), 200, &[]);
+
     let left = AssetFacts {
         entity: Some(EntityFacts::default()),
         ..alone
@@ -239,6 +245,7 @@ fn the_meta_layer_comes_before_the_assets() {
         is_ready: true,
         engine: EngineFacts::Clustered(meta, vec![broken.clone()]),
     };
+
     let all_wrong = MetaFacts {
         write_error: Some("EIO".to_owned()),
         apply_error: Some("version 9".to_owned()),
@@ -251,6 +258,7 @@ fn the_meta_layer_comes_before_the_assets() {
         503,
         &["meta layer write error: EIO"],
     );
+
     let no_write_error = MetaFacts {
         write_error: None,
         ..all_wrong
@@ -260,11 +268,13 @@ fn the_meta_layer_comes_before_the_assets() {
         503,
         &["meta layer apply error: version 9"],
     );
+
     let no_error = MetaFacts {
         apply_error: None,
         ..no_write_error
     };
     check(&with(no_error.clone()), 503, &["the meta layer is closed"]);
+
     let open = MetaFacts {
         is_closed: false,
         ..no_error
@@ -274,6 +284,7 @@ fn the_meta_layer_comes_before_the_assets() {
         503,
         &["the meta layer is still recovering"],
     );
+
     let recovered = MetaFacts {
         is_recovering: false,
         ..open
@@ -283,6 +294,7 @@ fn the_meta_layer_comes_before_the_assets() {
         503,
         &["no contact with the meta leader"],
     );
+
     check(
         &with(MetaFacts {
             has_leader: true,
@@ -313,6 +325,7 @@ fn options_stop_the_evaluation_or_ask_for_one_asset() {
         ..Options::default()
     };
     let status = |options: &Options| evaluate(&facts, options).http_status;
+
     assert_eq!(status(&Options::default()), 503);
     assert_eq!(
         status(&Options {
@@ -335,11 +348,13 @@ fn options_stop_the_evaluation_or_ask_for_one_asset() {
         }),
         200
     );
+
     assert_eq!(status(&asked("ORDERS", None)), 200);
     assert_eq!(status(&asked("ORDERS", Some("C"))), 200);
     assert_eq!(status(&asked("ORDERS", Some("D"))), 404);
     assert_eq!(status(&asked("NONE", None)), 404);
     assert_eq!(status(&asked("LOST", None)), 503);
+
     assert_eq!(
         status(&Options {
             account: None,

@@ -1,8 +1,9 @@
-//! Consumers that nobody uses: when the timer runs, what it means when it fires, and how the deletion is asked for.
+//! Deletion of inactive consumers: when the timer runs, what to do when it fires, and how the
+//! deletion is proposed.
 //!
-//! A clustered consumer is never deleted here: the meta layer is asked, and asked again (O-13). Whoever drives this
-//! captures [`Facts`] under the consumer's lock, releases it, and only then acts (O-14). `docs/engine/inactivity.md` has
-//! the tables.
+//! A clustered consumer is never deleted locally; its deletion is proposed to the meta layer, with
+//! retries (O-13). The caller captures [`Facts`] under the consumer's lock and releases the lock
+//! before acting (O-14). `docs/engine/inactivity.md` has the decision tables.
 
 mod retry;
 #[cfg(test)]
@@ -18,18 +19,19 @@ use super::names::ConsumerKey;
 
 pub use retry::{Event, LeaveReason, Retry, RetryFacts, Step};
 
-/// The first wait of the retry loop, before its jitter; and the wait where the meta layer cannot be asked.
+/// The first retry interval, before jitter. Also the delay used when the deletion cannot be
+/// proposed.
 pub const RETRY_START: Duration = Duration::from_secs(30);
-/// No wait of the retry loop is longer.
+/// The maximum retry interval.
 pub const RETRY_MAX: Duration = Duration::from_secs(300);
-/// The threshold of an ephemeral consumer that names none.
+/// The default inactivity threshold of an ephemeral consumer.
 pub const EPHEMERAL_THRESHOLD: Duration = Duration::from_secs(5);
-/// Thresholds are exceeded by this much at least, where they have jitter.
+/// The fixed margin that is added to a threshold along with its jitter.
 const THRESHOLD_SLACK: Duration = Duration::from_millis(100);
-/// The jitter of a threshold is drawn below this.
+/// The exclusive upper bound of a threshold's random jitter.
 pub const THRESHOLD_JITTER: Duration = Duration::from_millis(900);
 
-/// The threshold that clients see: `None` for never.
+/// Returns the inactivity threshold that clients see, or `None` if the consumer never expires.
 pub fn shown_threshold(config: &ConsumerConfig) -> Option<Duration> {
     match (config.inactive_threshold, config.durable) {
         (Duration::ZERO, true) => None,
@@ -38,7 +40,8 @@ pub fn shown_threshold(config: &ConsumerConfig) -> Option<Duration> {
     }
 }
 
-/// The threshold that counts, with a jitter drawn below [`THRESHOLD_JITTER`].
+/// Returns the threshold that the timer uses. `jitter` is a random duration below
+/// [`THRESHOLD_JITTER`].
 pub fn effective_threshold(config: &ConsumerConfig, jitter: Duration) -> Option<Duration> {
     let is_exact = config.mode == DeliverMode::Push && config.inactive_threshold > Duration::ZERO;
     let threshold = shown_threshold(config)?;
@@ -49,19 +52,20 @@ pub fn effective_threshold(config: &ConsumerConfig, jitter: Duration) -> Option<
     })
 }
 
-/// When a consumer was last used; of a push consumer, when its last listener left.
+/// The time of a consumer's last use. For a push consumer, the time at which its last listener
+/// left.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Activity {
     last_ns: u64,
 }
 
 impl Activity {
-    /// A consumer that is used now: it was made, or leadership was gained.
+    /// Starts tracking at `now_ns`, when the consumer is created or becomes leader.
     pub fn starting_at(now_ns: u64) -> Self {
         Self { last_ns: now_ns }
     }
 
-    /// A pull request has come, whether or not it waits for messages.
+    /// Records a pull request, whether or not it waits for messages.
     pub fn mark_pull(&mut self, now_ns: u64, no_wait: bool) {
         if no_wait && crate::mutant!(M51) {
             return;
@@ -69,78 +73,79 @@ impl Activity {
         self.last_ns = self.last_ns.max(now_ns);
     }
 
-    /// The last listener of a push consumer has left.
+    /// Records that the last listener of a push consumer has left.
     pub fn mark_interest_lost(&mut self, now_ns: u64) {
         self.last_ns = self.last_ns.max(now_ns);
     }
 
-    /// A message on the acknowledgement subject has come. Marked before it is processed.
+    /// Records the arrival of an acknowledgement. Call this before processing it.
     pub fn mark_ack(&mut self, now_ns: u64) {
         self.last_ns = self.last_ns.max(now_ns);
     }
 
-    /// The last mark.
+    /// Returns the time of the last recorded activity.
     pub fn last_ns(self) -> u64 {
         self.last_ns
     }
 }
 
-/// A consumer, as seen under its lock.
+/// The inputs of the inactivity decision, captured under the consumer's lock.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Facts {
-    /// Its stream and name.
+    /// The consumer's stream and name.
     pub key: ConsumerKey,
-    /// It was closed.
+    /// `true` if the consumer was closed.
     pub is_closed: bool,
-    /// This server leads it.
+    /// `true` if this server leads the consumer.
     pub is_leader: bool,
-    /// It is unknown to the meta layer.
+    /// `true` if the consumer is unknown to the meta layer.
     pub is_direct: bool,
-    /// It was made by a server of a cluster. Fixed when it was made, and not asked of a server that shuts down (G-7).
+    /// `true` if a clustered server created the consumer. Fixed at creation, and not read again
+    /// from a server that is shutting down (G-7).
     pub is_clustered: bool,
-    /// How it delivers.
+    /// The delivery mode: pull or push.
     pub mode: DeliverMode,
-    /// Its effective threshold.
+    /// The effective inactivity threshold.
     pub threshold: Option<Duration>,
-    /// Push: somebody listens.
+    /// `true` if a push consumer has a listener.
     pub has_interest: bool,
-    /// Pull: a request waits that has not expired.
+    /// `true` if a pull consumer has an unexpired waiting request.
     pub has_waiting: bool,
-    /// Its last use; of a push consumer, when its last listener left.
+    /// The time of the last use. For a push consumer, the time at which its last listener left.
     pub activity: Activity,
-    /// When the last pending message is due again.
+    /// The latest redelivery deadline of the pending messages.
     pub last_due_ns: Option<u64>,
-    /// Its own assignment.
+    /// The consumer's own copy of its assignment.
     pub assignment: Option<Arc<ConsumerAssignment>>,
 }
 
-/// What a consumer was when its timer found it inactive. Later looks are compared with this.
+/// The state of a consumer when its timer found it inactive. Later checks compare against this.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Captured {
-    /// Its stream and name.
+    /// The consumer's stream and name.
     pub key: ConsumerKey,
-    /// It is unknown to the meta layer.
+    /// `true` if the consumer is unknown to the meta layer.
     pub is_direct: bool,
-    /// It was made by a server of a cluster.
+    /// `true` if a clustered server created the consumer.
     pub is_clustered: bool,
-    /// The threshold that it exceeded.
+    /// The inactivity threshold that was exceeded.
     pub threshold: Duration,
-    /// Its own assignment.
+    /// The consumer's own copy of its assignment.
     pub assignment: Option<Arc<ConsumerAssignment>>,
 }
 
-/// What a timer that fired means.
+/// The outcome of the inactivity timer firing.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Fired {
-    /// Nothing: whoever leads has a timer of its own.
+    /// Stop this timer. The consumer's leader runs its own.
     Return,
-    /// Look again after this long.
+    /// Check again after this duration.
     Rearm(Duration),
-    /// Nobody uses it.
+    /// The consumer is inactive.
     Inactive(Captured),
 }
 
-/// Judges a timer that fired.
+/// Decides what to do when the inactivity timer fires.
 pub fn on_fire(facts: &Facts, now_ns: u64) -> Fired {
     let Some(threshold) = facts.threshold else {
         return Fired::Return;
@@ -181,48 +186,49 @@ fn remaining_of_pull(facts: &Facts, threshold: Duration, now_ns: u64) -> Duratio
         .max(of_pending.unwrap_or_default())
 }
 
-/// How long it is until `wait` has passed since then.
+/// Returns the time left until `wait` has passed since `since_ns`.
 fn remaining_after(since_ns: u64, wait: Duration, now_ns: u64) -> Duration {
     let wait_ns = u64::try_from(wait.as_nanos()).unwrap_or(u64::MAX);
     Duration::from_nanos(since_ns.saturating_add(wait_ns).saturating_sub(now_ns))
 }
 
-/// The meta layer, as seen under the engine's lock.
+/// The meta layer's state, captured under the engine's lock.
 #[derive(Clone, Copy, Debug)]
 pub struct MetaFacts<'a> {
-    /// Its assignment of this stream and name.
+    /// The current assignment for the consumer's stream and name.
     pub assigned: Option<&'a ConsumerAssignment>,
-    /// It has not read its whole log yet.
+    /// `true` while the meta log is still being replayed.
     pub is_recovering: bool,
 }
 
-/// Why the timer goes on.
+/// The reason why the timer is rearmed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RearmReason {
-    /// There is no meta layer to be asked. Warn: a timer that ended silently would leave a ghost (G-2).
+    /// The meta layer is unavailable. This warrants a warning: a timer that stopped silently would
+    /// leave a ghost consumer (G-2).
     NoMetaLayer,
-    /// The consumer does not know its own assignment. Warn.
+    /// The consumer does not know its own assignment. This warrants a warning.
     NoOwnAssignment,
-    /// The consumer lives in another group (G-8).
+    /// The consumer was moved to another raft group (G-8).
     Remapped,
-    /// It is used again, or its threshold is another.
+    /// The consumer is in use again, or its threshold has changed.
     Active,
 }
 
-/// What follows for an inactive consumer.
+/// The action to take for an inactive consumer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Decision {
-    /// Delete it on this server, now.
+    /// Delete the consumer on this server now.
     DeleteLocally,
-    /// Ask the meta layer to remove this identity, and see to it: [`Retry`].
+    /// Propose the removal of this identity to the meta layer, and repeat with [`Retry`].
     Propose(Identity),
     /// Arm the timer again.
     Rearm(Duration, RearmReason),
-    /// It is another consumer's business.
+    /// Do nothing: the assignment was removed or now belongs to a different consumer.
     Done,
 }
 
-/// Decides about an inactive consumer; `meta` is `None` where there is no handle of it.
+/// Decides what to do with an inactive consumer. `meta` is `None` if the meta layer is unavailable.
 pub fn decide(captured: &Captured, meta: Option<MetaFacts<'_>>) -> Decision {
     let is_meta_managed = captured.is_clustered && (!captured.is_direct || crate::mutant!(M43));
     if !is_meta_managed || crate::mutant!(M30) {
@@ -246,8 +252,8 @@ pub fn decide(captured: &Captured, meta: Option<MetaFacts<'_>>) -> Decision {
     }
 }
 
-/// Without its own assignment a consumer cannot be named to the meta layer. Where that has none either, and has read
-/// all of its log, the removal is committed.
+/// Decides for a consumer that lacks its own assignment, and so cannot be identified in a proposal.
+/// If a fully recovered meta layer has no assignment either, the removal is already committed.
 fn without_assignment(meta: MetaFacts<'_>) -> Decision {
     let is_removed = meta.assigned.is_none() && !meta.is_recovering;
     if is_removed {
@@ -259,7 +265,7 @@ fn without_assignment(meta: MetaFacts<'_>) -> Decision {
     }
 }
 
-/// What the meta layer's assignment is to the consumer's own.
+/// The result of comparing the meta layer's assignment with the consumer's own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Comparison {
     Same,

@@ -1,7 +1,9 @@
-//! Asking for a deletion again, until the meta layer has it: a loop as a state machine.
+//! The loop that repeats a deletion proposal until the meta layer has applied it, written as a
+//! state machine.
 //!
-//! A forwarded proposal has no result, so the meta layer's map is the only evidence. The one who drives this waits for
-//! the interval, the server's quit, the cluster's quit and the leader token, with one timer that is reset in place.
+//! A forwarded proposal returns no result, so the meta layer's assignments are the only evidence of
+//! success. The driver waits for the interval and for the cancellation tokens of the server, the
+//! cluster and the leadership. It uses one timer that is reset in place.
 
 use std::time::Duration;
 
@@ -11,62 +13,63 @@ use super::{
 };
 use crate::core::meta::Identity;
 
-/// What the loop waited for.
+/// The event that woke the retry loop.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Event {
     /// The interval has passed.
     Elapsed,
-    /// The server or the cluster shuts down.
+    /// The server or the cluster is shutting down.
     Quit,
-    /// The consumer was stopped, was deleted, or is led elsewhere.
+    /// The consumer was stopped or deleted, or lost leadership.
     LeadershipEnded,
 }
 
-/// What the loop looks at when the interval has passed.
+/// The inputs that the loop checks when the interval has passed.
 #[derive(Clone, Copy, Debug)]
 pub struct RetryFacts<'a> {
-    /// The engine shuts down.
+    /// `true` if the engine is shutting down.
     pub is_shutting_down: bool,
-    /// The consumer, captured anew under its lock.
+    /// The consumer's state, captured again under its lock.
     pub consumer: &'a Facts,
-    /// The meta layer; `None` where there is no handle of it.
+    /// The meta layer's state, or `None` if it is unavailable.
     pub meta: Option<MetaFacts<'a>>,
-    /// The time.
+    /// The current time.
     pub now_ns: u64,
 }
 
-/// Why the loop ended.
+/// The reason why the retry loop ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LeaveReason {
-    /// A quit signal or the leader token.
+    /// A shutdown began or the leadership ended.
     Signalled,
-    /// The meta layer has no such consumer any more.
+    /// The meta layer no longer has the consumer.
     Removed,
-    /// The consumer is closed and still assigned: the meta layer's business from here on. Warn, once.
+    /// The consumer is closed but still assigned, so it is left to the meta layer. This warrants
+    /// one warning.
     ClosedButAssigned,
-    /// The consumer is led elsewhere, or has no threshold any more.
+    /// The consumer has another leader, or no longer has a threshold.
     NotResponsible,
 }
 
-/// What the one who drives the loop does next.
+/// The next action for the driver of the retry loop.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Step {
-    /// Propose the removal of this identity, then wait. A repetition is worth a warning.
+    /// Propose the removal of this identity, then wait. A repeated proposal warrants a warning.
     Propose {
-        /// What is to be removed.
+        /// The consumer to remove.
         identity: Identity,
-        /// The next wait.
+        /// The time to wait before the next check.
         wait: Duration,
     },
     /// End the loop.
     Leave(LeaveReason),
     /// End the loop and arm the inactivity timer.
     Rearm(Duration, RearmReason),
-    /// End the loop and delete the consumer on this server: no rule asks for it, some bugs do.
+    /// End the loop and delete the consumer on this server. Only mutations produce this step.
     DeleteLocally,
 }
 
-/// The loop.
+/// The state of the retry loop.
 #[derive(Clone, Debug)]
 pub struct Retry {
     captured: Captured,
@@ -75,8 +78,8 @@ pub struct Retry {
 }
 
 impl Retry {
-    /// The loop for a consumer that was decided to be [`super::Decision::Propose`]d, with a jitter drawn below
-    /// [`RETRY_START`]; and its first step, which proposes at once.
+    /// Starts the loop after a [`super::Decision::Propose`], and returns its first step, which
+    /// proposes immediately. `jitter` is a random duration below [`RETRY_START`].
     pub fn start(captured: Captured, identity: Identity, jitter: Duration) -> (Self, Step) {
         let jitter = if crate::mutant!(M47) {
             Duration::ZERO
@@ -99,7 +102,7 @@ impl Retry {
         }
     }
 
-    /// The step after an event.
+    /// Returns the step that follows `event`.
     pub fn next(&mut self, event: Event, facts: RetryFacts<'_>) -> Step {
         let is_signalled = event != Event::Elapsed || facts.is_shutting_down || crate::mutant!(M31);
         if is_signalled {
@@ -109,7 +112,7 @@ impl Retry {
         }
     }
 
-    /// Nothing is proposed of another identity (O-15).
+    /// Checks the consumer again. The removal of a different identity is never proposed (O-15).
     fn look_again(&mut self, facts: RetryFacts<'_>) -> Step {
         let (Some(meta), Some(own)) = (facts.meta, &self.captured.assignment) else {
             return Step::Rearm(RETRY_START, RearmReason::NoMetaLayer);
@@ -134,7 +137,8 @@ impl Retry {
         }
     }
 
-    /// A consumer that is used again, or that may be idle for longer by a new threshold, is not proposed again (G-9).
+    /// Returns the step that ends the loop if the consumer is in use again, or a new threshold
+    /// allows it to idle longer (G-9).
     fn activity_since(&self, facts: RetryFacts<'_>) -> Option<Step> {
         if facts.consumer.is_closed {
             return None;
@@ -155,7 +159,8 @@ fn leave(reason: LeaveReason) -> Step {
     }
 }
 
-/// Doubled, and clamped: what was doubled only while below the longest would exceed it (G-3).
+/// Doubles the interval and clamps it to the maximum. Merely doubling while below the maximum would
+/// overshoot it (G-3).
 fn longer(interval: Duration) -> Duration {
     let factor = if crate::mutant!(M45) { 1 } else { 2 };
     let longest = if crate::mutant!(M46) {

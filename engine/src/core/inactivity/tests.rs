@@ -1,4 +1,4 @@
-//! The tables of `docs/engine/inactivity.md`, row by row.
+//! Tests the decision tables of `docs/engine/inactivity.md`, row by row.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,7 +27,7 @@ fn assignment(group: &str, created_ns: u64) -> ConsumerAssignment {
     }
 }
 
-/// A clustered pull consumer, used last at 0 s, with a threshold of 5 s.
+/// Returns a clustered pull consumer that was last used at 0 s and has a threshold of 5 s.
 fn facts() -> Facts {
     let own = assignment("g", 1);
     Facts {
@@ -179,6 +179,7 @@ fn what_follows_depends_on_the_meta_layer() {
         is_recovering: true,
     });
     let rearm = |wait, reason| Decision::Rearm(wait, reason);
+
     let cases = [
         (
             Captured {
@@ -225,12 +226,14 @@ fn what_follows_depends_on_the_meta_layer() {
         ),
         (unassigned, meta(None), Decision::DeleteLocally),
     ];
+
     for (number, (consumer, meta_facts, expected)) in cases.into_iter().enumerate() {
         assert_eq!(decide(&consumer, meta_facts), expected, "row {number}");
     }
 }
 
-/// The loop's second step, for a consumer and a meta layer as they are then.
+/// Returns the retry loop's second step, given the state of the consumer and the meta layer at that
+/// time.
 fn second_step(
     event: Event,
     consumer: &Facts,
@@ -263,6 +266,7 @@ fn the_loop_leaves_where_somebody_else_has_decided() {
     let step = |event, consumer: &Facts, meta| second_step(event, consumer, meta, false);
     let still = meta(Some(&own));
     let left = Step::Leave;
+
     assert_eq!(
         step(Event::Quit, &facts(), still),
         left(LeaveReason::Signalled)
@@ -283,6 +287,7 @@ fn the_loop_leaves_where_somebody_else_has_decided() {
         step(Event::Elapsed, &facts(), meta(Some(&recreated))),
         left(LeaveReason::Removed)
     );
+
     let closed = Facts {
         is_closed: true,
         ..facts()
@@ -299,6 +304,7 @@ fn the_loop_leaves_where_somebody_else_has_decided() {
         step(Event::Elapsed, &follower, still),
         left(LeaveReason::NotResponsible)
     );
+
     let of_remap = Step::Rearm(5 * SECOND, RearmReason::Remapped);
     assert_eq!(
         step(Event::Elapsed, &facts(), meta(Some(&remapped))),
@@ -334,7 +340,7 @@ fn the_loop_repeats_only_while_the_consumer_is_inactive() {
     );
 }
 
-/// What a decision is with a bug put back.
+/// Runs `decide` with the mutation `bug` enabled.
 fn with<T>(bug: Mutation, decide: impl FnOnce() -> T) -> T {
     mutation::set(Some(bug));
     let decision = decide();
@@ -375,6 +381,7 @@ fn each_bug_of_the_loop_changes_its_step() {
     let step =
         |bug, event, meta_facts| with(bug, || second_step(event, &facts(), meta_facts, false));
     let still = meta(Some(&own));
+
     assert_eq!(
         step(Mutation::M31, Event::Elapsed, still),
         Step::Leave(LeaveReason::Signalled)

@@ -1,8 +1,10 @@
-//! A stream as its group replicates it: entries in, actions out, the same on every replica.
+//! The replicated state machine of a stream. It turns log entries into actions, identically on
+//! every replica.
 //!
-//! Actions of an entry are executed before the next entry is applied. A restart replays the log onto a snapshot, so the
-//! store must then know each message that lived there: either it undoes what it recorded behind the snapshot's index, or
-//! it keeps what `Remove` and `Compact` declare dead until a snapshot covers the entry.
+//! An entry's actions are executed before the next entry is applied. A restart replays the log on
+//! top of a snapshot, so the store must still know every message that was live in that snapshot. It
+//! can either undo its changes after the snapshot's index, or keep the messages removed by `Remove`
+//! and `Compact` until a snapshot covers the entry.
 
 mod step;
 #[cfg(test)]
@@ -21,87 +23,87 @@ use crate::core::dedup::{Dedup, Remembered};
 use crate::core::entry::{Encoded, Origin, Publish, StreamEntry};
 use step::Step;
 
-/// What a waiting client learns.
+/// The result that is sent to a waiting client.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Answer {
     /// The message is in the stream.
     Stored {
-        /// Its sequence; of a batch, the last one's.
+        /// The message's sequence. For a batch, that of its last message.
         seq: u64,
-        /// Whether it was there before.
+        /// `true` if the message had been stored before.
         duplicate: bool,
-        /// Id and number of messages, where a whole batch was stored.
+        /// The batch's id and number of messages, if a whole batch was stored.
         batch: Option<(String, u32)>,
     },
-    /// Messages are gone.
+    /// Messages were removed.
     Removed {
-        /// How many.
+        /// The number of messages removed.
         n_messages: u64,
     },
-    /// Nothing was done.
+    /// The entry was rejected and had no effect.
     Refused(ApiError),
 }
 
-/// What the owner of the stream has to do.
+/// A side effect that the owner of the stream state must execute.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StreamAction {
-    /// Write a message. A store that has this sequence already has this message.
+    /// Write a message. If the store already has this sequence, it holds the same message.
     Store {
-        /// Its sequence: one behind the last.
+        /// The message's sequence, one after the previous last.
         seq: u64,
-        /// Its subject.
+        /// The message's subject.
         subject: Arc<str>,
-        /// Its header block.
+        /// The message's header block.
         headers: Bytes,
-        /// Its payload.
+        /// The message's payload.
         payload: Bytes,
-        /// When the leader took it.
+        /// The time at which the leader accepted the message.
         time_ns: u64,
-        /// Its id, for a store that remembers it.
+        /// The message id, for stores that keep it.
         msg_id: Option<String>,
     },
-    /// This message is dead.
+    /// Remove one message.
     Remove {
-        /// Its sequence.
+        /// The message's sequence.
         seq: u64,
     },
-    /// All messages below are dead.
+    /// Remove all messages below `first_seq`.
     Compact {
-        /// The first sequence that may live.
+        /// The first sequence that may still be live.
         first_seq: u64,
     },
     /// The configuration has changed.
     Configured,
-    /// A batch is gone without a trace.
+    /// A batch was discarded, and none of its messages were stored.
     BatchAbandoned {
-        /// Its id.
+        /// The batch's id.
         id: String,
-        /// How many of its messages were committed to the log.
+        /// The number of the batch's messages that were committed to the log.
         n_messages: u32,
     },
-    /// Tell the client, where this server is the origin and still knows the proposal.
+    /// Respond to the client, if the proposal originated on this server and is still awaited.
     Answer {
-        /// Where it waits.
+        /// The waiting client.
         origin: Origin,
-        /// What it learns.
+        /// The result to send.
         answer: Answer,
     },
 }
 
-/// The whole logical state but for what the store has: what a snapshot carries.
+/// A stream's snapshot: its entire logical state, without the messages in the store.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StreamSnapshot {
     /// The configuration.
     pub config: StreamConfig,
-    /// The index up to which entries are in it. Never past the start of an open batch.
+    /// The last log index that the snapshot includes. Never past the start of an open batch.
     pub applied: u64,
-    /// Sequences and totals.
+    /// The sequence range and the totals.
     pub extent: Extent,
-    /// Rejections so far.
+    /// The number of messages rejected so far.
     pub clfs: u64,
     /// The time of the last stored message.
     pub last_time_ns: u64,
-    /// Its id.
+    /// The id of the last stored message.
     pub last_msg_id: Option<String>,
     /// The duplicate window.
     pub dedup: Vec<Remembered>,
@@ -111,7 +113,7 @@ impl Encoded for StreamSnapshot {
     const FAMILY: u8 = b's';
 }
 
-/// A stream.
+/// The replicated state of a stream.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StreamState {
     config: StreamConfig,
@@ -125,7 +127,7 @@ pub struct StreamState {
 }
 
 impl StreamState {
-    /// A stream without messages, before the first entry.
+    /// Creates the state of an empty stream, before the first log entry.
     pub fn new(config: StreamConfig) -> Self {
         Self {
             config,
@@ -139,10 +141,10 @@ impl StreamState {
         }
     }
 
-    /// The stream of a snapshot, over a store that has its messages.
+    /// Restores the state from a snapshot and a store that holds its messages.
     ///
     /// # Errors
-    /// Where the store lacks one: see [`Extent::missing`].
+    /// Fails if the store lacks a message. See [`Extent::missing`].
     pub fn restore(snapshot: StreamSnapshot, view: &dyn StoreView) -> Result<Self, LostMessage> {
         Ok(Self {
             config: snapshot.config,
@@ -156,20 +158,21 @@ impl StreamState {
         })
     }
 
-    /// Takes in a message that a store without a log has kept. Called for each, in order, before the first entry.
+    /// Adds a message found in the store of a stream that has no log. Call this for each message,
+    /// in order, before applying any entry.
     pub fn adopt(&mut self, seq: u64, facts: &Facts, msg_id: Option<&str>) {
         self.contents.adopt(seq, facts);
         self.remember(seq, facts.time_ns, msg_id);
     }
 
-    /// Ends the adoption: the last index and the last sequence that the store has seen, also where their messages are
-    /// gone.
+    /// Finishes a series of `adopt` calls with the last index and sequence that the store has seen,
+    /// even if those messages were removed.
     pub fn adopt_end(&mut self, index: u64, last_seq: u64) {
         self.processed = self.processed.max(index);
         self.contents.adopt_end(last_seq);
     }
 
-    /// The state at [`Self::applied`]. An open batch has left no trace in it.
+    /// Returns a snapshot of the state at [`Self::applied`]. It excludes any open batch.
     pub fn snapshot(&self) -> StreamSnapshot {
         StreamSnapshot {
             config: self.config.clone(),
@@ -182,7 +185,7 @@ impl StreamState {
         }
     }
 
-    /// A digest of the whole state, to compare replicas that have applied the same index.
+    /// Returns a digest of the whole state, for comparing replicas at the same applied index.
     pub fn hash(&self) -> u32 {
         let subjects: Vec<(&str, u64)> = self.contents.subjects().collect();
         let bytes = postcard::to_stdvec(&(self.snapshot(), subjects))
@@ -190,12 +193,12 @@ impl StreamState {
         crc32c::crc32c(&bytes)
     }
 
-    /// The configuration.
+    /// Returns the configuration.
     pub fn config(&self) -> &StreamConfig {
         &self.config
     }
 
-    /// Whether more is stored than the limits allow.
+    /// Returns `true` if the stream holds more than its limits allow.
     pub fn exceeds_limits(&self) -> bool {
         let StreamConfig {
             max_msgs,
@@ -213,34 +216,36 @@ impl StreamState {
                 .is_some_and(|limit| self.contents.subjects().any(|(_, n)| n > limit))
     }
 
-    /// The index up to which entries have had their whole effect: the start of an open batch is not passed.
+    /// Returns the index up to which entries have taken full effect. It stays before the start of
+    /// an open batch.
     pub fn applied(&self) -> u64 {
         self.collector
             .open()
             .map_or(self.processed, |open| open.start_index - 1)
     }
 
-    /// The index of the last entry that was looked at.
+    /// Returns the index of the last processed entry, including those of an open batch.
     pub fn processed(&self) -> u64 {
         self.processed
     }
 
-    /// Sequences and totals.
+    /// Returns the sequence range and the totals.
     pub fn extent(&self) -> &Extent {
         self.contents.extent()
     }
 
-    /// Sequences, totals and subjects.
+    /// Returns the sequence range, the totals and the per-subject counts.
     pub fn contents(&self) -> &Contents {
         &self.contents
     }
 
-    /// How many committed messages were rejected, by rules that hold on every replica alike.
+    /// Returns the number of committed messages that were rejected. The rules are deterministic, so
+    /// all replicas agree on it.
     pub fn clfs(&self) -> u64 {
         self.clfs
     }
 
-    /// The batch whose messages are coming in.
+    /// Returns the batch that is being collected, if any.
     pub fn open_batch(&self) -> Option<&OpenBatch> {
         self.collector.open()
     }
@@ -248,8 +253,8 @@ impl StreamState {
     /// Applies an entry.
     ///
     /// # Errors
-    /// Where the store has lost a message. The state is of no use then: the stream has a write error, and its applied
-    /// index does not pass this entry.
+    /// Fails if the store has lost a message. The state is then unusable: the stream gets a write
+    /// error, and its applied index does not advance past this entry.
     pub fn apply(
         &mut self,
         index: u64,
@@ -262,7 +267,8 @@ impl StreamState {
         Ok(actions)
     }
 
-    /// Applies an entry without contents, which a new leader begins with: no part of an open batch will follow.
+    /// Applies an empty entry, such as the one that a new leader appends. This abandons any open
+    /// batch, since no more of its messages will follow.
     pub fn apply_empty(&mut self, index: u64) -> Vec<StreamAction> {
         let mut actions = Vec::new();
         self.abandon(&mut actions);
@@ -270,7 +276,8 @@ impl StreamState {
         actions
     }
 
-    /// Forgets the open batch and the entries that brought it: whether there was one. For a state that goes no further.
+    /// Discards the open batch and rewinds to before its first entry. Returns `true` if a batch was
+    /// open. Only for a state that will apply no more entries.
     pub fn drop_open_batch(&mut self) -> bool {
         let applied = self.applied();
         let was_open = self.collector.take().is_some();

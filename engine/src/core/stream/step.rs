@@ -1,4 +1,4 @@
-//! One entry's effect on a stream: admission, limits, removals.
+//! Applies one entry to a stream: admission checks, limits and removals.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use crate::core::contents::{Facts, LostMessage, StoreView};
 use crate::core::entry::{Origin, Publish, Rollup, StreamEntry};
 use crate::core::subject;
 
-/// The store as it will be once the actions so far are executed.
+/// A view of the store as it will be once the actions produced so far are executed.
 struct Ahead<'a> {
     store: &'a dyn StoreView,
     stored: &'a BTreeMap<u64, Facts>,
@@ -32,7 +32,8 @@ impl StoreView for Ahead<'_> {
             .range(from..)
             .find(of_subject)
             .map(|(seq, _)| *seq);
-        // What the store cannot read may come before: what was just stored is then not the first.
+        // Propagate a read error: the unreadable part may hold an earlier match than the message
+        // just stored.
         Ok(self
             .store
             .next_of_subject(subject, from)?
@@ -58,7 +59,7 @@ impl StoreView for Ahead<'_> {
     }
 }
 
-/// Messages of a batch that were found fit and are not stored yet.
+/// Messages of a batch that passed admission but are not stored yet.
 #[derive(Default)]
 struct Pending<'a> {
     parts: Vec<&'a Publish>,
@@ -74,13 +75,13 @@ impl Pending<'_> {
     }
 }
 
-/// Why a message is not stored.
+/// The reason why a message is not stored.
 enum Verdict {
     Duplicate(u64),
     Refused(ApiError),
 }
 
-/// An entry at work.
+/// The working state for applying one entry.
 pub(super) struct Step<'a> {
     state: &'a mut StreamState,
     store: &'a dyn StoreView,
@@ -183,11 +184,13 @@ impl<'a> Step<'a> {
                 .refuse(publish.origin, ApiError::BATCH_DISABLED, &mut self.actions);
             return Ok(());
         }
+
         let (abandoned, collected) = self.state.collector.add(index, publish);
         if let Some(open) = abandoned {
             self.state
                 .refuse_batch(open.parts, &ApiError::BATCH_INCOMPLETE, &mut self.actions);
         }
+
         match collected {
             Collected::Waiting => Ok(()),
             Collected::Orphan(part) => {
@@ -208,6 +211,7 @@ impl<'a> Step<'a> {
     fn commit(&mut self, parts: Vec<Publish>) -> Result<(), LostMessage> {
         let newest_ns = parts.iter().map(|part| part.time_ns).max().unwrap_or(0);
         self.state.forget_ids_before(newest_ns);
+
         let mut pending = Pending::default();
         for part in &parts {
             let error = match self.admit(part, &pending)? {
@@ -223,6 +227,7 @@ impl<'a> Step<'a> {
             pending.bytes += part.stored_bytes();
             pending.parts.push(part);
         }
+
         let n_messages = u32::try_from(parts.len()).unwrap_or(u32::MAX);
         for part in parts {
             let origin = part.origin;
@@ -244,7 +249,8 @@ impl<'a> Step<'a> {
         Ok(())
     }
 
-    /// Why a message may not be stored behind the pending ones, or nothing.
+    /// Checks whether a message may be stored after the pending ones. Returns the reason if it may
+    /// not.
     fn admit(
         &self,
         publish: &Publish,
@@ -269,7 +275,8 @@ impl<'a> Step<'a> {
         Ok(refusal.map(Verdict::Refused))
     }
 
-    /// The check of the expectations and the store are one step of the log.
+    /// Checks the message's preconditions. The check and the write happen in the same log entry, so
+    /// they are atomic.
     fn unexpected(&self, publish: &Publish, pending: &Pending<'_>) -> Option<ApiError> {
         let last_seq = self.state.contents.extent().last_seq;
         let pending_last = last_seq + pending.parts.len() as u64;
@@ -279,6 +286,7 @@ impl<'a> Step<'a> {
         {
             return Some(ApiError::wrong_last_sequence(pending_last));
         }
+
         let position = pending
             .parts
             .iter()
@@ -292,6 +300,7 @@ impl<'a> Step<'a> {
         {
             return Some(ApiError::wrong_last_sequence(of_subject));
         }
+
         let last_id = match pending.parts.last() {
             Some(part) => part.msg_id.as_deref(),
             None => self.state.last_msg_id.as_deref(),
@@ -323,10 +332,12 @@ impl<'a> Step<'a> {
         if config.discard == Discard::Old {
             return Ok(None);
         }
+
         let (n_replaced, replaced_bytes) = self.replaced_by(publish, pending)?;
         let extent = self.state.contents.extent();
         let n_messages = extent.n_messages + pending.parts.len() as u64 + 1 - n_replaced;
         let total_bytes = extent.bytes + pending.bytes + bytes - replaced_bytes;
+
         if config.max_msgs.is_some_and(|limit| n_messages > limit) {
             Ok(Some(ApiError::MAX_MESSAGES))
         } else if config.max_bytes.is_some_and(|limit| total_bytes > limit) {
@@ -336,7 +347,8 @@ impl<'a> Step<'a> {
         }
     }
 
-    /// Number and bytes of what the limit per subject makes room by. Messages of one batch do not make room.
+    /// Returns the count and size of the messages that the per-subject limit would evict for this
+    /// message. Messages of the same batch are not evicted.
     fn replaced_by(
         &self,
         publish: &Publish,
@@ -367,6 +379,7 @@ impl<'a> Step<'a> {
         let seq = self.state.contents.push(&facts);
         self.stored.insert(seq, facts);
         self.state.remember(seq, time_ns, publish.msg_id.as_deref());
+
         let subject = publish.subject.clone();
         self.actions.push(StreamAction::Store {
             seq,
@@ -376,6 +389,7 @@ impl<'a> Step<'a> {
             time_ns,
             msg_id: publish.msg_id,
         });
+
         match publish.rollup {
             None => {}
             Some(Rollup::All) => {
@@ -387,6 +401,7 @@ impl<'a> Step<'a> {
                 self.remove_all(&victims, false)?;
             }
         }
+
         self.enforce_on_subject(&subject)?;
         self.enforce_on_stream()?;
         Ok(seq)
@@ -478,7 +493,7 @@ impl<'a> Step<'a> {
     fn expire(&mut self, before_ns: u64) -> Result<(), LostMessage> {
         let mut n_expired = 0;
         while let Some(seq) = self.state.contents.extent().next_live(0) {
-            // Times grow with the sequences: the first younger one ends the search.
+            // Timestamps increase with the sequence, so the first newer message ends the search.
             if self.store.facts(seq).ok_or(LostMessage { seq })?.time_ns >= before_ns {
                 break;
             }
@@ -493,7 +508,8 @@ impl<'a> Step<'a> {
         Ok(())
     }
 
-    /// Living sequences below a bound whose subject fits, but for the last `keep`.
+    /// Returns the live sequences below `below_seq` whose subject matches `filter`, except the last
+    /// `keep`.
     fn victims(
         &self,
         filter: Option<&str>,
@@ -507,6 +523,7 @@ impl<'a> Step<'a> {
         };
         let extent = self.state.contents.extent();
         let mut victims = Vec::new();
+
         match filter {
             Some(subject) if subject::is_literal(subject) => {
                 let mut from = extent.first_seq;
@@ -529,6 +546,7 @@ impl<'a> Step<'a> {
                 }
             }
         }
+
         let n_victims = victims
             .len()
             .saturating_sub(usize::try_from(keep).unwrap_or(usize::MAX));
@@ -536,7 +554,8 @@ impl<'a> Step<'a> {
         Ok(victims)
     }
 
-    /// Removes these; where they are the head of the stream, with one action.
+    /// Removes `victims`. If they are a prefix of the stream (`is_head`), a single action covers
+    /// them all.
     fn remove_all(&mut self, victims: &[u64], is_head: bool) -> Result<u64, LostMessage> {
         if victims.is_empty() {
             return Ok(0);

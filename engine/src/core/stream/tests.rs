@@ -1,4 +1,4 @@
-//! Entries and the exact actions that they lead to.
+//! Tests the exact actions that each stream entry produces.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use crate::core::contents::{Facts, LostMessage, StoreView};
 use crate::core::entry::{BatchPart, ID_LENGTH_BYTES, Origin, Publish, Rollup, StreamEntry};
 use crate::core::names::ServerId;
 
-/// A store that keeps what died, as one does between snapshots.
+/// A store that keeps removed messages, as the real store does between snapshots.
 #[derive(Clone, Default)]
 struct Kept(BTreeMap<u64, Facts>);
 
@@ -60,6 +60,7 @@ impl Replica {
             .state
             .apply(self.index, entry, &self.store)
             .expect("the store keeps everything");
+
         for action in &actions {
             if let StreamAction::Store {
                 seq,
@@ -95,7 +96,7 @@ const CLIENT: Origin = Origin {
     proposal: 9,
 };
 
-/// One byte of payload, at the time of its number.
+/// Returns a message with a one-byte payload and the given timestamp.
 fn message(subject: &str, time_ns: u64) -> Publish {
     Publish::plain(CLIENT, subject, &b"x"[..], time_ns)
 }
@@ -259,6 +260,7 @@ fn a_message_id_is_stored_once_within_the_window() {
         msg_id: Some("id".to_owned()),
         ..message("a", time_ns)
     };
+
     replica.apply(StreamEntry::Publish(with_id(100)));
     let repeated = told(Answer::Stored {
         seq: 1,
@@ -292,6 +294,7 @@ fn expectations_are_checked_in_the_order_of_the_log() {
         replica.apply(StreamEntry::Publish(expecting(0)))[..],
         *std::slice::from_ref(&wrong)
     );
+
     let of_subject = |subject, expected| Publish {
         expected_last_subject_seq: Some(expected),
         ..message(subject, 1)
@@ -304,6 +307,7 @@ fn expectations_are_checked_in_the_order_of_the_log() {
         replica.apply(StreamEntry::Publish(of_subject("b", 0)))[1..],
         [acked(2)]
     );
+
     let of_id = Publish {
         expected_last_msg_id: Some("id".to_owned()),
         ..message("a", 1)
@@ -356,6 +360,7 @@ fn a_purge_takes_what_it_is_asked_for() {
     for (time_ns, subject) in ["a", "b", "a", "b", "a", "b"].into_iter().enumerate() {
         replica.apply(StreamEntry::Publish(message(subject, time_ns as u64)));
     }
+
     let told_n = |n_messages| told(Answer::Removed { n_messages });
     assert_eq!(
         replica.apply(purge(Some("a"), None, 1)),
@@ -502,13 +507,14 @@ fn one_message_that_is_refused_refuses_its_batch() {
 
 // ---- replicas ----
 
-/// A log that meets every rule.
+/// Returns a pseudo-random log that exercises every rule.
 fn mixed_log() -> Vec<StreamEntry> {
     let mut seed = 7_u64;
     let mut draw = move |bound: u64| {
         seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
         (seed >> 33) % bound
     };
+
     let entry = |number: u64| match draw(12) {
         0 => StreamEntry::Remove {
             origin: CLIENT,
@@ -566,6 +572,7 @@ fn the_contents_are_what_the_actions_leave() {
                     _ => {}
                 }
             }
+
             let contents = replica.state.contents();
             assert_eq!(replica.live(), left.keys().copied().collect::<Vec<_>>());
             assert_eq!(contents.extent().n_messages, left.len() as u64);
@@ -595,6 +602,7 @@ fn the_contents_are_what_the_actions_leave() {
                 );
             }
         }
+
         assert!(replica.state.clfs() > 20, "the log meets no refusals");
     }
 }
@@ -609,6 +617,7 @@ fn a_snapshot_and_the_rest_of_the_log_lead_to_the_same_state_over_a_store_that_i
             original.apply(entry.clone());
             snapshots.push(original.state.snapshot());
         }
+
         for snapshot in snapshots.into_iter().step_by(7) {
             let index = snapshot.applied;
             let state =
@@ -648,7 +657,7 @@ fn a_living_message_that_the_store_lost_is_an_error() {
     assert_eq!(replica.state.applied(), 1);
 }
 
-/// A store that cannot read what it has of a subject.
+/// A store whose forward search by subject always fails.
 struct Unreadable(Kept);
 
 impl StoreView for Unreadable {
