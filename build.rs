@@ -1,15 +1,17 @@
-//! Lists the sources that the command carries for overlays: those of the checkout, or their copies in a package.
+//! Generates the list of sources that the command embeds for overlays, taken from the checkout or
+//! from their copies in a package.
 
 use std::io;
 use std::path::{Path, PathBuf};
 
 fn main() -> io::Result<()> {
     let root = std::env::current_dir()?;
-    // `dist/README.md` says why a package has them elsewhere.
+    // `dist/README.md` explains why a package stores these sources elsewhere.
     let (library, manifest) = match root.join("sync/Cargo.toml").exists() {
         true => (root.clone(), root.join("Cargo.toml")),
         false => (root.join("dist/library"), root.join("Cargo.toml.orig")),
     };
+
     let mut code = format!(
         "const MANIFEST: &str = include_str!({manifest:?});\nconst FILES: &[(&str, &[u8])] = &[\n"
     );
@@ -27,11 +29,12 @@ fn main() -> io::Result<()> {
             );
         }
     }
+
     let out = std::env::var_os("OUT_DIR").expect("cargo runs this script");
     std::fs::write(Path::new(&out).join("overlay_library.rs"), code + "];\n")
 }
 
-/// The manifests and sources of a folder, without its tests.
+/// Returns the manifests and sources under a directory, excluding tests.
 fn files_below(folder: &Path) -> io::Result<Vec<PathBuf>> {
     let mut files = Vec::new();
     for entry in std::fs::read_dir(folder)? {

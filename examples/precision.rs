@@ -1,8 +1,10 @@
-//! Makes the findings of `docs/precision.md` again: each project of a round, at its commit, out of clones on this disk.
+//! Reproduces the findings of `docs/precision.md` by analysing each project of a round at its
+//! recorded commit, using local clones.
 //!
-//! `cargo run --release --example precision -- CLONES [ROUND]`, where `CLONES/OWNER/NAME` is a git clone (bare or not) of each
-//! project that is to be read. Every `deny` and `warn` finding is printed: tab-separated project, commit, lint, level, place and
-//! message. Then the number of findings by lint.
+//! Run `cargo run --release --example precision -- CLONES [ROUND]`, where `CLONES/OWNER/NAME` is a
+//! git clone (bare or not) of each project to analyse. It prints every `deny` and `warn` finding as
+//! tab-separated project, commit, lint, level, location and message, followed by the number of
+//! findings per lint.
 
 #![allow(clippy::print_stdout, reason = "a tool that prints its table")]
 
@@ -65,7 +67,7 @@ fn main() -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Project and commit of each row of a round.
+/// Returns the project and commit of each row in `round`.
 fn projects(round: &str) -> Vec<(&'static str, &'static str)> {
     let rows = PROJECTS
         .lines()
@@ -79,6 +81,7 @@ fn projects(round: &str) -> Vec<(&'static str, &'static str)> {
 fn findings(project: &str, commit: &str, clone: &Path) -> anyhow::Result<Vec<Row>> {
     let tree = std::env::temp_dir().join(format!("interlock-precision-{}", std::process::id()));
     check_out(clone, commit, &tree)?;
+
     let mut rows = Vec::new();
     for manifest in manifests(&tree) {
         let options = LoadOptions {
@@ -99,6 +102,7 @@ fn findings(project: &str, commit: &str, clone: &Path) -> anyhow::Result<Vec<Row
                 .map(|finding| row(project, commit, finding, &workspace)),
         );
     }
+
     std::fs::remove_dir_all(&tree)?;
     Ok(rows)
 }
@@ -112,7 +116,7 @@ fn row(project: &str, commit: &str, finding: &Finding, workspace: &Workspace) ->
     Row { lint, level, text }
 }
 
-/// The workspace's manifest, or where the root has none those of the folders in it.
+/// Returns the root manifest or, if there is none, the manifests of the immediate subdirectories.
 fn manifests(tree: &Path) -> Vec<PathBuf> {
     let root = tree.join("Cargo.toml");
     if root.exists() {
@@ -127,7 +131,7 @@ fn manifests(tree: &Path) -> Vec<PathBuf> {
     found
 }
 
-/// Writes the Rust files and manifests of a commit.
+/// Writes the Rust files and manifests of a commit to the directory `into`.
 fn check_out(clone: &Path, commit: &str, into: &Path) -> anyhow::Result<()> {
     let git = || {
         let mut git = Command::new("git");

@@ -1,8 +1,11 @@
-//! Runs the whole analysis over many crates, files or damaged files, and counts panics, slow ones and gaps by cause.
+//! Runs the full analysis on many crates, files or damaged files, and counts panics, slow runs and
+//! gaps by cause.
 //!
-//! `cargo run --release --example survey -- crates DIR..` loads each folder with a manifest;
-//! `.. files PATH..` analyses each file as a crate of its own; `.. mutated COUNT SEED PATH..` draws files below the
-//! paths and damages them. Each job runs in a worker process, so that an overflow or a hang costs only itself.
+//! `cargo run --release --example survey -- crates
+//! DIR..` loads each directory that has a manifest. `.. files
+//! PATH..` analyses each file as its own crate. `.. mutated COUNT SEED PATH..` picks random files
+//! under the paths and damages them. Jobs run in a worker process, so that an overflow or a hang
+//! affects only one job.
 
 #![allow(clippy::print_stdout, reason = "a tool that prints its table")]
 
@@ -21,10 +24,10 @@ use interlock_lints::Config;
 use interlock_lockgraph::LockGraph;
 use interlock_source::{Edition, LoadOptions, Sources, Workspace};
 
-/// A job that takes longer counts as hung.
+/// The time after which a job counts as hung.
 const LIMIT: Duration = Duration::from_secs(10);
 
-/// Jobs above this are listed as slow.
+/// The time in milliseconds above which a job is listed as slow.
 const SLOW_MS: u128 = 2_000;
 
 const HANG: &str = "hang";
@@ -57,7 +60,7 @@ fn main() {
     }
 }
 
-/// Draws pairs of files, each pair with a seed of its own.
+/// Creates `count` jobs, each with a random pair of files and its own seed.
 fn drawn(count: &str, seed: &str, paths: &[&str]) -> Vec<String> {
     let mut random = Random(seed.parse().expect("SEED is a number"));
     let mut files: Vec<PathBuf> = paths
@@ -103,7 +106,7 @@ fn rust_files(path: &Path) -> Vec<PathBuf> {
     files
 }
 
-/// A process that analyses one job a line.
+/// A child process that reads one job per line and analyses it.
 struct Worker {
     child: Child,
     jobs: ChildStdin,
@@ -135,7 +138,7 @@ impl Worker {
         Worker::new()
     }
 
-    /// The answer's lines; `None` when the process ended instead.
+    /// Sends a job and returns the response lines, or `None` if the process died.
     fn ask(&mut self, job: &str) -> Option<Vec<String>> {
         writeln!(self.jobs, "{job}").ok()?;
         let mut lines = Vec::new();
@@ -160,7 +163,7 @@ fn survey(jobs: &[String]) {
         match worker.ask(job) {
             Some(lines) => {
                 totals.add(job, &lines);
-                // A worker that hung has left.
+                // A worker exits after reporting a hang.
                 if lines.iter().any(|line| line == HANG) {
                     worker = worker.replaced();
                 }
@@ -176,17 +179,17 @@ fn survey(jobs: &[String]) {
     totals.print(jobs.len(), start.elapsed());
 }
 
-/// What the workers said.
+/// The accumulated results of all jobs.
 #[derive(Default)]
 struct Totals {
     counts: BTreeMap<String, u64>,
     gaps: BTreeMap<String, (u64, String)>,
     /// Panics, hangs and errors.
     failed: Vec<String>,
-    /// Jobs whose process ended: overflows.
+    /// Jobs whose process died, typically from a stack overflow.
     ended: Vec<String>,
     slow: Vec<(u128, String)>,
-    /// The one that took longest.
+    /// The duration in milliseconds and the name of the slowest job.
     slowest: (u128, String),
 }
 
@@ -258,7 +261,7 @@ fn work() {
             Err(mpsc::RecvTimeoutError::Disconnected) => println!("panic"),
             Err(mpsc::RecvTimeoutError::Timeout) => {
                 println!("{HANG}\ndone");
-                // The thread cannot be stopped on its own; the next job gets a new process.
+                // A thread cannot be killed, so exit and let the next job start a new process.
                 std::process::exit(0);
             }
         }
@@ -280,6 +283,7 @@ fn answer(job: &str) -> Vec<String> {
                 Err(error) => vec![format!("error {error}").replace('\n', " ")],
             }
         }
+
         ["file", path] => text_facts(&read(path), Edition::E2021),
         ["mutated", path, other, seed] => {
             let mut random = Random(seed.parse().unwrap_or(0));
@@ -308,6 +312,7 @@ fn facts(sources: Sources) -> Vec<String> {
     let workspace = Workspace::analyse(sources);
     let graph = LockGraph::build(&workspace);
     let report = interlock_lints::run(&workspace, &graph, &Config::default());
+
     let coverage = workspace.coverage();
     let counts = [
         ("files", coverage.n_files),

@@ -1,14 +1,15 @@
-//! Copies of a workspace's files below manifests of their own: to edit, and to have three of.
+//! Copies a workspace's files under generated manifests, so that the benchmark can edit them and
+//! triple the code size.
 
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
 use interlock_source::{LoadOptions, Sources};
 
-/// A copy of a workspace, and three of it in one workspace; removed at the end.
+/// A single and a threefold copy of a workspace, removed on drop.
 pub(crate) struct Copies {
     folder: PathBuf,
-    /// The file that is edited, and its text.
+    /// The path and original text of the file that the benchmark edits.
     edited: (PathBuf, String),
     pub(crate) n_files: usize,
     pub(crate) n_lines: usize,
@@ -30,17 +31,19 @@ impl Copies {
         let folder = std::env::temp_dir().join(format!("against-syn-{}", std::process::id()));
         copy(&sources, &folder.join("one"), &["a"]);
         copy(&sources, &folder.join("three"), &["a", "b", "c"]);
+
         let edited = sources
             .files
             .iter()
             .map(|file| folder.join("one/a").join(inside(&file.path)));
         let edited = edited.filter_map(|path| Some((std::fs::read_to_string(&path).ok()?, path)));
-        // A file of ordinary size with a function to edit.
+        // Pick the file of median size among those with a function to edit.
         let mut candidates: Vec<_> = edited
             .filter(|(text, _)| body_start(text).is_some())
             .collect();
         candidates.sort_by_key(|(text, path)| (text.len(), path.clone()));
         let (text, path) = candidates.swap_remove(candidates.len() / 2);
+
         let n_lines = sources
             .files
             .iter()
@@ -62,7 +65,7 @@ impl Copies {
         self.folder.join("three")
     }
 
-    /// The text as it was, and no cache.
+    /// Restores the edited file and deletes the cache.
     pub(crate) fn restore(&self) {
         write(&self.edited.0, &self.edited.1);
         let _ = std::fs::remove_dir_all(self.one().join("target"));
@@ -86,13 +89,14 @@ impl Copies {
     }
 }
 
-/// The files of a copied workspace, as the analysis found them in the original.
+/// Returns the source files of a copied workspace, which are those that the analysis found in the
+/// original.
 pub(crate) fn files(folder: &Path) -> Vec<PathBuf> {
     let list = std::fs::read_to_string(folder.join("files.txt")).expect("a copy lists its files");
     list.lines().map(PathBuf::from).collect()
 }
 
-/// The start of the line after the head of a function.
+/// Returns the offset of the first line in the first function body.
 fn body_start(text: &str) -> Option<usize> {
     let mut at = 0;
     for line in text.split_inclusive('\n') {
@@ -111,7 +115,7 @@ fn write(path: &Path, text: &str) {
     std::fs::write(path, text).expect("the temporary folder is writable");
 }
 
-/// A path relative to the root, without steps out of it.
+/// Replaces each `../` in a root-relative path, so that the path stays inside the copy.
 fn inside(path: &str) -> String {
     path.replace("../", "up/")
 }
@@ -140,7 +144,8 @@ fn copy(sources: &Sources, folder: &Path, names: &[&str]) {
     );
 }
 
-/// The manifest of a package in one of the copies. What depends on a member depends on the one of the same copy.
+/// Generates the manifest of a package in one copy. Dependencies on workspace members point to the
+/// same copy.
 fn manifest(sources: &Sources, at: usize, copy: &str) -> String {
     let package = &sources.project.packages[at];
     let year =
@@ -154,6 +159,7 @@ fn manifest(sources: &Sources, at: usize, copy: &str) -> String {
          autobins = false\nautotests = false\nautobenches = false\nautoexamples = false\n",
         package.name
     );
+
     for target in &package.targets {
         let Some(file) = sources
             .files
@@ -173,6 +179,7 @@ fn manifest(sources: &Sources, at: usize, copy: &str) -> String {
             "{head}\nname = \"{name}_{copy}\"\npath = \"../../{copy}/{path}\"\n"
         );
     }
+
     text += "[dependencies]\n";
     let mut seen = std::collections::BTreeSet::new();
     for dependency in &package.dependencies {
@@ -194,6 +201,7 @@ fn manifest(sources: &Sources, at: usize, copy: &str) -> String {
     if let Some(own) = package.library().filter(|own| !seen.contains(*own)) {
         let _ = writeln!(text, "{own} = {}", reference(sources, at, copy));
     }
+
     let features: Vec<String> = package
         .features
         .iter()

@@ -1,8 +1,10 @@
-//! `check` against a pure `syn` parse of the same files: time and peak memory, cold, warm, and of three times the code.
+//! Benchmarks `check` against a plain `syn` parse of the same files, measuring time and peak memory
+//! with a cold cache, a warm cache, and three times the code.
 //!
-//! `cargo bench -p cargo-interlock --bench against_syn -- [MANIFEST ..]`; without arguments the fixtures are measured.
-//! The workspace is copied first, so that nothing in it is touched. Each figure is the median of interleaved rounds, each
-//! in a process of its own, on two threads. `docs/cache.md` has the budgets.
+//! Run `cargo bench -p cargo-interlock --bench against_syn -- [MANIFEST ..]`. Without arguments it
+//! measures the fixtures. The workspace is copied first and never modified. Each figure is the
+//! median of interleaved rounds, each run in its own process on two threads. `docs/cache.md` has
+//! the budgets.
 
 #![allow(
     clippy::print_stdout,
@@ -26,7 +28,7 @@ use interlock_source::{LoadOptions, Workspace};
 
 use copies::Copies;
 
-/// Rounds of each measurement.
+/// The number of rounds per measurement.
 const ROUNDS: usize = 3;
 
 fn main() {
@@ -71,7 +73,7 @@ fn check(folder: &Path, use_cache: bool) {
             .findings
             .len(),
     );
-    // A command that is done leaves its memory to the system.
+    // Skip the destructors, as the command does when it exits.
     std::mem::forget((workspace, graph));
 }
 
@@ -94,7 +96,7 @@ fn parse(files: &[PathBuf]) {
     });
 }
 
-/// Peak resident memory as Linux tells it; 0 elsewhere.
+/// Returns the peak resident memory in KiB on Linux, and 0 elsewhere.
 fn peak_kib() -> u64 {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let line = status
@@ -104,7 +106,7 @@ fn peak_kib() -> u64 {
     line.trim().trim_end_matches(" kB").parse().unwrap_or(0)
 }
 
-/// What is measured, in the order of each round.
+/// The names of the measurements, in the order in which each round takes them.
 const FIGURES: [&str; 7] = [
     "parse",
     "cold, no cache",
@@ -153,7 +155,8 @@ fn round(copies: &Copies) -> [(u64, u64); FIGURES.len()] {
     ]
 }
 
-/// The figures of one run. A run that did not end as it should has none, so neither has the whole.
+/// Runs one measurement in a child process and returns its milliseconds and peak KiB. Aborts the
+/// benchmark if the child fails.
 fn child(mode: &str, folder: &Path) -> (u64, u64) {
     let mut command = Command::new(std::env::current_exe().expect("the benchmark has a path"));
     command.arg(mode).arg(folder).env("RAYON_NUM_THREADS", "2");

@@ -1,4 +1,4 @@
-//! A workspace with all that checks derive from it, each part made when the first check asks for it.
+//! A workspace together with the lazily computed analyses that audit checks need.
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
@@ -8,10 +8,10 @@ use interlock_lints::{Config, Finding, Level, Report, lints};
 use interlock_lockgraph::LockGraph;
 use interlock_source::{Acquisition, LockClass, PointKind, Prover, Workspace};
 
-/// One build of the target, or the target with a control's edits.
+/// The analyses of one build of the target, or of the target with a control's edits applied.
 pub(crate) struct Analysis<'w> {
     pub(crate) workspace: &'w Workspace,
-    /// The workspace without the edits, where this is a control's.
+    /// The unedited workspace, if `workspace` has a control's edits.
     pub(crate) original: Option<&'w Workspace>,
     graph: OnceCell<LockGraph>,
     report: OnceCell<Report>,
@@ -36,7 +36,8 @@ impl<'w> Analysis<'w> {
         self.graph.get_or_init(|| LockGraph::build(self.workspace))
     }
 
-    /// The findings of every lint, also of those that are off, each with the reason of the comment that suppresses it.
+    /// Returns the findings of all lints, including disabled ones. A suppressed finding comes with
+    /// the suppression's reason.
     pub(crate) fn findings(&self) -> impl Iterator<Item = (&Finding, Option<&str>)> {
         let report = self.report.get_or_init(|| {
             let levels = lints()
@@ -59,7 +60,7 @@ impl<'w> Analysis<'w> {
         self.prover.get_or_init(|| Prover::of(self.workspace))
     }
 
-    /// One acquisition of each lock class.
+    /// Returns one acquisition of each lock class.
     pub(crate) fn locks(&self) -> &BTreeMap<&'w LockClass, &'w Arc<Acquisition>> {
         self.locks.get_or_init(|| {
             let points = self.workspace.bodies().iter().flat_map(|body| &body.points);

@@ -1,4 +1,4 @@
-//! Running an audit: every claim's checks, then its controls, then its verdict.
+//! Runs an audit: the checks of every claim, then the controls, then the verdicts.
 
 mod checked;
 
@@ -14,92 +14,92 @@ use crate::verdict::{Confidence, Grounds, Verdict};
 use crate::{Assume, Check, Claim, ControlResult, ControlVerdict, Manifest, Reading, Target};
 use checked::{Checked, NextDoor};
 
-/// Whether the controls are run.
+/// Selects whether an audit runs its controls.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum ControlMode {
-    /// They are.
+    /// Run the controls.
     #[default]
     Run,
-    /// They are not: no claim that has, or needs, a control is VERIFIED then.
+    /// Skip the controls. No claim that has or needs a control can then be VERIFIED.
     Skip,
 }
 
-/// Whether a claim that is NOT RUN makes the audit fail.
+/// The effect of a NOT RUN claim on the audit's exit code.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum NotRunPolicy {
-    /// It does.
+    /// A NOT RUN claim fails the audit.
     #[default]
     Fails,
-    /// It does not.
+    /// A NOT RUN claim does not fail the audit.
     Allowed,
 }
 
-/// How far an audit is.
+/// A progress update from a running audit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Progress<'a> {
-    /// Id of the claim that is worked on.
+    /// The id of the current claim.
     pub claim: &'a str,
-    /// Its number, from 1.
+    /// The 1-based position of the current claim.
     pub claim_number: usize,
-    /// Number of claims.
+    /// The total number of claims.
     pub n_claims: usize,
-    /// What is done for it.
+    /// The check or control that is about to run.
     pub activity: Activity,
 }
 
-/// What is done for a claim.
+/// The current step in deciding a claim.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Activity {
-    /// A check is run; its number, from 1.
+    /// Running the check with this 1-based number.
     Check(usize),
-    /// A control is run; its number, from 1.
+    /// Running the control with this 1-based number.
     Control(usize),
 }
 
-/// What an audit found.
+/// The result of an audit.
 #[derive(Clone, Debug)]
 pub struct Audit {
-    /// What was audited.
+    /// The audited workspace.
     pub target: TargetInfo,
     /// The claims, in the order of the manifest.
     pub claims: Vec<ClaimResult>,
-    /// What was and was not seen.
+    /// Counts of the code that was and was not analysed.
     pub coverage: Coverage,
-    /// What the audit cannot see, in sentences.
+    /// The limitations of the audit, one sentence each.
     pub blind_spots: Vec<String>,
     /// Version of this tool.
     pub tool_version: &'static str,
-    /// The manifest, as the caller named it.
+    /// The manifest's path, as the caller passed it.
     pub manifest_file: String,
     /// SHA-256 of the manifest.
     pub config_digest: String,
-    /// Whether the controls were run.
+    /// Records if the controls were run or skipped.
     pub control_mode: ControlMode,
-    /// The files, builds and models that were read.
+    /// The files, builds and library models that were read.
     pub reading: Reading,
 }
 
-/// What was audited.
+/// The identity of the audited workspace.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TargetInfo {
     /// Name of the workspace.
     pub name: String,
-    /// Its root.
+    /// The workspace's root directory.
     pub root: PathBuf,
-    /// The target as the manifest names it.
+    /// The target as declared in the manifest.
     pub target: Target,
 }
 
-/// A claim with its verdict and everything that the verdict rests on.
+/// A claim with its verdict and the evidence for it.
 #[derive(Clone, Debug)]
 pub struct ClaimResult {
     /// The claim as the manifest states it.
     pub claim: Claim,
     /// The verdict.
     pub verdict: Verdict,
-    /// The confidence in a VERIFIED; see [`Confidence::RULE`].
+    /// The confidence in a VERIFIED verdict. See [`Confidence::RULE`].
     pub confidence: Option<Confidence>,
-    /// What the confidence is computed from.
+    /// The facts from which the confidence is computed.
     pub grounds: Grounds,
     /// The checks, in the order of the manifest.
     pub checks: Vec<CheckResult>,
@@ -107,34 +107,38 @@ pub struct ClaimResult {
     pub controls: Vec<ControlResult>,
     /// The functions that the claim names.
     pub symbols: Vec<SymbolRecord>,
-    /// Digests of every function that the claim names or looked into, sorted by path.
+    /// Digests of every function that the claim names or its checks examined, sorted by path.
     pub rests_on: Vec<SymbolDigest>,
-    /// The assumptions without which the checks would have more doubts.
+    /// The assumptions that are needed, because the checks would have more doubts without them.
     pub assumed: Vec<Assume>,
-    /// Code on the way of the checks that no build has read, a sentence for each predicate.
+    /// Code that the checks reached but that no build enables, with one sentence per `cfg`
+    /// predicate.
     pub unread: Vec<String>,
-    /// Advice that does not change the verdict: twins, moved controls, assumptions that are not needed.
+    /// Advice that does not affect the verdict: items with the same name, relocated controls and
+    /// unneeded assumptions.
     pub remarks: Vec<String>,
 }
 
 /// A check with its outcome.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CheckResult {
-    /// The check.
+    /// The check as the manifest states it.
     pub check: Check,
-    /// How it came out.
+    /// The result of running the check.
     pub outcome: Outcome,
 }
 
 impl Audit {
-    /// The exit code of the audit: 3 for a REFUTED claim, 4 for one that is not decided, else 0.
+    /// Returns the audit's exit code: 3 if a claim is REFUTED, otherwise 4 if one is undecided,
+    /// otherwise 0.
     #[must_use]
     pub fn exit_code(&self, not_run: NotRunPolicy) -> u8 {
         let codes = self
             .claims
             .iter()
             .map(|result| exit_code(&result.verdict, not_run));
-        // 3 comes before 4: a refuted claim is not hidden by an undecided one.
+        // The lowest non-zero code wins, so that an undecided claim (4) does not hide a refuted one
+        // (3).
         codes.filter(|code| *code != 0).min().unwrap_or(0)
     }
 }
@@ -147,8 +151,8 @@ fn exit_code(verdict: &Verdict, not_run: NotRunPolicy) -> u8 {
     }
 }
 
-/// Decides every claim of a manifest in one workspace by its checks and controls alone, telling `progress` what it is
-/// about to do. The same bug beside what a check names is a remark.
+/// Decides every claim of a manifest in one workspace, using only its checks and controls. Calls
+/// `progress` before each of them. A similar bug near a check's subject is only a remark.
 pub fn run(
     manifest: &Manifest,
     workspace: &Workspace,
@@ -163,11 +167,12 @@ pub fn run(
     )
 }
 
-/// Decides every claim as the command does: in a workspace for each of [`Manifest::builds`], and with the same bug beside
-/// what a check names as a doubt. Controls run in the first build.
+/// Decides every claim as the `audit` command does, with one workspace for each of
+/// [`Manifest::builds`]. A similar bug near a check's subject is a doubt. Controls run in the first
+/// build.
 ///
 /// # Panics
-/// Without a workspace.
+/// Panics if `builds` is empty.
 pub fn run_builds(
     manifest: &Manifest,
     builds: &[&Workspace],
@@ -196,6 +201,7 @@ fn decide(
             activity,
         })
     };
+
     let check = |(at, claim)| {
         Checked::of(
             &analyses,
@@ -211,6 +217,7 @@ fn decide(
         .into_iter()
         .map(|claim| claim.result(&analyses))
         .collect();
+
     Audit {
         target: TargetInfo {
             name: workspace.name().to_owned(),
@@ -260,6 +267,7 @@ fn run_controls(
             }
         }
     }
+
     let ran = control::run_all(analysis, &trials, &mut |trial| {
         tell(
             positions[trial].0,
@@ -268,6 +276,7 @@ fn run_controls(
     });
     results.extend(positions.into_iter().zip(ran));
     results.sort_by_key(|((at, idx, _), _)| (*at, *idx));
+
     for ((at, idx, moved), result) in results {
         claims[at]
             .remarks
@@ -289,7 +298,8 @@ fn why_no_controls(checks: &[CheckResult], control_mode: ControlMode) -> Option<
     }
 }
 
-/// What the audit cannot see, in sentences; the counted ones only where there is something to count.
+/// Describes the audit's limitations, one sentence each. Coverage gaps with a count of zero are
+/// omitted.
 fn blind_spots(coverage: &Coverage) -> Vec<String> {
     let counted = [
         (
@@ -319,6 +329,7 @@ fn blind_spots(coverage: &Coverage) -> Vec<String> {
         .into_iter()
         .filter(|(n, _)| *n > 0)
         .map(|(n, what)| format!("{n} {what}"));
+
     let always = [
         "code outside the workspace is taken to run only what it is given: not a panic hook, an allocator or a signal handler",
         "implementations of the workspace's traits in crates that depend on it are not known",

@@ -1,19 +1,20 @@
-//! Whether a call runs the callee that a manifest names, as far as its path or its written name says.
+//! Matches a call against the callee named in a manifest, by its resolved path or its name as
+//! written.
 
 use interlock_source::{Point, PointKind, Subject};
 
-/// How well a call fits a callee.
+/// The result of matching a call against a callee name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Fit {
-    /// It is the callee.
+    /// The call is to that callee.
     Yes,
-    /// The name is the callee's; whose method it is, is not known.
+    /// The method name matches, but the receiver's type is unknown.
     Maybe,
-    /// It is another.
+    /// The call is to a different function.
     No,
 }
 
-/// What runs at a point, by name.
+/// The function that runs at a point: its name as written, and its path if resolved.
 #[derive(Clone, Debug)]
 pub(crate) struct Callee {
     written: String,
@@ -21,7 +22,7 @@ pub(crate) struct Callee {
 }
 
 impl Callee {
-    /// What runs at the point: a call, an acquisition, or the start of a task.
+    /// Returns the callee of a call, acquisition or spawn point.
     pub(crate) fn at(point: &Point) -> Option<Callee> {
         let known = |path: String| Callee {
             written: path.clone(),
@@ -44,7 +45,7 @@ impl Callee {
         }
     }
 
-    /// The callee of a step of the prover.
+    /// Returns the callee of a prover step, if the step is a call.
     pub(crate) fn of(subject: &Subject) -> Option<Callee> {
         let Subject::Call { name, path } = subject else {
             return None;
@@ -55,22 +56,22 @@ impl Callee {
         })
     }
 
-    /// True if it is known whose function it is.
+    /// Returns `true` if the callee's path is known.
     pub(crate) fn is_resolved(&self) -> bool {
         self.path.is_some()
     }
 
-    /// The name with its type or module.
+    /// Returns the name qualified by its type or module.
     pub(crate) fn short_name(&self) -> String {
         crate::nearest::last_two_segments(&self.name()).to_owned()
     }
 
-    /// The name for people: the path where it is known.
+    /// Returns the name to display: the resolved path if known, otherwise the name as written.
     pub(crate) fn name(&self) -> String {
         segments(self.path.as_deref().unwrap_or(&self.written)).join("::")
     }
 
-    /// Whether it is the callee whose path ends in `suffix`.
+    /// Matches this callee against the path suffix `suffix`.
     pub(crate) fn fit(&self, suffix: &str) -> Fit {
         let wanted = segments(suffix);
         if self
@@ -93,7 +94,8 @@ impl Callee {
     }
 }
 
-/// The segments of a path or method call as written, without type arguments; `<Type>::method` is `Type::method`.
+/// Splits a path or method call into segments and drops type arguments. `<Type>::method` becomes
+/// `Type::method`.
 fn segments(path: &str) -> Vec<&str> {
     let named = path.split("::").flat_map(|segment| segment.split('.'));
     let named = named.map(|segment| {
@@ -105,7 +107,7 @@ fn segments(path: &str) -> Vec<&str> {
         .collect()
 }
 
-/// The last segment of a callee as written.
+/// Returns the last segment of a callee as written.
 pub(crate) fn bare_name(written: &str) -> &str {
     segments(written).last().copied().unwrap_or(written)
 }

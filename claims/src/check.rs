@@ -1,4 +1,4 @@
-//! Running one check of a claim against a workspace.
+//! Runs one check of a claim against a workspace.
 
 use interlock_source::{Acquisition, Function};
 
@@ -9,7 +9,7 @@ use crate::doubts::Inquiry;
 use crate::outcome::{Outcome, Status};
 use crate::{CheckKind, subject};
 
-/// Runs a check on the functions and the lock that it names.
+/// Resolves the functions and the lock that a check names, then runs the check.
 pub(crate) fn run(inquiry: &Inquiry<'_, '_>, kind: &CheckKind) -> Outcome {
     let functions = kind
         .symbol()
@@ -26,7 +26,7 @@ pub(crate) fn run(inquiry: &Inquiry<'_, '_>, kind: &CheckKind) -> Outcome {
     }
 }
 
-/// Runs a check on these functions, and on the lock of this acquisition.
+/// Runs a check on already resolved functions and on the lock that `lock` acquires.
 pub(crate) fn run_on(
     inquiry: &Inquiry<'_, '_>,
     kind: &CheckKind,

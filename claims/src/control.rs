@@ -1,7 +1,8 @@
-//! Controls: put the bug back in memory and run the checks again. The analysed tree is never written.
+//! Controls, which restore a bug in memory and rerun the checks. The analysed tree is never
+//! modified.
 //!
-//! A control counts when the checks that it names fail, or, when it names none, when at least one check of the
-//! claim does. Only checks that pass without the control can be made to fail by it.
+//! A control succeeds if all checks that it names fail or, if it names none, if at least one check
+//! of the claim fails. Only checks that pass without the control count.
 
 mod batches;
 mod plan;
@@ -16,50 +17,50 @@ use crate::{CheckResult, Control, Evidence, Excerpt, Place, check};
 pub(crate) use batches::{Trial, run_all};
 pub(crate) use plan::Plan;
 
-/// What a control did.
+/// The result of running a control.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ControlResult {
-    /// What it puts back.
+    /// The control's description of the bug that it restores.
     pub title: Option<String>,
-    /// The edits as they were made; empty when they could not be.
+    /// The applied edits. Empty if they could not be applied.
     pub edits: Vec<AppliedEdit>,
-    /// Positions of the checks that passed without it and failed with it.
+    /// Indices of the checks that passed without the control and failed with it.
     pub failed_checks: Vec<usize>,
-    /// What made them fail, in the edited source.
+    /// The counterexamples that made those checks fail, located in the edited source.
     pub evidence: Vec<Evidence>,
-    /// Whether it did what a control must do.
+    /// The verdict on the control.
     pub verdict: ControlVerdict,
 }
 
-/// Whether a control did what it must do.
+/// The verdict on a control, which must make the claim's checks fail.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ControlVerdict {
-    /// The checks noticed.
+    /// The checks failed, as required.
     MadeFail,
-    /// The checks did not notice.
+    /// The checks did not detect the restored bug.
     DidNotFail(String),
-    /// The edit does not fit the source.
+    /// The edit does not match the source.
     CouldNotApply(String),
-    /// It was not run.
+    /// The control was not run.
     NotRun(String),
 }
 
-/// An edit of one function, as it was made.
+/// An edit that was applied to one function.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AppliedEdit {
     /// The symbol as the manifest names it.
     pub symbol: String,
-    /// The function, in the unedited source.
+    /// The location of the function in the unedited source.
     pub place: Place,
-    /// How many places of the function it changed.
+    /// The number of places in the function that the edit changed.
     pub matches: usize,
     /// The changed lines, before this edit.
     pub before: Excerpt,
-    /// The changed lines, after it.
+    /// The changed lines, after this edit.
     pub after: Excerpt,
 }
 
-/// The result of a control that was not applied.
+/// Creates the result of a control that was not applied.
 pub(crate) fn without_edits(control: &Control, verdict: ControlVerdict) -> ControlResult {
     ControlResult {
         title: control.title.clone(),
@@ -70,7 +71,7 @@ pub(crate) fn without_edits(control: &Control, verdict: ControlVerdict) -> Contr
     }
 }
 
-/// Runs the checks that pass without a control in a workspace that has its edits.
+/// Reruns, in the edited workspace, the checks that passed without the control.
 fn run(original: &Analysis<'_>, edited: &Analysis<'_>, trial: &Trial<'_>) -> ControlResult {
     let Trial {
         control,
@@ -84,6 +85,7 @@ fn run(original: &Analysis<'_>, edited: &Analysis<'_>, trial: &Trial<'_>) -> Con
         builds: &[],
         trail: &RefCell::default(),
     };
+
     let mut failed_checks = Vec::new();
     let mut evidence = Vec::new();
     let mut unnoticed = Vec::new();
@@ -100,6 +102,7 @@ fn run(original: &Analysis<'_>, edited: &Analysis<'_>, trial: &Trial<'_>) -> Con
             unnoticed.push((idx, outcome.status));
         }
     }
+
     let mut verdict = judge(control, &failed_checks, &unnoticed, checks);
     if verdict == ControlVerdict::MadeFail
         && let Some(callee) = missing_callees(edited, plan)
@@ -110,6 +113,7 @@ fn run(original: &Analysis<'_>, edited: &Analysis<'_>, trial: &Trial<'_>) -> Con
             "the edited code calls `{callee}`, which is declared nowhere"
         ));
     }
+
     ControlResult {
         title: control.title.clone(),
         edits: plan.edits.clone(),

@@ -1,4 +1,5 @@
-//! Doubts: the prover's answers as evidence, less what the claim assumes and what other builds decide.
+//! Turns the prover's doubts into evidence, omitting those that the claim's assumptions or other
+//! builds settle.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -13,7 +14,7 @@ use crate::callee::{Callee, Fit};
 use crate::outcome::Evidence;
 use crate::{Assume, Assumed, Place};
 
-/// The run of a claim's checks in one build.
+/// The context for running a claim's checks in one build.
 pub(crate) struct Inquiry<'a, 'w> {
     pub(crate) analysis: &'a Analysis<'w>,
     pub(crate) assumes: &'a [Assume],
@@ -22,22 +23,22 @@ pub(crate) struct Inquiry<'a, 'w> {
     pub(crate) trail: &'a RefCell<Trail>,
 }
 
-/// The code that a claim's checks came by.
+/// A record of the code that a claim's checks visited.
 #[derive(Debug, Default)]
 pub(crate) struct Trail {
-    /// Paths of the functions that were looked into.
+    /// Paths of the functions that were examined.
     pub(crate) followed: BTreeSet<Name>,
-    /// Code that no build has read: predicate, file and line.
+    /// Code that no build enables, as `cfg` predicate, file and line.
     pub(crate) left_out: BTreeSet<(String, String, u32)>,
 }
 
 impl Inquiry<'_, '_> {
-    /// True under a control, where only a counterexample counts.
+    /// Returns `true` if a control is running. Only counterexamples count then, not doubts.
     pub(crate) fn is_control(&self) -> bool {
         self.analysis.original.is_some()
     }
 
-    /// The ways on which functions may come to a goal.
+    /// Returns the paths on which `functions` might reach `goal`, as doubts.
     pub(crate) fn doubts(
         &self,
         functions: &[&Function],
@@ -47,6 +48,7 @@ impl Inquiry<'_, '_> {
         if self.is_control() {
             return Vec::new();
         }
+
         let workspace = self.analysis.workspace;
         let is_assumed =
             |subject: &Subject| self.is_assumed(subject) || self.is_read_elsewhere(subject);
@@ -56,6 +58,7 @@ impl Inquiry<'_, '_> {
             goal,
             is_assumed: &is_assumed,
         });
+
         let mut trail = self.trail.borrow_mut();
         trail.followed.extend(answer.followed);
         for step in answer
@@ -71,6 +74,7 @@ impl Inquiry<'_, '_> {
                 .left_out
                 .insert((predicate.to_string(), file, step.span.range.start.line));
         }
+
         answer
             .doubts
             .iter()
@@ -78,7 +82,7 @@ impl Inquiry<'_, '_> {
             .collect()
     }
 
-    /// True if somebody vouches for the function with that path.
+    /// Returns `true` if an assumption of the claim covers the function with this path.
     pub(crate) fn vouches_for(&self, path: &str) -> bool {
         self.is_assumed(&Subject::Call {
             name: path.into(),
@@ -98,7 +102,7 @@ impl Inquiry<'_, '_> {
         }) == Some(false)
     }
 
-    /// True if somebody vouches that this very predicate is off.
+    /// Returns `true` if the claim assumes that exactly this predicate is false.
     pub(crate) fn assumes_off(&self, predicate: &CfgExpr) -> bool {
         let plain = |text: &str| text.replace([' ', '"'], "");
         let is_it = |own: &str| plain(own) == plain(&predicate.to_string());
@@ -119,6 +123,7 @@ fn evidence(workspace: &Workspace, doubt: &Doubt) -> Evidence {
             .map(|callee| callee.short_name())
             .unwrap_or_default()
     };
+
     let advice = match &doubt.to_vouch_for {
         Subject::Cfg { predicate, .. } => {
             format!(
@@ -128,6 +133,7 @@ fn evidence(workspace: &Workspace, doubt: &Doubt) -> Evidence {
         }
         call => format!("if it does no harm, assume `{}`", Assumed::Call(name(call))),
     };
+
     let certainty =
         Certainty::Assumed("what was not followed does what the claim denies".to_owned());
     let found = Evidence::new(

@@ -1,6 +1,8 @@
-//! Audits: claims about a target, the checks that decide them, the controls that put the bug back, the verdicts.
+//! Audits: claims about a target, the checks that decide them, the controls that restore the bug,
+//! and the verdicts.
 //!
-//! Nothing here renders, and nothing writes into the analysed tree, its target folder aside.
+//! This crate renders nothing and does not write to the analysed tree, except in its target
+//! directory.
 
 mod analysis;
 mod audit;

@@ -1,4 +1,5 @@
-//! `audit.toml`: a target and the claims about it. Places in the target are symbols, never lines.
+//! The `audit.toml` manifest: a target and the claims about it. Code is referenced by symbol, never
+//! by line.
 
 mod read;
 mod table;
@@ -7,45 +8,46 @@ use std::fmt;
 
 use sha2::{Digest, Sha256};
 
-/// What an `audit.toml` says.
+/// A parsed `audit.toml`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Manifest {
-    /// The manifest's path, as the caller named it.
+    /// The manifest's path, as the caller passed it.
     pub file: String,
     /// SHA-256 of the manifest's text.
     pub digest: String,
-    /// What is audited.
+    /// The code base to audit.
     pub target: Target,
-    /// The builds of the target in which each claim must hold, that of `[target]` first.
+    /// The builds of the target in which each claim must hold. The build from `[target]` comes
+    /// first.
     pub builds: Vec<Build>,
     /// The claims, in the order of the manifest; at least one.
     pub claims: Vec<Claim>,
 }
 
 impl Manifest {
-    /// Reads the text of a manifest; `file` is the name that errors show.
+    /// Parses a manifest. `file` is the name shown in errors.
     pub fn parse(file: &str, text: &str) -> Result<Manifest, ManifestError> {
         read::manifest(file, text)
     }
 }
 
-/// What is audited.
+/// The code base that an audit examines.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Target {
-    /// Where its source is.
+    /// The location of the target's source.
     pub source: TargetSource,
-    /// Features that are on.
+    /// The enabled features.
     pub features: Vec<String>,
 }
 
 /// A set of features and cfgs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Build {
-    /// Features that are on.
+    /// The enabled features.
     pub features: Vec<String>,
-    /// Options as after `--cfg`.
+    /// Configuration options, written as for `--cfg`.
     pub cfgs: Vec<String>,
-    /// The default features are off.
+    /// `true` if the default features are disabled.
     pub no_default_features: bool,
 }
 
@@ -65,23 +67,23 @@ impl fmt::Display for Build {
     }
 }
 
-/// A statement that a person vouches for, so that a check need not follow it.
+/// An assumption that a person vouches for, so that checks need not verify it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Assume {
-    /// Line of the manifest.
+    /// The line in the manifest.
     pub line: usize,
-    /// The call or the builds.
+    /// The call or `cfg` predicate that the assumption covers.
     pub about: Assumed,
-    /// The argument, for a reader to check.
+    /// The justification, for a reviewer to verify.
     pub reason: String,
 }
 
 /// The subject of an assumption.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Assumed {
-    /// Calls by a suffix of their path do nothing that the claim is about.
+    /// Calls whose path ends in this suffix do nothing that affects the claim.
     Call(String),
-    /// Builds in which a predicate holds are no part of the claim.
+    /// Builds in which this predicate holds are excluded from the claim.
     Cfg(String),
 }
 
@@ -94,12 +96,12 @@ impl fmt::Display for Assumed {
     }
 }
 
-/// Where the source of a target is.
+/// The location of a target's source.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TargetSource {
     /// A directory, relative to the manifest.
     Path(String),
-    /// A commit of a repository; the caller names a local clone of it.
+    /// A commit of a repository. The caller supplies a local clone.
     Commit {
         /// The repository's address.
         repository: String,
@@ -108,28 +110,29 @@ pub enum TargetSource {
     },
 }
 
-/// A statement about the target, what decides it, and what must break it.
+/// A statement about the target, with the checks that decide it and the controls that must break
+/// it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Claim {
     /// Stable name; unique in the manifest.
     pub id: String,
     /// The statement, in one sentence.
     pub title: String,
-    /// What people saw when it did not hold.
+    /// The symptom that users saw when the claim did not hold.
     pub symptom: Option<String>,
-    /// Why they saw it.
+    /// The cause of that symptom.
     pub root_cause: Option<String>,
-    /// Issue, pull request, release or document.
+    /// The source of the claim: an issue, pull request, release or document.
     pub origin: Option<String>,
-    /// Anything else worth saying.
+    /// Free-form notes.
     pub notes: Option<String>,
-    /// Further symbols that the report shows.
+    /// Additional symbols for the report to show.
     pub scope: Vec<Symbol>,
-    /// What decides the claim; at least one.
+    /// The checks that decide the claim. There is at least one.
     pub checks: Vec<Check>,
-    /// Changes that put the bug back.
+    /// The controls, each of which restores the bug.
     pub controls: Vec<Control>,
-    /// The statements that a person vouches for.
+    /// The assumptions that a person vouches for.
     pub assumes: Vec<Assume>,
 }
 
@@ -138,20 +141,20 @@ pub struct Claim {
 pub struct Symbol {
     /// `crate::a::B::c`, `crate_name::a::B::c` or `B::c`; `*` stands for one segment.
     pub pattern: String,
-    /// How many functions it must match.
+    /// The number of functions that the pattern must match.
     pub matches: usize,
 }
 
 /// One check of a claim.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Check {
-    /// Line of the manifest.
+    /// The line in the manifest.
     pub line: usize,
-    /// What is checked.
+    /// The kind of check, with its arguments.
     pub kind: CheckKind,
 }
 
-/// What is checked.
+/// The kinds of checks, each with its arguments.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CheckKind {
     /// No finding of a lint lies within a function.
@@ -161,7 +164,8 @@ pub enum CheckKind {
         /// The function.
         within: Symbol,
     },
-    /// A function never waits for a lock class while it holds a guard of it, directly or through calls.
+    /// A function never waits for a lock class while it holds a guard of it, directly or through
+    /// calls.
     LockNotAcquiredWhile {
         /// The lock class.
         lock: String,
@@ -172,10 +176,11 @@ pub enum CheckKind {
     LockNotReachable {
         /// The lock class.
         lock: String,
-        /// Where the call chains start.
+        /// The function from which the call chains start.
         from: Symbol,
     },
-    /// A callee does not run, directly or through calls, while a guard of a lock class is held in a function.
+    /// A callee does not run, directly or through calls, while a guard of a lock class is held in a
+    /// function.
     CallAbsentUnderLock {
         /// Suffix of the callee's path.
         call: String,
@@ -191,12 +196,12 @@ pub enum CheckKind {
         /// The function.
         within: Symbol,
     },
-    /// A kind that the format knows and this version cannot run.
+    /// A kind that the manifest format defines but this version cannot run.
     Unsupported(String),
 }
 
 impl CheckKind {
-    /// The kind as the manifest spells it.
+    /// Returns the kind's name as written in the manifest.
     #[must_use]
     pub fn word(&self) -> &str {
         match self {
@@ -209,7 +214,7 @@ impl CheckKind {
         }
     }
 
-    /// The function that it looks into; `None` for a kind that cannot run.
+    /// Returns the function that the check examines, or `None` for an unsupported kind.
     #[must_use]
     pub fn symbol(&self) -> Option<&Symbol> {
         match self {
@@ -222,7 +227,7 @@ impl CheckKind {
         }
     }
 
-    /// The lock that it names.
+    /// Returns the lock that the check names, if any.
     #[must_use]
     pub fn lock(&self) -> Option<&str> {
         match self {
@@ -235,7 +240,8 @@ impl CheckKind {
         }
     }
 
-    /// Whether it passes by finding nothing, so that only a control shows that it would find something.
+    /// Returns `true` if the check passes by finding nothing, so that only a control can show that
+    /// it is able to fail.
     #[must_use]
     pub fn proves_absence(&self) -> bool {
         !matches!(
@@ -276,62 +282,63 @@ impl fmt::Display for CheckKind {
     }
 }
 
-/// A change that puts the bug back.
+/// A source change that restores the bug.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Control {
-    /// Line of the manifest.
+    /// The line in the manifest.
     pub line: usize,
-    /// What it puts back.
+    /// A description of the bug that the control restores.
     pub title: Option<String>,
     /// The edits; at least one.
     pub edits: Vec<ControlEdit>,
-    /// Positions in `Claim::checks` of the checks that must fail; empty: at least one of them must.
+    /// Indices in `Claim::checks` of the checks that must fail. If empty, any one check must fail.
     pub checks: Vec<usize>,
 }
 
-/// An edit of a function by symbol.
+/// An edit of the functions that a symbol matches.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ControlEdit {
     /// The function, or a pattern of functions.
     pub symbol: String,
-    /// What is done to it.
+    /// The change to apply.
     pub change: Change,
-    /// How many places it must change, over all functions that the symbol matches.
+    /// The number of places that the edit must change, across all matched functions.
     pub matches: usize,
 }
 
-/// What an edit does to a function's body.
+/// A textual change to a function's body.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Change {
-    /// Puts `with` in the place of `pattern`.
+    /// Replaces `pattern` with `with`.
     Replace {
-        /// What is replaced.
+        /// The code to replace.
         pattern: String,
-        /// What stands there then.
+        /// The replacement code.
         with: String,
     },
-    /// Puts `with` before `pattern`.
+    /// Inserts `with` before `pattern`.
     InsertBefore {
-        /// What it goes before.
+        /// The code before which to insert.
         pattern: String,
-        /// What is inserted.
+        /// The code to insert.
         with: String,
     },
-    /// Puts `with` after `pattern`.
+    /// Inserts `with` after `pattern`.
     InsertAfter {
-        /// What it goes after.
+        /// The code after which to insert.
         pattern: String,
-        /// What is inserted.
+        /// The code to insert.
         with: String,
     },
-    /// Puts the text first in the body.
+    /// Inserts the text at the start of the body.
     InsertAtStart(String),
-    /// Puts the text last in the body.
+    /// Inserts the text at the end of the body.
     InsertAtEnd(String),
 }
 
 impl Change {
-    /// The key and the pattern that say where it is made, and the text that it puts there.
+    /// Returns the manifest key, the pattern and the new text, if the change is located by a
+    /// pattern.
     pub(crate) fn anchor(&self) -> Option<(&'static str, &str, &str)> {
         match self {
             Change::Replace { pattern, with } => Some(("replace", pattern, with)),
@@ -342,21 +349,21 @@ impl Change {
     }
 }
 
-/// A line of a manifest that is wrong.
+/// An error at one line of a manifest.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Problem {
     /// 1-based line.
     pub line: usize,
-    /// What is wrong, as a lower-case fragment.
+    /// A description of the error, as a lower-case fragment.
     pub message: String,
 }
 
-/// A manifest that cannot be used, with everything that is wrong in it.
+/// The error for an invalid manifest, listing all its problems.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub struct ManifestError {
-    /// The manifest's path, as the caller named it.
+    /// The manifest's path, as the caller passed it.
     pub file: String,
-    /// What is wrong, in order of lines; at least one.
+    /// The problems, sorted by line. There is at least one.
     pub problems: Vec<Problem>,
 }
 
@@ -374,7 +381,7 @@ impl fmt::Display for ManifestError {
     }
 }
 
-/// SHA-256 of a text, in hexadecimal.
+/// Returns the SHA-256 of `text` in hexadecimal.
 pub(crate) fn sha256(text: &str) -> String {
     Sha256::digest(text.as_bytes())
         .iter()

@@ -1,4 +1,5 @@
-//! Advice for a manifest that no longer fits its target: the present name of a thing, and the line to write.
+//! Suggests fixes for a manifest that no longer matches its target: the new name of a function or
+//! lock, and the line to write.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +11,8 @@ use crate::nearest::last_two_segments;
 use crate::points::{held_of, points};
 use crate::{Change, CheckKind, Claim, subject};
 
-/// The advice for the functions and locks that a claim's checks name and the target lacks.
+/// Returns suggestions for the functions and locks that a claim's checks name but the target no
+/// longer has.
 pub(crate) fn for_names(analysis: &Analysis<'_>, claim: &Claim) -> BTreeSet<String> {
     let kinds = || claim.checks.iter().map(|check| &check.kind);
     let functions = kinds().filter_map(|kind| for_function(analysis, claim, kind));
@@ -19,7 +21,8 @@ pub(crate) fn for_names(analysis: &Analysis<'_>, claim: &Claim) -> BTreeSet<Stri
         .collect()
 }
 
-/// A function is known again by the text that a control edits in it, or by being the one of its type that holds the lock.
+/// Suggests the new name of a function. It is recognised by the code that a control edits in it, or
+/// as the only method of its type that holds the lock.
 fn for_function(analysis: &Analysis<'_>, claim: &Claim, kind: &CheckKind) -> Option<String> {
     let (workspace, old) = (analysis.workspace, &kind.symbol()?.pattern);
     let lock = kind
@@ -36,6 +39,7 @@ fn for_function(analysis: &Analysis<'_>, claim: &Claim, kind: &CheckKind) -> Opt
     if !named.is_empty() && (lock.is_none() || is_from || named.iter().any(holds)) {
         return None;
     }
+
     let edits = claim
         .controls
         .iter()
@@ -64,6 +68,7 @@ fn for_function(analysis: &Analysis<'_>, claim: &Claim, kind: &CheckKind) -> Opt
             )
         })
         .filter(|found| !named.contains(found))?;
+
     let (new, key) = (
         symbol_of(workspace, found),
         if is_from { "from" } else { "within" },
@@ -73,7 +78,8 @@ fn for_function(analysis: &Analysis<'_>, claim: &Claim, kind: &CheckKind) -> Opt
     ))
 }
 
-/// A lock is known again by the field on the way to it, or by being the only one of its type or function.
+/// Suggests the new name of a lock. It is recognised by the old field in its access path, or as the
+/// only lock of its type or function.
 fn for_lock(analysis: &Analysis<'_>, kind: &CheckKind) -> Option<String> {
     let old = kind
         .lock()
@@ -82,6 +88,7 @@ fn for_lock(analysis: &Analysis<'_>, kind: &CheckKind) -> Option<String> {
         .split_once("::")
         .unwrap_or(("*", old));
     let workspace = analysis.workspace;
+
     let all = workspace
         .bodies()
         .iter()
@@ -99,6 +106,7 @@ fn for_lock(analysis: &Analysis<'_>, kind: &CheckKind) -> Option<String> {
             "the lock behind `{field}` is `{class}` now: write `lock = \"{class}\"`"
         ));
     }
+
     let used = locks_of(
         workspace,
         &workspace.find_functions(&kind.symbol()?.pattern),
@@ -115,7 +123,7 @@ fn for_lock(analysis: &Analysis<'_>, kind: &CheckKind) -> Option<String> {
     ))
 }
 
-/// The advice for a pattern that a function lacks.
+/// Suggests a fix for a control pattern that `function` no longer contains.
 pub(crate) fn for_pattern(
     workspace: &Workspace,
     function: &Function,
@@ -128,6 +136,7 @@ pub(crate) fn for_pattern(
             "it stands in `{other}` now: write `edit = \"{other}\"`"
         ));
     }
+
     let (old, new) = renamed_in(workspace, function, pattern)?;
     let is_word = |c: char| c == '_' || c.is_alphanumeric();
     let pieces = pattern.split_inclusive(|c| !is_word(c));
@@ -145,7 +154,8 @@ pub(crate) fn for_pattern(
     ))
 }
 
-/// The one word that a function has in the place of a word of a pattern, if all else is the same.
+/// Returns the old and new identifier if `function` contains `pattern` with exactly one identifier
+/// renamed.
 pub(crate) fn renamed_in(
     workspace: &Workspace,
     function: &Function,
@@ -168,7 +178,7 @@ pub(crate) fn renamed_in(
     Some(((*old).to_owned(), (*new).to_owned()))
 }
 
-/// The functions that have the tokens of a pattern.
+/// Returns the functions that contain the tokens of `pattern`.
 pub(crate) fn with_text<'w>(workspace: &'w Workspace, pattern: &str) -> Vec<&'w Function> {
     let wanted = format!(" {} ", tokens(pattern));
     let longest = wanted
@@ -187,7 +197,7 @@ pub(crate) fn with_text<'w>(workspace: &'w Workspace, pattern: &str) -> Vec<&'w 
     workspace.functions().iter().filter(has).collect()
 }
 
-/// The tokens of a text, a blank between them.
+/// Returns the tokens of `text`, separated by single spaces.
 pub(crate) fn tokens(text: &str) -> String {
     normalised_tokens(
         text,
@@ -201,7 +211,7 @@ pub(crate) fn tokens(text: &str) -> String {
     )
 }
 
-/// The short name of a function if it is the only one with it, else its path.
+/// Returns the function's short name if it is unique, otherwise its full path.
 fn symbol_of<'f>(workspace: &Workspace, function: &'f Function) -> &'f str {
     let short = last_two_segments(&function.path);
     if workspace.find_functions(short).len() == 1 {

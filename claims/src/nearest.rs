@@ -1,9 +1,9 @@
-//! Names that a misspelt name may have meant.
+//! Suggestions for misspelt names.
 
-/// How alike two names must be, from 0 to 1.
+/// The minimum similarity, from 0 to 1, for a name to be suggested.
 const SIMILARITY_MIN: f64 = 0.75;
 
-/// Up to `n_max` of the candidates that are most like `name`, best first.
+/// Returns up to `n_max` candidates most similar to `name`, best first.
 pub(crate) fn nearest<'a>(
     name: &str,
     candidates: impl Iterator<Item = &'a str>,
@@ -22,14 +22,14 @@ pub(crate) fn nearest<'a>(
         .collect()
 }
 
-/// The part of a path that people misspell: its last two segments.
+/// Returns the last two segments of a path, which is the part that users tend to misspell.
 pub(crate) fn last_two_segments(path: &str) -> &str {
     path.rmatch_indices("::")
         .nth(1)
         .map_or(path, |(idx, separator)| &path[idx + separator.len()..])
 }
 
-/// Up to three of the paths whose last two segments are most like those of `symbol`.
+/// Returns up to three paths whose last two segments are most similar to those of `symbol`.
 pub(crate) fn nearest_paths<'a>(
     symbol: &str,
     paths: impl Iterator<Item = &'a str>,
@@ -44,7 +44,7 @@ pub(crate) fn nearest_paths<'a>(
     ranked.into_iter().take(3).map(|(_, path)| path).collect()
 }
 
-/// `: did you mean ...?`, or nothing where no name is near.
+/// Formats `; did you mean ..?`, or returns an empty string if there are no suggestions.
 pub(crate) fn did_you_mean(near: &[&str]) -> String {
     match near {
         [] => String::new(),

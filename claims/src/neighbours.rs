@@ -1,4 +1,4 @@
-//! Signs that a check which passes looks at the wrong place: its bug is next door.
+//! Detects signs that a passing check examines the wrong code, and that the claim's bug is nearby.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -15,15 +15,16 @@ use crate::nearest::last_two_segments;
 use crate::outcome::{Evidence, Status};
 use crate::{Change, CheckKind, Claim, check, subject};
 
-/// Words of a text that may be the name of one lock.
+/// The maximum number of consecutive words in a claim's text that are matched against a lock's
+/// name.
 const MAX_WORDS: usize = 4;
 
-/// The remarks on a check's surroundings.
+/// Observations about the code around a claim's checks.
 #[derive(Debug, Default)]
 pub(crate) struct Neighbours {
-    /// The same bug stands outside of what the check names.
+    /// Signs that the same bug exists outside the code that the checks name.
     pub(crate) doubts: BTreeSet<String>,
-    /// Functions and locks with the same name, for which the check does not fail.
+    /// Remarks on other functions and locks that have the same name as a checked one.
     pub(crate) twins: BTreeSet<String>,
 }
 
@@ -50,7 +51,8 @@ impl Neighbours {
         );
     }
 
-    /// Looks for the call of `call-absent-under-lock` under a guard that a callee acquires.
+    /// Adds a doubt if the call of a `call-absent-under-lock` check may run under a guard that a
+    /// callee acquires.
     fn add_callees_guards(
         &mut self,
         inquiry: &Inquiry<'_, '_>,
@@ -63,6 +65,7 @@ impl Neighbours {
         let Ok(lock) = subject::lock(inquiry.analysis, lock) else {
             return;
         };
+
         let doubts = inquiry.doubts(
             functions,
             Some(lock),
@@ -80,7 +83,8 @@ impl Neighbours {
         ));
     }
 
-    /// Looks for a lock that the functions wait for and a caller holds, where the check is about no guard of their own.
+    /// Adds a doubt if the functions may wait for a lock that a caller holds. Applies only to
+    /// checks that are not about the functions' own guards.
     fn add_callers_guards(
         &mut self,
         inquiry: &Inquiry<'_, '_>,
@@ -93,6 +97,7 @@ impl Neighbours {
         ) {
             return;
         }
+
         let workspace = inquiry.analysis.workspace;
         let is_named = |target: &BodyId| {
             functions
@@ -103,6 +108,7 @@ impl Neighbours {
             !point.held.is_empty()
                 && matches!(&point.kind, PointKind::Call(call) if call.targets.iter().any(is_named))
         };
+
         for (body, point) in workspace.bodies().iter().flat_map(|body| {
             body.points
                 .iter()
@@ -137,7 +143,8 @@ impl Neighbours {
         }
     }
 
-    /// Looks for functions and locks that the title names, as a path or with an underscore, and no check looks at.
+    /// Adds a doubt for each function or lock that the title names but no check examines. Only
+    /// words containing `::` or `_` count as names.
     pub(crate) fn add_title(&mut self, inquiry: &Inquiry<'_, '_>, claim: &Claim) {
         let (analysis, trail) = (inquiry.analysis, inquiry.trail.borrow());
         let mut named: Vec<String> = trail.followed.iter().map(ToString::to_string).collect();
@@ -162,6 +169,7 @@ impl Neighbours {
                 ));
             }
         }
+
         let words = claim
             .title
             .split(|c: char| !(c.is_alphanumeric() || c == '_' || c == ':'))
@@ -180,7 +188,8 @@ impl Neighbours {
         }
     }
 
-    /// Looks for a lock that the title or the root cause names in words ("the raft node"), where they name none of the checks'.
+    /// Adds a doubt if the title or root cause describes a lock in words ("the raft node") and
+    /// mentions none of the checked locks.
     pub(crate) fn add_described_lock(&mut self, inquiry: &Inquiry<'_, '_>, claim: &Claim) {
         let text = format!(
             "{} {}",
@@ -196,6 +205,7 @@ impl Neighbours {
             .flat_map(|n| words.windows(n))
             .map(|some| some.join("_"))
             .collect();
+
         let last = |path: &str| path.rsplit("::").next().unwrap_or_default().to_lowercase();
         let checked: Vec<String> = claim
             .checks
@@ -206,6 +216,7 @@ impl Neighbours {
         if checked.is_empty() || checked.iter().any(|name| phrases.contains(name)) {
             return;
         }
+
         let described = inquiry.analysis.locks().keys().find(|class| match class {
             LockClass::Field { field, .. } => {
                 field.contains('_') && phrases.contains(field.as_str())
@@ -221,7 +232,8 @@ impl Neighbours {
         self.doubts.extend(described.map(doubt));
     }
 
-    /// Looks for a feature that is assumed to be off, though a plain `cargo build` has it and no build of the manifest does.
+    /// Adds a doubt for a default feature that the claim assumes to be off and that no build of the
+    /// manifest enables.
     pub(crate) fn add_default_features(&mut self, inquiry: &Inquiry<'_, '_>) {
         for off @ (package, feature) in inquiry.builds[0].default_features_off() {
             let predicate = CfgExpr::KeyValue("feature".to_owned(), feature.to_owned());
@@ -239,8 +251,8 @@ impl Neighbours {
         }
     }
 
-    /// Looks for a ring of lock orders through the check's lock and its functions: waiting for another lock is waiting for
-    /// whoever holds that.
+    /// Adds a doubt for a lock-order cycle through the check's lock and functions, since waiting
+    /// for another lock means waiting for its holder.
     fn add_rings(&mut self, inquiry: &Inquiry<'_, '_>, kind: &CheckKind, functions: &[&Function]) {
         let CheckKind::LockNotAcquiredWhile { lock, .. } = kind else {
             return;
@@ -264,7 +276,7 @@ impl Neighbours {
         }));
     }
 
-    /// Runs the check on functions and locks whose type and name are the same.
+    /// Runs the check on other functions and locks that have the same type name and name.
     fn add_twins(&mut self, inquiry: &Inquiry<'_, '_>, kind: &CheckKind, functions: &[&Function]) {
         let analysis = inquiry.analysis;
         let own = kind
@@ -277,6 +289,7 @@ impl Neighbours {
                 .collect(),
             None => vec![None],
         };
+
         let aside = Inquiry {
             trail: &RefCell::default(),
             ..*inquiry
@@ -309,7 +322,8 @@ impl Neighbours {
         }
     }
 
-    /// Looks for a certain hang on the check's locks, and for one of any lock within its functions.
+    /// Adds a doubt for a `derived` self-deadlock on one of the check's locks, or on any lock
+    /// within its functions.
     fn add_findings(
         &mut self,
         inquiry: &Inquiry<'_, '_>,
@@ -330,6 +344,7 @@ impl Neighbours {
                     .collect(),
             ),
         };
+
         for (finding, _) in analysis.findings().filter(|(finding, _)| {
             finding.certainty == Certainty::Derived && finding.level > Level::Note
         }) {
@@ -355,7 +370,8 @@ impl Neighbours {
     }
 }
 
-/// The doubt about a claim that says something else than another with the same checks and controls: one was pasted.
+/// Returns a doubt if another claim has the same checks and controls under a different title, which
+/// suggests a copy-paste mistake.
 pub(crate) fn pasted(claim: &Claim, all: &[Claim]) -> Option<String> {
     fn edits(claim: &Claim) -> impl Iterator<Item = (&String, &Change)> {
         claim
@@ -380,7 +396,8 @@ pub(crate) fn pasted(claim: &Claim, all: &[Claim]) -> Option<String> {
     ))
 }
 
-/// A method by its type and name, a function by its name.
+/// Returns the pattern that finds items of the same name: `Type::method` for a method, the bare
+/// name for a function.
 fn twin_pattern(path: &str) -> &str {
     let two = last_two_segments(path);
     if two.starts_with(char::is_uppercase) {

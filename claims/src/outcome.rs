@@ -1,4 +1,4 @@
-//! What a check found: its status, the sites it looked at, and the evidence.
+//! The outcome of a check: its status, the sites examined, and the evidence.
 
 use std::collections::BTreeSet;
 
@@ -7,23 +7,23 @@ use interlock_source::{ChainStep, Workspace};
 
 use crate::{Place, Site};
 
-/// How a check came out.
+/// The status of a check.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Status {
-    /// It holds everywhere it looked.
+    /// The check holds at every site examined.
     Pass,
-    /// It does not hold; the evidence shows where.
+    /// The check does not hold. The evidence shows where.
     Fail,
-    /// It looked at nothing, or could not have failed.
+    /// The check examined nothing, or could not have failed.
     Vacuous(String),
-    /// It rests on something that is not known.
+    /// The result depends on something that the analysis could not determine.
     Unresolved(String),
-    /// It was not run.
+    /// The check was not run.
     NotRun(String),
 }
 
 impl Status {
-    /// `pass`, `fail`, `vacuous`, `unresolved` or `not run`.
+    /// Returns `pass`, `fail`, `vacuous`, `unresolved` or `not run`.
     #[must_use]
     pub fn word(&self) -> &'static str {
         match self {
@@ -35,7 +35,7 @@ impl Status {
         }
     }
 
-    /// Why it neither passed nor failed.
+    /// Returns the reason why the check neither passed nor failed.
     #[must_use]
     pub fn reason(&self) -> Option<&str> {
         match self {
@@ -45,19 +45,20 @@ impl Status {
     }
 }
 
-/// What a check found.
+/// The result of running a check.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Outcome {
-    /// How it came out.
+    /// The status of the check.
     pub status: Status,
-    /// The points it looked at, in order of file and start.
+    /// The points examined, sorted by file and start.
     pub sites: Vec<Site>,
-    /// Of a failed check the counterexamples, of a passed one what it rests on, of an unresolved one the doubts.
+    /// The counterexamples of a failed check, the supporting facts of a passed one, or the doubts
+    /// of an unresolved one.
     pub evidence: Vec<Evidence>,
 }
 
 impl Outcome {
-    /// The outcome of a check that must hold in two places: the worse one, with the sites of both.
+    /// Combines two outcomes that must both pass, keeping the worse status and the sites of both.
     pub(crate) fn and(self, other: Outcome) -> Outcome {
         let rank = |outcome: &Outcome| {
             (
@@ -70,6 +71,7 @@ impl Outcome {
         } else {
             (self, other)
         };
+
         if rank(&worse) == rank(&better) {
             let new: Vec<Evidence> = better
                 .evidence
@@ -78,13 +80,14 @@ impl Outcome {
                 .collect();
             worse.evidence.extend(new);
         }
+
         worse.sites.extend(better.sites);
         worse.sites.sort();
         worse.sites.dedup();
         worse
     }
 
-    /// A check that neither passed nor failed.
+    /// Creates an outcome without sites, for a check that neither passed nor failed.
     pub(crate) fn without_sites(status: Status) -> Outcome {
         Outcome {
             status,
@@ -94,25 +97,25 @@ impl Outcome {
     }
 }
 
-/// A fact with the argument for it.
+/// A fact about the code, with the steps that explain it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Evidence {
-    /// How sure it is.
+    /// The certainty of the fact.
     pub certainty: Certainty,
-    /// The place that a developer would edit.
+    /// The source location that a developer would edit.
     pub primary: Place,
-    /// A lower-case fragment without full stop.
+    /// The fact, as a lower-case fragment without a full stop.
     pub message: String,
-    /// The argument, in order.
+    /// The steps of the explanation, in order.
     pub steps: Vec<EvidenceStep>,
 }
 
-/// A step of an argument.
+/// One step in the explanation of a piece of evidence.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EvidenceStep {
-    /// Where.
+    /// The source location of the step.
     pub place: Place,
-    /// What happens there, as a lower-case fragment.
+    /// A description of the step, as a lower-case fragment.
     pub message: String,
 }
 
@@ -153,7 +156,7 @@ impl Evidence {
         self
     }
 
-    /// Adds the calls of a chain, one step each.
+    /// Appends one step per call in `chain`.
     pub(crate) fn through(mut self, workspace: &Workspace, chain: &[ChainStep]) -> Evidence {
         for step in chain {
             let place = Place::new(workspace, step.span, &step.item);
@@ -167,7 +170,7 @@ impl Evidence {
     }
 }
 
-/// What was found while looking: sites, counterexamples and doubts.
+/// The sites, counterexamples and doubts that a check has collected.
 #[derive(Debug, Default)]
 pub(crate) struct Search {
     pub(crate) sites: Vec<Site>,
@@ -176,7 +179,8 @@ pub(crate) struct Search {
 }
 
 impl Search {
-    /// Drops the counterexamples that rest on an assumption and go through a function that somebody vouches for.
+    /// Drops the `assumed` counterexamples that pass through a function covered by one of the
+    /// claim's assumptions.
     pub(crate) fn vouched(mut self, is_vouched: impl Fn(&str) -> bool) -> Search {
         self.counterexamples.retain(|found| {
             let mut callees = found
@@ -188,20 +192,23 @@ impl Search {
         self
     }
 
-    /// The outcome of a proof of absence.
+    /// Returns the outcome of a check that passes by finding nothing.
     ///
-    /// A counterexample that rests on no assumption fails the check; one that does leaves it unresolved, as a
-    /// doubt does. `vacuous` is the reason why nothing could have been found, where there is one.
+    /// A counterexample without assumptions fails the check. An `assumed` one leaves it unresolved,
+    /// as a doubt does. `vacuous` is the reason, if any, why the check could not have found
+    /// anything.
     pub(crate) fn absence(self, vacuous: Option<String>) -> Outcome {
         let Search {
             mut sites,
             mut counterexamples,
             mut doubts,
         } = self;
+
         let mut seen = BTreeSet::new();
         doubts.retain(|doubt| seen.insert((doubt.primary.clone(), doubt.message.clone())));
         sites.sort();
         sites.dedup();
+
         let is_refuted = counterexamples
             .iter()
             .any(|evidence| !evidence.is_assumed());
@@ -217,6 +224,7 @@ impl Search {
         if !is_refuted {
             counterexamples.extend(doubts);
         }
+
         Outcome {
             status,
             sites,

@@ -1,11 +1,12 @@
-//! Places that outlive the workspace they were found in: an edited one is dropped when its control has run.
+//! Self-contained source locations. They outlive their workspace, because an edited workspace is
+//! dropped once its control has run.
 
 use interlock_source::{Function, LineCol, Name, Span, TextRange, Workspace, byte_range};
 
-/// A place in source, with the text of its line.
+/// A source location, with the text of its line.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Place {
-    /// Relative to the workspace root, with `/`.
+    /// The file's path, relative to the workspace root and with `/` separators.
     pub file: String,
     /// The range in the file.
     pub range: TextRange,
@@ -26,7 +27,7 @@ impl Place {
         }
     }
 
-    /// The place of a function: the whole item.
+    /// Returns the location that spans the whole function.
     pub(crate) fn of_function(workspace: &Workspace, function: &Function) -> Place {
         Place::new(workspace, function.span, &function.path)
     }
@@ -52,12 +53,12 @@ fn line_text(text: &str, start: LineCol) -> String {
         .to_owned()
 }
 
-/// A point that a check looked at.
+/// A point in the code that a check examined.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Site {
-    /// Where.
+    /// The source location of the point.
     pub place: Place,
-    /// What is there, as a lower-case fragment.
+    /// A description of the point, as a lower-case fragment.
     pub what: String,
 }
 
@@ -75,19 +76,19 @@ impl Site {
     }
 }
 
-/// Whole lines of a file.
+/// A range of complete lines from a file.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Excerpt {
-    /// Relative to the workspace root, with `/`.
+    /// The file's path, relative to the workspace root and with `/` separators.
     pub file: String,
     /// 1-based number of the first line.
     pub first_line: u32,
-    /// The lines, without an end of line after the last.
+    /// The lines, without a trailing newline.
     pub text: String,
 }
 
 impl Excerpt {
-    /// The lines that a span touches.
+    /// Returns the complete lines that `span` touches.
     pub(crate) fn of(workspace: &Workspace, span: Span) -> Excerpt {
         let file = workspace.file(span.file);
         let first = LineCol {
@@ -113,7 +114,7 @@ impl Excerpt {
     }
 }
 
-/// The lines of two texts that differ, from the first that does to the last that does.
+/// Trims two excerpts to the range from their first to their last differing line.
 pub(crate) fn changed_lines(before: &Excerpt, after: &Excerpt) -> (Excerpt, Excerpt) {
     let old: Vec<&str> = before.text.lines().collect();
     let new: Vec<&str> = after.text.lines().collect();

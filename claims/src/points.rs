@@ -1,10 +1,10 @@
-//! The points of functions, and the words for them.
+//! Helpers to list and describe the points of functions.
 
 use interlock_source::{Body, Function, Held, LockClass, Point, PointKind, Workspace};
 
 use crate::callee::Callee;
 
-/// Every point of the functions, their closures and async blocks.
+/// Returns every point of the functions, including their closures and async blocks.
 pub(crate) fn points<'w>(
     workspace: &'w Workspace,
     functions: &[&'w Function],
@@ -16,7 +16,7 @@ pub(crate) fn points<'w>(
     bodies.flat_map(|body| body.points.iter().map(move |point| (body, point)))
 }
 
-/// The guards of a lock class that are held at a point.
+/// Returns the first guard of `class` that is held at `point`.
 pub(crate) fn held_of<'p>(point: &'p Point, class: &LockClass) -> Option<&'p Held> {
     point
         .held
@@ -24,7 +24,7 @@ pub(crate) fn held_of<'p>(point: &'p Point, class: &LockClass) -> Option<&'p Hel
         .find(|held| held.acquisition.lock.class == *class)
 }
 
-/// What happens at a point, for people.
+/// Describes the operation at `point` for a report.
 pub(crate) fn what_happens(point: &Point) -> String {
     match &point.kind {
         PointKind::Acquire(acquisition) => {

@@ -1,4 +1,5 @@
-//! The input of an audit beside its manifest: the files, the builds, the user's models, and the crates left out.
+//! The inputs of an audit besides its manifest: source files, builds, the user's library models,
+//! and skipped crates.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -8,18 +9,20 @@ use interlock_source::Workspace;
 use crate::Build;
 use crate::manifest::sha256;
 
-/// All that was read of the target.
+/// A record of everything that the audit read from the target.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Reading {
-    /// SHA-256 over the names and texts of the source files, the manifests of cargo, and the user's models.
+    /// SHA-256 over the names and contents of the source files, the Cargo manifests and the user's
+    /// library models.
     pub digest: String,
     /// The builds in which the claims were decided.
     pub builds: Vec<Build>,
-    /// The models that the target brings itself, each as its crate and its place.
+    /// The library models that the target defines, each as its crate name and location.
     pub models: Vec<String>,
-    /// Path dependencies that are no members of the workspace, and were not read.
+    /// Path dependencies that were not read because they are not workspace members.
     pub unread_dependencies: Vec<String>,
-    /// Differences between the tree and its commit, or the commit of the manifest; the caller adds them.
+    /// Differences between the working tree and its commit, or the manifest's commit. Filled in by
+    /// the caller.
     pub differences: Vec<String>,
 }
 
@@ -30,6 +33,7 @@ impl Reading {
         let mut digests: BTreeMap<String, String> = files
             .map(|file| (file.path.clone(), sha256(file.text())))
             .collect();
+
         let folders: BTreeSet<String> = first
             .packages()
             .into_iter()
@@ -43,7 +47,7 @@ impl Reading {
         let mut unread = BTreeSet::new();
         for name in &folders {
             let folder = first.root().join(name);
-            // A workspace that was made of text in memory has none.
+            // A workspace built from in-memory text has no `Cargo.toml`.
             let Ok(text) = std::fs::read_to_string(folder.join("Cargo.toml")) else {
                 continue;
             };
@@ -56,6 +60,7 @@ impl Reading {
             };
             add_path_dependencies(&text.parse().unwrap_or_default(), &is_member, &mut unread);
         }
+
         let mut models = Vec::new();
         for model in first.user_models() {
             let file = Path::new(&model.file);
@@ -68,6 +73,7 @@ impl Reading {
             digests.insert(place.clone(), sha256(&model.text));
             models.push(place);
         }
+
         let lines: Vec<String> = digests
             .iter()
             .map(|(name, digest)| format!("{digest}  {name}\n"))
@@ -86,7 +92,8 @@ impl Reading {
     }
 }
 
-/// Searches `[dependencies]`, also below `[workspace]` and `[target]`.
+/// Collects the non-member path dependencies from every `[dependencies]` table, including those
+/// under `[workspace]` and `[target]`.
 fn add_path_dependencies(
     table: &toml::Table,
     is_member: &dyn Fn(&Path) -> bool,

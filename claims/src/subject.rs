@@ -1,4 +1,4 @@
-//! From the names of a manifest to functions and lock classes of a workspace, or the reason why not.
+//! Resolves the names in a manifest to functions and lock classes, or explains why that fails.
 
 use interlock_source::{Acquisition, Function, SymbolPattern, Workspace};
 
@@ -6,7 +6,8 @@ use crate::Symbol;
 use crate::analysis::Analysis;
 use crate::nearest::{did_you_mean, nearest_paths};
 
-/// The functions that a symbol names; their number must be the one that the manifest states.
+/// Returns the functions that `symbol` matches. Fails if their number differs from the one in the
+/// manifest.
 pub(crate) fn functions<'w>(
     workspace: &'w Workspace,
     symbol: &Symbol,
@@ -34,13 +35,14 @@ pub(crate) fn functions<'w>(
             },
         ));
     }
+
     match unread_part(workspace, &found) {
         Some(why) => Err(why),
         None => Ok(found),
     }
 }
 
-/// Why a symbol names no function.
+/// Returns the error message for a pattern that matches no function, with suggestions.
 pub(crate) fn no_function(workspace: &Workspace, pattern: &str) -> String {
     let near = nearest_paths(
         pattern,
@@ -52,7 +54,8 @@ pub(crate) fn no_function(workspace: &Workspace, pattern: &str) -> String {
     format!("no function is called `{pattern}`{}", did_you_mean(&near))
 }
 
-/// A function that was read in part only cannot show that something is absent.
+/// Returns an error message if one of the functions was only partly parsed, since it then cannot
+/// prove an absence.
 fn unread_part(workspace: &Workspace, functions: &[&Function]) -> Option<String> {
     functions.iter().find_map(|function| {
         let file = workspace.file(function.span.file);
@@ -68,7 +71,7 @@ fn unread_part(workspace: &Workspace, functions: &[&Function]) -> Option<String>
     })
 }
 
-/// An acquisition of each lock class that a name fits.
+/// Returns one acquisition of each lock class that matches `name`.
 pub(crate) fn locks<'w>(analysis: &Analysis<'w>, name: &str) -> Vec<&'w Acquisition> {
     let pattern = SymbolPattern::new(name);
     let found = analysis
@@ -78,7 +81,8 @@ pub(crate) fn locks<'w>(analysis: &Analysis<'w>, name: &str) -> Vec<&'w Acquisit
     found.map(|(_, acquisition)| &***acquisition).collect()
 }
 
-/// An acquisition of the lock class that a name stands for; it must be acquired somewhere.
+/// Returns an acquisition of the single lock class that matches `name`. Fails if no acquired class
+/// matches, or several do.
 pub(crate) fn lock<'w>(analysis: &Analysis<'w>, name: &str) -> Result<&'w Acquisition, String> {
     let found = locks(analysis, name);
     match found.len() {
@@ -105,7 +109,7 @@ pub(crate) fn lock<'w>(analysis: &Analysis<'w>, name: &str) -> Result<&'w Acquis
     }
 }
 
-/// `1 function`, `2 functions`.
+/// Formats a count with its noun, as in `1 function` or `2 functions`.
 pub(crate) fn counted(n: usize, noun: &str) -> String {
     let plural = if n == 1 { "" } else { "s" };
     format!("{n} {noun}{plural}")

@@ -1,4 +1,4 @@
-//! The symbols that a claim names and rests on: where they are, what they say, and their digests.
+//! The functions that a claim names or depends on, with their locations, source and digests.
 
 use std::collections::BTreeSet;
 
@@ -12,11 +12,11 @@ use crate::{CheckResult, Claim, Excerpt, Place};
 pub struct SymbolRecord {
     /// The symbol as the manifest names it.
     pub symbol: String,
-    /// The whole item.
+    /// The location of the whole function.
     pub place: Place,
-    /// Its lines.
+    /// The function's source lines.
     pub excerpt: Excerpt,
-    /// SHA-256 of its normalised tokens: layout and comments do not change it.
+    /// SHA-256 of the function's normalised tokens, which layout and comments do not affect.
     pub digest: String,
 }
 
@@ -25,11 +25,13 @@ pub struct SymbolRecord {
 pub struct SymbolDigest {
     /// Path of the function.
     pub path: String,
-    /// SHA-256 of its normalised tokens; of all of them in order, where several functions have the path.
+    /// SHA-256 of the function's normalised tokens. If several functions share the path, it covers
+    /// all of them in order.
     pub digest: String,
 }
 
-/// The functions that the checks, controls and scope of a claim name, each once, in this order.
+/// Returns the functions named by a claim's checks, controls and scope, in that order and without
+/// duplicates.
 pub(crate) fn named_symbols(workspace: &Workspace, claim: &Claim) -> Vec<SymbolRecord> {
     let checked = claim
         .checks
@@ -63,7 +65,7 @@ fn record(workspace: &Workspace, symbol: &str, function: &Function) -> SymbolRec
     }
 }
 
-/// The digests of every function that a claim names or looked into, sorted by path.
+/// Returns the digests of every function that a claim names or its checks examined, sorted by path.
 pub(crate) fn rests_on(
     builds: &[&Workspace],
     symbols: &[SymbolRecord],
@@ -79,6 +81,7 @@ pub(crate) fn rests_on(
         .chain(looked_into)
         .chain(followed.iter().map(|path| &**path))
         .collect();
+
     let digest = |path: &str| {
         let has = |build: &&&Workspace| {
             build
@@ -88,7 +91,7 @@ pub(crate) fn rests_on(
         };
         let workspace = builds.iter().find(has).unwrap_or(&builds[0]);
         let all = workspace.functions();
-        // Twins of one path, such as two targets that share a file, count in order.
+        // Functions with the same path, as when two targets share a file, are hashed in order.
         let twins = all[all.partition_point(|function| *function.path < *path)..]
             .iter()
             .take_while(|function| *function.path == *path);
@@ -99,6 +102,7 @@ pub(crate) fn rests_on(
                 .join("\n"),
         )
     };
+
     paths
         .into_iter()
         .map(|path| SymbolDigest {

@@ -1,18 +1,18 @@
-//! Bodies that run within calls, each with the shortest call chain to it.
+//! Finds the bodies reachable from a set of calls, each with its shortest call chain.
 
 use std::collections::{BTreeSet, VecDeque};
 
 use interlock_source::{Body, BodyId, Call, ChainStep, Point, PointKind, Workspace};
 
-/// A body that runs within a call, and the calls that lead to it.
+/// A body reachable from a call, with the call chain that leads to it.
 pub(crate) struct Reached<'w> {
     pub(crate) body: &'w Body,
     pub(crate) chain: Vec<ChainStep>,
-    /// Whether a call of the chain has several possible targets.
+    /// `true` if a call in the chain has several possible targets.
     pub(crate) is_assumed: bool,
 }
 
-/// Every body that the calls at the given points may run, breadth first.
+/// Returns every body that the calls at `starts` may run, in breadth-first order.
 pub(crate) fn bodies_within<'w>(
     workspace: &'w Workspace,
     starts: &[(&'w Body, &'w Point)],
@@ -53,7 +53,7 @@ fn targets<'w>(
         .collect()
 }
 
-/// A body by its id, where it was analysed.
+/// Returns the body with this id, if it was analysed.
 fn body_of(workspace: &Workspace, id: BodyId) -> Option<&Body> {
     let position = workspace
         .bodies()

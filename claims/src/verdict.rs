@@ -8,30 +8,31 @@
 //! | NOT RUN | nothing of the above, and a check was not run |
 //! | STALE | the verdict is a recorded one, and the symbols that it rests on have changed since |
 //!
-//! The first row that applies decides, REFUTED before INCONCLUSIVE before NOT RUN.
+//! If several rows apply, REFUTED takes precedence over INCONCLUSIVE, and INCONCLUSIVE over NOT
+//! RUN.
 
 use std::fmt;
 
 use crate::outcome::Status;
 use crate::{CheckResult, ControlResult, ControlVerdict, SymbolDigest};
 
-/// What an audit says of a claim.
+/// The verdict of an audit on one claim.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// It holds, and the checks would notice if it did not.
+    /// The claim holds, and the checks would notice if it did not.
     Verified,
-    /// It does not hold.
+    /// The claim does not hold.
     Refuted,
-    /// The checks do not decide it.
+    /// The checks cannot decide the claim.
     Inconclusive(String),
-    /// It was decided for symbols that have changed since.
+    /// The verdict was recorded for functions that have changed since.
     Stale,
     /// A check was not run.
     NotRun(String),
 }
 
 impl Verdict {
-    /// The reason, where the verdict has one.
+    /// Returns the reason for an INCONCLUSIVE or NOT RUN verdict.
     #[must_use]
     pub fn reason(&self) -> Option<&str> {
         match self {
@@ -53,19 +54,19 @@ impl fmt::Display for Verdict {
     }
 }
 
-/// How much stands behind a VERIFIED.
+/// The strength of a VERIFIED verdict, measured by the number of its [`Grounds`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Confidence {
-    /// One ground.
+    /// One kind of evidence supports the verdict.
     Low,
-    /// Two grounds.
+    /// Two kinds of evidence support the verdict.
     Medium,
-    /// Three grounds.
+    /// All three kinds of evidence support the verdict.
     High,
 }
 
 impl Confidence {
-    /// The rule, to be printed beside the word.
+    /// The rule by which confidence is computed, for printing next to the value.
     pub const RULE: &'static str = "HIGH = static proof + failing control + executed model or test; \
                                     MEDIUM = two of the three; LOW = one";
 
@@ -89,19 +90,20 @@ impl fmt::Display for Confidence {
     }
 }
 
-/// What stands behind a VERIFIED.
+/// The kinds of evidence that support a VERIFIED verdict.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Grounds {
-    /// A check of the source passed.
+    /// `true` if a static check passed.
     pub static_proof: bool,
-    /// A control made a check fail.
+    /// `true` if a control made a check fail.
     pub failing_control: bool,
-    /// A model or test ran and passed.
+    /// `true` if a model or test ran and passed.
     pub execution: bool,
 }
 
 impl Grounds {
-    /// The grounds of a claim. Every check that this version runs reads the source; none runs it.
+    /// Computes the grounds of a claim. `execution` is always `false`, because all checks of this
+    /// version are static.
     #[must_use]
     pub fn of(checks: &[CheckResult], controls: &[ControlResult]) -> Grounds {
         Grounds {
@@ -115,7 +117,7 @@ impl Grounds {
         }
     }
 
-    /// The grounds by name.
+    /// Returns the names of the grounds that apply.
     #[must_use]
     pub fn names(self) -> Vec<&'static str> {
         let named = [
@@ -131,7 +133,8 @@ impl Grounds {
     }
 }
 
-/// The confidence in a verdict. Only a VERIFIED has one: a REFUTED shows its evidence, which has a certainty.
+/// Returns the confidence in a VERIFIED verdict, and `None` for any other. The evidence of a
+/// REFUTED verdict has its own certainty.
 pub(crate) fn confidence(verdict: &Verdict, grounds: Grounds) -> Option<Confidence> {
     if *verdict == Verdict::Verified {
         Confidence::of(grounds)
@@ -140,7 +143,7 @@ pub(crate) fn confidence(verdict: &Verdict, grounds: Grounds) -> Option<Confiden
     }
 }
 
-/// The verdict on a claim.
+/// Computes a claim's verdict from the results of its checks and controls.
 pub(crate) fn verdict(checks: &[CheckResult], controls: &[ControlResult]) -> Verdict {
     if checks
         .iter()
@@ -209,7 +212,8 @@ fn control_doubts(controls: &[ControlResult]) -> Vec<String> {
         .collect()
 }
 
-/// Passed proofs of absence that no control made fail. Controls that were not run say so themselves.
+/// Returns a message for each passed absence check that no control made fail. Returns none if a
+/// control was not run, since that is reported already.
 fn unchallenged(checks: &[CheckResult], controls: &[ControlResult]) -> Vec<String> {
     if controls
         .iter()
@@ -234,7 +238,8 @@ fn unchallenged(checks: &[CheckResult], controls: &[ControlResult]) -> Vec<Strin
         .collect()
 }
 
-/// A recorded verdict against the symbols as they are: STALE where one of them changed, came or went.
+/// Returns the recorded verdict, or STALE if a function that it depends on was changed, added or
+/// removed.
 #[must_use]
 pub fn recorded_verdict(
     recorded: &Verdict,
@@ -261,7 +266,7 @@ mod tests {
         }
     }
 
-    /// A proof of absence that looked at one site.
+    /// Returns the result of an absence check that examined one site.
     fn absence(status: Status) -> CheckResult {
         let place = Place {
             file: "src/lib.rs".to_owned(),

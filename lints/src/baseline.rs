@@ -1,6 +1,7 @@
-//! A baseline: the findings that were there before, one entry for each place, and its form as a file.
+//! The baseline of known findings, with one entry per source location, and its file format.
 //!
-//! Places are compared before they are joined by cause, so that mending one of them makes no other one new.
+//! Findings are compared before they are merged by cause, so that fixing one location does not make
+//! another look new.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -16,37 +17,39 @@ const FORMAT: &str = "1";
 /// Known findings.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Baseline {
-    /// The version of the tool that found them.
+    /// The version of the tool that created the baseline.
     pub version: String,
-    /// One for each place.
+    /// One entry per reported source location.
     pub entries: Vec<BaselineEntry>,
-    /// The paths of all functions and locks of the workspace; a file has none.
+    /// The paths of all functions and locks in the workspace. Empty in a baseline parsed from a
+    /// file.
     declared: BTreeSet<String>,
 }
 
-/// One place of a finding, without a line number.
+/// One source location of a finding, identified without a line number.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct BaselineEntry {
-    /// The fingerprint that a finding with this one place has.
+    /// The fingerprint of the finding before it is merged with others of the same cause.
     pub fingerprint: String,
     /// The id of the lint.
     pub lint: String,
-    /// Its level.
+    /// The level of the finding.
     pub level: Level,
-    /// The functions that hold and acquire; in a ring, each as often as it has a place there.
+    /// The functions that hold and acquire the locks. In a lock cycle, a function is listed once
+    /// per location that it contributes.
     pub functions: Vec<String>,
-    /// The locks; for a lint without any, the first name in the message.
+    /// The locks involved or, for a finding without locks, the first name in its message.
     pub subjects: Vec<String>,
-    /// The digests of the bodies of those functions; a file has none.
+    /// Digests of the bodies of `functions`. Empty in an entry parsed from a file.
     bodies: Vec<String>,
-    /// The text of the line with the primary place; a file has none.
+    /// The source line of the primary location. Empty in an entry parsed from a file.
     line: String,
 }
 
-/// The reason why a text is no baseline.
+/// An error from parsing a baseline file.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BaselineError {
-    /// A merge was left unfinished, at this line.
+    /// The line with this number is a merge conflict marker.
     #[error(
         "line {0} is a mark of a merge conflict: remove the marks and keep the lines of both sides"
     )]
@@ -54,21 +57,21 @@ pub enum BaselineError {
     /// The header is missing.
     #[error("it lacks the line `{HEADER}{FORMAT}`, so it is no baseline")]
     NoHeader,
-    /// Another version of the tool wrote it in another form.
+    /// The file has another format, written by a different version of the tool.
     #[error(
         "it has format {0}, and this version reads format {FORMAT}: install the version that wrote it"
     )]
     Format(String),
-    /// This line is no entry.
+    /// The line with this number is not a valid entry.
     #[error("line {0} is not `FINGERPRINT LINT LEVEL FUNCTIONS SUBJECTS`")]
     Entry(usize),
 }
 
-/// A test of an earlier entry and a later one.
+/// A predicate that decides if an old entry matches a new one.
 type Likeness<'a> = dyn Fn(&BaselineEntry, &BaselineEntry) -> bool + 'a;
 
 impl Baseline {
-    /// An entry for each finding of [`crate::run_by_place`], in their order.
+    /// Creates a baseline with one entry per finding of [`crate::run_by_place`], in the same order.
     #[must_use]
     pub fn of(workspace: &Workspace, findings: &[Finding]) -> Baseline {
         let by_path: BTreeMap<&str, &Function> = workspace
@@ -89,6 +92,7 @@ impl Baseline {
             .into_iter()
             .filter_map(|item| Some((item, digest(item)?)))
             .collect();
+
         let mut seen = BTreeMap::new();
         let entry = |finding: &Finding| BaselineEntry {
             fingerprint: fingerprint(&mut seen, &identity(workspace, finding)),
@@ -112,6 +116,7 @@ impl Baseline {
                 .filter_map(|item| bodies.get(item).cloned())
                 .collect(),
         };
+
         let locks = workspace
             .lock_classes()
             .into_iter()
@@ -124,10 +129,11 @@ impl Baseline {
         }
     }
 
-    /// Reads the form that `Display` writes. Order, blanks and lines that stand twice do not matter.
+    /// Parses the format that `Display` writes, ignoring line order, whitespace and duplicate
+    /// lines.
     ///
     /// # Errors
-    /// At the first line that is wrong.
+    /// Fails at the first invalid line.
     pub fn parse(text: &str) -> Result<Baseline, BaselineError> {
         let lines = || {
             (1..)
@@ -142,6 +148,7 @@ impl Baseline {
         if let Some((number, _)) = lines().find(|(_, line)| is_mark(line)) {
             return Err(BaselineError::Conflict(number));
         }
+
         let header = lines()
             .find_map(|(_, line)| Some(line.to_lowercase().strip_prefix(HEADER)?.to_owned()));
         let header = header.ok_or(BaselineError::NoHeader)?;
@@ -151,6 +158,7 @@ impl Baseline {
         if format != FORMAT {
             return Err(BaselineError::Format(format.to_owned()));
         }
+
         let entries = lines().filter(|(_, line)| !line.starts_with('#'));
         let entries = entries
             .map(|(number, line)| BaselineEntry::parse(line).ok_or(BaselineError::Entry(number)));
@@ -162,11 +170,13 @@ impl Baseline {
         })
     }
 
-    /// For each entry of a later run, the position of the entry that it was here.
+    /// Returns, for each entry of `later`, the index of the matching entry in this baseline, if
+    /// any.
     ///
-    /// An entry is known by its functions and subjects, also where a file has moved or a lock has another name; among
-    /// several such, by its line's text or its fingerprint. Else by the code of its functions, where these were renamed. It
-    /// stands for one place only, but for a ring, which falls into several when a part of it is mended.
+    /// Entries match by their functions and subjects, even if a file was moved or a lock renamed.
+    /// The source line or the fingerprint breaks ties. Renamed functions match by the digest of
+    /// their bodies. An old entry matches only once, unless it is a lock cycle, which can split
+    /// into several when part of it is fixed.
     #[must_use]
     pub fn positions_of(&self, later: &Baseline) -> Vec<Option<usize>> {
         let is_gone = |old: &str| !later.declared.contains(old);
@@ -191,6 +201,7 @@ impl Baseline {
                     && old.covers(&old.bodies, &new.bodies, &str::eq)
             },
         ];
+
         let (mut free, mut found) = (
             BTreeSet::from_iter(0..self.entries.len()),
             vec![None; later.entries.len()],
@@ -213,7 +224,8 @@ impl Baseline {
         found
     }
 
-    /// True if the workspace that it was made of has all functions of an entry.
+    /// Returns `true` if every function of `entry` exists in the workspace that this baseline was
+    /// created from.
     #[must_use]
     pub fn has_functions_of(&self, entry: &BaselineEntry) -> bool {
         entry
@@ -222,7 +234,7 @@ impl Baseline {
             .all(|function| self.declared.contains(function))
     }
 
-    /// True if an earlier ring is part of one here.
+    /// Returns `true` if the given earlier lock cycle is part of a cycle in this baseline.
     #[must_use]
     pub fn has_ring(&self, ring: &BaselineEntry) -> bool {
         ring.is_ring()
@@ -232,7 +244,8 @@ impl Baseline {
                 .any(|own| own.is_ring() && own.covers(&own.subjects, &ring.subjects, &str::eq))
     }
 
-    /// Moves a finding about a ring that has grown to the first function that is new in it, and names these.
+    /// If `finding` is a known lock cycle that has grown, moves its primary location to the first
+    /// new function and lists the new functions in its message.
     pub fn point_to_new_places(&self, finding: &mut Finding) {
         let is_part = |own: &&BaselineEntry| {
             own.is_ring()
@@ -253,6 +266,7 @@ impl Baseline {
         let Some(first) = new.first().filter(|_| !known.is_empty()) else {
             return;
         };
+
         let names: BTreeSet<&str> = new.iter().map(|step| step.item()).collect();
         let message = format!(
             "{}; new in this ring or one beside it: `{}`",
@@ -292,7 +306,8 @@ impl BaselineEntry {
         self.lint == crate::rules::lock_order_inversion::LINT.id
     }
 
-    /// True if each new name has an old one of its own. Only a ring may have lost some.
+    /// Returns `true` if each name in `new` matches a distinct name in `old`. Only a lock cycle may
+    /// leave old names unmatched.
     fn covers(&self, old: &[String], new: &[String], is_same: &dyn Fn(&str, &str) -> bool) -> bool {
         let mut left: Vec<&String> = old.iter().collect();
         let take = |name: &String| {
@@ -316,6 +331,7 @@ impl fmt::Display for Baseline {
                 names.join(",")
             }
         };
+
         for BaselineEntry {
             fingerprint,
             lint,
@@ -336,7 +352,8 @@ impl fmt::Display for Baseline {
     }
 }
 
-/// The functions that a finding is about: not those on the way, nor the opponent, which other changes replace.
+/// Returns the functions that identify a finding. Intermediate calls and the opponent are excluded,
+/// because unrelated changes can replace them.
 fn functions(finding: &Finding) -> Vec<&str> {
     let mut items: Vec<&str> = holders(finding).map(Step::item).collect();
     if items.is_empty() {
@@ -370,7 +387,8 @@ fn line_of(workspace: &Workspace, span: Span) -> &str {
         .unwrap_or_default()
 }
 
-/// A path from its first type on, or its last segment.
+/// Strips the leading modules from a path, leaving everything from the first type on, or else the
+/// last segment.
 fn without_modules(path: &str) -> &str {
     match path.split_once("::") {
         Some((_, rest)) if !path.starts_with(char::is_uppercase) => without_modules(rest),
@@ -378,7 +396,8 @@ fn without_modules(path: &str) -> &str {
     }
 }
 
-/// A name without the blanks and commas that separate the parts of a line.
+/// Replaces characters such as spaces and commas, which separate the fields of a baseline line,
+/// with `_`.
 fn as_word(name: &str) -> String {
     name.replace(
         |c: char| !c.is_alphanumeric() && !"_:[]()<>#".contains(c),
@@ -401,6 +420,7 @@ mod tests {
             "f".repeat(32)
         );
         assert_eq!(Baseline::parse(&whole).unwrap().to_string(), whole);
+
         let (mut random, mut n_read) = (SmallRng::seed_from_u64(1), 0);
         for _ in 0..2000 {
             let (mut text, at) = (whole.clone(), random.gen_range(0..whole.len() - 2));

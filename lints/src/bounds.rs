@@ -1,21 +1,22 @@
-//! Bounds on what is told of one lock: only a program writes a thousand functions that make the same mistake with it.
+//! Caps the number of findings per lock. Only generated code repeats the same mistake in a thousand
+//! functions.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{Certainty, Finding};
 
-/// Functions of which a lint tells that they hold the same locks.
+/// The maximum number of functions that one lint reports for the same locks.
 const MAX_FUNCTIONS: usize = 64;
 
-/// Functions that hold some locks.
+/// The functions that hold one set of locks, split into reported and omitted ones.
 #[derive(Default)]
 struct Holders {
     told: BTreeSet<String>,
     others: BTreeSet<String>,
 }
 
-/// Keeps the findings of the first functions for each lint and lock, certain ones before all others, and says what that
-/// leaves out.
+/// Keeps the findings of the first `MAX_FUNCTIONS` functions per lint and lock set, preferring
+/// findings that are not `assumed`. Also returns notes on what was omitted.
 pub(crate) fn cut(findings: Vec<Finding>) -> (Vec<Finding>, Vec<String>) {
     let mut holders: BTreeMap<(&str, Vec<String>), Holders> = BTreeMap::new();
     let is_assumed = |finding: &&Finding| matches!(finding.certainty, Certainty::Assumed(_));
@@ -26,10 +27,12 @@ pub(crate) fn cut(findings: Vec<Finding>) -> (Vec<Finding>, Vec<String>) {
             .or_default()
             .add(holder(finding));
     }
+
     let is_told = |finding: &Finding| {
         finding.locks.is_empty() || holders[&key(finding)].told.contains(holder(finding))
     };
     let kept = findings.into_iter().filter(is_told).collect();
+
     let cut = holders
         .iter()
         .filter(|((_, locks), holders)| !locks.is_empty() && !holders.others.is_empty());
@@ -59,7 +62,7 @@ fn key(finding: &Finding) -> (&'static str, Vec<String>) {
     (finding.lint.id, finding.locks.clone())
 }
 
-/// The function that holds the locks.
+/// Returns the path of the function that holds the finding's locks.
 fn holder(finding: &Finding) -> &str {
     finding
         .steps

@@ -1,4 +1,5 @@
-//! Locks of one collection that a loop acquires and keeps in the order of keys that the caller chooses.
+//! Finds loops that lock several elements of a collection, and keep the guards, in a key order that
+//! the caller chooses.
 
 use std::collections::BTreeSet;
 
@@ -13,10 +14,11 @@ use crate::{Certainty, Finding, LintContext};
 
 const ASSUMED: &str = "two callers give keys that both have, in different orders";
 
-/// One finding for each place that keeps its guards from turn to turn.
+/// Returns one finding per acquisition whose guards accumulate across loop iterations.
 pub(crate) fn findings(context: &LintContext<'_>) -> Vec<Finding> {
     let mut found = Vec::new();
     let mut seen: BTreeSet<(Span, Span)> = BTreeSet::new();
+
     for (body, point) in context
         .points()
         .filter(|(body, point)| point.in_loop && !body.is_test)
@@ -43,16 +45,18 @@ pub(crate) fn findings(context: &LintContext<'_>) -> Vec<Finding> {
             {
                 continue;
             }
+
             let keys = context.workspace.keys_in_callers_order(body.id, point.span);
             let keys = keys.filter(|keys| !is_among(&held.acquisition.lock, keys));
             found.extend(keys.map(|keys| finding(body, point, &effect, &keys)));
         }
     }
+
     found.extend(collected(context));
     found
 }
 
-/// The same where an iterator collects the guards.
+/// Returns the findings for guards that an iterator chain collects in the caller's key order.
 fn collected(context: &LintContext<'_>) -> Vec<Finding> {
     let mut found = Vec::new();
     for (body, point) in context
@@ -68,6 +72,7 @@ fn collected(context: &LintContext<'_>) -> Vec<Finding> {
         {
             continue;
         }
+
         let keys = context
             .workspace
             .collected_in_callers_order(body.id, point.span);
@@ -78,10 +83,12 @@ fn collected(context: &LintContext<'_>) -> Vec<Finding> {
                 .map(|(keys, effect)| finding(body, point, effect, &keys)),
         );
     }
+
     found
 }
 
-/// Whether others wait for such a guard, and for which of several locks is not known.
+/// Returns `true` if the acquisition is exclusive, can wait, and locks an unknown one of several
+/// mutexes or reader-writer locks.
 fn may_wait(held: &Acquisition) -> bool {
     held.mode == Mode::Exclusive
         && held.wait != Wait::Never
@@ -96,13 +103,14 @@ fn is_one_of_several(lock: &LockRef) -> bool {
         .is_some_and(|path| !path.is_exact() && is_shared(&path.root))
 }
 
-/// Whether the locks themselves are what the loop goes over.
+/// Returns `true` if the loop iterates over the locks themselves rather than over their keys.
 fn is_among(lock: &LockRef, keys: &Keys) -> bool {
     let root = lock.path.as_ref().map(|path| &path.root);
     matches!(root, Some(Root::Param { name, .. }) if *name == keys.name)
 }
 
-/// Whether another lock lets only one run in.
+/// Returns `true` if another lock is held exclusively at `point`, so that only one caller at a time
+/// runs the loop.
 fn is_gated(point: &Point, held: &Held) -> bool {
     let (own, others) = (&held.acquisition.lock.class, point.held.iter());
     others
@@ -110,7 +118,7 @@ fn is_gated(point: &Point, held: &Held) -> bool {
         .any(|gate| gate.acquisition.lock.class != *own)
 }
 
-/// Whether a guard of an earlier turn is held where the next one is acquired.
+/// Returns `true` if `held` comes from an earlier iteration of the same acquisition as `effect`.
 fn is_same_place(held: &Held, effect: &Effect) -> bool {
     held.acquisition.span == effect.acquisition.span && held.chain == effect.chain
 }
@@ -122,6 +130,7 @@ fn finding(body: &Body, point: &Point, effect: &Effect, keys: &Keys) -> Finding 
     let message = format!(
         "locks of `{class}` are acquired in the order of `{name}`, which each caller chooses"
     );
+
     Finding::new(
         &LINT,
         Certainty::Assumed(ASSUMED.to_owned()),

@@ -1,4 +1,4 @@
-//! Causes: findings that one change mends are one finding, with all its places.
+//! Merges findings that a single change would fix into one finding that lists all their locations.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -7,34 +7,39 @@ use interlock_source::Span;
 
 use crate::finding::{Finding, Place, Step};
 
-/// Locks of a ring that are looked at; a longer ring shares one of these with its neighbours.
+/// The maximum number of locks compared per cycle. A longer cycle still shares one of them with its
+/// neighbours.
 const MAX_LOCKS: usize = 16;
 
-/// Lints of a thread that comes back to a lock which it has.
+/// The lints that report a thread acquiring a lock it already holds.
 const REENTRIES: [&str; 2] = ["reentrant-lock", RECURSIVE_READ];
 const RECURSIVE_READ: &str = "recursive-read";
 
-/// What findings of one lint share when one change mends them.
+/// A key that findings of one lint share if a single change fixes them all.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Link<'a> {
-    /// A guard of these locks, and the calls under it in its function: taking them out of its scope mends both.
+    /// The locks, their guard, and the calls that the holding function makes under it. Moving the
+    /// calls out of the guard scope fixes all such findings.
     Calls(&'a [String], &'a Place, Vec<Span>),
-    /// A call that comes back to several locks which are held around it.
+    /// A call that re-acquires several locks held around it.
     Call(&'a Place, &'a str),
-    /// The functions that hold and acquire these locks.
+    /// The locks, the function that holds them and the function that acquires them.
     Functions(&'a [String], &'a str, &'a str),
-    /// The last call before the acquisition of these locks, and the acquisition: many routes to one place.
+    /// The locks, the last call before their acquisition, and the acquisition. Merges call paths
+    /// that lead to the same location.
     Route(&'a [String], &'a Place, &'a Place),
-    /// Where a macro acquires what the rest of the same call waits for: its definition is what there is to mend.
+    /// An acquisition in a macro definition that the rest of the same invocation waits for. The fix
+    /// belongs in the definition.
     Macro(Span),
-    /// Second reads of one lock: the same writer makes each of them wait.
+    /// Recursive reads of one lock, which the same writer blocks.
     Reads(&'a [String]),
-    /// In rings: a function that holds something, and a lock.
+    /// A function that holds a lock in a cycle, paired with one of the cycle's locks.
     Holder(&'a str, &'a str),
 }
 
-/// Joins findings of one cause: the loudest and surest tells its argument, the others add their places to it.
-/// Findings without locks, as those of tasks and futures, each have a cause of their own.
+/// Merges findings that have the same cause. The one with the highest level and certainty supplies
+/// the explanation, and the others add their locations. Findings without locks, such as those about
+/// tasks and futures, are never merged.
 pub(crate) fn join(findings: Vec<Finding>) -> Vec<Finding> {
     let causes = causes(&findings);
     let mut members: BTreeMap<usize, Vec<Finding>> = BTreeMap::new();
@@ -44,7 +49,7 @@ pub(crate) fn join(findings: Vec<Finding>) -> Vec<Finding> {
     members.into_values().map(joined).collect()
 }
 
-/// The same for findings that comments suppress: those of one reason.
+/// Merges suppressed findings that have the same cause and the same suppression reason.
 pub(crate) fn join_suppressed(suppressed: Vec<(Finding, String)>) -> Vec<(Finding, String)> {
     let mut by_reason: BTreeMap<String, Vec<Finding>> = BTreeMap::new();
     for (finding, reason) in suppressed {
@@ -60,7 +65,7 @@ pub(crate) fn join_suppressed(suppressed: Vec<(Finding, String)>) -> Vec<(Findin
     all
 }
 
-/// For each finding the first one of its cause.
+/// Returns, for each finding, the index of the first finding with the same cause.
 fn causes(findings: &[Finding]) -> Vec<usize> {
     let mut causes: Vec<usize> = (0..findings.len()).collect();
     let mut first_with: BTreeMap<(&str, Link<'_>), usize> = BTreeMap::new();
@@ -77,10 +82,12 @@ fn causes(findings: &[Finding]) -> Vec<usize> {
         .collect()
 }
 
-/// A call under a guard: the lock, where it is acquired, and the call. Releasing the lock before it mends all that it does.
+/// A call made under a guard: the lock, the span of its acquisition, and the span of the call.
+/// Releasing the lock before the call fixes every finding that the call causes.
 type Scope<'a> = (&'a str, Span, Span);
 
-/// A call that comes back to the lock held around it closes the rings of that lock, too, unless other places do as well.
+/// Merges a lock cycle with a re-entrant acquisition if the same call under the same guard causes
+/// both, unless other locations close the cycle too.
 fn join_rings(findings: &[Finding], causes: &mut [usize]) {
     let mut alone: BTreeMap<Scope<'_>, usize> = BTreeMap::new();
     for (at, finding) in findings
@@ -96,6 +103,7 @@ fn join_rings(findings: &[Finding], causes: &mut [usize]) {
             alone.entry(scope).or_insert(at);
         }
     }
+
     for (at, finding) in findings
         .iter()
         .enumerate()
@@ -120,7 +128,8 @@ fn join_rings(findings: &[Finding], causes: &mut [usize]) {
     }
 }
 
-/// The first call after a step, in the function that holds the lock there.
+/// Returns the scope formed by the acquisition in `steps[0]` and the first call after it, if both
+/// are in the same function.
 fn scope<'a>(lock: &'a str, steps: &[Step]) -> Option<Scope<'a>> {
     let (held, after) = steps.split_first()?;
     let call = after
@@ -142,6 +151,7 @@ fn links(finding: &Finding) -> Vec<Link<'_>> {
     let (Some(first), false) = (finding.steps.first(), finding.locks.is_empty()) else {
         return Vec::new();
     };
+
     let locks = finding.locks.as_slice();
     if locks.len() > 1 {
         let holders: BTreeSet<&str> = finding
@@ -162,6 +172,7 @@ fn links(finding: &Finding) -> Vec<Link<'_>> {
             .flat_map(pairs)
             .collect();
     }
+
     let in_macro = finding
         .steps
         .windows(3)
@@ -175,6 +186,7 @@ fn links(finding: &Finding) -> Vec<Link<'_>> {
     let mut links = vec![Link::Functions(locks, first.item(), &finding.primary.item)];
     links.extend((finding.lint.id == RECURSIVE_READ).then_some(Link::Reads(locks)));
     links.extend(in_macro.map(|steps| Link::Macro(steps[1].place.span)));
+
     if let Some(last) = calls.last() {
         let own = calls
             .iter()
@@ -207,6 +219,7 @@ fn joined(mut members: Vec<Finding>) -> Finding {
     if members.is_empty() {
         return finding;
     }
+
     let mut known: BTreeSet<Span> = finding.steps.iter().map(|step| step.place.span).collect();
     let mut identities = vec![std::mem::take(&mut finding.fingerprint)];
     for member in members {
@@ -219,6 +232,7 @@ fn joined(mut members: Vec<Finding>) -> Finding {
         finding.locks.extend(member.locks);
         identities.push(member.fingerprint);
     }
+
     finding.locks.sort();
     finding.locks.dedup();
     identities.sort();

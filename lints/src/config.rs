@@ -1,18 +1,18 @@
-//! Levels that the user chose, by lint.
+//! Lint levels configured by the user.
 
 use std::collections::BTreeMap;
 
 use crate::{Level, Lint};
 
-/// What a run is told.
+/// The configuration of a lint run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Config {
-    /// Levels by lint id, in place of the lint's own.
+    /// Levels by lint id, overriding each lint's default.
     pub levels: BTreeMap<String, Level>,
 }
 
 impl Config {
-    /// The level of a `derived` finding of a lint.
+    /// Returns the level at which `derived` findings of `lint` are reported.
     #[must_use]
     pub fn level(&self, lint: &Lint) -> Level {
         self.levels.get(lint.id).copied().unwrap_or(lint.level)

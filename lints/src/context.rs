@@ -1,4 +1,4 @@
-//! What a check may ask: the workspace, the lock graph, the configuration.
+//! The inputs available to a lint's check: the workspace, the lock graph and the configuration.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,15 +10,17 @@ use interlock_source::{
 
 use crate::{Certainty, Config, Level};
 
-/// Calls through which a chain that rests on an assumption is more than a guess.
+/// The maximum length of a call chain that rests on an assumption. A longer chain yields only a
+/// note.
 const MAX_CALLS: usize = 3;
 
-/// One place of a pair is named in so many pairs at most: each place is told of, but not with every other.
+/// Caps the pairs of acquisitions reported per location. Every location is reported, but not paired
+/// with every other.
 const MAX_PAIRS: usize = 8;
 
-/// What a check may ask.
+/// The inputs available to a lint's check.
 pub struct LintContext<'a> {
-    /// The facts.
+    /// The analysed workspace.
     pub workspace: &'a Workspace,
     /// The lock-order graph.
     pub graph: &'a LockGraph,
@@ -26,22 +28,23 @@ pub struct LintContext<'a> {
     pub config: &'a Config,
 }
 
-/// An acquisition of a lock that is held already.
+/// An acquisition of a lock that is already held.
 pub(crate) struct Reentry<'a> {
     pub(crate) body: &'a Body,
     pub(crate) held: &'a Held,
-    /// All guards that are held there.
+    /// All guards held at the second acquisition.
     pub(crate) around: &'a [Held],
     pub(crate) effect: Effect,
     pub(crate) certainty: Certainty,
-    /// The number of its assumptions, of which `certainty` tells the first.
+    /// The number of assumptions needed. `certainty` names only the first.
     pub(crate) n_doubts: usize,
-    /// The function that acquires the lock reads it further up, and may return with what it has read.
+    /// `true` if the acquiring function read-locks the same lock earlier and may return before this
+    /// acquisition.
     pub(crate) reads_first: bool,
 }
 
 impl LintContext<'_> {
-    /// Every point of the workspace, with its body.
+    /// Returns every point of the workspace, with its body.
     pub(crate) fn points(&self) -> impl Iterator<Item = (&Body, &Point)> {
         self.workspace
             .bodies()
@@ -49,8 +52,8 @@ impl LintContext<'_> {
             .flat_map(|body| body.points.iter().map(move |point| (body, point)))
     }
 
-    /// Every acquisition of one lock while that same lock is held, of the kinds that `wanted` accepts: once for each
-    /// pair of places in a body.
+    /// Returns the acquisitions of an already held lock that `wanted` accepts, once per pair of
+    /// locations in a body.
     pub(crate) fn reentries(
         &self,
         wanted: impl Fn(&Acquisition, &Acquisition) -> bool,
@@ -58,6 +61,7 @@ impl LintContext<'_> {
         let mut found = Vec::new();
         let mut seen = BTreeSet::new();
         let mut n_pairs: BTreeMap<(BodyId, Span, bool), usize> = BTreeMap::new();
+
         for (body, point) in self.points().filter(|(_, point)| !point.held.is_empty()) {
             let effects = self.workspace.effects(body, point);
             for effect in &effects {
@@ -87,6 +91,7 @@ impl LintContext<'_> {
                         }
                         ends.iter()
                             .for_each(|end| *n_pairs.entry(*end).or_default() += 1);
+
                         doubts.extend(
                             self.workspace
                                 .assumed_branch(body, effect)
@@ -117,7 +122,8 @@ impl LintContext<'_> {
         found
     }
 
-    /// True if a function asks whether the keys of two elements are equal: it knows that they are two.
+    /// Returns `true` if the function compares the keys of the two locked elements, which suggests
+    /// that they are distinct.
     fn are_two_elements(&self, body: &Body, held: &Held, effect: &Effect) -> bool {
         let is_element = |lock: &LockRef| lock.path.as_ref().is_some_and(|path| !path.is_exact());
         let (first, second) = (&held.acquisition, &effect.acquisition);
@@ -129,19 +135,23 @@ impl LintContext<'_> {
                 .compares_keys(body.id, first.span, second.span)
     }
 
-    /// The assumptions on which two acquisitions mean one object; `None` where they do not.
+    /// Returns the assumptions under which two acquisitions lock the same object, or `None` if they
+    /// lock different objects.
     fn same_lock(&self, held: &Held, effect: &Effect) -> Option<Vec<String>> {
         let (first, second) = (&held.acquisition.lock, &effect.acquisition.lock);
         if first.class != second.class {
             return None;
         }
-        // How the dropped value reaches the lock is not followed: one declaration is a strong hint, and no more.
+
+        // The path from the dropped value to the lock is not tracked, so an equal lock class is
+        // only a strong hint.
         if effect.assumed == Some(Assumption::Dropped)
             && matches!(first.class, LockClass::Field { .. })
             && !self.workspace.is_wrapper(&first.class)
         {
             return Some(vec![Assumption::Dropped.text().to_owned()]);
         }
+
         let (Some(path), Some(other)) = (&first.path, &second.path) else {
             return None;
         };
@@ -150,7 +160,9 @@ impl LintContext<'_> {
         } else {
             self.workspace.meeting(first, second)?
         };
-        // One place that locks in a loop and keeps the guards: each turn has another element.
+
+        // An acquisition in a loop that keeps its guards locks a different element in each
+        // iteration.
         let start = |chain: &[ChainStep], acquisition: &Acquisition| {
             chain.first().map_or(acquisition.span, |call| call.span)
         };
@@ -159,6 +171,7 @@ impl LintContext<'_> {
         if !path.is_exact() && is_same_place {
             return None;
         }
+
         let mut doubts = Vec::new();
         if !path.is_exact() {
             doubts.push(format!("`{path}` is the same object both times"));
@@ -178,7 +191,8 @@ impl LintContext<'_> {
     }
 }
 
-/// True if a function reads a lock, and may return before it acquires that lock again.
+/// Returns `true` if `read` is a read acquisition of the same lock in the same function as `later`,
+/// with a `return` between the two.
 fn returns_after_read(workspace: &Workspace, read: &Effect, later: &Effect) -> bool {
     let (first, second) = (&read.acquisition, &later.acquisition);
     let between = Span {
@@ -197,7 +211,8 @@ fn returns_after_read(workspace: &Workspace, read: &Effect, later: &Effect) -> b
             .any(|word| word == "return")
 }
 
-/// True if a `Drop` acquires the lock, and it runs within a callee: the holder's own code does not show that the value goes.
+/// Returns `true` if the lock is acquired by a `Drop` that runs inside a callee, so that the drop
+/// is not visible in the holder's own code.
 pub(crate) fn is_dropped_by_callee(effect: &Effect) -> bool {
     effect.assumed == Some(Assumption::Dropped)
         && effect
@@ -206,14 +221,17 @@ pub(crate) fn is_dropped_by_callee(effect: &Effect) -> bool {
             .is_some_and(|call| !call.callee.ends_with("::drop"))
 }
 
-/// Whether one of two acquisitions excludes the other.
+/// Returns `true` if at least one of the two acquisitions is exclusive.
 pub(crate) fn exclusive_on_either_side(first: &Acquisition, second: &Acquisition) -> bool {
     first.mode == Mode::Exclusive || second.mode == Mode::Exclusive
 }
 
 impl Reentry<'_> {
-    /// The loudest level for it: two functions that each take an element out of a collection have others as a rule, an
-    /// assumption does not carry far, and two are one too many.
+    /// Returns the highest level that this re-entry may be reported at.
+    ///
+    /// It is a note if an assumption spans a long call chain, a callee's `Drop` acquires the lock,
+    /// or several assumptions are needed. It is also a note if two callees each pick an element of
+    /// a collection, as those usually differ.
     pub(crate) fn level(&self) -> Level {
         let path = self.effect.acquisition.lock.path.as_ref();
         let is_open = path.is_some_and(|path| !path.is_exact());
@@ -230,7 +248,7 @@ impl Reentry<'_> {
         }
     }
 
-    /// The step that shows where the lock is held.
+    /// Returns the message of the step that shows the first acquisition.
     pub(crate) fn held_message(&self) -> String {
         let held = &self.held.acquisition;
         let how = match held.mode {
@@ -243,7 +261,7 @@ impl Reentry<'_> {
         }
     }
 
-    /// What to do about it.
+    /// Returns the help text that suggests a fix.
     pub(crate) fn help(&self) -> String {
         match &self.held.variable {
             Some(variable) => format!("use the guard already held, `{variable}`, or drop it first"),

@@ -1,4 +1,4 @@
-//! What a lint reports: a finding, its level, its certainty and its steps.
+//! Findings and their parts: level, certainty and steps.
 
 use std::fmt;
 
@@ -6,7 +6,7 @@ use interlock_source::{ChainStep, Construct, Held, Kept, LockClass, Span};
 
 use crate::Lint;
 
-/// How loud a finding is.
+/// The severity of a finding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Level {
     /// Off.
@@ -31,7 +31,7 @@ impl fmt::Display for Level {
 }
 
 impl Level {
-    /// The level of a name, in any letter case.
+    /// Parses a level name, ignoring case.
     #[must_use]
     pub fn of_name(name: &str) -> Option<Level> {
         let all = [Level::Allow, Level::Note, Level::Warn, Level::Deny];
@@ -39,7 +39,7 @@ impl Level {
             .find(|level| level.to_string().eq_ignore_ascii_case(name.trim()))
     }
 
-    /// The next louder level of what is not off.
+    /// Returns the next higher level. `Allow` and `Deny` are unchanged.
     pub(crate) fn raised(self) -> Level {
         match self {
             Level::Allow => Level::Allow,
@@ -49,19 +49,19 @@ impl Level {
     }
 }
 
-/// How sure a finding is: computed, never typed in.
+/// The strength of the evidence for a finding. It is always computed, never configured.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Certainty {
-    /// A model or test ran shipped code and reproduced it.
+    /// A model or test reproduced the finding by running shipped code.
     Proven,
-    /// It follows from resolved facts.
+    /// The finding follows from resolved facts.
     Derived,
-    /// It rests on the named assumption.
+    /// The finding depends on the given assumption.
     Assumed(String),
 }
 
 impl Certainty {
-    /// `proven`, `derived` or `assumed`.
+    /// Returns `proven`, `derived` or `assumed`.
     #[must_use]
     pub fn word(&self) -> &'static str {
         match self {
@@ -72,32 +72,33 @@ impl Certainty {
     }
 }
 
-/// A place in source: a span and the item that contains it.
+/// A source location: a span and the item that contains it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Place {
-    /// The range.
+    /// The source range.
     pub span: Span,
     /// Path of the enclosing function, as `crate_name::module::Type::function`.
     pub item: String,
 }
 
-/// A step of a finding's argument.
+/// One step in the explanation of a finding.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Step {
-    /// Where.
+    /// The source location of the step.
     pub place: Place,
-    /// What happens there, as a lower-case fragment.
+    /// A description of the step, as a lower-case fragment.
     pub message: String,
 }
 
-/// First words of steps that are more than text.
+/// Message prefixes that identify the kind of a step.
 const CALLS: &str = "calls `";
 const HOLDS: &str = "holds ";
 const FURTHER: &str = "also";
 const IN_MACRO: &str = "the macro has ";
 
 impl Step {
-    /// Whether it is no part of the argument, but a further place of the same cause.
+    /// Returns `true` if the step is an additional location with the same cause, rather than part
+    /// of the explanation.
     #[must_use]
     pub fn is_further(&self) -> bool {
         self.message.starts_with(FURTHER)
@@ -107,34 +108,35 @@ impl Step {
         &self.place.item
     }
 
-    /// Whether it is a call on the way to what the argument is about.
+    /// Returns `true` if the step is a call in a call chain.
     #[must_use]
     pub fn calls(&self) -> bool {
         self.message.starts_with(CALLS)
     }
 
-    /// Whether it names a function that holds one lock of several.
+    /// Returns `true` if the step shows a function holding one lock of a cycle.
     pub(crate) fn holds(&self) -> bool {
         self.message.starts_with(HOLDS)
     }
 
-    /// True for a further place of a ring that holds some lock.
+    /// Returns `true` if the step is an additional location that holds some lock of a cycle.
     pub(crate) fn is_further_holder(&self) -> bool {
         self.message.starts_with(&format!("{FURTHER} {HOLDS}"))
     }
 
-    /// True for a further place of a ring that holds this lock.
+    /// Returns `true` if the step is an additional location of a cycle that holds `lock`.
     pub(crate) fn also_holds(&self, lock: &str) -> bool {
         self.message
             .starts_with(&format!("{FURTHER} {HOLDS}`{lock}`"))
     }
 
-    /// Whether it shows the definition of a macro whose call the step before it names.
+    /// Returns `true` if the step points into the definition of the macro that the previous step
+    /// invokes.
     pub(crate) fn is_in_macro(&self) -> bool {
         self.message.starts_with(IN_MACRO)
     }
 
-    /// The step as a place of another finding with the same cause.
+    /// Marks the step as an additional location, for use in another finding with the same cause.
     pub(crate) fn further(self) -> Step {
         if self.is_further() {
             self
@@ -147,34 +149,37 @@ impl Step {
     }
 }
 
-/// What a lint reports.
+/// One problem reported by a lint.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finding {
-    /// The lint.
+    /// The lint that reported the finding.
     pub lint: &'static Lint,
     /// Set by the runner from the lint's level, the certainty and the configuration.
     pub level: Level,
-    /// How sure it is.
+    /// The strength of the evidence for the finding.
     pub certainty: Certainty,
-    /// The place that a developer would edit.
+    /// The source location that a developer would edit.
     pub primary: Place,
-    /// A lower-case fragment without full stop.
+    /// The headline, as a lower-case fragment without a full stop.
     pub message: String,
-    /// The argument in order, the primary place among them; then further places of the same cause.
+    /// The steps of the explanation in order, including the primary location, followed by
+    /// additional locations with the same cause.
     pub steps: Vec<Step>,
-    /// The step that raises the level, if there is one: it stands among the steps and is no part of the identity.
+    /// The step that raises the level, if any. It also appears in `steps` but does not affect the
+    /// fingerprint.
     pub raised_by: Option<Step>,
-    /// What to do.
+    /// A suggested fix.
     pub help: Option<String>,
     /// The lock classes involved, as text, sorted.
     pub locks: Vec<String>,
-    /// Identity between versions: lint, lock classes, items and the primary statement's tokens; never a line number.
-    /// Set by the runner, which takes in what a check has put here.
+    /// Identifies the finding across versions by its lint, lock classes, items and the primary
+    /// statement's tokens, never by a line number. Set by the runner, which includes any text that
+    /// the check has put here.
     pub fingerprint: String,
 }
 
 impl Finding {
-    /// A finding at its primary place. Steps, help and locks are added by the methods below.
+    /// Creates a finding at its primary location. The builder methods add steps, help and locks.
     #[must_use]
     pub fn new(
         lint: &'static Lint,
@@ -196,7 +201,7 @@ impl Finding {
         }
     }
 
-    /// Adds a step of the argument.
+    /// Appends a step to the explanation.
     #[must_use]
     pub fn because(mut self, place: Place, message: impl Into<String>) -> Finding {
         self.steps.push(Step {
@@ -206,7 +211,7 @@ impl Finding {
         self
     }
 
-    /// Adds the calls between two places, one step each.
+    /// Appends one step per call in `chain`.
     #[must_use]
     pub fn through(mut self, chain: &[ChainStep]) -> Finding {
         for step in chain {
@@ -219,14 +224,14 @@ impl Finding {
         self
     }
 
-    /// Says what to do.
+    /// Sets the suggested fix.
     #[must_use]
     pub fn with_help(mut self, help: impl Into<String>) -> Finding {
         self.help = Some(help.into());
         self
     }
 
-    /// Names the locks involved.
+    /// Sets the lock classes involved.
     #[must_use]
     pub fn about<'a>(mut self, locks: impl IntoIterator<Item = &'a LockClass>) -> Finding {
         self.locks = locks.into_iter().map(ToString::to_string).collect();
@@ -235,15 +240,16 @@ impl Finding {
         self
     }
 
-    /// Lowers the level: this instance of the pattern matters less.
+    /// Caps the level at `level`, for a less serious instance of the pattern.
     #[must_use]
     pub fn at_most(mut self, level: Level) -> Finding {
         self.level = self.level.min(level);
         self
     }
 
-    /// Raises the lint's own level by one and says why, as a step: this instance of the pattern matters more.
-    /// A level that the user has set stays, and an assumption is never `deny`.
+    /// Raises the lint's default level by one, for a more serious instance of the pattern, and
+    /// appends the reason as a step. A level set by the user is not raised, and an `assumed`
+    /// finding is never `deny`.
     #[must_use]
     pub fn raised_because(mut self, place: Place, message: impl Into<String>) -> Finding {
         self = self.because(place, message);
@@ -253,13 +259,14 @@ impl Finding {
 }
 
 impl Finding {
-    /// The argument, and the further places of the same cause.
+    /// Splits the steps into the explanation and the additional locations with the same cause.
     #[must_use]
     pub fn story(&self) -> (Vec<&Step>, Vec<&Step>) {
         self.steps.iter().partition(|step| !step.is_further())
     }
 
-    /// The argument, split by who runs it: each party of a ring, and the opponent.
+    /// Splits the explanation by thread: one list of steps for each party of a lock cycle, and one
+    /// for the opponent.
     #[must_use]
     pub fn threads(&self) -> Vec<Vec<&Step>> {
         let ends_party = |step: &Step| step.message.starts_with(".. and waits");
@@ -275,7 +282,7 @@ impl Finding {
             .collect()
     }
 
-    /// Makes the primary place a step where the argument has others and does not name it.
+    /// Adds a step for the primary location if the finding has steps but none at that location.
     pub(crate) fn with_primary_step(mut self) -> Finding {
         let is_told = self.steps.is_empty()
             || self
@@ -295,7 +302,8 @@ impl Finding {
         self
     }
 
-    /// Leaves out definitions of macros whose call says enough: what waits stands outside of it.
+    /// Removes steps that point into a macro definition, unless the acquisition that waits is in
+    /// the same macro invocation.
     pub(crate) fn with_plain_macros(mut self) -> Finding {
         let steps = std::mem::take(&mut self.steps);
         let says_enough = |at: usize| {
@@ -310,7 +318,8 @@ impl Finding {
         self
     }
 
-    /// Adds what keeps a held guard to the step that acquires it, and the calls that it came out of.
+    /// Extends the last step, which acquires `held`, with the construct that keeps the guard alive
+    /// and the calls that returned the guard.
     pub(crate) fn through_held(mut self, held: &Held) -> Finding {
         if let (Some(step), Some(by)) = (self.steps.last_mut(), held.kept_by) {
             let (text, end) = step
@@ -337,8 +346,9 @@ impl Finding {
     }
 }
 
-/// The place that acquires a guard, and the calls from there to an acquisition. A call that leads to both is told
-/// once, and the guard is its callee's.
+/// Returns the location that acquires `held` and the part of `chain` that starts there. Calls
+/// common to both chains are skipped, so that they are shown once, and the guard is attributed to
+/// the callee.
 pub(crate) fn from_guard<'a>(
     held: &Held,
     item: &str,
@@ -356,7 +366,7 @@ pub(crate) fn from_guard<'a>(
     (place(held.acquisition.span, holder), &chain[n_common..])
 }
 
-/// Why a temporary guard still lives, and how long.
+/// Describes which construct keeps a temporary guard alive, and for how long.
 fn kept(by: Kept, acquired: Span) -> String {
     let what = match by.construct {
         Construct::Match | Construct::Arm => "kept by this `match`",
@@ -376,7 +386,7 @@ fn kept(by: Kept, acquired: Span) -> String {
     }
 }
 
-/// A place by its span and item.
+/// Creates a [`Place`] from a span and its enclosing item.
 pub(crate) fn place(span: Span, item: &str) -> Place {
     Place {
         span,

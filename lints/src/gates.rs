@@ -1,15 +1,16 @@
-//! Gates between two places: a lock that both hold keeps one of them out.
+//! Finds gates: locks that two code locations both hold, so that they cannot run at the same time.
 
 use interlock_source::{BodyId, Gate, Held, LockClass, LockRef, Meeting, Mode, Workspace};
 
-/// Code that comes to some locks, and what it surely holds besides.
+/// A body that acquires `locks`, with the guards that it holds at that point.
 pub(crate) struct Guarded<'a> {
     pub(crate) body: BodyId,
     pub(crate) held: &'a [Held],
     pub(crate) locks: &'a [&'a LockRef],
 }
 
-/// The gate of two places: a lock held at both, at one exclusively, that is one object if a lock that both come to is.
+/// Looks for a gate between two locations: a lock held at both, exclusively at one or more, that is
+/// the same object whenever a lock that both acquire is. Returns how certain that is.
 pub(crate) fn gate_between(
     workspace: &Workspace,
     first: &Guarded<'_>,

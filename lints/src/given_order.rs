@@ -1,4 +1,5 @@
-//! Two objects of one type, whose locks a function acquires in the order in which its caller names them.
+//! Finds functions that lock two objects of the same type in the order in which the caller passes
+//! them.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +15,7 @@ use crate::{Certainty, Finding, Level, LintContext};
 
 const ASSUMED: &str = "two callers name the same two objects, in different orders";
 
-/// The two objects that a caller gives.
+/// The two objects that one call passes to such a function.
 struct Given<'a> {
     callee: Name,
     class: &'a LockClass,
@@ -23,11 +24,12 @@ struct Given<'a> {
     second: AccessPath,
 }
 
-/// One finding for each place that waits for the lock of another object.
+/// Returns one finding per acquisition that waits for the second object's lock.
 pub(crate) fn findings(context: &LintContext<'_>) -> Vec<Finding> {
     let mut seen: BTreeSet<Span> = BTreeSet::new();
     let mut given = None;
     let mut found = Vec::new();
+
     for (body, point) in context
         .points()
         .filter(|(body, point)| !body.is_test && !point.held.is_empty())
@@ -53,10 +55,12 @@ pub(crate) fn findings(context: &LintContext<'_>) -> Vec<Finding> {
             }
         }
     }
+
     found
 }
 
-/// True for two locks of two parameters, which have them at the same place.
+/// Returns `true` if the two acquisitions conflict and lock the same field of two different
+/// parameters.
 fn is_other_object(held: &Acquisition, wanted: &Acquisition) -> bool {
     let is_lock = matches!(wanted.family, LockFamily::Mutex | LockFamily::RwLock)
         && wanted.wait != Wait::Never;
@@ -85,7 +89,8 @@ fn are_two_parameters(first: &AccessPath, second: &AccessPath) -> bool {
     }
 }
 
-/// Whether others can be there at the same time, and nothing in the function says which object comes first.
+/// Returns `true` if the body can run concurrently with itself and does nothing to order the two
+/// objects.
 fn is_open(
     context: &LintContext<'_>,
     body: &Body,
@@ -106,8 +111,9 @@ fn is_open(
             .is_some_and(|(first, second)| !context.workspace.compares(body.id, first, second))
 }
 
-/// The level of an order that callers can turn round: a warning where two of them do, or one takes the objects out of a
-/// collection by keys. Callers outside the workspace are a guess, and no more than a note.
+/// Returns the level for a lock order that callers can reverse. It is a warning if two callers pass
+/// opposite orders or one looks the objects up by key, and only a note if unknown callers outside
+/// the workspace might.
 fn given_both_ways(context: &LintContext<'_>, body: &Body, given: &[Given<'_>]) -> Option<Level> {
     let own: Vec<&Given<'_>> = given
         .iter()
@@ -129,7 +135,9 @@ fn given_both_ways(context: &LintContext<'_>, body: &Body, given: &[Given<'_>]) 
     if own.iter().any(is_seen) {
         return Some(Level::Warn);
     }
-    // A call with objects of its own tells their order; where a caller only hands them on, it may be any.
+
+    // A caller that passes its own objects fixes their order. One that only forwards its parameters
+    // allows any order.
     let hands_on = |by: BodyId| {
         let is_it =
             |given: &&Given<'_>| given.by == by && are_two_parameters(given.first, &given.second);
@@ -146,7 +154,8 @@ fn given_both_ways(context: &LintContext<'_>, body: &Body, given: &[Given<'_>]) 
     (callers.peek().is_none() || callers.any(hands_on)).then_some(Level::Note)
 }
 
-/// Whether two functions mean the same object: by the same way from `self`, or from the same variable.
+/// Returns `true` if two paths denote the same object: they have equal projections from `self` or
+/// from the same variable.
 fn is_same(one: &AccessPath, other: &AccessPath) -> bool {
     let is_self =
         |path: &AccessPath| matches!(&path.root, Root::Param { name, .. } if *name == "self");
@@ -154,7 +163,8 @@ fn is_same(one: &AccessPath, other: &AccessPath) -> bool {
         && (one.root == other.root || (is_self(one) && is_self(other)))
 }
 
-/// What every call gives whose callee acquires one of its parameters' locks under another's.
+/// Collects the arguments of every call whose callee locks one parameter while it holds the lock of
+/// another.
 fn all_given<'a>(context: &'a LintContext<'_>) -> Vec<Given<'a>> {
     let mut all = Vec::new();
     for (body, point) in context.points().filter(|(body, _)| !body.is_test) {
@@ -180,7 +190,7 @@ fn all_given<'a>(context: &'a LintContext<'_>) -> Vec<Given<'a>> {
     all
 }
 
-/// Whether the guard is that of the function which is called there.
+/// Returns `true` if `held` is acquired by the function called at `point`.
 fn is_of_call(held: &Held, point: &Point) -> bool {
     matches!(held.chain.as_slice(), [only] if only.span == point.span)
 }

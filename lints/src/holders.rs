@@ -1,4 +1,5 @@
-//! Holders: the fields by which two parties reach a lock from further up, and whether they can have one object there.
+//! Traces a lock up through callers to the fields that hold its object, to decide if two parties
+//! can share that object.
 
 use std::cell::{OnceCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -8,44 +9,46 @@ use interlock_source::{
     AccessPath, Beside, BodyId, LockClass, LockRef, Name, PointKind, Projection, Root, Workspace,
 };
 
-/// Callers of callers are followed this far.
+/// The maximum number of caller levels followed.
 const MAX_LEVELS: usize = 8;
-/// Ways kept for one acquisition; with more, nothing is said.
+/// The maximum number of call paths stored per acquisition. Beyond it, no conclusion is drawn.
 const MAX_WAYS: usize = 48;
 
-/// What is known of the ways to locks.
+/// Lazily computed call paths to the locks of a workspace.
 pub(crate) struct Holders<'a> {
     workspace: &'a Workspace,
     calls: OnceCell<Calls>,
-    /// Of each acquisition that was asked for.
+    /// The call paths of each acquisition queried so far.
     ways: RefCell<BTreeMap<(BodyId, AccessPath), Ways>>,
-    /// Where the ways to a class part, in steps from the lock.
+    /// For each lock class, the number of projections above the lock at which its call paths
+    /// diverge.
     forks: RefCell<BTreeMap<LockClass, Option<usize>>>,
 }
 
-/// The ways to an acquisition; `None` where there are too many.
+/// The call paths to an acquisition, or `None` if there are too many.
 type Ways = Rc<Option<Vec<Way>>>;
 
-/// Who calls and who starts each function, outside tests.
+/// The callers and spawners of each function, excluding tests.
 #[derive(Default)]
 struct Calls {
-    /// By function: a body, and which of its points calls; `None` where it starts a task.
+    /// For each function, the calling bodies with the index of the call point. The index is `None`
+    /// for a spawn.
     callers: BTreeMap<u32, Vec<(BodyId, Option<usize>)>>,
     spawned: BTreeSet<BodyId>,
 }
 
-/// From an acquisition up to where its object comes from.
+/// A call path from an acquisition up to the origin of the locked object.
 #[derive(Clone, Debug)]
 struct Way {
     levels: Vec<Level>,
 }
 
-/// A function on the way, and the lock as it names that.
+/// One function on a call path, with its own access path to the lock.
 #[derive(Clone, Debug)]
 struct Level {
     body: BodyId,
     path: AccessPath,
-    /// Whether the function starts a task or thread for what is below.
+    /// `true` if this function reaches the acquisition through a spawned task or thread.
     is_apart: bool,
 }
 
@@ -59,8 +62,8 @@ impl<'a> Holders<'a> {
         }
     }
 
-    /// Whether two parties can have one object at the same time, if its type is made in several places. `all` are those
-    /// who acquire locks of that class.
+    /// Decides if two parties can use the same object at the same time, for a type that is
+    /// constructed in several places. `all` yields every acquisition of the lock class.
     pub(crate) fn meet<'b>(
         &self,
         (body, lock): (BodyId, &LockRef),
@@ -88,7 +91,7 @@ impl<'a> Holders<'a> {
         let by_task = self.in_one_task(way, other);
         let Some(fork) = fork else { return by_task };
         let by_holder = match (way.holder(fork), other.holder(fork)) {
-            // One lock that two fields got has its object in common already.
+            // A lock stored in two different fields is already known to be shared.
             (Some((_, steps)), Some((_, others))) if steps[0] != others[0] => Beside::Surely,
             (Some((first, steps)), Some((second, others))) => {
                 match self.class_of(first, fork).zip(self.class_of(second, fork)) {
@@ -106,7 +109,7 @@ impl<'a> Holders<'a> {
         by_task.min(by_holder)
     }
 
-    /// The field that holds the object so many steps above the lock.
+    /// Returns the field that holds the object `n_steps` projections above the lock.
     fn class_of(&self, level: &Level, n_steps: usize) -> Option<LockClass> {
         let Root::Param { body, name, .. } = &level.path.root else {
             return None;
@@ -125,7 +128,8 @@ impl<'a> Holders<'a> {
         })
     }
 
-    /// Whether one run of a function comes to both, one after the other.
+    /// Decides if two call paths can run concurrently, which is doubtful if one invocation of a
+    /// function runs both in sequence.
     fn in_one_task(&self, way: &Way, other: &Way) -> Beside {
         let is_apart = |way: &Way, at: usize| way.levels[..=at].iter().any(|level| level.is_apart);
         let common = way.levels.iter().enumerate().find_map(|(at, level)| {
@@ -137,6 +141,7 @@ impl<'a> Holders<'a> {
         let Some((at, other_at)) = common else {
             return Beside::Surely;
         };
+
         let is_joined = || {
             self.workspace
                 .are_joined(way.levels[0].body, other.levels[0].body)
@@ -144,6 +149,7 @@ impl<'a> Holders<'a> {
         if is_apart(way, at) || is_apart(other, other_at) || is_joined() {
             return Beside::Surely;
         }
+
         let above = &way.levels[at..];
         let body = above[0].body;
         let is_new = |root: &Root| match root {
@@ -152,7 +158,7 @@ impl<'a> Holders<'a> {
             }
             _ => false,
         };
-        // What a new object points to may still be an old one.
+        // A newly created object may still point to an existing, shared one.
         if above[1..].iter().all(|level| !level.is_apart)
             && above.last().is_some_and(|top| is_new(&top.path.root))
         {
@@ -161,7 +167,7 @@ impl<'a> Holders<'a> {
         self.workspace.runs_beside(body, body).max(Beside::Perhaps)
     }
 
-    /// How many steps from the lock the ways to its class part.
+    /// Returns the number of projections above the lock at which the call paths to `class` diverge.
     fn fork<'b>(
         &self,
         class: &LockClass,
@@ -208,7 +214,7 @@ impl<'a> Holders<'a> {
         found
     }
 
-    /// Adds every way that goes on from here.
+    /// Extends `way` through the callers of `body`, and adds each completed call path to `found`.
     fn climb(
         &self,
         mut way: Way,
@@ -220,6 +226,7 @@ impl<'a> Holders<'a> {
         if found.len() >= MAX_WAYS {
             return;
         }
+
         let calls = self.calls.get_or_init(|| Calls::of(self.workspace));
         let is_apart = is_apart || self.is_spawned(calls, body);
         way.levels.push(Level {
@@ -227,6 +234,7 @@ impl<'a> Holders<'a> {
             path: path.clone(),
             is_apart,
         });
+
         let Root::Param {
             body: declares,
             index,
@@ -242,6 +250,7 @@ impl<'a> Holders<'a> {
         let Some(callers) = callers.filter(|_| way.levels.len() < MAX_LEVELS) else {
             return found.push(way);
         };
+
         let n_before = found.len();
         let mut is_open = false;
         for (caller, point) in callers {
@@ -266,12 +275,13 @@ impl<'a> Holders<'a> {
                 None => is_open = true,
             }
         }
+
         if is_open || found.len() == n_before {
             found.push(way);
         }
     }
 
-    /// What a method that starts another one of its type hands over: its own receiver.
+    /// Returns `self` as the assumed receiver when a method spawns another method of the same type.
     fn own_receiver(&self, started: BodyId, by: BodyId) -> Option<AccessPath> {
         let owner = |body| {
             self.workspace
@@ -292,7 +302,8 @@ impl<'a> Holders<'a> {
         })
     }
 
-    /// Whether a closure or block runs in a task or thread that its function starts.
+    /// Returns `true` if the closure or async block runs in a task or thread that its function
+    /// spawns.
     fn is_spawned(&self, calls: &Calls, body: BodyId) -> bool {
         let mut at = Some(body);
         while let Some(body) = at.filter(|body| body.part > 0) {
@@ -334,7 +345,8 @@ impl Calls {
     }
 }
 
-/// The steps of a path from the lock upwards; a static is the last one.
+/// Returns the projections of `path` from the lock upwards. A static root counts as the last
+/// projection.
 fn steps(path: &AccessPath) -> Vec<Projection> {
     let own = path
         .projections
@@ -350,7 +362,8 @@ fn steps(path: &AccessPath) -> Vec<Projection> {
 }
 
 impl Way {
-    /// The first level that names the holder so many steps above the lock, and those steps.
+    /// Returns the first level whose access path reaches `n_steps` projections above the lock, with
+    /// those projections.
     fn holder(&self, n_steps: usize) -> Option<(&Level, Vec<Projection>)> {
         self.levels.iter().find_map(|level| {
             let mut steps = steps(&level.path);
@@ -362,7 +375,7 @@ impl Way {
     }
 }
 
-/// The type that declares the lock.
+/// Returns the type that declares the lock.
 pub(crate) fn owner(class: &LockClass) -> Option<&Name> {
     match class {
         LockClass::Field { owner, .. } => Some(owner),
@@ -371,7 +384,8 @@ pub(crate) fn owner(class: &LockClass) -> Option<&Name> {
     }
 }
 
-/// A path with further steps; `None` where it leads to what a struct got from elsewhere.
+/// Appends `steps` to `path`. Returns `None` if they lead to a field that the struct received from
+/// elsewhere.
 fn joined(mut path: AccessPath, steps: &[Projection]) -> Option<AccessPath> {
     let mut steps = steps;
     if let Some(Projection::Holder(own)) = path.projections.last().cloned() {

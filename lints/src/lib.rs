@@ -1,4 +1,5 @@
-//! Lints: one file each under `rules/`. They ask the facts, push findings, and never print.
+//! The lints, one per file under `rules/`. Each queries the analysed workspace and pushes findings.
+//! None of them prints.
 
 mod baseline;
 mod bounds;

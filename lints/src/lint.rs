@@ -1,17 +1,18 @@
-//! What a lint is: its identity, its level, its documentation. The check is a function beside it.
+//! The declaration of a lint: its id, default level and documentation. The check is a separate
+//! function.
 
 use crate::Level;
 
-/// A lint as data. `reports` and `explain` need no more than this.
+/// The metadata of a lint, which is all that `reports` and `explain` need.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Lint {
-    /// Names the pattern found; reads well after "allow".
+    /// The name of the reported pattern, chosen to read well after "allow".
     pub id: &'static str,
-    /// Level of a `derived` finding.
+    /// The default level of a `derived` finding.
     pub level: Level,
-    /// One line, lower case.
+    /// A one-line description in lower case.
     pub summary: &'static str,
-    /// The documentation, one string a line, as Markdown.
+    /// The Markdown documentation, one string per line.
     pub docs: &'static [&'static str],
 }
 

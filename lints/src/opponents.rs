@@ -1,4 +1,5 @@
-//! Opponents: who else waits for a lock while it is held, and whether that surely happens.
+//! Finds the opponent of a guard: other code that waits for the lock while it is held, and how
+//! certain that is.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,7 +15,7 @@ use crate::gates::{Guarded, gate_between};
 use crate::holders::{Holders, owner};
 use crate::{Finding, Level, Place};
 
-/// Everybody who waits for locks, outside tests.
+/// An index of all acquisitions outside tests that can wait for a lock.
 pub(crate) struct Opponents<'a> {
     workspace: &'a Workspace,
     waiters: OnceCell<Waiters<'a>>,
@@ -23,45 +24,48 @@ pub(crate) struct Opponents<'a> {
 
 /// The other party of a finding.
 pub(crate) enum Opponent {
-    /// Nobody.
+    /// No other code can wait for the lock.
     Nobody,
-    /// Somebody may, but who is not known, or not for sure.
+    /// An opponent may exist, but it is unidentified or uncertain.
     Perhaps(Option<Party>),
-    /// Somebody who comes to another object, as far as the ways to both show, or to this one in turn.
+    /// The candidate's call paths suggest that it locks another object, or this one at another
+    /// time.
     Elsewhere(Party),
-    /// Those alone who borrow the object exclusively, one after the other, unless it gives its lock away.
+    /// All users borrow the object exclusively and so take turns, unless the object shares its
+    /// lock.
     InTurn,
-    /// Not asked, as the code is a test's.
+    /// No opponent was found, but the holder is test code, whose acquisitions are not indexed.
     InTest,
-    /// Somebody; who is not known where nobody asks.
+    /// An opponent certainly exists. The party is `None` if the search for opponents is switched
+    /// off.
     Surely(Option<Party>),
 }
 
 /// An acquisition that blocks or is blocked.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Party {
-    /// The acquisition.
+    /// The location of the acquisition.
     pub(crate) place: Place,
-    /// The operation, as `write`.
+    /// The locking method, such as `write`.
     pub(crate) operation: Name,
-    /// Path of the function that starts its task or thread, if there is one.
+    /// The path of the function that spawns the party's task or thread, if any.
     pub(crate) started_in: Option<Name>,
-    /// One of the two runs in a task or thread that the other is no part of.
+    /// `true` if the party and the holder run in different tasks or threads.
     pub(crate) is_apart: bool,
-    /// Whether it is a task that waits, on a thread that others need.
+    /// `true` if the party is async code, so that it blocks a worker thread that other tasks need.
     pub(crate) is_task: bool,
 }
 
 #[derive(Clone)]
 struct Waiter<'a> {
     body: &'a Body,
-    /// The guards that it holds meanwhile.
+    /// The guards that the waiter holds while it waits.
     around: &'a [Held],
-    /// Where the body acquires the lock, or calls what does.
+    /// The span of the acquisition in `body`, or of the call that leads to it.
     at: Span,
     acquisition: Arc<Acquisition>,
     item: Name,
-    /// Whether nobody else can reach the lock there; found when somebody asks.
+    /// `true` if no other thread can reach the lock at this point. Computed on first use.
     is_alone: OnceCell<bool>,
 }
 
@@ -85,7 +89,8 @@ impl<'a> Waiter<'a> {
 #[derive(Default)]
 struct Waiters<'a> {
     by_class: BTreeMap<LockClass, Vec<Waiter<'a>>>,
-    /// By the lock's type and what it guards: one lock has many names where it is handed around.
+    /// Waiters by lock type and guarded type, because a lock that is passed around has several lock
+    /// classes.
     by_type: BTreeMap<(Name, Name), Vec<Waiter<'a>>>,
 }
 
@@ -98,8 +103,8 @@ impl<'a> Opponents<'a> {
         }
     }
 
-    /// Who waits for a lock that `body` holds at a place, `around` it all guards that it has, among the acquisitions that
-    /// `blocks` says it blocks.
+    /// Finds the opponent of `held` among the acquisitions that `blocks` accepts. `holder` is the
+    /// holding body, the location in it, and all guards held there.
     pub(crate) fn of_guard(
         &self,
         holder: (&Body, Span, &[Held]),
@@ -109,7 +114,7 @@ impl<'a> Opponents<'a> {
         self.of_guard_among(holder, held, |_, wanted| blocks(wanted))
     }
 
-    /// The same, where `blocks` is also asked about the body that waits.
+    /// Like [`Self::of_guard`], but `blocks` also receives the waiting body.
     pub(crate) fn of_guard_among(
         &self,
         (body, at, around): (&Body, Span, &[Held]),
@@ -123,6 +128,7 @@ impl<'a> Opponents<'a> {
         if own.as_ref().is_some_and(|own| own.is_part) || self.is_alone(body, &held.lock, at) {
             return Opponent::Nobody;
         }
+
         let waiters = self.waiters.get_or_init(|| Waiters::of(self.workspace));
         let same = waiters
             .by_class
@@ -133,6 +139,7 @@ impl<'a> Opponents<'a> {
             same.iter()
                 .map(|waiter| (waiter.body.id, &waiter.acquisition.lock))
         };
+
         let mut best: Option<(Beside, &Waiter<'_>)> = None;
         let mut is_elsewhere = false;
         for waiter in same
@@ -148,7 +155,8 @@ impl<'a> Opponents<'a> {
                 (waiter.body.id, &waiter.acquisition.lock),
             );
             let meets = self.holders.meet(own, other, all()).min(beside);
-            // Who is kept from it by nothing else tells more than who may not even run at that time.
+            // Prefer a waiter that is uncertain only in its timing over one that seems to use
+            // another object.
             let is_apart = meets < beside;
             let tells_more = |known: (Beside, &Waiter<'_>)| {
                 known.0 == meets
@@ -161,11 +169,12 @@ impl<'a> Opponents<'a> {
             {
                 (best, is_elsewhere) = (Some((meets, waiter)), is_apart);
             }
-            // Nothing tells more than somebody of another task, in another function.
+            // A certain waiter in another task and another function is the best possible opponent.
             if meets == Beside::Surely && self.distance(body, waiter) == (true, true) {
                 break;
             }
         }
+
         match best {
             Some((Beside::Surely, waiter)) => Opponent::Surely(Some(self.party(body, waiter))),
             Some((_, waiter)) if is_elsewhere || self.is_one_of_many(&held.lock.class) => {
@@ -176,7 +185,8 @@ impl<'a> Opponents<'a> {
         }
     }
 
-    /// True if anybody writes a lock under its name, or one of its type that is known only as a variable.
+    /// Returns `true` if any code write-locks this lock class, or a local or parameter of the same
+    /// lock type.
     pub(crate) fn may_write(&self, held: &Acquisition) -> bool {
         let waiters = self.waiters.get_or_init(|| Waiters::of(self.workspace));
         waiters
@@ -195,12 +205,13 @@ impl<'a> Opponents<'a> {
             })
     }
 
-    /// Whether the lock belongs to one of many objects: that two parties have the same one would have to be seen.
+    /// Returns `true` if the lock's owner type has many instances, so that two parties cannot be
+    /// assumed to share one.
     fn is_one_of_many(&self, class: &LockClass) -> bool {
         owner(class).is_some_and(|owner| self.workspace.is_made_often(owner))
     }
 
-    /// Whether a waiter can wait for this very lock while `body` holds it.
+    /// Decides if `waiter` can wait for the same lock object while `body` holds it.
     fn meets(
         &self,
         (body, around): (&Body, &[Held]),
@@ -214,6 +225,7 @@ impl<'a> Opponents<'a> {
         if self.take_turns((body.id, lock), (waiter.body.id, wanted)) {
             return Beside::Never;
         }
+
         let own = Guarded {
             body: body.id,
             held: around,
@@ -228,6 +240,7 @@ impl<'a> Opponents<'a> {
         if gate == Some(Meeting::Certain) {
             return Beside::Never;
         }
+
         let beside = self.workspace.runs_beside(body.id, waiter.body.id);
         if beside == Beside::Never
             || *waiter
@@ -236,6 +249,7 @@ impl<'a> Opponents<'a> {
         {
             return Beside::Never;
         }
+
         let is_shared = !self.workspace.is_pointed_to(&lock.class)
             || self.is_started(body, waiter.body)
             || (is_one_variable(lock, wanted)
@@ -249,12 +263,13 @@ impl<'a> Opponents<'a> {
         }
     }
 
-    /// Whether nobody else has a lock when a body is at a place.
+    /// Returns `true` if no other thread can reach `lock` while `body` is at `at`.
     fn is_alone(&self, body: &Body, lock: &LockRef, at: Span) -> bool {
         self.workspace.is_alone(lock, at) || self.workspace.is_in_making(body.id, at, &lock.class)
     }
 
-    /// Whether both borrow the object that has the lock exclusively: by itself, or with what it is a part of.
+    /// Returns `true` if both bodies borrow the lock's owner exclusively, directly or as part of a
+    /// larger object.
     fn take_turns(
         &self,
         (body, lock): (BodyId, &LockRef),
@@ -269,7 +284,7 @@ impl<'a> Opponents<'a> {
             || (self.workspace.has_own_lock(&lock.class) && is_within())
     }
 
-    /// Whether one of two bodies runs in a task or thread that the other is no part of.
+    /// Returns `true` if the two bodies run in different tasks or threads.
     fn is_started(&self, first: &Body, second: &Body) -> bool {
         let (first, second) = (
             self.workspace.started_in(first.id),
@@ -278,8 +293,8 @@ impl<'a> Opponents<'a> {
         first != second
     }
 
-    /// The distance of a waiter: in another task or thread, and in another function. One that is in neither may only come after
-    /// the holder.
+    /// Ranks a waiter by two flags: it is in another task or thread, and it is in another function.
+    /// A waiter with neither may just run after the holder.
     fn distance(&self, body: &Body, waiter: &Waiter<'_>) -> (bool, bool) {
         (
             self.is_started(body, waiter.body),
@@ -287,7 +302,7 @@ impl<'a> Opponents<'a> {
         )
     }
 
-    /// Who waits where nobody uses the lock's own name.
+    /// Finds the opponent when no waiter has the same lock class, by trying locks of the same type.
     fn unnamed(
         &self,
         waiters: &Waiters<'_>,
@@ -314,6 +329,7 @@ impl<'a> Opponents<'a> {
         if alike.is_some() {
             return Opponent::Perhaps(alike.map(|waiter| self.party(body, waiter)));
         }
+
         let is_known = matches!(
             held.lock.class,
             LockClass::Field { .. } | LockClass::Static(_)
@@ -351,7 +367,7 @@ impl<'a> Opponents<'a> {
 }
 
 impl Opponent {
-    /// Whether it is known who it is.
+    /// Returns `true` if a specific opponent was identified.
     pub(crate) fn is_named(&self) -> bool {
         matches!(
             self,
@@ -361,7 +377,7 @@ impl Opponent {
 }
 
 impl Party {
-    /// The acquisition, with its task or thread.
+    /// Describes the acquisition and its task or thread, as the subject of a message.
     fn subject(&self) -> String {
         match &self.started_in {
             Some(item) => format!(
@@ -374,8 +390,8 @@ impl Party {
 }
 
 impl Finding {
-    /// Names the other party, whose part in it is told by `message`. What is not certain is no error, and what nobody waits
-    /// for no finding.
+    /// Adds the opponent as a step with `message`. An uncertain opponent caps the level below
+    /// `deny`. Returns `None` if there is no opponent.
     pub(crate) fn against(self, opponent: Opponent, message: &str) -> Option<Finding> {
         let (party, level) = match opponent {
             Opponent::Nobody => return None,
@@ -398,7 +414,8 @@ impl Finding {
 impl<'a> Waiters<'a> {
     fn of(workspace: &'a Workspace) -> Waiters<'a> {
         let mut waiters = Waiters::default();
-        // Functions that wait for a lock which a caller hands over: it is the caller who knows which one.
+        // Functions that wait for a lock passed as a parameter. Only their callers know which lock
+        // it is.
         let mut by_param: BTreeSet<BodyId> = BTreeSet::new();
         for body in workspace.bodies().iter().filter(|body| !body.is_test) {
             for point in &body.points {
@@ -415,6 +432,7 @@ impl<'a> Waiters<'a> {
                 }
             }
         }
+
         for _ in 0..3 {
             let found = waiters.add_callers(workspace, &by_param);
             if found.is_empty() {
@@ -422,7 +440,9 @@ impl<'a> Waiters<'a> {
             }
             by_param = found;
         }
-        // Of several, the first is named: one that a program runs rather than one that nobody calls.
+
+        // The first waiter is the one reported, so prefer code that is known to run over uncalled
+        // code.
         for alike in waiters
             .by_class
             .values_mut()
@@ -433,7 +453,8 @@ impl<'a> Waiters<'a> {
         waiters
     }
 
-    /// Adds what callers hand over; yields those that hand on what they were given.
+    /// Adds a waiter for each call of a body in `by_param`. Returns the callers that forward a lock
+    /// parameter of their own.
     fn add_callers(
         &mut self,
         workspace: &'a Workspace,
@@ -477,18 +498,19 @@ fn type_of(acquisition: &Acquisition) -> Option<(Name, Name)> {
     Some((acquisition.lock_type, acquisition.guarded?))
 }
 
-/// Whether two locks are reached by the same steps.
+/// Returns `true` if the access paths of both locks have the same projections.
 fn same_steps(first: &LockRef, second: &LockRef) -> bool {
     matches!((&first.path, &second.path), (Some(first), Some(second)) if first.projections == second.projections)
 }
 
-/// Whether both locks are reached from one variable.
+/// Returns `true` if both locks are reached from the same local variable.
 fn is_one_variable(first: &LockRef, second: &LockRef) -> bool {
     let root = |lock: &LockRef| lock.path.as_ref().map(|path| path.root.clone());
     matches!(root(first), Some(Root::Local { .. })) && root(first) == root(second)
 }
 
-/// Whether the lock is a part of what a function has just built.
+/// Returns `true` if the lock is a field of a local variable, which suggests that the function has
+/// just created it.
 fn is_made_here(lock: &LockRef) -> bool {
     matches!(lock.class, LockClass::Field { .. })
         && lock

@@ -1,14 +1,14 @@
-//! Finding a lint by its id.
+//! Looks up lints by id.
 
 use crate::Lint;
 use crate::rules::RULES;
 
-/// All lints, by id.
+/// Returns all lints, sorted by id.
 pub fn lints() -> impl Iterator<Item = &'static Lint> {
     RULES.iter().map(|(lint, _)| *lint)
 }
 
-/// The lints that each release added, by its major and minor number. A released row never changes.
+/// The lints added by each release, keyed by major and minor version. A released row never changes.
 const RELEASES: [((u32, u32), &[&str]); 1] = [(
     (0, 1),
     &[
@@ -27,7 +27,7 @@ const RELEASES: [((u32, u32), &[&str]); 1] = [(
     ],
 )];
 
-/// The lints that a release, by its major and minor number, did not have yet.
+/// Returns the lints added after `release`, given as major and minor version.
 pub fn lints_after(release: (u32, u32)) -> impl Iterator<Item = &'static Lint> {
     lints().filter(move |lint| {
         !RELEASES
@@ -36,13 +36,14 @@ pub fn lints_after(release: (u32, u32)) -> impl Iterator<Item = &'static Lint> {
     })
 }
 
-/// An id as the lints spell it: people also write capitals, and underscores as for clippy.
+/// Converts an id to its canonical spelling. Users also write capitals, and underscores as for
+/// clippy.
 #[must_use]
 pub fn normalised_id(id: &str) -> String {
     id.trim().to_lowercase().replace('_', "-")
 }
 
-/// An id that names no lint.
+/// The error for an id that matches no lint.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnknownLint {
     /// The id as given.
@@ -63,10 +64,10 @@ impl std::fmt::Display for UnknownLint {
 
 impl std::error::Error for UnknownLint {}
 
-/// The lint of that id.
+/// Returns the lint with the given id.
 ///
 /// # Errors
-/// When there is none; the error suggests the nearest.
+/// Fails if no lint has this id. The error suggests the closest match.
 pub fn find(id: &str) -> Result<&'static Lint, UnknownLint> {
     lints().find(|lint| lint.id == id).ok_or_else(|| {
         let scored = lints().map(|lint| (strsim::jaro_winkler(lint.id, id), lint.id));

@@ -1,4 +1,4 @@
-//! The result of a run: findings that stand, findings that were suppressed, and what was seen.
+//! The result of a run: active findings, suppressed findings and coverage.
 
 use interlock_source::Coverage;
 
@@ -9,8 +9,8 @@ use crate::Finding;
 pub struct Report {
     /// Findings in order of file, start and lint.
     pub findings: Vec<Finding>,
-    /// Findings that a comment suppressed, with its reason.
+    /// Findings suppressed by a comment, each with the comment's reason.
     pub suppressed: Vec<(Finding, String)>,
-    /// What was and was not seen.
+    /// Counts of the code that was and was not analysed.
     pub coverage: Coverage,
 }

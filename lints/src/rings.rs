@@ -1,4 +1,5 @@
-//! Rings: threads that can wait for each other, each with a lock that the one before it wants.
+//! Decides which cycles of the lock graph can deadlock, with each thread holding a lock that the
+//! previous one waits for.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,53 +15,56 @@ use crate::gates::{Guarded, gate_between};
 use crate::holders::Holders;
 use crate::{Certainty, LintContext, Place};
 
-/// Combinations of witnesses that are tried for one ring.
+/// The maximum number of witness combinations tried per cycle.
 const MAX_TRIES: usize = 4096;
 
-/// Threads that can wait for each other.
+/// A cycle of threads that can wait for each other.
 pub(crate) struct Ring {
-    /// Each holds its lock and waits for that of the next one, the last one for that of the first.
+    /// The threads in order. Each holds a lock and waits for the next thread's lock, and the last
+    /// waits for the first.
     pub(crate) links: Vec<Link>,
     pub(crate) certainty: Certainty,
-    /// More than one thing would have to come together that the source does not show.
+    /// `true` if the deadlock needs several coincidences that the source does not show.
     pub(crate) is_unlikely: bool,
 }
 
-/// One of the threads.
+/// One thread of a cycle.
 pub(crate) struct Link {
     pub(crate) witness: Witness,
-    /// Who waits to write the lock, where its holder and the one who wants it next are readers.
+    /// The waiting writer that blocks the previous thread, if both threads only read this link's
+    /// lock.
     pub(crate) writer: Option<Writer>,
-    /// Further places that close the same ring.
+    /// Additional locations that close the same cycle.
     pub(crate) others: Vec<Witness>,
-    /// How many more there are.
+    /// The number of additional locations that are not listed in `others`.
     pub(crate) n_more: usize,
 }
 
-/// An acquisition that waits to write a lock.
+/// An acquisition that waits for write access to a lock.
 #[derive(Clone)]
 pub(crate) struct Writer {
     pub(crate) place: Place,
     pub(crate) operation: Name,
 }
 
-/// How well two witnesses fit together in a ring.
+/// The likelihood that two witnesses can be part of the same deadlock.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Fit {
     Never,
     Perhaps(&'static str),
-    /// Where a writer waits between two readers.
+    /// Two readers, which block each other only if a writer is queued between them.
     Behind,
     Surely,
 }
 
-/// How the receiver of a function keeps others from the two locks of a witness.
+/// The exclusive access that a function's receiver gives it to the two locks of a witness.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Receiver {
     Shared,
-    /// `&mut self` leads to both: whoever else is there has another object of that type.
+    /// Both locks are reached through `&mut self` of this type, so any concurrent caller has a
+    /// different object.
     Exclusive(Name),
-    /// One of them is a part of what `&mut self` borrows.
+    /// One of the locks is stored inline in `&mut self`, so no other thread can reach it.
     Alone,
 }
 
@@ -68,10 +72,12 @@ const AT_ONE_TIME: &str = "both places run at the same time";
 const TWO_RUNS: &str = "the one function that leads to both places runs twice at once";
 const SAME_OBJECTS: &str = "both places mean the same objects";
 
-/// Every ring of the workspace, as its surest witnesses show it. Those that acquire their lock at some places are left out.
+/// Returns every cycle that can deadlock, each with its most certain witnesses. Witnesses whose
+/// acquisition is in `without` are ignored.
 pub(crate) fn rings(context: &LintContext<'_>, without: &BTreeSet<Span>) -> Vec<Ring> {
     let (workspace, graph) = (context.workspace, context.graph);
     let nodes = graph.rings();
+
     let steps = |ring: &[usize]| -> Vec<(usize, usize)> {
         (0..ring.len())
             .map(|at| (ring[at], ring[(at + 1) % ring.len()]))
@@ -81,6 +87,7 @@ pub(crate) fn rings(context: &LintContext<'_>, without: &BTreeSet<Span>) -> Vec<
     if pairs.is_empty() {
         return Vec::new();
     }
+
     let mut witnesses = graph.witnesses(workspace, &pairs);
     for witnesses in witnesses.values_mut().filter(|_| !without.is_empty()) {
         witnesses
@@ -92,6 +99,7 @@ pub(crate) fn rings(context: &LintContext<'_>, without: &BTreeSet<Span>) -> Vec<
             .kept
             .retain(|witness| !is_alone(workspace, witness))
     });
+
     let classes = pairs
         .iter()
         .map(|(from, _)| &graph.nodes[*from].class)
@@ -114,7 +122,8 @@ pub(crate) fn rings(context: &LintContext<'_>, without: &BTreeSet<Span>) -> Vec<
         .collect()
 }
 
-/// Whether nobody else can reach one of the locks at a place: no other thread holds it, or wants it.
+/// Returns `true` if one of the witness's locks is unreachable for other threads, which then
+/// neither hold it nor wait for it.
 fn is_alone(workspace: &Workspace, witness: &Witness) -> bool {
     let (locks, at) = (
         [
@@ -128,7 +137,7 @@ fn is_alone(workspace: &Workspace, witness: &Witness) -> bool {
     })
 }
 
-/// The first place that waits to write each of some locks.
+/// Returns the first waiting write acquisition of each lock class in `classes`.
 fn writers<'a>(
     workspace: &'a Workspace,
     classes: &BTreeSet<&LockClass>,
@@ -162,8 +171,8 @@ struct Search<'a> {
 }
 
 impl Search<'_> {
-    /// The ring as its surest witnesses show it. A writer between two readers is one coincidence more than two threads
-    /// need, so nothing else may be in doubt there.
+    /// Builds the cycle from its most certain witnesses, if it can deadlock. A writer between two
+    /// readers is already an extra coincidence, so such a cycle may need no other assumption.
     fn ring(&self, links: &[&Witnesses]) -> Option<Ring> {
         let excludes = |fit: Fit| matches!(fit, Fit::Perhaps(_) | Fit::Surely);
         if let Some(chosen) = self
@@ -205,12 +214,15 @@ impl Search<'_> {
                 n_more: links[at].n_more,
             }
         };
+
         let certainty = self.certainty(chosen);
         let is_long = chosen.len() > 2 && certainty != Certainty::Derived;
         let is_crossed = matches!(chosen, [first, second] if !have_one_holder(first, second));
         let is_apart =
             (0..chosen.len()).any(|at| self.are_apart(chosen[at], chosen[(at + 1) % chosen.len()]));
-        // What outside code is given may run on any thread, and is often given for that.
+
+        // A closure or future passed to external code may run on any thread, and is often passed
+        // for that purpose.
         let is_given = |witness: &Witness| self.workspace.is_given_away(witness.body);
         let run_together = |one: &Witness, other: &Witness| match self.beside(one, other) {
             Fit::Surely => true,
@@ -228,6 +240,7 @@ impl Search<'_> {
             || is_apart
             || !are_beside
             || chosen.iter().any(|witness| self.is_unlikely(witness));
+
         Ring {
             links: (0..chosen.len()).map(link).collect(),
             certainty,
@@ -235,7 +248,8 @@ impl Search<'_> {
         }
     }
 
-    /// True if the ways to what one thread wants and the next one holds lead to two objects, as far as they show.
+    /// Returns `true` if the call paths suggest that `wants` waits for a different object than the
+    /// one `holds` has locked.
     fn are_apart(&self, wants: &Witness, holds: &Witness) -> bool {
         let (wanted, held) = (
             &wants.acquired.acquisition.lock,
@@ -259,8 +273,9 @@ impl Search<'_> {
             < Beside::Surely
     }
 
-    /// True for a thread that waits for what others rarely have: the lock of an object that its function has just made, or one that
-    /// a last owner's drop comes to. Or for what it may never come to: one of several implementations would have to run.
+    /// Returns `true` if the witness is unlikely to block. That is the case if it locks a newly
+    /// created object, locks in the `Drop` of a last owner, or locks in only one of several trait
+    /// implementations.
     fn is_unlikely(&self, witness: &Witness) -> bool {
         let is_new = |lock: &LockRef| match lock.path.as_ref().map(|path| &path.root) {
             Some(Root::Local { body, binding, .. }) => {
@@ -277,7 +292,8 @@ impl Search<'_> {
         }
     }
 
-    /// The first combination of witnesses that fit together as well as is asked for.
+    /// Returns the first combination of witnesses, one per link, in which every pair satisfies
+    /// `is_good`.
     fn choose<'a>(
         &self,
         links: &[&'a Witnesses],
@@ -285,6 +301,7 @@ impl Search<'_> {
     ) -> Option<Vec<&'a Witness>> {
         let mut chosen: Vec<&'a Witness> = Vec::with_capacity(links.len());
         let mut next = vec![0];
+
         for _ in 0..MAX_TRIES.max(links.len() * 2) {
             let depth = next.len() - 1;
             let Some(witness) = links[depth].kept.get(next[depth]) else {
@@ -293,6 +310,7 @@ impl Search<'_> {
                 continue;
             };
             next[depth] += 1;
+
             let is_last = depth + 1 == links.len();
             let closes = || {
                 !is_last
@@ -322,7 +340,7 @@ impl Search<'_> {
         None
     }
 
-    /// Whether the ring still closes with another witness in one place.
+    /// Returns `true` if the cycle still closes when `other` replaces the witness at index `at`.
     fn fits(
         &self,
         chosen: &[&Witness],
@@ -340,7 +358,7 @@ impl Search<'_> {
                 .all(|place| is_good(self.beside(chosen[place], other)))
     }
 
-    /// Whether one thread waits for what the next one holds.
+    /// Decides if `wants` waits for the lock that `holds` holds.
     fn blocks(&self, wants: &Witness, holds: &Witness) -> Fit {
         let (wanted, held) = (&wants.acquired.acquisition, &holds.held.acquisition);
         if !self.workspace.may_be_one_lock(&wanted.lock, &held.lock)
@@ -365,11 +383,12 @@ impl Search<'_> {
         }
     }
 
-    /// Who makes a reader wait for the lock that another reader holds.
+    /// Returns the writer that makes the reader `wants` wait for a lock that the reader `holds`
+    /// holds.
     fn writer(&self, wants: &Witness, holds: &Witness) -> Option<Writer> {
         let (wanted, held) = (&wants.acquired.acquisition, &holds.held.acquisition);
         let is_read = wanted.mode == Mode::Shared && held.mode == Mode::Shared && !wanted.reentrant;
-        // The readers of a concurrent map's shard pass a writer that waits.
+        // Readers of a concurrent map's shard do not queue behind a waiting writer.
         if is_read && wanted.family != LockFamily::Map {
             self.writers.get(&held.lock.class).cloned()
         } else {
@@ -377,17 +396,20 @@ impl Search<'_> {
         }
     }
 
-    /// Whether two threads can be at their places at the same time: both run, and no gate keeps one of them out. Two
-    /// places that each need one implementation of several are one doubt too many.
+    /// Decides if two threads can be at these witnesses at the same time: they run concurrently and
+    /// no gate separates them. Two witnesses that both depend on trait dispatch are rejected as too
+    /// uncertain.
     fn beside(&self, first: &Witness, second: &Witness) -> Fit {
         let beside = self.workspace.runs_beside(first.body, second.body);
         if beside == Beside::Never || (is_dispatched(first) && is_dispatched(second)) {
             return Fit::Never;
         }
+
         let receivers = (self.receiver(first), self.receiver(second));
         if receivers.0 == Receiver::Alone || receivers.1 == Receiver::Alone {
             return Fit::Never;
         }
+
         let gate = |gate: &Held| {
             second
                 .gates
@@ -422,7 +444,7 @@ impl Search<'_> {
         }
     }
 
-    /// Whether a lock keeps one of the threads out that its callers hold.
+    /// Decides if a gate, including one held by callers, separates the two threads.
     fn gate_around(&self, first: &Witness, second: &Witness) -> Option<Fit> {
         let locks = |of: &Witness| {
             [
@@ -448,7 +470,8 @@ impl Search<'_> {
         })
     }
 
-    /// True if a thread that waits has borrowed the object that `&mut self` of the other one is.
+    /// Returns `true` if `other` needs to borrow the object that `receiver` has borrowed
+    /// exclusively.
     fn borrows_against(&self, receiver: &Receiver, other: &Witness) -> bool {
         let Receiver::Exclusive(of) = receiver else {
             return false;
@@ -462,7 +485,7 @@ impl Search<'_> {
         has_both || is_field_of(&other.acquired.acquisition.lock, of)
     }
 
-    /// Who else can be at the locks of a witness.
+    /// Classifies the exclusive access that the witness's receiver gives it to its locks.
     fn receiver(&self, witness: &Witness) -> Receiver {
         let locks = [
             &witness.held.acquisition.lock,
@@ -476,7 +499,8 @@ impl Search<'_> {
         }
     }
 
-    /// `derived` only when every edge is sure and both locks of it belong to one owner.
+    /// Returns the certainty of the cycle. It is `derived` only if every edge is certain and both
+    /// of its locks have one owner.
     fn certainty(&self, chosen: &[&Witness]) -> Certainty {
         let assumed = |witness: &&Witness| {
             witness
@@ -509,7 +533,8 @@ impl Search<'_> {
     }
 }
 
-/// Whether a lock is reached as a field of a type, not by a pointer that was taken out of it before.
+/// Returns `true` if `lock` is accessed as a field of the type `of`, rather than through a pointer
+/// copied out of it earlier.
 fn is_field_of(lock: &LockRef, of: &Name) -> bool {
     let LockClass::Field { owner, field } = &lock.class else {
         return false;
@@ -523,10 +548,11 @@ fn is_field_of(lock: &LockRef, of: &Name) -> bool {
     owner == of && last == Some(&Projection::Field(*field))
 }
 
-/// Whether a thread already has the lock that it wants, so that nobody else holds it in that mode.
+/// Returns `true` if the thread already holds the lock that it wants, so that no other thread can
+/// hold it in mode `held`.
 fn has_already(wants: &Witness, held: Mode) -> bool {
     let wanted = &wants.acquired.acquisition.lock;
-    // The ring takes what it cannot tell apart for one object.
+    // Locks that cannot be told apart are treated as one object, as elsewhere in the cycle.
     let is_other = |lock: &LockRef| match (&lock.path, &wanted.path) {
         (Some(path), Some(wanted)) => {
             path.root == wanted.root && path != wanted && path.is_exact() && wanted.is_exact()
@@ -540,7 +566,8 @@ fn has_already(wants: &Witness, held: Mode) -> bool {
             .any(|gate| gate.lock.class == wanted.class && !is_other(&gate.lock))
 }
 
-/// Whether both places are one run of a function that locks its own variable: it cannot wait for itself in a ring.
+/// Returns `true` if both witnesses lock the same local variable of one function invocation, which
+/// cannot form a cycle with itself.
 fn is_one_activation(wants: &Witness, holds: &Witness) -> bool {
     let (wanted, held) = (
         &wants.acquired.acquisition.lock,
@@ -557,13 +584,14 @@ fn is_one_activation(wants: &Witness, holds: &Witness) -> bool {
             .is_some_and(|own_wanted| own_wanted.0 == wants.body && own(held) == Some(own_wanted))
 }
 
-/// Whether one of several implementations has to run for the place to acquire its lock.
+/// Returns `true` if the acquisition depends on which of several trait implementations runs.
 fn is_dispatched(witness: &Witness) -> bool {
     witness.acquired.assumed == Some(Assumption::TraitDispatch)
 }
 
-/// Whether functions go down a tree of locks: each waits exactly where the next one holds, and not for a lock of the same
-/// owner. If the locks of two threads made a ring, a single one would come back to its own.
+/// Returns `true` if the witnesses descend a tree of locks: each waits at the acquisition where the
+/// next one holds, for a lock of a different owner. If such locks formed a cycle, a single thread
+/// would already deadlock on its own.
 fn is_descent(chosen: &[&Witness]) -> bool {
     (0..chosen.len()).all(|at| {
         let (wants, holds) = (chosen[at], &chosen[(at + 1) % chosen.len()].held);
@@ -573,7 +601,8 @@ fn is_descent(chosen: &[&Witness]) -> bool {
     })
 }
 
-/// Whether a lock held at each of two places keeps one of the threads out.
+/// Decides if `gate` and `other`, held at the two witnesses, keep the threads from running
+/// together.
 fn gates(first: &Witness, gate: &Held, second: &Witness, other: &Held) -> Fit {
     let (gate, other) = (&gate.acquisition, &other.acquisition);
     let excludes = gate.mode == Mode::Exclusive || other.mode == Mode::Exclusive;
@@ -586,7 +615,8 @@ fn gates(first: &Witness, gate: &Held, second: &Witness, other: &Held) -> Fit {
     {
         return Fit::Surely;
     }
-    // The ring takes the locks of both places for the same objects; what belongs to their owners is, too.
+    // The cycle assumes that both witnesses lock the same objects, so other locks of the same
+    // owners are equal too.
     let is_owned = is_beside_lock(first, gate) && is_beside_lock(second, other);
     let fit = meeting(first, &gate.lock, second, &other.lock);
     if is_owned || fit == Fit::Never {
@@ -596,14 +626,15 @@ fn gates(first: &Witness, gate: &Held, second: &Witness, other: &Held) -> Fit {
     }
 }
 
-/// Whether a gate is reached from where one of the ring's locks is reached.
+/// Returns `true` if `gate` has the same root as one of the witness's two locks.
 fn is_beside_lock(witness: &Witness, gate: &Acquisition) -> bool {
     let root = |lock: &LockRef| lock.path.as_ref().map(|path| path.root.clone());
     let own = root(&gate.lock);
     own == root(&witness.held.acquisition.lock) || own == root(&witness.acquired.acquisition.lock)
 }
 
-/// Whether both locks are reached exactly, from one root; statics are one object each.
+/// Returns `true` if both locks have exact access paths from one root. Two statics or two plain
+/// locals also qualify.
 fn has_one_owner(witness: &Witness) -> bool {
     let exact = |lock: &LockRef| {
         lock.path
@@ -624,9 +655,9 @@ fn has_one_owner(witness: &Witness) -> bool {
         || (is_local(&first) && is_local(&second))
 }
 
-/// Whether two threads can mean the same pair of objects. Where one of them names both locks from the object that has them,
-/// and the other one from further up, that comes to them through one and the same field: `self.left.a` and `self.right.b` are
-/// not `self.a` and `self.b`.
+/// Returns `true` if two threads can be locking the same pair of objects. If one thread reaches
+/// both locks from their owner and the other from an enclosing object, the latter must use the same
+/// field for both: `self.left.a` and `self.right.b` cannot be `self.a` and `self.b`.
 fn have_one_holder(first: &Witness, second: &Witness) -> bool {
     let paths = |witness: &Witness| {
         let path = |lock: &LockRef| lock.path.clone().filter(AccessPath::is_exact);
@@ -638,6 +669,7 @@ fn have_one_holder(first: &Witness, second: &Witness) -> bool {
     let Some(((held, wanted), (other_held, other_wanted))) = paths(first).zip(paths(second)) else {
         return true;
     };
+
     let way = |far: &AccessPath, near: &AccessPath| {
         Some(
             far.projections
@@ -655,17 +687,18 @@ fn have_one_holder(first: &Witness, second: &Witness) -> bool {
         && agree([&other_held, &other_wanted], [&wanted, &held])
 }
 
-/// Local variables of one function that several closures share.
+/// Returns `true` for a plain local variable, which several closures of a function may share.
 fn is_local(path: &AccessPath) -> bool {
     matches!(path.root, Root::Local { .. }) && path.projections.is_empty()
 }
 
-/// Whether the lock at one place is the object at another. Two objects of one class: both are reached exactly, from one
-/// root, by different fields.
+/// Decides if `lock` at one witness is the same object as `other` at another. They differ if both
+/// have exact access paths from one root through different fields.
 fn meeting(first: &Witness, lock: &LockRef, second: &Witness, other: &LockRef) -> Fit {
     let (Some(path), Some(known)) = (&lock.path, &other.path) else {
         return Fit::Perhaps(SAME_OBJECTS);
     };
+
     let equal = path.projections == known.projections;
     if path.root == known.root {
         let exact = path.is_exact() && known.is_exact();
@@ -677,7 +710,8 @@ fn meeting(first: &Witness, lock: &LockRef, second: &Witness, other: &LockRef) -
             Fit::Perhaps(SAME_OBJECTS)
         };
     }
-    // From another type the same object is reached by more or fewer steps.
+
+    // Methods of different types reach the same object through paths of different length.
     let owner = |item: &str| item.rsplit_once("::").map(|(owner, _)| owner.to_owned());
     let nested = path.projections.ends_with(&known.projections)
         || known.projections.ends_with(&path.projections);

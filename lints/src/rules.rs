@@ -1,8 +1,9 @@
-//! The registry: a line per lint expands to its module and to the pair of declaration and check.
+//! The list of lints. Each line expands to the lint's module and to an entry with its declaration
+//! and check.
 
 use crate::{Finding, Lint, LintContext};
 
-/// A lint's check.
+/// The function that finds the instances of one lint.
 pub(crate) type Check = fn(&LintContext<'_>, &mut Vec<Finding>);
 
 macro_rules! rules {

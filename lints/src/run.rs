@@ -1,4 +1,4 @@
-//! Runs all lints: levels, suppressions, fingerprints, order.
+//! Runs all lints, then applies levels, suppressions and fingerprints and sorts the findings.
 
 use std::collections::BTreeMap;
 
@@ -12,14 +12,15 @@ use crate::{
     Certainty, Config, Finding, Level, LintContext, Report, Step, bounds, causes, suppressions,
 };
 
-/// Runs every lint that is not off.
+/// Runs all enabled lints and returns their findings, merged by cause.
 #[must_use]
 pub fn run(workspace: &Workspace, graph: &LockGraph, config: &Config) -> Report {
-    // A suppression is of one place: what it covers goes before the places of a cause are joined.
+    // A suppression covers one location, so it is applied before findings are merged by cause.
     join_places(workspace, run_by_place(workspace, graph, config))
 }
 
-/// Makes the report of [`run`] of one of [`run_by_place`], from which the caller may have removed places.
+/// Turns a report from [`run_by_place`] into the merged form that [`run`] returns. The caller may
+/// have removed findings in between.
 #[must_use]
 pub fn join_places(workspace: &Workspace, mut report: Report) -> Report {
     let (told, notes) = bounds::cut(report.findings);
@@ -39,7 +40,8 @@ pub fn join_places(workspace: &Workspace, mut report: Report) -> Report {
     report
 }
 
-/// Runs every lint that is not off, and reports each place by itself: none is cut off, joined or fingerprinted.
+/// Runs all enabled lints and reports each location separately, without capping, merging or
+/// fingerprinting.
 #[must_use]
 pub fn run_by_place(workspace: &Workspace, graph: &LockGraph, config: &Config) -> Report {
     let context = LintContext {
@@ -66,8 +68,8 @@ pub fn run_by_place(workspace: &Workspace, graph: &LockGraph, config: &Config) -
     suppressions::apply(workspace, config, findings)
 }
 
-/// The lint's level, raised by one or lowered by what the check said; an assumption is never `deny`.
-/// What the user has set is not raised.
+/// Computes a finding's level: the lint's level, raised by one or capped as the check requested. A
+/// level set by the user is not raised, and an `assumed` finding is never `deny`.
 fn level(finding: &Finding, config: &Config) -> Level {
     let level = config.level(finding.lint);
     let is_raised = finding.raised_by.is_some() && !config.levels.contains_key(finding.lint.id);
@@ -78,7 +80,7 @@ fn level(finding: &Finding, config: &Config) -> Level {
     }
 }
 
-/// Lints about a thread that needs nobody else to go wrong: it hangs or fails in a test, too.
+/// The lints whose bug needs only one thread, so that it also hangs or fails in a test.
 const ALONE: &[&str] = &[
     "reentrant-lock",
     "dashmap-guard-reentry",
@@ -86,18 +88,19 @@ const ALONE: &[&str] = &[
     "unawaited-future",
 ];
 
-/// No program can be hurt by what it does not run, or by a lock that it does not make.
+/// Lowers a finding to a note if no program of the workspace runs the code or creates the lock.
 fn for_programs(workspace: &Workspace, finding: Finding) -> Finding {
     if finding.level < Level::Warn {
         return finding;
     }
+
     let is_alone = ALONE.contains(&finding.lint.id);
     let holder = finding
         .steps
         .first()
         .map_or(finding.primary.item.as_str(), |step| step.item());
     let has_others = finding.steps.iter().any(Step::is_further_holder);
-    // A ring needs all of its parties, unless other places close it too.
+    // A cycle needs all of its parties to run, unless other locations close it too.
     let parties = finding
         .steps
         .iter()
@@ -107,6 +110,7 @@ fn for_programs(workspace: &Workspace, finding: Finding) -> Finding {
         .locks
         .iter()
         .filter_map(|lock| Some(lock.trim_end_matches("[]").rsplit_once("::")?.0));
+
     let reason = if is_alone {
         let owner = owners.find(|owner| workspace.is_made_by_nobody(owner));
         let unmade = owner.map(|owner| format!("nobody in this workspace makes a `{owner}`"));
@@ -124,13 +128,15 @@ fn for_programs(workspace: &Workspace, finding: Finding) -> Finding {
         let owner = owners.find(|owner| workspace.is_made_by_no_program(owner));
         owner.map(|owner| format!("no program of this workspace makes a `{owner}`"))
     };
+
     match reason {
         Some(reason) => finding.at_most(Level::Note).with_help(reason),
         None => finding,
     }
 }
 
-/// Total order: file, start, lint, then the argument. Equal findings (of a file that two targets include) fall together.
+/// Sorts findings by file, start, lint and explanation. Removes duplicates, which arise when two
+/// targets include the same file.
 fn sort(findings: &mut Vec<Finding>) {
     findings.sort_by(|a, b| {
         (
@@ -153,7 +159,8 @@ fn sort(findings: &mut Vec<Finding>) {
     findings.dedup_by(|a, b| same_places(a, b));
 }
 
-/// One argument told of two targets that share the files.
+/// Returns `true` if two findings have the same lint and spans, as when two targets share source
+/// files.
 fn same_places(a: &Finding, b: &Finding) -> bool {
     let spans = |finding: &Finding| {
         finding
@@ -165,13 +172,14 @@ fn same_places(a: &Finding, b: &Finding) -> bool {
     a.lint == b.lint && a.primary.span == b.primary.span && spans(a) == spans(b)
 }
 
-/// Turns identities into fingerprints; equal ones are told apart by their order.
+/// Replaces each finding's identity text with its fingerprint. Equal identities are distinguished
+/// by their order.
 fn set_fingerprints<'a>(findings: impl Iterator<Item = &'a mut Finding>) {
     let mut seen = BTreeMap::new();
     findings.for_each(|finding| finding.fingerprint = fingerprint(&mut seen, &finding.fingerprint));
 }
 
-/// The digest of an identity, and of how often it was seen.
+/// Hashes an identity together with the number of times that it has occurred so far.
 pub(crate) fn fingerprint(seen: &mut BTreeMap<String, usize>, identity: &str) -> String {
     let ordinal = seen.entry(identity.to_owned()).or_default();
     *ordinal += 1;
@@ -183,7 +191,8 @@ pub(crate) fn fingerprint(seen: &mut BTreeMap<String, usize>, identity: &str) ->
         .collect()
 }
 
-/// What stays the same when code around the finding changes: no line, no column, not what raised its level.
+/// Returns the text that identifies a finding when surrounding code changes. It excludes lines,
+/// columns and the step that raised the level.
 pub(crate) fn identity(workspace: &Workspace, finding: &Finding) -> String {
     let own = finding
         .steps

@@ -1,4 +1,4 @@
-//! `// interlock: allow(id): reason` on a line or an item.
+//! Suppression comments, written as `// interlock: allow(id): reason` on a line or an item.
 
 use interlock_source::{Directive, FileId, Span, Workspace};
 
@@ -6,7 +6,7 @@ use crate::finding::{Certainty, Finding, Level, Place};
 use crate::rules::{suppression_without_reason, unused_suppression};
 use crate::{Config, Lint, Report};
 
-/// A suppression as written.
+/// A parsed suppression comment.
 struct Suppression<'a> {
     file: FileId,
     directive: &'a Directive,
@@ -15,7 +15,7 @@ struct Suppression<'a> {
     used: bool,
 }
 
-/// Splits findings into those that stand and those that a comment suppresses; judges the comments too.
+/// Splits findings into active and suppressed ones, and reports faulty suppression comments.
 pub(crate) fn apply(workspace: &Workspace, config: &Config, findings: Vec<Finding>) -> Report {
     let mut suppressions = all(workspace);
     let mut report = Report::default();
@@ -40,7 +40,7 @@ pub(crate) fn apply(workspace: &Workspace, config: &Config, findings: Vec<Findin
     report
 }
 
-/// Whether a comment suppresses what a lint says of a place.
+/// Returns `true` if a comment suppresses `lint` at the span `at`.
 pub(crate) fn is_allowed(workspace: &Workspace, lint: &Lint, at: Span) -> bool {
     in_file(workspace, at.file).any(|suppression| covers(&suppression, lint, at))
 }
@@ -69,7 +69,7 @@ fn in_file(workspace: &Workspace, file: FileId) -> impl Iterator<Item = Suppress
         })
 }
 
-/// `allow(a, b): reason`; no ids when the text has another form.
+/// Parses `allow(a, b): reason` into ids and reason. Returns no ids if the text has another form.
 fn read(text: &str) -> (Vec<String>, String) {
     let allowed = text
         .split_once('(')
@@ -116,6 +116,7 @@ fn judge(suppression: &Suppression<'_>, config: &Config, findings: &mut Vec<Find
             findings.push(finding);
         }
     };
+
     if suppression.ids.is_empty() {
         let said = &suppression.directive.text;
         push(
@@ -124,11 +125,13 @@ fn judge(suppression: &Suppression<'_>, config: &Config, findings: &mut Vec<Find
         );
         return;
     }
+
     for id in &suppression.ids {
         if let Err(unknown) = crate::find(id) {
             push(&unused_suppression::LINT, unknown.to_string());
         }
     }
+
     if suppression.reason.is_empty() {
         push(
             &suppression_without_reason::LINT,

@@ -1,4 +1,5 @@
-//! Builds the graph: every acquisition made while another lock is held, directly or through calls.
+//! Builds the lock graph, with an edge for every acquisition made while another lock is held,
+//! directly or through calls.
 
 use std::collections::BTreeMap;
 
@@ -8,11 +9,11 @@ use interlock_source::{
 
 use crate::{Edge, LockGraph, Node};
 
-/// Edges between two nodes are told apart by their modes.
+/// The key of an edge: the held and the acquired lock class, and their modes.
 type EdgeKey = (LockClass, LockClass, Mode, Mode);
 
 impl LockGraph {
-    /// The graph of a workspace. Test code is not part of it.
+    /// Builds the lock graph of a workspace, excluding test code.
     #[must_use]
     pub fn build(workspace: &Workspace) -> LockGraph {
         let mut nodes: BTreeMap<LockClass, Node> = BTreeMap::new();
@@ -61,10 +62,12 @@ fn note_edges(
     }
 }
 
-/// Calls through which an order is followed. Locks that are held down a longer chain have an order with each below them.
+/// The maximum call depth at which an acquisition yields an edge. It bounds the edges of deep
+/// chains, where every held lock is ordered before every lock below it.
 const MAX_CALLS: usize = 16;
 
-/// A `try_` acquisition never waits: it cannot close a cycle. Nor does a cell.
+/// Returns `true` if the effect can block and is at most `MAX_CALLS` calls deep. A `try_`
+/// acquisition or a cell borrow never waits, so it cannot close a cycle.
 pub(crate) fn waits(effect: &Effect) -> bool {
     let wanted = &effect.acquisition;
     wanted.wait != Wait::Never
@@ -107,6 +110,7 @@ fn add_edge(
         gates,
         n_places: 1,
     };
+
     match edges.get_mut(&key) {
         None => {
             edges.insert(key, candidate);
@@ -121,7 +125,8 @@ fn add_edge(
     }
 }
 
-/// The best witness of an edge: surest, least gated, shortest.
+/// Returns the sort key of an edge's witness. The most certain is best, then the one with the
+/// fewest gates, then the shortest.
 fn rank(edge: &Edge) -> (bool, bool, usize, usize) {
     (
         !edge.held.must,
@@ -143,12 +148,14 @@ fn finish(mut nodes: BTreeMap<LockClass, Node>, edges: BTreeMap<EdgeKey, Edge>) 
             });
         }
     }
+
     let nodes: Vec<Node> = nodes.into_values().collect();
     let index_of = |class: &LockClass| {
         nodes
             .binary_search_by(|node| node.class.cmp(class))
             .expect("every end of an edge is a node")
     };
+
     let edges = edges
         .into_iter()
         .map(|((from, to, _, _), edge)| Edge {

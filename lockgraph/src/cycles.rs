@@ -1,4 +1,4 @@
-//! Cycles that can deadlock: threads that wait for each other in a ring.
+//! Finds the cycles of the lock graph in which threads can deadlock.
 
 use std::collections::BTreeSet;
 
@@ -8,37 +8,41 @@ use petgraph::graph::{DiGraph, NodeIndex};
 
 use crate::{Cycle, Edge, LockGraph};
 
-/// Combinations of edges that are tried for one ring: each step between two locks has up to four.
+/// The maximum number of edge combinations tried per cycle. Two locks have up to four edges, one
+/// per pair of modes.
 const MAX_TRIES: usize = 4096;
 
 impl LockGraph {
-    /// The shortest cycle through each edge that lies on one, each cycle once.
+    /// Returns the shortest cycle through each edge that lies on one, without duplicates.
     ///
-    /// Left out: cycles under a common gate lock, and those that two readers would share.
+    /// Omits cycles under a common gate, and cycles in which two threads only read the same lock.
     #[must_use]
     pub fn cycles(&self) -> Vec<Cycle> {
         let rings = self.rings();
         rings.iter().filter_map(|ring| self.close(ring)).collect()
     }
 
-    /// The shortest ring of nodes through each edge that lies on one, each ring once, whatever the modes of its edges.
-    /// Each node is held while the next one is acquired, the last one while the first is.
+    /// Returns the shortest cycle of nodes through each edge that lies on one, without duplicates
+    /// and ignoring lock modes. Each node is held while the next is acquired, and the last while
+    /// the first is.
     #[must_use]
     pub fn rings(&self) -> Vec<Vec<usize>> {
         let component = self.components();
         let mut ahead: Vec<Vec<usize>> = vec![Vec::new(); self.nodes.len()];
         let mut behind: Vec<Vec<usize>> = vec![Vec::new(); self.nodes.len()];
+
         for edge in self
             .edges
             .iter()
             .filter(|edge| component[edge.from] == component[edge.to])
         {
-            // Edges are sorted: those of two nodes that differ in their modes stand side by side.
+            // Edges are sorted, so edges that differ only in their modes are adjacent.
             if ahead[edge.from].last() != Some(&edge.to) {
                 ahead[edge.from].push(edge.to);
                 behind[edge.to].push(edge.from);
             }
         }
+
         let mut rings: BTreeSet<Vec<usize>> = BTreeSet::new();
         let mut came_from = vec![usize::MAX; self.nodes.len()];
         for (start, closing) in behind
@@ -51,10 +55,11 @@ impl LockGraph {
                 rings.insert(rotated(path(start, *end, &came_from)));
             }
         }
+
         rings.into_iter().collect()
     }
 
-    /// The strongly connected component of each node.
+    /// Returns the index of each node's strongly connected component.
     fn components(&self) -> Vec<usize> {
         let mut graph: DiGraph<(), ()> = DiGraph::with_capacity(self.nodes.len(), self.edges.len());
         for _ in &self.nodes {
@@ -72,7 +77,7 @@ impl LockGraph {
         component
     }
 
-    /// Chooses an edge for each step of a ring of nodes, such that the threads can block each other.
+    /// Chooses an edge for each step of a cycle of nodes so that the threads can block each other.
     fn close(&self, ring: &[usize]) -> Option<Cycle> {
         let choices: Vec<std::ops::Range<usize>> = (0..ring.len())
             .map(|at| self.between(ring[at], ring[(at + 1) % ring.len()]))
@@ -82,7 +87,7 @@ impl LockGraph {
             if self.can_block(&chosen) {
                 return Some(Cycle { edges: chosen });
             }
-            // The next combination, as a number is counted up from its last digit.
+            // Advance to the next combination like an odometer, starting from the last position.
             let at = (0..chosen.len())
                 .rev()
                 .find(|at| chosen[*at] + 1 < choices[*at].end)?;
@@ -94,7 +99,8 @@ impl LockGraph {
         None
     }
 
-    /// The edges between two nodes: they are sorted by their ends.
+    /// Returns the index range of the edges from `from` to `to`. Edges are sorted by their
+    /// endpoints.
     fn between(&self, from: usize, to: usize) -> std::ops::Range<usize> {
         let start = self
             .edges
@@ -105,7 +111,8 @@ impl LockGraph {
         start..end
     }
 
-    /// Whether at each lock what one thread wants excludes what the next one holds, and no gate serialises them.
+    /// Returns `true` if each edge's acquisition conflicts with the guard of the next edge, and no
+    /// gate serialises the threads.
     fn can_block(&self, edges: &[usize]) -> bool {
         let edge = |at: usize| &self.edges[edges[at % edges.len()]];
         let conflicts = (0..edges.len()).all(|at| excludes(edge(at), edge(at + 1)));
@@ -113,7 +120,8 @@ impl LockGraph {
     }
 }
 
-/// Notes for each node by which one it is reached first, until all of `closing` are.
+/// Searches breadth-first from `start`, recording each node's predecessor in `came_from`, until all
+/// nodes in `closing` are reached.
 fn search(start: usize, closing: &[usize], ahead: &[Vec<usize>], came_from: &mut [usize]) {
     came_from.fill(usize::MAX);
     came_from[start] = start;
@@ -133,7 +141,7 @@ fn search(start: usize, closing: &[usize], ahead: &[Vec<usize>], came_from: &mut
     }
 }
 
-/// Nodes from `start` to `end`, both included.
+/// Returns the nodes from `start` to `end`, inclusive.
 fn path(start: usize, end: usize, came_from: &[usize]) -> Vec<usize> {
     let mut path = vec![end];
     let mut node = end;
@@ -150,7 +158,8 @@ fn excludes(wants: &Edge, holds: &Edge) -> bool {
         || holds.held.acquisition.mode == Mode::Exclusive
 }
 
-/// A lock that every thread of the cycle holds: then only one of them is inside at a time.
+/// Returns a lock that every thread of the cycle holds, so that only one of them can be inside at a
+/// time.
 fn common_gate<'a>(mut edges: impl Iterator<Item = &'a Edge>) -> Option<LockClass> {
     let first = edges.next()?;
     let rest: Vec<&Edge> = edges.collect();
@@ -161,7 +170,7 @@ fn common_gate<'a>(mut edges: impl Iterator<Item = &'a Edge>) -> Option<LockClas
         .cloned()
 }
 
-/// The same ring starts at its smallest node.
+/// Rotates a cycle to start at its smallest node, so that equal cycles compare equal.
 fn rotated(mut ring: Vec<usize>) -> Vec<usize> {
     let smallest = ring
         .iter()

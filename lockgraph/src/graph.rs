@@ -1,41 +1,42 @@
-//! The lock-order graph as data: nodes are lock classes, an edge A → B means "B acquired while A is held".
+//! The lock-order graph as data: nodes are lock classes, an edge A → B means "B acquired while A is
+//! held".
 
 use interlock_source::{ChainStep, Effect, Held, LockClass, LockFamily};
 
-/// A node: a lock class and what kind of lock it is.
+/// A node of the lock graph: a lock class and the kind of lock.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Node {
-    /// The class.
+    /// The lock class.
     pub class: LockClass,
-    /// Its family.
+    /// The kind of lock, such as a mutex or a reader-writer lock.
     pub family: LockFamily,
-    /// Its type, as `parking_lot::RwLock`.
+    /// The lock's type, such as `parking_lot::RwLock`.
     pub lock_type: String,
     /// Number of acquisitions seen.
     pub n_acquisitions: usize,
 }
 
-/// An order edge: `to` is acquired while `from` is held. Keeps its shortest witness.
+/// A lock-order edge: `to` is acquired while `from` is held. Stores the best witness of that order.
 #[derive(Clone, Debug)]
 pub struct Edge {
     /// Index of the held class in `LockGraph::nodes`.
     pub from: usize,
     /// Index of the acquired class.
     pub to: usize,
-    /// Path of the function where both happen.
+    /// Path of the function that holds the one lock and acquires the other.
     pub item: String,
     /// The guard that is held.
     pub held: Held,
     /// The acquisition, with its call chain.
     pub acquired: Effect,
-    /// Other locks that are exclusively held there on every path: gates.
+    /// The gates: other locks that are held exclusively on every path to the acquisition.
     pub gates: Vec<LockClass>,
-    /// How many places show this edge.
+    /// The number of source locations that produce this edge.
     pub n_places: usize,
 }
 
 impl Edge {
-    /// The calls between the point and the acquisition.
+    /// Returns the calls from the holding function to the acquisition.
     #[must_use]
     pub fn chain(&self) -> &[ChainStep] {
         &self.acquired.chain
@@ -47,12 +48,12 @@ impl Edge {
 pub struct LockGraph {
     /// Nodes, sorted by class.
     pub nodes: Vec<Node>,
-    /// Edges, sorted by `from`, `to`, then the shortest witness first; several edges between two nodes where
-    /// their modes or their held guards differ in kind.
+    /// Edges, sorted by `from`, then `to`. Two nodes have one edge for each combination of held and
+    /// acquired mode.
     pub edges: Vec<Edge>,
 }
 
-/// A cycle of the graph: edges in order, the last one leads back to the first one's `from`.
+/// A cycle of the graph, as edges in order. The last edge leads back to the first edge's `from`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Cycle {
     /// Indices into `LockGraph::edges`.

@@ -1,11 +1,11 @@
-//! Parts of the graph: the neighbourhood of a lock, and what lies between two.
+//! Subgraph queries: the neighbourhood of a lock, and the paths between two locks.
 
 use std::collections::BTreeSet;
 
 use crate::LockGraph;
 
 impl LockGraph {
-    /// The given nodes, those one edge away, and the edges among them.
+    /// Returns the subgraph of the given nodes and those one edge away.
     #[must_use]
     pub fn neighbourhood(&self, nodes: &[usize]) -> LockGraph {
         let mut kept: BTreeSet<usize> = nodes.iter().copied().collect();
@@ -17,7 +17,8 @@ impl LockGraph {
         self.restricted(&kept)
     }
 
-    /// The nodes on some path from one of `from` to one of `to`, and the edges among them.
+    /// Returns the subgraph of the nodes that lie on a path from a node in `from` to a node in
+    /// `to`.
     #[must_use]
     pub fn between_nodes(&self, from: &[usize], to: &[usize]) -> LockGraph {
         let ahead = self.reachable(from, |edge| (edge.from, edge.to));

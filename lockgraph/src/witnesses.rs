@@ -1,4 +1,5 @@
-//! Witnesses of order edges: every place where one lock is acquired while another is held.
+//! Witnesses of lock-order edges: the source locations where one lock is acquired while another is
+//! held.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,38 +10,40 @@ use interlock_source::{
 use crate::LockGraph;
 use crate::build::{is_edge, waits};
 
-/// Witnesses kept of one edge; more are counted.
+/// The maximum number of witnesses stored per edge and pair of modes. The rest are only counted.
 const MAX_WITNESSES: usize = 64;
 
-/// A place that shows an order edge: a lock is acquired there while another one is held.
+/// A source location that produces a lock-order edge by acquiring one lock while another is held.
 #[derive(Clone, Debug)]
 pub struct Witness {
-    /// The body where both happen.
+    /// The body that holds the one lock and acquires the other.
     pub body: BodyId,
-    /// Path of its function.
+    /// Path of the function that contains `body`.
     pub item: Name,
     /// The guard that is held.
     pub held: Held,
     /// The acquisition, with its call chain.
     pub acquired: Effect,
-    /// The other guards that are surely held there.
+    /// The other guards that are held on every path to the acquisition.
     pub gates: Vec<Held>,
 }
 
 /// The witnesses of one edge.
 #[derive(Clone, Debug, Default)]
 pub struct Witnesses {
-    /// The surest and shortest first, each pair of places of a body once.
+    /// The stored witnesses, most certain and shortest first, with one per pair of locations in a
+    /// body.
     pub kept: Vec<Witness>,
-    /// How many more there are.
+    /// The number of witnesses omitted from `kept`.
     pub n_more: usize,
 }
 
-/// A body, where it got the guard that it holds, and what it acquires where.
+/// Identifies a witness by its body and the spans of the held guard, the acquiring point and the
+/// acquisition.
 type Places = (BodyId, Span, Span, Span);
 
 impl LockGraph {
-    /// The witnesses of the edges between some pairs of nodes, the held one first.
+    /// Returns the witnesses of the edges between the given `(held, acquired)` pairs of nodes.
     #[must_use]
     pub fn witnesses(
         &self,
@@ -52,6 +55,7 @@ impl LockGraph {
             .iter()
             .map(|node| (&self.nodes[*node].class, *node))
             .collect();
+
         let mut found: BTreeMap<(usize, usize), Witnesses> = BTreeMap::new();
         let mut seen: BTreeSet<(usize, Places)> = BTreeSet::new();
         for body in workspace.bodies().iter().filter(|body| !body.is_test) {
@@ -60,6 +64,7 @@ impl LockGraph {
                 if !is_acquiring(point) || !point.held.iter().any(|guard| from(guard).is_some()) {
                     continue;
                 }
+
                 for effect in workspace.effects(body, point).into_iter().filter(waits) {
                     let to = self
                         .nodes
@@ -82,6 +87,7 @@ impl LockGraph {
                 }
             }
         }
+
         found
             .values_mut()
             .for_each(|witnesses| witnesses.kept.sort_by_key(Witness::rank));
@@ -104,7 +110,7 @@ fn places(body: &Body, point: &Point, guard: &Held, effect: &Effect) -> Places {
 impl Witnesses {
     fn add(&mut self, body: &Body, point: &Point, guard: &Held, effect: &Effect) {
         let modes = (guard.acquisition.mode, effect.acquisition.mode);
-        // Readers that nobody keeps out do not crowd out those who write.
+        // The limit applies per pair of modes, so that harmless readers do not crowd out writers.
         if self
             .kept
             .iter()
@@ -115,6 +121,7 @@ impl Witnesses {
             self.n_more += 1;
             return;
         }
+
         let gates = point
             .held
             .iter()
@@ -137,7 +144,8 @@ impl Witness {
         (self.held.acquisition.mode, self.acquired.acquisition.mode)
     }
 
-    /// One that keeps others out is the best, then the surest, least gated and shortest.
+    /// Returns the sort key. Witnesses with an exclusive access come first, then the most certain,
+    /// least gated and shortest.
     fn rank(&self) -> (bool, bool, bool, usize, usize) {
         let is_reader = self.modes() == (Mode::Shared, Mode::Shared);
         (

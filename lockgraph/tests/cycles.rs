@@ -1,10 +1,11 @@
-//! Edges and cycles, drawn as small programs: which orders contradict each other, and which rings cannot block.
+//! Tests of edges and cycles on small programs: which lock orders conflict, and which cycles cannot
+//! block.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use interlock_lockgraph::LockGraph;
 use interlock_source::{Edition, Sources, Workspace};
 
-/// Three locks of one owner, and methods in the language of the test: `lock!(a)` holds to the end of its block.
+/// Builds the lock graph of a struct with three locks and the given methods.
 fn graph(methods: &str) -> LockGraph {
     let text = format!(
         "use std::sync::{{Mutex, RwLock}};
@@ -18,7 +19,7 @@ fn graph(methods: &str) -> LockGraph {
     )))
 }
 
-/// Compares the edges, as `a>b`, with the expectation.
+/// Asserts the graph's edges, each written as `a>b`.
 fn check_edges(methods: &str, expected: &[&str]) {
     let graph = graph(methods);
     let field = |node: usize| {
@@ -38,7 +39,7 @@ fn check_edges(methods: &str, expected: &[&str]) {
     assert_eq!(edges, expected);
 }
 
-/// Compares the cycles, as the locks of their edges in order, with the expectation.
+/// Asserts the graph's cycles, each written as its locks in order.
 fn check_cycles(methods: &str, expected: &[&str]) {
     let graph = graph(methods);
     let field = |node: usize| {
@@ -50,6 +51,7 @@ fn check_cycles(methods: &str, expected: &[&str]) {
             .unwrap()
             .to_owned()
     };
+
     let cycles: Vec<String> = graph
         .cycles()
         .iter()
@@ -124,7 +126,8 @@ fn readers_alone_do_not_block_each_other() {
     let read = |method: &str| method.replace("write", "read");
     check_cycles(&[read(AB), read(BA)].concat(), &[]);
     check_cycles(&[read(AB), BA.to_owned()].concat(), &["a>b"]);
-    // Both threads write what they hold, and read what they want: each waits for the other's writer.
+    // Each thread holds a write guard and wants a read guard, so each waits for the other's write
+    // guard.
     let mixed = [
         AB.replace("b.write", "b.read"),
         BA.replace("a.write", "a.read"),

@@ -1,4 +1,5 @@
-// Curated model of `actix-web`: the extractors that stand between a handler and the application's state.
+// Curated library model of `actix-web`: the extractors through which a handler reaches the
+// application's state.
 
 pub mod web {
     pub struct Data<T>;

@@ -1,4 +1,4 @@
-// Curated model of `ahash`: the collections of `std` with another hasher.
+// Curated library model of `ahash`: the collections of `std` with a different hasher.
 
 pub type AHashMap<K, V> = std::collections::HashMap<K, V, RandomState>;
 pub type AHashSet<T> = std::collections::HashSet<T, RandomState>;

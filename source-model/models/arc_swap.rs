@@ -1,4 +1,5 @@
-// Curated model of `arc-swap`: nothing in it waits. What `load` lends is no lock guard; it keeps the value alive.
+// Curated library model of `arc-swap`. No operation blocks. The `Guard` from `load` is not a lock
+// guard and only keeps the value alive.
 
 pub type ArcSwap<T> = ArcSwapAny<std::sync::Arc<T>, DefaultStrategy>;
 pub type ArcSwapOption<T> = ArcSwapAny<Option<std::sync::Arc<T>>, DefaultStrategy>;

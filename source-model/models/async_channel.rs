@@ -1,4 +1,5 @@
-// Curated model of `async-channel`: `send` and `recv` wait as a task, their `_blocking` twins as a thread.
+// Curated library model of `async-channel`. `send` and `recv` suspend the task, and their
+// `_blocking` variants block the thread.
 
 pub fn bounded<T>(n: usize) -> (Sender<T>, Receiver<T>) {}
 pub fn unbounded<T>() -> (Sender<T>, Receiver<T>) {}

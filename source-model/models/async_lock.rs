@@ -1,4 +1,5 @@
-// Curated model of `async-lock`: the reader-writer lock prefers writers, so readers queue behind a waiting one.
+// Curated library model of `async-lock`. The reader-writer lock prefers writers, so readers queue
+// behind a waiting writer.
 
 pub mod futures {}
 #[lock(mutex)] pub struct Mutex<T>;

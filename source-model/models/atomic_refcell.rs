@@ -1,4 +1,4 @@
-// Curated model of `atomic_refcell`: a cell between threads that panics instead of waiting.
+// Curated library model of `atomic_refcell`: a thread-safe cell that panics instead of waiting.
 
 #[lock(cell)] pub struct AtomicRefCell<T>;
 impl<T> AtomicRefCell<T> {

@@ -1,4 +1,5 @@
-// Curated model of `axum`: the extractors that stand between a handler and the application's state.
+// Curated library model of `axum`: the extractors through which a handler reaches the application's
+// state.
 
 pub use axum::extract::{Extension, Json};
 pub mod extract {

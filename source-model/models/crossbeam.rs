@@ -1,5 +1,6 @@
-// Curated model of `crossbeam`, with `crossbeam-channel` and `crossbeam-utils`, which it re-exports. Every reader of a
-// `ShardedLock` takes one shard and a writer takes all, each a lock of `std`: readers queue behind a waiting writer.
+// Curated library model of `crossbeam`, including the re-exported `crossbeam-channel` and
+// `crossbeam-utils`. A `ShardedLock` reader locks one shard and a writer locks all. Each shard is a
+// `std` lock, so readers queue behind a waiting writer.
 
 pub use crossbeam::thread::scope;
 pub mod utils {

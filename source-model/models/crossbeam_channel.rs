@@ -1,3 +1,4 @@
-// Curated model of `crossbeam-channel`: `crossbeam` re-exports it.
+// Curated library model of `crossbeam-channel`. The declarations are in the library model of
+// `crossbeam`.
 
 pub use crossbeam::channel::*;

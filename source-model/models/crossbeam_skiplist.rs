@@ -1,4 +1,5 @@
-// Curated model of `crossbeam-skiplist`: maps and sets that are shared without a lock. What they keep may be one.
+// Curated library model of `crossbeam-skiplist`: lock-free maps and sets, whose elements may be
+// locks.
 
 pub mod map {
     pub struct SkipMap<K, V>;

@@ -1,4 +1,5 @@
-// Curated model of `crossbeam-utils`: `crossbeam` re-exports it.
+// Curated library model of `crossbeam-utils`. The declarations are in the library model of
+// `crossbeam`.
 
 pub use crossbeam::utils::{Backoff, CachePadded};
 pub mod sync { pub use crossbeam::sync::{Parker, ShardedLock, ShardedLockReadGuard, ShardedLockWriteGuard, Unparker, WaitGroup}; }

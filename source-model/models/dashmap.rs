@@ -1,4 +1,4 @@
-// Curated model of `dashmap`: references, entries and iterators hold the lock of a shard.
+// Curated library model of `dashmap`. References, entries and iterators hold the lock of a shard.
 
 pub use dashmap::mapref::entry::Entry;
 #[lock(map)] pub struct DashMap<K, V, S = ()>;

@@ -1,4 +1,5 @@
-// Curated model of `flume`: a bounded channel's `send` waits for room; the `_async` twins wait as a task.
+// Curated library model of `flume`. `send` blocks while a bounded channel is full, and the `_async`
+// variants suspend the task instead.
 
 pub fn bounded<T>(n: usize) -> (Sender<T>, Receiver<T>) {}
 pub fn unbounded<T>() -> (Sender<T>, Receiver<T>) {}

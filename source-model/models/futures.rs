@@ -1,4 +1,4 @@
-// Curated model of `futures` and `futures-util`.
+// Curated library model of `futures` and `futures-util`.
 
 pub use futures::future::FutureExt;
 pub use futures::stream::StreamExt;

@@ -1,4 +1,5 @@
-// Curated model of `interlock_sync`: in a production build each of its names is that of a library.
+// Curated library model of `interlock_sync`. In a production build, its types are aliases of
+// library types.
 
 pub mod lock {
     pub use parking_lot::{Condvar, Mutex, MutexGuard, RwLock, RwLockReadGuard, RwLockWriteGuard};

@@ -1,5 +1,6 @@
-// Curated model of `keepcalm`: shared containers over locks of `parking_lot`. Readers of `new` queue behind a waiting
-// writer; `new_mutex` lets readers exclude each other too, which the type does not tell.
+// Curated library model of `keepcalm`: shared containers built on `parking_lot` locks. With `new`,
+// readers queue behind a waiting writer. With `new_mutex`, readers also exclude each other, which
+// the type does not show.
 
 #[lock(rwlock)] pub struct SharedMut<T>;
 impl<T> SharedMut<T> {

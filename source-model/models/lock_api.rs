@@ -1,5 +1,5 @@
-// Curated model of `lock_api`: locks over a raw lock `R`. Whether readers queue behind a waiting writer is the raw
-// lock's choice; they are taken to, as they do in `parking_lot`.
+// Curated library model of `lock_api`: locks over a raw lock `R`. The raw lock decides if readers
+// queue behind a waiting writer. They are assumed to, as in `parking_lot`.
 
 pub use lock_api::mutex::{ArcMutexGuard, MappedMutexGuard, Mutex, MutexGuard};
 pub use lock_api::remutex::{MappedReentrantMutexGuard, ReentrantMutex, ReentrantMutexGuard};

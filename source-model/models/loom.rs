@@ -1,4 +1,4 @@
-// Curated model of `loom`: its locks and threads behave as those of `std` do.
+// Curated library model of `loom`. Its locks and threads behave like those of `std`.
 
 pub fn model<F: Fn()>(f: F) {}
 pub mod sync {

@@ -1,4 +1,4 @@
-// Curated model of `once_cell`.
+// Curated library model of `once_cell`.
 
 pub mod sync {
     pub struct Lazy<T, F>;

@@ -1,5 +1,5 @@
-// Curated model of `parking_lot`. Readers of a `RwLock` queue behind a waiting writer. Recursive reads were methods of it
-// until 0.12; from 0.13 on they have a lock of their own.
+// Curated library model of `parking_lot`. Readers of a `RwLock` queue behind a waiting writer.
+// Recursive reads are `RwLock` methods up to 0.12, and have their own lock type from 0.13 on.
 
 pub use lock_api;
 #[lock(mutex)] pub struct Mutex<T>;

@@ -1,5 +1,5 @@
-// Curated model of `rayon`: who runs closures, and whether somebody waits for them. What makes parallel iterators is known by
-// its name.
+// Curated library model of `rayon`: which functions spawn their closures and which wait for them.
+// Methods that create parallel iterators are recognised by name.
 
 pub fn join<A, B, F: FnOnce() -> A, G: FnOnce() -> B>(first: F, second: G) -> (A, B) {}
 #[spawn] pub fn spawn<F: FnOnce()>(f: F) {}

@@ -1,4 +1,5 @@
-// Curated model of `rustc-hash`, and of `fxhash`: the collections of `std` with another hasher.
+// Curated library model of `rustc-hash` and `fxhash`: the collections of `std` with a different
+// hasher.
 
 pub type FxHashMap<K, V> = std::collections::HashMap<K, V, FxBuildHasher>;
 pub type FxHashSet<T> = std::collections::HashSet<T, FxBuildHasher>;

@@ -1,4 +1,4 @@
-// Curated model of `shuttle`: its locks and threads behave as those of `std` do.
+// Curated library model of `shuttle`. Its locks and threads behave like those of `std`.
 
 pub fn check_random<F: Fn()>(f: F, iterations: usize) {}
 pub fn check_dfs<F: Fn()>(f: F, iterations: Option<usize>) {}

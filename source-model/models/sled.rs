@@ -1,4 +1,5 @@
-// Curated model of `sled`: trees lock within their calls only, so no guard comes out. `Tree` and `Db` are handles.
+// Curated library model of `sled`. Trees lock only within their own calls and return no guards.
+// `Tree` and `Db` are shared handles.
 
 pub type Result<T> = std::result::Result<T, Error>;
 pub struct Error; pub struct IVec; pub struct Config; pub struct Subscriber; pub struct Batch;

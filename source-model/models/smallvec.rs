@@ -1,4 +1,4 @@
-// Curated model of `smallvec`: an array in place, or a vector.
+// Curated library model of `smallvec`: a vector that stores a few elements inline.
 
 pub struct SmallVec<A>;
 impl<A> SmallVec<A> {

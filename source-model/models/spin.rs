@@ -1,4 +1,4 @@
-// Curated model of `spin`: readers never queue behind a waiting writer.
+// Curated library model of `spin`. Readers never queue behind a waiting writer.
 
 pub use spin::mutex::{Mutex, MutexGuard};
 pub use spin::rwlock::{RwLock, RwLockReadGuard, RwLockWriteGuard};

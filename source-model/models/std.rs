@@ -1,5 +1,6 @@
-// Curated model of `std` (also `core` and `alloc`): signatures that receiver types, guards and tasks depend on.
-// `docs/library-models.md` explains the attributes. Bodies are empty: they are never analysed.
+// Curated library model of `std`, `core` and `alloc`: the signatures needed to infer receiver
+// types, guards and tasks. `docs/library-models.md` explains the attributes. Bodies are empty
+// because they are never analysed.
 
 pub mod prelude {
     pub use std::option::Option;
@@ -467,7 +468,7 @@ pub mod iter {
 }
 pub mod cmp { pub enum Ordering { Less, Equal, Greater } pub struct Reverse<T>(pub T); pub fn max<T>(a: T, b: T) -> T {} pub fn min<T>(a: T, b: T) -> T {} }
 
-// The methods of `[T]`; slices and arrays look here.
+// The methods of `[T]`. Method calls on slices and arrays resolve here.
 pub mod slice {
     pub struct Slice<T>;
     impl<T> Slice<T> {

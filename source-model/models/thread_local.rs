@@ -1,4 +1,4 @@
-// Curated model of `thread_local`: one value for each thread; nothing waits.
+// Curated library model of `thread_local`: one value per thread. No operation blocks.
 
 pub struct ThreadLocal<T>;
 impl<T> ThreadLocal<T> {

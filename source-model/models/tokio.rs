@@ -1,4 +1,4 @@
-// Curated model of `tokio`.
+// Curated library model of `tokio`.
 
 pub use tokio::task::spawn;
 pub mod task {

@@ -1,4 +1,4 @@
-//! Builds and provenance of an audit.
+//! Tests of an audit's multiple builds, and of the provenance in its report.
 
 use super::harness::Scratch;
 
@@ -47,6 +47,7 @@ fn a_report_says_when_the_tree_is_not_the_commit_of_the_manifest() {
         "audit.toml",
         format!("[target]\nrepository = 'https://example.com/a'\ncommit = '{commit}'\n{CLAIM}"),
     );
+
     let audit = || scratch.run(&["audit", ".", "--target", ".", "--cfg", "metrics"]);
     let digest = |report: &str| {
         report
@@ -55,17 +56,20 @@ fn a_report_says_when_the_tree_is_not_the_commit_of_the_manifest() {
             .unwrap()
             .to_owned()
     };
+
     let clean = audit();
     assert!(
         !clean.ends(0, &commit).err.contains("note:"),
         "{}",
         clean.err
     );
+
     scratch.package(&format!("{SOURCE} fn more() {{}}"));
     assert_ne!(
         digest(&audit().ends(0, "uncommitted changes in `src/lib.rs`").out),
         digest(&clean.out)
     );
+
     let later = scratch.commit();
     audit().ends(0, &format!("the target is at `{later}`"));
 }

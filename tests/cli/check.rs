@@ -1,4 +1,5 @@
-//! The command as a user meets it: the fixtures, the formats, and bad input with its exit codes.
+//! End-to-end tests of the command: the fixtures, the output formats, and the exit codes for bad
+//! input.
 
 use crate::harness::{Run, Scratch, check_fixture, findings, interlock_in, root};
 
@@ -15,6 +16,7 @@ fn of_lint<'a>(findings: &'a [serde_json::Value], lint: &str) -> Vec<&'a serde_j
 fn the_buggy_fixture_shows_its_three_bugs_with_both_places_and_the_call_chain() {
     let run = check_fixture("p0-3-buggy", &["--message-format", "json"]);
     assert_eq!(run.code, 1, "{}", run.err);
+
     let findings = findings(&run);
     assert_eq!(findings.len(), 3, "{}", run.out);
     assert!(
@@ -22,16 +24,19 @@ fn the_buggy_fixture_shows_its_three_bugs_with_both_places_and_the_call_chain() 
             .iter()
             .all(|finding| finding["level"] == "deny" && finding["certainty"] == "derived")
     );
+
     let sweep = of_lint(&findings, "dashmap-mutation-in-iteration")[0];
     assert_eq!(sweep["primary"]["file"], "src/heartbeats.rs");
     assert_eq!(sweep["steps"][0]["message"], "iterated here");
+
     let reentrant = of_lint(&findings, "reentrant-lock");
     assert_eq!(reentrant.len(), 2);
     let steps: Vec<usize> = reentrant
         .iter()
         .map(|finding| finding["steps"].as_array().unwrap().len())
         .collect();
-    // The loop locks twice in one function; the monitor comes back through three calls. The last step is the primary place.
+    // The loop locks twice in one function, and the monitor re-locks through three calls. The last
+    // step is the primary location.
     assert_eq!(steps, [2, 5], "{}", run.out);
     let chain: Vec<&str> = reentrant[1]["steps"].as_array().unwrap()[1..4]
         .iter()
@@ -80,7 +85,7 @@ fn every_claim_about_the_fixture_is_verified_and_every_control_bites() {
 #[test]
 fn the_committed_report_is_what_the_audit_prints() {
     let run = interlock_in(root(), &["audit", "audits/p0-3-fixture"]);
-    // A file cannot name the commit that it is part of.
+    // A committed file cannot contain the id of its own commit, so such lines are ignored.
     let varies = |line: &&str| {
         ["**Date", "**Commit", "With cargo-interlock"]
             .iter()
@@ -94,6 +99,7 @@ fn the_committed_report_is_what_the_audit_prints() {
             .collect(),
         ..run
     };
+
     let file = root().join("audits/p0-3-fixture/report.md");
     if std::env::var_os("INTERLOCK_BLESS").is_some() {
         std::fs::write(&file, &run.out).unwrap();
@@ -195,20 +201,23 @@ fn the_threshold_decides_the_exit_code() {
         "Cargo.toml",
         "[package]\nname = \"sample\"\nedition = \"2021\"\n[dependencies]\ntokio = \"1\"\n[workspace]\n",
     );
+
     assert_eq!(interlock_in(&scratch.0, &["check"]).code, 0);
     assert_eq!(
         interlock_in(&scratch.0, &["check", "--fail-on", "note"]).code,
         1
     );
+
     scratch.write(
         "interlock.toml",
         "[lints]\ndropped-task-handle = \"deny\"\n",
     );
-    // A lint's level is the loudest that its findings get: this one stays a warning by its grade.
+    // The configured level is only an upper bound, and the check caps this finding at `warn`.
     assert_eq!(
         interlock_in(&scratch.0, &["check", "--fail-on", "warn"]).code,
         1
     );
+
     scratch.write(
         "interlock.toml",
         "[lints]\ndropped-task-handle = \"allow\"\n",
@@ -240,7 +249,7 @@ fn explain_and_lints_know_every_lint() {
 
 // ---- bad input ----
 
-/// Runs `check` in a folder and expects a code and a word of the message.
+/// Runs `check` and asserts the exit code, that stderr contains `says`, and that stdout is empty.
 fn refuses(scratch: &Scratch, arguments: &[&str], code: i32, says: &str) {
     let run = interlock_in(&scratch.0, &[&["check"], arguments].concat());
     assert_eq!(run.code, code, "{}{}", run.out, run.err);
@@ -287,7 +296,8 @@ fn a_workspace_without_code_is_nothing_analysed() {
     assert!(run.out.contains("nothing was analysed"), "{}", run.out);
 }
 
-/// Every gap is counted and named, and the rest is analysed.
+/// Asserts that the coverage lists a gap in `file` whose reason contains `says`, and that the other
+/// code is still analysed.
 fn counts_gap(scratch: &Scratch, file: &str, says: &str) {
     let run = interlock_in(&scratch.0, &["check", "--message-format", "json"]);
     assert_eq!(
@@ -387,9 +397,11 @@ fn an_audit_names_what_is_wrong_with_its_manifest() {
         scratch.write("audit.toml", text);
         interlock_in(&scratch.0, &["audit"])
     };
+
     let missing = interlock_in(&scratch.0, &["audit", "nowhere.toml"]);
     assert_eq!(missing.code, 101);
     assert!(missing.err.contains("nowhere.toml"), "{}", missing.err);
+
     let unknown_key = audit("[target]\npath = \".\"\n[[claims]]\nid = \"a\"\n");
     assert_eq!(unknown_key.code, 2, "{}", unknown_key.err);
     assert!(
@@ -397,11 +409,13 @@ fn an_audit_names_what_is_wrong_with_its_manifest() {
         "{}",
         unknown_key.err
     );
+
     let claim = "[target]\npath = \".\"\n[[claim]]\nid = \"a\"\ntitle = \"t\"\n[[claim.check]]\n";
     let unknown_lint = audit(&format!(
         "{claim}kind = \"lint-absent\"\nlint = \"nope\"\nwithin = \"g\"\n"
     ));
     assert_eq!(unknown_lint.code, 2, "{}", unknown_lint.err);
+
     let unknown_symbol = audit(&format!(
         "{claim}kind = \"call-present\"\ncall = \"f\"\nwithin = \"gg\"\n"
     ));
@@ -423,6 +437,7 @@ pub fn known(m: &Mutex<u8>) { let _guard = m.lock(); }
 pub fn unknown() { let made = other::make(); made.lock(); made.read(); nowhere(); }
 ",
     );
+
     let run = interlock_in(
         &scratch.0,
         &["check", "--stats", "--message-format", "json"],
@@ -434,6 +449,7 @@ pub fn unknown() { let made = other::make(); made.lock(); made.read(); nowhere()
         coverage["receivers"],
         serde_json::json!({ "lock": 1, "other": 0, "unknown": 2 })
     );
+
     for (causes, whole) in [
         ("unknown_receivers", "receivers"),
         ("unknown_causes", "calls"),
@@ -448,6 +464,7 @@ pub fn unknown() { let made = other::make(); made.lock(); made.read(); nowhere()
             coverage[whole]["unknown"].as_u64().unwrap()
         );
     }
+
     assert!(
         run.err
             .contains("lock-like receivers: 1 locks, 0 others, 2 unknown (33.3 % known)"),
@@ -482,6 +499,7 @@ pub fn both(m: &std::sync::Mutex<u8>) { let _first = m.lock(); let _second = m.l
         run.out
     );
     assert!(run.out.contains("src/lib.rs:7"), "{}", run.out);
+
     scratch.write(
         "interlock.toml",
         "[[model]]
@@ -498,7 +516,7 @@ crate = 'std'
 files = ['models/std.rs']
 ",
     );
-    // A lock that the thread may take again.
+    // Redeclare the `std` mutex as reentrant.
     scratch.write(
         "models/std.rs",
         "pub mod sync {
@@ -512,6 +530,7 @@ files = ['models/std.rs']
     assert_eq!(run.code, 1, "{}{}", run.out, run.err);
     assert!(run.out.contains("src/lib.rs:6"), "{}", run.out);
     assert!(!run.out.contains("src/lib.rs:7"), "{}", run.out);
+
     scratch.write(
         "models/std.rs",
         "pub mod sync {\n    #[look(mutex)] pub struct Mutex<T>;\n}\n",
@@ -541,6 +560,6 @@ fn a_model_follows_the_version_in_the_lock_file() {
         interlock_in(&scratch.0, &["check"]).out
     };
     assert!(with("0.12.3").contains("reentrant-lock"));
-    // From 0.13 on `read_recursive` is no method of that lock: whose it is, is not known.
+    // From 0.13 on, `RwLock` has no `read_recursive` method, so the call is unresolved.
     assert!(with("0.13.0").contains("nothing found"));
 }

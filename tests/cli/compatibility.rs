@@ -1,4 +1,5 @@
-//! What the README and the docs of commit 9eaf720 offered still works. Its texts stand here, and are never updated.
+//! Tests that everything documented in the README and docs at commit 9eaf720 still works. The texts
+//! below are copied from there and must never be updated.
 
 use super::harness::{Run, Scratch, interlock_in, root};
 use super::schemas::{SOURCE, documents};
@@ -140,6 +141,7 @@ fn check_keeps_its_options_formats_and_exit_codes() {
     run(&scratch, "check").ends(101, "Cargo.toml");
     run(scratch.package("pub struct Empty;"), "check --no-cache").ends(5, "nothing was analysed");
     assert!(!scratch.0.join("target").exists());
+
     scratch.package(BUG);
     for line in [
         "",
@@ -152,6 +154,7 @@ fn check_keeps_its_options_formats_and_exit_codes() {
     run(&scratch, "check --exclude sample").ends(0, "");
     run(&scratch, "check --stats").ends(1, "lock-like receivers");
     run(&scratch, "check --fail-on loud").ends(2, "loud");
+
     run(
         &scratch,
         "check --message-format markdown --message-format json=report.jsonl",
@@ -161,6 +164,7 @@ fn check_keeps_its_options_formats_and_exit_codes() {
         read(&scratch, "report.jsonl"),
         run(&scratch, "check --message-format json").out
     );
+
     scratch.package(&format!(
         "// interlock: allow(reentrant-lock): another instance\n{BUG}"
     ));
@@ -201,6 +205,7 @@ fn the_configuration_keeps_its_keys_and_places() {
     for (level, code) in [("note", 1), ("warn", 1), ("deny", 0)] {
         run(&scratch, &format!("check --fail-on {level}")).ends(code, "reentrant-lock");
     }
+
     let with = |text: &str| run(scratch.write("interlock.toml", text), "check");
     scratch.package(BUG);
     for (level, code) in [("allow", 0), ("note", 0), ("warn", 1), ("deny", 1)] {
@@ -210,11 +215,13 @@ fn the_configuration_keeps_its_keys_and_places() {
         .ends(code, "");
     }
     with("[lint]").ends(2, "did you mean");
+
     let suite = "[[model-suite]]\npackage = 'sample'\ncfg = ['loom']\nfeatures = []\nno-default-features = true\n";
     with(&format!(
         "{suite}test = ['loom']\n{suite}lib = true\nown-tests = true"
     ))
     .ends(1, "reentrant-lock");
+
     scratch
         .package(
             &BUG.replace("std::sync::Mutex", "store::Cell")
@@ -241,6 +248,7 @@ fn the_json_lines_keep_their_fields() {
     let scratch = Scratch::new("compatible-json");
     let lines = documents(&run(scratch.package(SOURCE), "check --message-format json").out);
     let line = |reason: &str| lines.iter().find(|line| line["reason"] == reason).unwrap();
+
     assert_eq!(lines[0]["schema"], 1);
     has_fields(line("start"), "version workspace");
     has_fields(
@@ -295,6 +303,7 @@ fn the_audit_keeps_its_manifest_options_and_exit_codes() {
         "\"../../fixtures/p0-3-fixed\"",
         &format!("{:?}", fixture("p0-3-fixed")),
     );
+
     run(scratch.write("audit.toml", &audit), "audit audit.toml").ends(0, "VERIFIED");
     assert_eq!(
         run(&scratch, "audit . --out report/")
@@ -307,6 +316,7 @@ fn the_audit_keeps_its_manifest_options_and_exit_codes() {
     scratch
         .run(&["audit", ".", "--target", &fixture("p0-3-buggy")])
         .ends(3, "REFUTED");
+
     scratch.write(
         "audit.toml",
         format!("{audit}[[claim]]\nid = 'a'\ntitle = 't'\n[[claim.check]]\nkind = 'test'\n"),
@@ -319,13 +329,14 @@ fn the_audit_keeps_its_manifest_options_and_exit_codes() {
 #[test]
 fn the_options_of_model_still_parse() {
     let scratch = Scratch::new("compatible-model");
-    // A missing manifest ends the run after the arguments are read, and before any build.
+    // With a missing manifest, the run fails after parsing the arguments and before any build.
     let model = |line: &str| {
         run(
             &scratch,
             &format!("model {line} --manifest-path absent/Cargo.toml"),
         )
     };
+
     for line in [
         "list",
         "run",

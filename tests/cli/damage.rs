@@ -1,6 +1,7 @@
-//! Damaged text: real files that are cut off, spliced together, or have their tokens swapped. Seeded, so replayable.
+//! Generates damaged source by truncating or splicing real files, or by swapping their tokens.
+//! Seeded, so that failures can be replayed.
 
-/// A small generator of numbers (splitmix64): the same seed gives the same mutations everywhere.
+/// A small random number generator (splitmix64) that yields the same sequence on every platform.
 pub(crate) struct Random(pub(crate) u64);
 
 impl Random {
@@ -11,20 +12,21 @@ impl Random {
         mixed ^ (mixed >> 31)
     }
 
-    /// Below `limit`; 0 for an empty range.
+    /// Returns a random number below `limit`, or 0 if `limit` is 0.
     pub(crate) fn below(&mut self, limit: usize) -> usize {
         let limit = u64::try_from(limit.max(1)).unwrap_or(u64::MAX);
         usize::try_from(self.next() % limit).unwrap_or(0)
     }
 }
 
-/// What is put between tokens: brackets that do not match, openers of strings and comments, words of the grammar.
+/// Fragments to insert between tokens: unmatched brackets, string and comment openers, keywords and
+/// punctuation.
 const INSERTED: [&str; 24] = [
     "{", "}", "(", ")", "[", "]", "<", ">", ";", ",", "'", "\"", "r#\"", "/*", "*/", "//", "fn",
     "impl", "match", "..", "=>", "::", "#", "\u{0}",
 ];
 
-/// A damaged copy of `text`; `other` is where spliced pieces come from.
+/// Returns a damaged copy of `text`. Spliced pieces come from `other`.
 pub(crate) fn mutated(text: &str, other: &str, random: &mut Random) -> String {
     match random.below(6) {
         0 => text[..boundary(text, random)].to_owned(),
@@ -36,7 +38,7 @@ pub(crate) fn mutated(text: &str, other: &str, random: &mut Random) -> String {
     }
 }
 
-/// A place between two characters.
+/// Returns a random character boundary of `text`.
 fn boundary(text: &str, random: &mut Random) -> usize {
     let mut at = random.below(text.len() + 1);
     while !text.is_char_boundary(at) {
@@ -45,7 +47,7 @@ fn boundary(text: &str, random: &mut Random) -> usize {
     at
 }
 
-/// The front of one file and the back of another, or a piece of one within the other.
+/// Inserts a random piece of `other` into `text`, and half of the time drops the rest of `text`.
 fn spliced(text: &str, other: &str, random: &mut Random) -> String {
     let at = boundary(text, random);
     let (a, b) = (boundary(other, random), boundary(other, random));
@@ -58,7 +60,7 @@ fn spliced(text: &str, other: &str, random: &mut Random) -> String {
     format!("{}{piece}{rest}", &text[..at])
 }
 
-/// Pieces at the borders of words: joined they are the text.
+/// Splits `text` into words, whitespace and single symbols. Concatenating them restores the text.
 fn pieces(text: &str) -> Vec<&str> {
     let kind = |c: char| (c.is_alphanumeric() || c == '_', c.is_whitespace());
     let mut pieces = Vec::new();
@@ -90,7 +92,7 @@ fn with_insertions(text: &str, random: &mut Random) -> String {
     let mut pieces = pieces(text);
     for _ in 0..=random.below(4) {
         let at = random.below(pieces.len() + 1);
-        // Now and then far too often, which is how deep nesting comes about.
+        // Occasionally repeat the fragment thousands of times, to produce deep nesting.
         let n_times = if random.below(16) == 0 { 3_000 } else { 1 };
         let inserted = INSERTED[random.below(INSERTED.len())];
         pieces.splice(at..at, std::iter::repeat_n(inserted, n_times));

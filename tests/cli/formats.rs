@@ -1,4 +1,4 @@
-//! The documents of `check`, and the places that they are written to.
+//! Tests of the output formats of `check`, and of the destinations that they are written to.
 
 use cargo_metadata::Message;
 use serde_json::Value;
@@ -31,6 +31,7 @@ fn the_terminal_ends_with_what_matters() {
     scratch
         .package(&(RING.to_owned() + &lost_futures(2)))
         .write("interlock.toml", "lints.unawaited-future = 'warn'");
+
     let text = document(&scratch, "human");
     let parts = [
         "src/lib.rs:7:1: warn[",
@@ -47,6 +48,7 @@ fn the_terminal_ends_with_what_matters() {
         "{text}"
     );
     assert!(!text.contains("│ sync();") && document(&scratch, "full").contains("│ sync();"));
+
     assert_eq!(document(&scratch, "short").lines().count(), 4);
     assert!(
         document(&scratch, "junit").contains(r#"tests="4" failures="1" errors="0" skipped="2""#)
@@ -71,6 +73,7 @@ fn sarif_has_a_flow_for_each_thread_and_what_github_requires() {
             );
         }
     }
+
     let result = &log["runs"][0]["results"][0];
     assert_eq!(
         result["locations"][0]["physicalLocation"]["artifactLocation"]["uri"],
@@ -114,10 +117,12 @@ fn an_editor_reads_our_diagnostics_with_those_of_the_compiler() {
     let run = scratch
         .package(&format!("{RING}pub const N: u8 = \"\";"))
         .run(&["--message-format", "rustc-json", "--also-check"]);
+
     let mut messages: Vec<Message> = Message::parse_stream(run.ends(101, "E0308").out.as_bytes())
         .map(Result::unwrap)
         .collect();
     assert!(matches!(messages.pop(), Some(Message::BuildFinished(end)) if !end.success));
+
     let [
         Message::CompilerMessage(theirs),
         ..,
@@ -171,6 +176,7 @@ fn a_link_or_a_pipe_is_written_into() {
                 .unwrap()
                 .contains("1 deny")
     );
+
     assert!(
         std::process::Command::new("mkfifo")
             .arg(&pipe)
@@ -181,6 +187,7 @@ fn a_link_or_a_pipe_is_written_into() {
     let reader = std::thread::spawn(move || std::fs::read_to_string(pipe).unwrap());
     document(&scratch, "short=pipe");
     assert!(!scratch.0.join("pipe").is_file() && reader.join().unwrap().contains("1 deny"));
+
     scratch
         .run(&["--message-format", "short=real/below"])
         .ends(101, "failed to write real/below");

@@ -1,9 +1,9 @@
-//! Scratch workspaces, and runs of the command in them.
+//! Test helpers that create temporary workspaces and run the command in them.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-/// A folder of its own that is removed at the end.
+/// A temporary directory for one test, removed on drop.
 pub(crate) struct Scratch(pub(crate) PathBuf);
 
 impl Scratch {
@@ -22,7 +22,7 @@ impl Scratch {
         self
     }
 
-    /// A package with one source file.
+    /// Writes a package whose `src/lib.rs` contains `text`.
     pub(crate) fn package(&self, text: &str) -> &Scratch {
         self.write(
             "Cargo.toml",
@@ -109,7 +109,7 @@ impl Scratch {
         String::from_utf8(output.stdout).unwrap().trim().to_owned()
     }
 
-    /// Commits all but the target folder, and returns the commit.
+    /// Commits everything except the target directory, and returns the commit id.
     pub(crate) fn commit(&self) -> String {
         self.write(".gitignore", "target\n")
             .git(&["init", "-q", "-b", "main"]);
@@ -120,7 +120,7 @@ impl Scratch {
 }
 
 impl Run {
-    /// Asserts the exit code, and a text on stdout or stderr.
+    /// Asserts the exit code, and that stdout or stderr contains `text`.
     #[track_caller]
     pub(crate) fn ends(&self, code: i32, text: &str) -> &Run {
         let all = format!("{}{}", self.out, self.err);

@@ -1,4 +1,4 @@
-//! The files that installing needs: `dist/README.md` says why.
+//! Tests of the files needed to install the command. `dist/README.md` explains why they exist.
 
 use std::process::Command;
 
@@ -40,6 +40,7 @@ fn a_package_has_every_file_that_the_command_carries() {
         .output()
         .unwrap();
     let packaged = String::from_utf8(output.stdout).unwrap();
+
     let code = include_str!(concat!(env!("OUT_DIR"), "/overlay_library.rs"));
     let carried: Vec<&str> = code
         .lines()

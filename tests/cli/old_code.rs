@@ -1,4 +1,4 @@
-//! Baselines, `--since` and `--in-diff`: old findings stay out, new ones do not.
+//! Tests that baselines, `--since` and `--in-diff` hide old findings and report new ones.
 
 use super::harness::{Scratch, findings, interlock_in};
 
@@ -32,7 +32,7 @@ fn add_bug(scratch: &Scratch) {
     );
 }
 
-/// The functions that hold the lock in what is reported.
+/// Runs the command and returns, for each finding, the function that holds the lock.
 fn holders(scratch: &Scratch, options: &[&str]) -> Vec<String> {
     let run = scratch.run(&[&["--message-format", "json"], options].concat());
     let found = findings(&run);
@@ -154,7 +154,8 @@ fn a_revision_that_is_not_there_is_named_with_the_cause() {
         .ends(2, "this clone is shallow");
 }
 
-/// The second text has a finding that neither a baseline of the first nor `--since` hides.
+/// Asserts that `after` has a finding that is hidden neither by a baseline of `before` nor by
+/// `--since`.
 #[track_caller]
 fn check_new(name: &str, before: &str, after: &str, expected: &str) {
     let scratch = Scratch::new(name);
@@ -211,10 +212,12 @@ fn an_old_double_lock_does_not_excuse_its_like_in_the_same_function() {
         let old = "let a = n.lock();\nlet b = n.lock();";
         format!("pub fn f(n: &std::sync::Mutex<u8>, is_fast: bool) {{\n{new}\n{old}\n}}\n")
     };
+
     let scratch = Scratch::new("alike");
     scratch.package(&function(""));
     scratch.run(&["baseline"]).ends(0, "1 place");
     let before = scratch.commit();
+
     scratch.package(&function(
         "if is_fast { let c = n.lock(); let d = n.lock(); return; }",
     ));

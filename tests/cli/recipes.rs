@@ -1,4 +1,5 @@
-//! The commands of the CI recipes, taken from their files and run by bash. The hosts' own steps are not run.
+//! Runs the commands of the CI recipes with bash, reading them from their files. Steps specific to
+//! the CI host are not run.
 
 use std::path::Path;
 use std::process::Command;
@@ -39,7 +40,7 @@ fn recipe(heading: &str) -> String {
         .to_owned()
 }
 
-/// The rest of the line after the first `key`, without quotes.
+/// Returns the rest of the line after the first `key`, without quotes.
 fn value<'a>(text: &'a str, key: &str) -> &'a str {
     let (_, rest) = text
         .split_once(key)
@@ -51,7 +52,8 @@ fn command(recipe: &str) -> String {
     format!("cargo-interlock {}", value(recipe, "cargo-interlock "))
 }
 
-/// The script of the action's last step, with each input in the variable that the step binds it to.
+/// Returns the script of the GitHub action's last step, preceded by assignments of `inputs` to that
+/// step's variables.
 fn action(inputs: &[(&str, &str)]) -> String {
     let text = read("action.yml");
     let (head, script) = text.rsplit_once("run: |\n").unwrap();
@@ -87,7 +89,8 @@ fn bash(scratch: &Scratch, script: &str) -> Run {
     }
 }
 
-/// Clean code passes and a double lock ends with `code`. Both write the artifacts; only the second has their text.
+/// Asserts that `script` passes on clean code and exits with `code` on a double lock. Both runs
+/// must write the artifacts, and only the second may contain each artifact's text.
 #[track_caller]
 fn check(name: &str, script: &str, code: i32, artifacts: &[(&str, &str)]) -> Run {
     let scratch = Scratch::new(&format!("recipe-{name}"));

@@ -1,4 +1,5 @@
-//! Damaged source is data: no text panics, overflows or hangs the analysis, and what is lost is counted.
+//! Tests that no damaged source makes the analysis panic, overflow or hang, and that unreadable
+//! parts are counted.
 
 use std::path::{Path, PathBuf};
 use std::sync::mpsc;
@@ -9,10 +10,10 @@ use interlock_lints::Config;
 use interlock_lockgraph::LockGraph;
 use interlock_source::{Edition, Sources, Workspace};
 
-/// What one file may take; the whole test takes less than that.
+/// The time limit per file. The whole test normally takes less.
 const LIMIT: Duration = Duration::from_secs(10);
 
-/// How many damaged files, as `INTERLOCK_SCALE` says.
+/// Returns the number of damaged files to test, depending on `INTERLOCK_SCALE`.
 fn n_mutations() -> usize {
     if std::env::var("INTERLOCK_SCALE").is_ok_and(|scale| scale == "full") {
         2_000
@@ -21,7 +22,7 @@ fn n_mutations() -> usize {
     }
 }
 
-/// This workspace's own Rust files, in order.
+/// Collects this workspace's own Rust files, sorted by path.
 fn own_files(folder: &Path, files: &mut Vec<PathBuf>) {
     for entry in std::fs::read_dir(folder).unwrap() {
         let path = entry.unwrap().path();
@@ -35,7 +36,8 @@ fn own_files(folder: &Path, files: &mut Vec<PathBuf>) {
     files.sort();
 }
 
-/// Analyses a text as a crate and runs every lint; the number of gaps. `None` when it panics or hangs.
+/// Analyses `text` as a crate, runs every lint, and returns the number of gaps. Returns `None` on a
+/// panic or a hang.
 fn n_gaps(text: String, edition: Edition) -> Option<usize> {
     let (sender, receiver) = mpsc::channel();
     std::thread::spawn(move || {
@@ -43,7 +45,7 @@ fn n_gaps(text: String, edition: Edition) -> Option<usize> {
         let graph = LockGraph::build(&workspace);
         drop(interlock_lints::run(&workspace, &graph, &Config::default()));
         let gaps = &workspace.coverage().unparsed;
-        // A panic of the parser is caught there, and must not hide here.
+        // The analysis turns a parser panic into a gap, which must still fail this test.
         assert!(
             !gaps.iter().any(|gap| gap.reason.contains("panicked")),
             "{gaps:?}"
@@ -67,6 +69,7 @@ fn damaged_files_neither_panic_nor_hang() {
         Edition::E2021,
         Edition::E2024,
     ];
+
     let mut n_damaged = 0;
     for seed in 0..u64::try_from(n_mutations()).unwrap() {
         let mut random = Random(seed);
@@ -82,14 +85,16 @@ fn damaged_files_neither_panic_nor_hang() {
         });
         n_damaged += usize::from(gaps > 0);
     }
-    // Mutations that break nothing would prove nothing.
+
+    // The test is meaningless unless enough of the edits break the syntax.
     assert!(
         n_damaged * 4 > n_mutations(),
         "only {n_damaged} files were damaged"
     );
 }
 
-/// Types that lead to themselves, and chains that double at each step. Most are no Rust that compiles; all can be written.
+/// Self-referential types, some of which double in size at each step. Most do not compile, but
+/// users can still write them.
 const RINGS: [&str; 5] = [
     "struct A<T = A> { t: T } fn f(a: A) { a.t.lock(); }",
     "struct A<T = B, U = B>(T, U); struct B<T = A, U = A>(T, U); fn f(a: A) { a.0.1.lock(); }",

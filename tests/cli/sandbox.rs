@@ -1,5 +1,5 @@
-//! What a run does to the machine: it starts `cargo metadata --no-deps` and nothing else, writes below the target folder
-//! and nowhere else, and opens no connection. Each checker is shown to see what it looks for.
+//! Tests the side effects of a run: it starts only `cargo metadata --no-deps`, writes only in the
+//! target directory, and opens no connection. Each detector is also tested on a violation.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::PermissionsExt;
@@ -14,7 +14,8 @@ impl Depot {
 }
 ";
 
-/// A machine in a folder: a workspace, a home, folders for temporary files and for work, and programs that log their use.
+/// A sandbox directory with a workspace, home, temporary and working directories, and wrapper
+/// programs that log their use.
 struct Machine(PathBuf);
 
 impl Machine {
@@ -36,7 +37,8 @@ impl Machine {
         machine
     }
 
-    /// A program that logs who started it and how. `cargo` and `rustc` then do their work.
+    /// Installs a wrapper that logs its parent process and arguments. The `cargo` and `rustc`
+    /// wrappers then run the real program.
     fn program(&self, name: &str) {
         let real = match name {
             "cargo" => env!("CARGO"),
@@ -69,7 +71,7 @@ impl Machine {
         command
     }
 
-    /// Runs `check`: its exit code and its process.
+    /// Runs `check` and returns its exit code and process id.
     fn check(&self) -> (Option<i32>, u32) {
         let mut command = self.command(env!("CARGO_BIN_EXE_cargo-interlock"));
         let child = command
@@ -85,14 +87,15 @@ impl Machine {
         self.0.join("tree/Cargo.toml")
     }
 
-    /// What a process started, as logged.
+    /// Returns the logged commands that the process `id` started.
     fn started_by(&self, id: u32) -> Vec<String> {
         let log = std::fs::read_to_string(self.0.join("log")).unwrap_or_default();
         let of_it = |line: &str| line.strip_prefix(&format!("{id} ")).map(str::to_owned);
         log.lines().filter_map(of_it).collect()
     }
 
-    /// Every file that a run could reach, with its content, but for the logs and the target folder.
+    /// Returns every file in the sandbox with its contents, except the log and the target
+    /// directory.
     fn files(&self) -> BTreeMap<PathBuf, Vec<u8>> {
         let mut files = BTreeMap::new();
         collect(&self.0, &mut files);
@@ -191,9 +194,10 @@ fn no_connection_is_opened() {
         .into_iter()
         .find(|path| Path::new(path).exists())
     else {
-        // The two tests below still hold; this one can only watch where there is something to watch with.
+        // Without `strace` this test cannot observe anything. The two tests below still run.
         return;
     };
+
     let trace = machine.0.join("trace");
     let mut command = machine.command(strace);
     command
@@ -205,15 +209,18 @@ fn no_connection_is_opened() {
         .arg(machine.manifest())
         .status()
         .unwrap();
+
     let trace = std::fs::read_to_string(&trace).unwrap_or_default();
     if !trace.contains("+++ exited with") {
         return; // Watching is not allowed here.
     }
+
     assert_eq!(code.code(), Some(1));
     assert_eq!(connections(&trace), Vec::<&str>::new());
 }
 
-/// Lines of a trace that reach for the network; pairs of sockets between parent and child do not.
+/// Returns the lines of a trace that use the network. Socket pairs between parent and child do not
+/// count.
 fn connections(trace: &str) -> Vec<&str> {
     trace
         .lines()
@@ -237,14 +244,14 @@ fn no_package_that_is_built_in_knows_the_network() {
     let built_in = packages_under("cargo-interlock", &lock);
     assert!(built_in.len() > 20, "{built_in:?}");
     assert_eq!(network_packages(&built_in), Vec::<String>::new());
-    // The engine has sockets, so the list and the walk would see one.
+    // The engine uses sockets, which shows that this check can detect a network package.
     assert_ne!(
         network_packages(&packages_under("interlock-engine", &lock)),
         Vec::<String>::new()
     );
 }
 
-/// The packages of a lock file that one of them is built with, itself included.
+/// Returns `root` and all its transitive dependencies in a lock file.
 fn packages_under(root: &str, lock: &str) -> BTreeSet<String> {
     let lock: toml::Table = lock.parse().unwrap();
     let packages = lock["package"].as_array().unwrap();
@@ -255,13 +262,14 @@ fn packages_under(root: &str, lock: &str) -> BTreeSet<String> {
             .and_then(toml::Value::as_array)
             .into_iter()
             .flatten();
-        // Two versions of a package count as one: `name version`.
+        // A dependency may be listed as `name version`. All versions count as one package.
         let names = listed.filter_map(|name| name.as_str()?.split(' ').next());
         dependencies
             .entry(package["name"].as_str().unwrap())
             .or_default()
             .extend(names);
     }
+
     let (mut found, mut waiting) = (BTreeSet::new(), vec![root]);
     while let Some(name) = waiting.pop() {
         if found.insert(name.to_owned()) {

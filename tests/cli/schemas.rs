@@ -1,11 +1,12 @@
-//! The JSON documents agree with the schemas of `docs/schema`, and a schema changes only with its number.
+//! Tests that the JSON output matches the schemas in `docs/schema`, and that a schema changes only
+//! together with its number.
 
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
 use super::harness::{Scratch, check_fixture, interlock_in, root};
 
-/// File, revision and digest. Rows are only added.
+/// The file name, revision and digest of each published schema. Existing rows never change.
 const PUBLISHED: &[(&str, u64, &str)] = &[
     ("check-1.json", 1, "ba24cf799717d2854b07e906e890b24c"),
     ("graph-1.json", 1, "b69e9eae6852df8132b2e6846e6a06ed"),
@@ -38,11 +39,11 @@ fn expected(file: &str) -> String {
     std::fs::read_to_string(root().join("reports/src/expected").join(file)).unwrap()
 }
 
-/// The schema that allows no field and no word but those it names.
+/// Returns a strict form of the schema that rejects undeclared fields and enum values.
 fn closed(file: &str) -> Value {
     let mut schema = schema(file);
     close(&mut schema);
-    // A definition may extend another, so it is closed where it is used.
+    // A definition may extend another, so it is made strict where it is used.
     schema["$defs"]
         .as_object_mut()
         .unwrap()
@@ -82,7 +83,7 @@ fn validate(schema: Value, text: &str) -> Result<(), String> {
     })
 }
 
-/// Layout and line ends do not count.
+/// Returns a digest of the schema that ignores formatting and line endings.
 fn digest(schema: &Value) -> String {
     let mut sorted = schema.clone();
     sorted.sort_all_objects();
@@ -120,6 +121,7 @@ fn the_command_prints_only_what_the_schemas_declare() {
             .out,
     )
     .unwrap();
+
     let shard = "reports/src/expected/models.jsonl";
     for shards in [&[shard][..], &[shard, shard]] {
         let merge = interlock_in(
@@ -134,7 +136,7 @@ fn the_command_prints_only_what_the_schemas_declare() {
     }
 }
 
-/// Schema, expected document, and a required field of a nested object.
+/// For each format: the schema, the expected document, and a required field of a nested object.
 const EXPECTED: [(&str, &str, &str); 3] = [
     ("check-1.json", "report.jsonl", "\"column\":"),
     ("graph-1.json", "graph.json", "\"column\":"),

@@ -1,4 +1,4 @@
-//! Levels, scope, suppressions, and files as people save them.
+//! Tests of lint levels, report scope, suppressions, and the encodings in which users save files.
 
 use std::process::Command;
 
@@ -23,6 +23,7 @@ fn members(name: &str) -> Scratch {
 #[test]
 fn the_last_level_wins() {
     let scratch = members("levels");
+
     scratch
         .run(&["-D", "reentrant-lock", "-A", "all"])
         .ends(0, "nothing found");
@@ -35,6 +36,7 @@ fn the_last_level_wins() {
     scratch
         .run(&["-A", "reentrant"])
         .ends(2, "did you mean `reentrant-lock`?");
+
     scratch.write(
         "old/Cargo.toml",
         "[package]\nname = 'old'\n[package.metadata.interlock.lints]\nreentrant-lock = 'note'",
@@ -43,6 +45,7 @@ fn the_last_level_wins() {
     scratch
         .run(&["config", "--show"])
         .ends(0, "[package.old.lints]\nreentrant-lock = \"note\"");
+
     scratch
         .write(
             "interlock.toml",
@@ -166,6 +169,7 @@ fn unreadable_source_is_named_once_with_its_line() {
             "src/bad.rs:4: a bracket",
         ),
     ];
+
     for (bytes, message) in cases {
         assert!(
             !scratch

@@ -1,4 +1,5 @@
-//! `cargo interlock model` on models that go wrong in every way: each gets its verdict, and the run goes on.
+//! Tests `cargo interlock model` on models that fail in every possible way. Each must get its
+//! verdict without stopping the run.
 
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
@@ -17,7 +18,7 @@ fn run(arguments: &[&str]) -> Run {
     model(&[&["run"], FIXTURE.as_slice(), arguments].concat())
 }
 
-/// All faults in one run, with limits that are low enough for a test.
+/// Runs all faulty models once, with limits low enough for a test, and caches the result.
 fn faults() -> &'static Run {
     static FAULTS: OnceLock<Run> = OnceLock::new();
     FAULTS.get_or_init(|| {
@@ -34,7 +35,7 @@ fn faults() -> &'static Run {
     })
 }
 
-/// The line of a model, or of a twin of it.
+/// Returns the JSON line of the model `name`, or of its twin for `bug`.
 #[track_caller]
 fn line_of<'a>(lines: &'a [Value], name: &str, bug: Option<&str>) -> &'a Value {
     let fits = |line: &&Value| line["name"] == name && line["twin"]["bug"].as_str() == bug;
@@ -229,6 +230,7 @@ fn exit_codes_tell_failures_from_open_questions() {
         let run = run(&["--test", "faults", "--features", "model-shuttle", name]);
         assert_eq!(run.code, code, "{name}: {}{}", run.out, run.err);
     }
+
     let nothing = model(&[
         "run",
         "--manifest-path",
@@ -241,6 +243,7 @@ fn exit_codes_tell_failures_from_open_questions() {
         "{}",
         nothing.err
     );
+
     let broken = run(&["--features", "no-such-feature"]);
     assert_eq!(broken.code, 101, "{}{}", broken.out, broken.err);
     assert!(
@@ -270,16 +273,19 @@ fn a_failure_is_printed_as_a_table_and_replayed_by_its_token() {
         "{}",
         first.out
     );
+
     let replay = |token: &str| model(&[&["replay", token], FIXTURE.as_slice()].concat());
     let again = replay("fails=b1.FAILS");
     assert_eq!(again.code, 1, "{}{}", again.out, again.err);
     assert!(again.out.contains("STUCK lock"), "{}", again.out);
+
     let twin = replay("completes+T-1=b1.AQEC");
     assert_eq!(twin.code, 1, "{}{}", twin.out, twin.err);
     assert!(
         twin.out.contains("completes+T-1: caught")
             && twin.out.contains("the lost signal woke nobody")
     );
+
     let other = replay("fails=b1.OTHER");
     assert_eq!(other.code, 4, "{}{}", other.out, other.err);
     assert!(
@@ -287,6 +293,7 @@ fn a_failure_is_printed_as_a_table_and_replayed_by_its_token() {
         "{}",
         other.out
     );
+
     assert_eq!(replay("nothing").code, 2);
     let several = replay("s=b1.FAILS");
     assert_eq!(several.code, 2);
@@ -305,6 +312,7 @@ fn tests_of_other_libraries_are_run_in_their_own_cfg_and_never_called_complete()
     let own = run(&[["--cfg", "fake_loom", "--test", "own"].as_slice(), &limits].concat());
     assert_eq!(own.code, 1, "{}{}", own.out, own.err);
     assert!(!own.out.contains("complete"), "{}", own.out);
+
     let says = |name: &str, what: &str| {
         let line = own.out.lines().find(|line| line.starts_with(name)).unwrap();
         assert!(line.contains(what), "{line}");
@@ -322,16 +330,18 @@ fn tests_of_other_libraries_are_run_in_their_own_cfg_and_never_called_complete()
         "{}",
         own.out
     );
+
     let passes = run(&["--cfg", "fake_loom", "--test", "own", "passes"]);
     assert_eq!(passes.code, 0, "{}{}", passes.out, passes.err);
-    // Without the cfg the file is empty.
+
+    // Without the `cfg`, the test file is empty.
     let gone = run(&["--own-tests", "--test", "own"]);
     assert_eq!(gone.code, 5, "{}{}", gone.out, gone.err);
 }
 
 // ---- shards ----
 
-/// Runs one shard of the models that are as they should be, into a file.
+/// Runs one shard of the correct models and returns the path of its output file.
 fn shard(folder: &Path, index: u32, count: u32) -> PathBuf {
     let file = folder.join(format!("{index}.jsonl"));
     let (shard, format) = (
@@ -375,6 +385,7 @@ fn shards_add_up_to_the_whole_and_a_missing_one_is_named() {
     let files: Vec<PathBuf> = (0..4).map(|index| shard(&folder, index, 4)).collect();
     let all = merge(&files.iter().collect::<Vec<_>>());
     assert_eq!(all.code, 0, "{}{}", all.out, all.err);
+
     let json: String = all
         .out
         .lines()
@@ -394,7 +405,8 @@ fn shards_add_up_to_the_whole_and_a_missing_one_is_named() {
     );
     assert_eq!(line_of(&json, "cannot_be_split", None)["executions"], 168);
     assert_eq!(line_of(&json, "splits_by_delays", None)["executions"], 10);
-    // Each of them did its part: it is not that one did it all.
+
+    // Check that every shard did its share of the work.
     for file in &files {
         let part = lines(&std::fs::read_to_string(file).unwrap());
         assert!(
@@ -405,6 +417,7 @@ fn shards_add_up_to_the_whole_and_a_missing_one_is_named() {
             )
         );
     }
+
     for lost in 0..4 {
         let rest: Vec<&PathBuf> = (0..4)
             .filter(|index| *index != lost)
@@ -415,6 +428,7 @@ fn shards_add_up_to_the_whole_and_a_missing_one_is_named() {
         let expected = format!("not the whole: completes: shard {lost}/4 is missing");
         assert!(rest.out.contains(&expected), "{expected}: {}", rest.out);
     }
+
     let doubled = merge(&[&files[0], &files[1], &files[2], &files[3], &files[3]]);
     assert_eq!(doubled.code, 4);
     assert!(

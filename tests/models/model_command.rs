@@ -1,18 +1,18 @@
-//! The command as the tests of models run it: in one target folder for all of them.
+//! Runs the command for the model tests, which all share one target directory.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use serde_json::Value;
 
-/// What came of it.
+/// The exit code and output of one run.
 pub(crate) struct Run {
     pub(crate) code: i32,
     pub(crate) out: String,
     pub(crate) err: String,
 }
 
-/// A folder for what a test writes, and for what the command builds.
+/// Returns a directory for a test's files or the command's build output.
 pub(crate) fn scratch(name: &str) -> PathBuf {
     Path::new(env!("CARGO_TARGET_TMPDIR"))
         .join("model")
@@ -27,7 +27,8 @@ pub(crate) fn model(arguments: &[&str]) -> Run {
         .current_dir(env!("CARGO_MANIFEST_DIR"))
         .env("NO_COLOR", "1")
         .env("CI", "1")
-        // Each fixture is built once, for all of these tests, and its few executions are run sooner than optimised.
+        // Each fixture is built once for all these tests. It has so few executions that optimising
+        // would cost more than it saves.
         .env("RUSTFLAGS", "-Copt-level=0")
         .env("CARGO_TARGET_DIR", scratch("target"))
         .output()
@@ -40,7 +41,7 @@ pub(crate) fn model(arguments: &[&str]) -> Run {
     }
 }
 
-/// JSON lines.
+/// Parses JSON lines.
 pub(crate) fn lines(text: &str) -> Vec<Value> {
     text.lines()
         .map(|line| serde_json::from_str(line).unwrap())

@@ -1,5 +1,5 @@
-//! `cargo interlock model` on failures: the page from nothing to a found bug is what comes out, locks have their names and
-//! lints, and a table of many steps has an end.
+//! Tests how `cargo interlock model` reports failures: the output matches the tutorial in
+//! `docs/models.md`, locks are named with their lints, and long step tables are truncated.
 
 use std::path::Path;
 
@@ -61,13 +61,14 @@ fn a_table_of_many_steps_has_an_end_and_says_what_is_left_out() {
             assert!(run.out.contains(part), "{format}: {part}: {}", run.out);
         }
     }
+
     let human = long("human").out;
     let rows: Vec<&str> = human.lines().map(str::trim_start).collect();
     let row = |number: &str| {
         rows.iter()
             .any(|row| row.starts_with(&format!("{number}  ")))
     };
-    // Who took the lock that is waited for is told, though that was long ago and quiet.
+    // The step that took the contended lock is shown, although it is early and was not explored.
     assert!(
         row("3") && row("29990") && row("30000") && !row("20000"),
         "{human}"
@@ -100,7 +101,7 @@ fn all_of_many_steps_are_in_a_file_and_results_keep_those_that_matter() {
 
 // ---- the first model ----
 
-/// The block of a page after these words.
+/// Returns the text between `after` and the end of its fenced code block.
 fn block<'a>(page: &'a str, after: &str) -> &'a str {
     page.split_once(after)
         .and_then(|(_, rest)| rest.split_once("\n```"))
@@ -108,7 +109,8 @@ fn block<'a>(page: &'a str, after: &str) -> &'a str {
         .unwrap()
 }
 
-/// Without what differs from one machine or one change of the source to the next: times, and digests within tokens.
+/// Removes the parts of the output that vary between machines or source changes: times, and the
+/// digests in replay tokens.
 fn comparable(text: &str) -> String {
     let line = |line: &str| match line.split_once("replay: ") {
         Some((start, token)) => format!(
@@ -136,6 +138,7 @@ fn the_page_shows_what_the_first_model_shows() {
     assert_eq!(run.code, 1, "{}{}", run.out, run.err);
     let shown = block(&page, "```console\n$ cargo interlock model run\n");
     assert_eq!(comparable(&run.out), comparable(shown), "{}", run.out);
+
     for (code, file) in [
         ("use interlock_sync::lock::Mutex;", "src/lib.rs"),
         ("use interlock_sync::model::{", "tests/models.rs"),
@@ -146,6 +149,7 @@ fn the_page_shows_what_the_first_model_shows() {
             assert!(whole.contains(line), "{file} has no line `{line}`");
         }
     }
+
     let token = run
         .out
         .split("model replay '")
@@ -182,17 +186,20 @@ fn a_failure_names_its_locks_and_its_lints() {
 
 // ---- a workspace's own suites ----
 
-/// The first model in a workspace of its own, with its bug mended or not, and with these settings.
+/// Copies the `first-model` fixture to its own workspace with the given settings, optionally with
+/// its bug fixed. Returns the manifest path.
 fn bank(name: &str, is_mended: bool, settings: &str) -> String {
     let (root, folder) = (Path::new(env!("CARGO_MANIFEST_DIR")), scratch(name));
     let from = root.join("fixtures/first-model");
     for below in ["src", "tests"] {
         std::fs::create_dir_all(folder.join(below)).unwrap();
     }
+
     for file in ["Cargo.toml", "Cargo.lock", "src/lib.rs", "tests/models.rs"] {
         let mut text = std::fs::read_to_string(from.join(file)).unwrap();
         text = text.replace("../../", &format!("{}/", root.display()));
-        // Cargo takes packages of one name at the roots of two workspaces for one, where they share a target folder.
+        // Cargo confuses root packages of the same name in two workspaces that share a target
+        // directory.
         text = text.replace("name = \"bank\"", &format!("name = \"bank-{name}\""));
         if file == "Cargo.toml" {
             text.push_str("\n[lib]\nname = \"bank\"\n");
@@ -201,7 +208,7 @@ fn bank(name: &str, is_mended: bool, settings: &str) -> String {
             let given =
                 "    let mut from = from.balance.lock();\n    let mut to = to.balance.lock();\n";
             assert!(text.contains(given), "the fixture has its bug");
-            // By their addresses, whichever way the money goes.
+            // The fix locks in address order, whichever way the money moves.
             let mended = "    let is_first = std::ptr::from_ref(from) < std::ptr::from_ref(to);\n    \
                           let (first, second) = if is_first { (from, to) } else { (to, from) };\n    \
                           let (first, second) = (first.balance.lock(), second.balance.lock());\n    \
@@ -210,6 +217,7 @@ fn bank(name: &str, is_mended: bool, settings: &str) -> String {
         }
         std::fs::write(folder.join(file), text).unwrap();
     }
+
     std::fs::write(folder.join("interlock.toml"), settings).unwrap();
     folder.join("Cargo.toml").display().to_string()
 }
@@ -245,6 +253,7 @@ fn a_suite_of_the_settings_is_run_as_it_says() {
     let suite = |more: &str| {
         format!("[[model-suite]]\npackage = \"bank-suite\"\nfeatures = [\"model-shuttle\"]\n{more}")
     };
+
     let (run, lines) = run_bank(&bank("suite", false, &suite("test = [\"models\"]\n")));
     assert_eq!(run.code, 1, "{}{}", run.out, run.err);
     let models: Vec<&Value> = lines
@@ -255,7 +264,8 @@ fn a_suite_of_the_settings_is_run_as_it_says() {
         (models.len(), &models[0]["name"], &models[0]["kind"]),
         (1, &"opposite_transfers".into(), &"interlock".into())
     );
-    // As a test of its own it says pass or fail and nothing else, and it fails.
+
+    // Run as a plain test, the model reports only pass or fail, and it fails.
     let (run, lines) = run_bank(&bank(
         "suite",
         false,
@@ -267,6 +277,7 @@ fn a_suite_of_the_settings_is_run_as_it_says() {
         .find(|line| line["kind"] == "own-test")
         .unwrap();
     assert_eq!(own["verdict"]["kind"], "failed");
+
     let (run, _) = run_bank(&bank(
         "suite",
         false,

@@ -1,5 +1,5 @@
-//! `cargo interlock model run --overlay` on a crate that knows nothing of models: each of its bugs is found, with its
-//! steps, and the same code without it is explored to the end.
+//! Tests `cargo interlock model run --overlay` on a crate that was not written for model checking.
+//! Each bug must be found with its steps, and each correct variant explored completely.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -7,13 +7,13 @@ use std::sync::OnceLock;
 
 use serde_json::Value;
 
-/// What the command builds, for all tests of this file.
+/// Returns the target directory shared by all tests in this file.
 fn scratch() -> PathBuf {
     Path::new(env!("CARGO_TARGET_TMPDIR")).join("overlay")
 }
 
-/// Runs the tests of the fixture; unlike the fixture's own dependencies, the stand-ins are in no lock file of ours, so
-/// cargo may ask the registry.
+/// Runs the fixture's tests. Cargo may access the registry, because the overlay's replacement
+/// crates, unlike the fixture's own dependencies, are in none of our lock files.
 fn run(arguments: &[&str]) -> (i32, String, String) {
     let of_the_fixture = [
         "run",
@@ -31,7 +31,8 @@ fn command_with(arguments: &[&str]) -> (i32, String, String) {
         .args(arguments)
         .current_dir(env!("CARGO_MANIFEST_DIR"))
         .env("NO_COLOR", "1")
-        // Two hundred packages are built for a few thousand executions: optimising them takes longer than it saves.
+        // Two hundred packages are built for a few thousand executions, so optimising would cost
+        // more than it saves.
         .env("RUSTFLAGS", "-Copt-level=0")
         .env("CARGO_TARGET_DIR", scratch())
         .output()
@@ -44,7 +45,7 @@ fn command_with(arguments: &[&str]) -> (i32, String, String) {
     )
 }
 
-/// All tests of the fixture and one more, in one run.
+/// Runs all tests of the fixture's packages once and caches the JSON lines.
 fn lines() -> &'static [Value] {
     static LINES: OnceLock<Vec<Value>> = OnceLock::new();
     LINES.get_or_init(|| {
@@ -73,7 +74,8 @@ fn line_of(name: &str) -> &'static Value {
         .unwrap_or_else(|| panic!("no line of {name}"))
 }
 
-/// A bug is found with its text, and the last steps of its table are these: task, place, what and object.
+/// Asserts that the test `name` fails with `message`, and that its last steps equal `last`, given
+/// as task, location, action and object.
 #[track_caller]
 fn check_found(name: &str, message: &str, last: &[[&str; 4]]) {
     let line = line_of(name);
@@ -83,6 +85,7 @@ fn check_found(name: &str, message: &str, last: &[[&str; 4]]) {
         failure["message"].as_str().unwrap().contains(message),
         "{failure}"
     );
+
     let steps = failure["steps"].as_array().unwrap();
     let place = |step: &Value| {
         format!(
@@ -179,7 +182,7 @@ fn a_test_that_returns_an_error_fails_and_a_package_by_path_is_overlaid_too() {
 #[test]
 fn condition_variables_are_the_checkers() {
     check_complete("a_door_on_a_thread");
-    // Who is parked may wake without a reason, as often as it likes.
+    // A parked thread may wake spuriously any number of times, so the search cannot be complete.
     for name in ["a_first_price_is_told", "a_first_price_that_nobody_tells"] {
         let line = line_of(name);
         assert_eq!(line["verdict"]["kind"], "sampled", "{line}");
@@ -326,6 +329,7 @@ fn the_printed_command_replays_a_failure() {
         "parking",
     ]);
     assert_eq!(code, 1, "{out}");
+
     let command = out
         .lines()
         .find_map(|line| line.trim().strip_prefix("replay: cargo interlock model "))
@@ -351,6 +355,7 @@ fn a_wrong_request_says_what_is_wrong() {
         assert_eq!(code, 2, "{err}");
         assert!(err.contains(says), "{err}");
     };
+
     wrong(&["--package", "stok"], "no package is called `stok`");
     wrong(
         &["--package", "stock", "--add-test", "fixtures/none.rs"],

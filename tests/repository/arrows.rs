@@ -1,10 +1,10 @@
-//! The arrows of ARCHITECTURE.md, held against the manifests: which crate may depend on which.
+//! Checks the crate dependencies in the manifests against the arrows in ARCHITECTURE.md.
 
 use std::path::{Path, PathBuf};
 
 use cargo_metadata::{DependencyKind, Metadata, MetadataCommand, Package};
 
-/// The tools in order: each may depend on those further right, and on no other of the workspace.
+/// The tool crates in order. Each may depend only on the workspace crates listed after it.
 const LINE: [&str; 7] = [
     "cargo-interlock",
     "interlock-reports",
@@ -15,19 +15,20 @@ const LINE: [&str; 7] = [
     "interlock-source",
 ];
 
-/// The engine and what lies under it, in order. Nothing leads from one line to the other.
+/// The engine and its dependencies, in order. Neither they nor the tool crates may depend on each
+/// other.
 const ENGINE_LINE: [&str; 2] = ["interlock-engine", "interlock-sync"];
 
-/// The library of models and what lies under it. The engine is modelled by its tests, and not known to it otherwise.
+/// The model-checking library and its dependencies. Only the engine's tests may use it.
 const MODEL_LINE: [&str; 2] = ["interlock-models", "interlock-sync"];
 
-/// Crates that parse Rust; `interlock-source` alone may depend on them.
+/// Crates that parse Rust. Only `interlock-source` may depend on them.
 const PARSERS: [&str; 3] = ["syn", "proc-macro2", "quote"];
 
-/// Keys that every package takes from the workspace.
+/// The manifest keys that every package must inherit from the workspace.
 const INHERITED: [&str; 3] = ["edition", "rust-version", "license"];
 
-/// "from depends on to".
+/// A dependency, as `(dependent, dependency)`.
 type Edge = (String, String);
 
 fn root() -> PathBuf {
@@ -43,7 +44,7 @@ fn metadata() -> Metadata {
         .expect("cargo reads its own workspace")
 }
 
-/// Normal and build dependencies; a test may depend on what it likes.
+/// Returns the normal and build dependencies. Dev-dependencies are unrestricted.
 fn edges(packages: &[Package]) -> Vec<Edge> {
     let of = |package: &Package| {
         let counted = package
@@ -57,12 +58,12 @@ fn edges(packages: &[Package]) -> Vec<Edge> {
     packages.iter().flat_map(of).collect()
 }
 
-/// The lines; a crate at the end of one may be at the end of another.
+/// Returns the dependency chains. Several chains may end in the same crate.
 fn lines() -> [&'static [&'static str]; 3] {
     [&LINE, &ENGINE_LINE, &MODEL_LINE]
 }
 
-/// Whether some line leads from one crate to the other.
+/// Returns `true` if `from` comes before `to` in some dependency chain.
 fn points_right(from: &str, to: &str) -> bool {
     let place = |line: &[&str], name: &str| line.iter().position(|known| *known == name);
     lines().iter().any(
@@ -74,7 +75,8 @@ fn is_known(name: &str) -> bool {
     lines().iter().any(|line| line.contains(&name))
 }
 
-/// Edges between crates of a line that do not point right, and edges from one line to the other.
+/// Returns the dependencies between workspace crates that go backwards in a chain or cross from one
+/// chain to another.
 fn backward_arrows(edges: &[Edge]) -> Vec<String> {
     let is_backward =
         |(from, to): &&Edge| is_known(from) && is_known(to) && !points_right(from, to);
@@ -85,7 +87,7 @@ fn backward_arrows(edges: &[Edge]) -> Vec<String> {
         .collect()
 }
 
-/// Crates other than `interlock-source` that depend on a Rust parser.
+/// Returns the dependencies on a Rust parser from crates other than `interlock-source`.
 fn stray_parsers(edges: &[Edge]) -> Vec<String> {
     let stray = edges
         .iter()
@@ -93,7 +95,7 @@ fn stray_parsers(edges: &[Edge]) -> Vec<String> {
     stray.map(|(from, to)| format!("{from} -> {to}")).collect()
 }
 
-/// Names that are on no line.
+/// Returns the crate names that are in no dependency chain.
 fn strangers(names: &[String]) -> Vec<String> {
     names
         .iter()
@@ -102,7 +104,7 @@ fn strangers(names: &[String]) -> Vec<String> {
         .collect()
 }
 
-/// Keys of a manifest's `[package]` that do not say `workspace = true`.
+/// Returns the `INHERITED` keys that the manifest's `[package]` does not set to `workspace = true`.
 fn not_inherited(manifest: &str) -> Vec<&'static str> {
     let table: toml::Table = manifest.parse().expect("cargo has read this manifest");
     let inherits = |key: &str| {
@@ -137,7 +139,9 @@ fn a_backward_arrow_is_caught() {
         backward_arrows(&edges),
         ["interlock-lints -> interlock-reports"]
     );
-    // A crate may turn on its own features for its tests; that is no arrow, and is not counted as an edge here.
+
+    // A self-dependency counts as backward. A crate's dev-dependency on itself, to enable its own
+    // features, never becomes an edge.
     assert_eq!(
         backward_arrows(&[edge("interlock-source", "interlock-source")]).len(),
         1

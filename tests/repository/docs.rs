@@ -1,4 +1,4 @@
-//! `docs/lints.md` says what the lints say: it is rendered from their documentation and compared.
+//! Checks that `docs/lints.md` matches the page rendered from the lints' doc comments.
 //!
 //! `INTERLOCK_BLESS=1 cargo test --test repository docs` rewrites the file.
 
@@ -36,6 +36,7 @@ fn render(lints: &[&Lint]) -> String {
             ),
         );
     }
+
     for lint in lints {
         push(
             &mut text,
@@ -51,6 +52,7 @@ fn render(lints: &[&Lint]) -> String {
             );
         }
     }
+
     text
 }
 
@@ -58,7 +60,7 @@ fn push(text: &mut String, line: std::fmt::Arguments<'_>) {
     writeln!(text, "{line}").expect("a String takes every write");
 }
 
-/// A heading of a doc comment is one level deeper on the page.
+/// Moves a doc comment heading one level down, to fit the page.
 fn demoted(line: &str) -> String {
     if line.starts_with("## ") {
         format!("#{line}")

@@ -1,6 +1,7 @@
-//! The rules of `docs/style.md` that a machine can see, over this workspace's own Rust files.
+//! Checks the mechanical rules of `docs/style.md` on this workspace's own Rust files.
 //!
-//! Each rule is a function from text to violations, and has a twin: a test that shows a violation being caught.
+//! Each rule is a function from text to violations, and has a twin test that shows a violation
+//! being caught.
 
 use std::path::{Path, PathBuf};
 
@@ -8,10 +9,10 @@ use interlock_source::{Edition, LoadOptions, Sources, Workspace};
 
 const MAX_FUNCTION_LINES: u32 = 70;
 const MAX_FILE_LINES: usize = 500;
-/// How a header begins the sentence that excuses a longer file.
+/// The start of the header sentence that permits a file to exceed `MAX_FILE_LINES`.
 const EXCUSE: &str = "Long because ";
 const BANNED_STEMS: [&str; 6] = ["util", "utils", "common", "misc", "helper", "helpers"];
-/// Folders without code of ours: built things, links, crates that exist to be analysed, declarations of other libraries.
+/// Directories that are exempt: build output, links, fixtures and library models.
 const FOREIGN_FOLDERS: [&str; 5] = ["target", ".git", "dist", "fixtures", "source-model/models"];
 /// Spelt in two parts, so that this file does not break its own rule.
 const LEFTOVERS: [&str; 2] = [concat!("TO", "DO"), concat!("FIX", "ME")];
@@ -54,7 +55,7 @@ fn collect(folder: &Path, files: &mut Vec<File>) {
     }
 }
 
-/// Applies a rule to every file; the violations with their files.
+/// Applies a rule to every file and returns the violations, each prefixed with its path.
 fn violations(rule: impl Fn(&str) -> Vec<String>) -> Vec<String> {
     let of = |file: &File| {
         rule(&file.text)
@@ -75,7 +76,8 @@ fn assert_none(violations: &[String]) {
     );
 }
 
-/// Lines of code whose trimmed text fits, numbered. Attributes and comments stand at the start of their lines.
+/// Returns the numbered lines whose trimmed text satisfies `fits`. Rules rely on attributes and
+/// comments starting their lines.
 fn lines_where(text: &str, fits: impl Fn(&str) -> bool) -> Vec<String> {
     let numbered = text
         .lines()
@@ -122,7 +124,8 @@ fn too_long(text: &str) -> Vec<String> {
     }
 }
 
-/// From the line of `fn` (or an attribute above it) to the closing brace.
+/// Returns the functions longer than `MAX_FUNCTION_LINES`, counted from `fn` or its first attribute
+/// to the closing brace.
 fn long_functions(workspace: &Workspace) -> Vec<String> {
     let functions = workspace
         .functions()
@@ -151,7 +154,7 @@ fn nameless_panics(text: &str) -> Vec<String> {
     lines_where(text, |line| line.starts_with("#[should_panic]"))
 }
 
-/// `#[allow(..)]` and `#[expect(..)]` without `reason = ".."`.
+/// Returns each `#[allow(..)]` and `#[expect(..)]` that has no `reason = ".."`.
 fn unreasoned_attributes(text: &str) -> Vec<String> {
     let lines: Vec<&str> = text.lines().map(str::trim).collect();
     let opens = |line: &str| {
@@ -172,7 +175,7 @@ fn unreasoned_attributes(text: &str) -> Vec<String> {
     found
 }
 
-/// `.expect(..)` whose argument says nothing.
+/// Returns each `.expect(..)` whose message is empty.
 fn empty_expects(text: &str) -> Vec<String> {
     let empty = concat!(".expect", "(\"\")");
     lines_where(text, |line| line.contains(empty))
@@ -184,14 +187,15 @@ fn leftovers(text: &str) -> Vec<String> {
     })
 }
 
-/// Documents are written in `reports` only: nothing else derives `Serialize`.
+/// Returns the lines that derive `Serialize`, which is reserved for the documents of `reports`.
 fn serializing(text: &str) -> Vec<String> {
     lines_where(text, |line| {
         line.starts_with("#[derive(") && line.replace("Deserialize", "").contains("Serialize")
     })
 }
 
-/// `select!` without `biased;` as its next word: its random start is no choice that a seed or a model makes.
+/// Returns each `select!` that does not start with `biased;`. Neither a seed nor a model checker
+/// controls its random branch order.
 fn unbiased_selects(text: &str) -> Vec<String> {
     let code: Vec<(usize, &str)> = text
         .lines()
@@ -212,6 +216,7 @@ fn unbiased_selects(text: &str) -> Vec<String> {
                 && (!first.is_empty() || rest.is_none_or(|rest| !rest.starts_with("biased;")))
         })
     };
+
     (0..code.len())
         .filter(|at| is_unbiased(*at))
         .map(|at| format!("line {}: {}", code[at].0 + 1, code[at].1.trim()))
@@ -279,7 +284,8 @@ fn nothing_is_left_for_later() {
 
 #[test]
 fn only_reports_serialize() {
-    // Private encodings live with their owner: the pack of facts, and what the engine keeps on disk and answers.
+    // Private formats are serialised by their owners: the analysis cache, and the engine's storage
+    // and responses.
     let owners = ["reports/", "source-model/src/", "engine/src/"];
     let is_owned = |violation: &String| owners.iter().any(|owner| violation.starts_with(owner));
     let elsewhere = violations(serializing)
@@ -301,7 +307,7 @@ fn what_is_waited_for_first_is_not_drawn() {
     );
 }
 
-/// The twins: each rule sees a violation, and lets the fixed text pass.
+/// Tests that each rule catches a violation and accepts the corrected text.
 mod twins {
     use super::*;
 

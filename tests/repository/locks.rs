@@ -1,7 +1,8 @@
-//! `engine/LOCKS.md` says which locks the engine has and in which order they are taken. The order is declared by hand;
-//! the edges are the lock graph's, compared one by one.
+//! Checks `engine/LOCKS.md`, which lists the engine's locks and their order. The order is declared
+//! by hand, and the listed edges must equal those of the lock graph.
 //!
-//! `INTERLOCK_BLESS=1 cargo test --test repository locks` rewrites the edges; the order stays for people.
+//! `INTERLOCK_BLESS=1 cargo test --test repository locks` rewrites the edges but not the declared
+//! order.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -14,14 +15,14 @@ const ORDER: &str = "## Order\n";
 const EDGES: &str = "## Edges\n";
 const FENCE: &str = "```text\n";
 
-/// Lock classes without the crate's name: the one that is held, the one that is acquired.
+/// The held and the acquired lock class, without the crate name.
 type Edge = (String, String);
 
 fn page() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("engine/LOCKS.md")
 }
 
-/// The edges between the engine's own locks, as `cargo interlock graph` has them.
+/// Returns the edges between the engine's own locks, as `cargo interlock graph` reports them.
 fn edges_of_the_graph() -> BTreeSet<Edge> {
     let dir = PathBuf::from(env!("CARGO_MANIFEST_DIR"));
     let workspace = Workspace::load(&LoadOptions {
@@ -55,7 +56,7 @@ fn section<'a>(text: &'a str, heading: &str) -> &'a str {
     rest.find("\n## ").map_or(rest, |end| &rest[..end])
 }
 
-/// The edges that the page lists.
+/// Returns the edges listed in `LOCKS.md`.
 fn edges_of(text: &str) -> BTreeSet<Edge> {
     let lines = section(text, EDGES)
         .lines()
@@ -65,7 +66,8 @@ fn edges_of(text: &str) -> BTreeSet<Edge> {
         .collect()
 }
 
-/// The place of each lock in the declared order: the names in backquotes at the beginning of a list's line.
+/// Returns each lock's position in the declared order, read from the name in backticks that starts
+/// each list item.
 fn order_of(text: &str) -> BTreeMap<String, usize> {
     let listed = section(text, ORDER)
         .lines()
@@ -79,7 +81,8 @@ fn order_of(text: &str) -> BTreeMap<String, usize> {
         .collect()
 }
 
-/// Edges that do not go from an earlier lock to a later one, and locks that the order does not name.
+/// Returns a message for each edge that goes against the declared order or has a lock that the
+/// order omits.
 fn violations(order: &BTreeMap<String, usize>, edges: &BTreeSet<Edge>) -> Vec<String> {
     let mut violations = Vec::new();
     for (from, to) in edges {

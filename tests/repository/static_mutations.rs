@@ -1,8 +1,9 @@
-//! Bugs of the engine in their static form: `audits/controls/engine.toml` puts each one back into the source, in memory,
-//! and the analysis sees it. As shipped it is silent.
+//! Tests the static forms of the engine's known bugs. `audits/controls/engine.toml` restores each
+//! one in memory, and the analysis must report it while staying silent on the shipped source.
 //!
-//! `audits/controls/README.md` lists them, and the bugs with the form of `docs/engine/mutations.md` only:
-//! `INTERLOCK_BLESS=1 cargo test --test repository static_mutations` rewrites the lists.
+//! `audits/controls/README.md` lists these bugs, and those that exist only as run-time mutations
+//! (`docs/engine/mutations.md`). `INTERLOCK_BLESS=1 cargo test --test repository static_mutations`
+//! rewrites the lists.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -23,7 +24,7 @@ fn read(path: impl AsRef<Path>) -> String {
     std::fs::read_to_string(root().join(path)).expect("a file of this workspace is readable")
 }
 
-/// The ids of the lines `M01 "M-01" "S-01 S-02" "the bug"`.
+/// Returns the bug ids from catalogue lines such as `M01 "M-01" "S-01 S-02" "the bug"`.
 fn bugs(catalogue: &str) -> Vec<String> {
     let rows = catalogue
         .lines()
@@ -33,7 +34,7 @@ fn bugs(catalogue: &str) -> Vec<String> {
         .collect()
 }
 
-/// The ids of `mutant!(M01)` below a folder.
+/// Collects the ids of all switches such as `mutant!(M01)` under a directory.
 fn switches(folder: &Path, found: &mut BTreeSet<String>) {
     for entry in std::fs::read_dir(folder).expect("the engine's source is readable") {
         let path = entry.expect("its entries too").path();
@@ -61,7 +62,7 @@ fn controls() -> Manifest {
     Manifest::parse(CONTROLS, &read(CONTROLS)).expect("the manifest can be read")
 }
 
-/// What sees the static form of a bug.
+/// Returns the lints and check kinds that detect the static form of a bug.
 fn seen_by(claim: &Claim) -> String {
     let names = claim.checks.iter().map(|check| match &check.kind {
         CheckKind::LintAbsent { lint, .. } => format!("`{lint}`"),
@@ -70,7 +71,8 @@ fn seen_by(claim: &Claim) -> String {
     names.collect::<Vec<_>>().join(", ")
 }
 
-/// What the page lists: the static forms, and the bugs that have only one.
+/// Renders the page's lists: the static forms, then the bugs that have only a run-time or only a
+/// static form.
 fn lists(bugs: &[String], at_run_time: &BTreeSet<String>, manifest: &Manifest) -> String {
     let mut text = format!("{TABLE}| --- | --- | --- |\n");
     for claim in &manifest.claims {
@@ -95,7 +97,7 @@ fn lists(bugs: &[String], at_run_time: &BTreeSet<String>, manifest: &Manifest) -
     format!("{text}\nOnly at run time: {only_run_time}\n\nOnly in the source: {only_static}\n")
 }
 
-/// The page with these lists at its end.
+/// Returns `page` with its trailing lists replaced by `lists`.
 fn with_lists(page: &str, lists: &str) -> String {
     let begin = page.find(TABLE).expect("the page has its table");
     format!("{}{lists}", &page[..begin])
@@ -112,12 +114,14 @@ fn every_bug_has_a_form_and_the_page_lists_them() {
         bugs.iter().cloned().collect(),
         "ids that have a form, and those of the catalogue"
     );
+
     let page = read(PAGE);
     let current = with_lists(&page, &lists(&bugs, &at_run_time, &manifest));
     if std::env::var_os("INTERLOCK_BLESS").is_some_and(|value| value == "1") {
         std::fs::write(root().join(PAGE), current).expect("audits/ is writable");
         return;
     }
+
     let stale = page
         .lines()
         .zip(current.lines())

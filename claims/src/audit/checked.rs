@@ -1,4 +1,5 @@
-//! One claim on its way to a verdict: its checks in every build, and the assumptions that these need.
+//! The intermediate state of a claim: its checks, run in every build, and the assumptions that they
+//! need.
 
 use std::cell::RefCell;
 
@@ -13,10 +14,11 @@ use crate::symbol_record::{named_symbols, rests_on};
 use crate::verdict::{Grounds, Verdict, confidence, verdict};
 use crate::{Assume, CheckResult, Claim, ClaimResult, ControlResult, check, mending, subject};
 
-/// Places that are named for one predicate; more are counted.
+/// The maximum number of locations listed per `cfg` predicate. The rest are only counted.
 const N_PLACES_MAX: usize = 8;
 
-/// The weight of the same bug beside what a check names.
+/// The treatment of a similar bug found near a check's subject: a remark, or a doubt that blocks
+/// VERIFIED.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum NextDoor {
     Remark,
@@ -30,13 +32,14 @@ pub(super) struct Checked<'m> {
     pub(super) trail: Trail,
     pub(super) controls: Vec<ControlResult>,
     pub(super) remarks: Vec<String>,
-    /// Doubts about the manifest.
+    /// Doubts that the manifest checks the right code.
     doubts: Vec<String>,
     assumed: Vec<Assume>,
 }
 
 impl<'m> Checked<'m> {
-    /// Runs the checks, and again without each assumption: one that changes nothing is not needed.
+    /// Runs the claim's checks, then reruns them without each assumption to find assumptions that
+    /// are not needed.
     pub(super) fn of(
         builds: &[Analysis<'_>],
         all: &[Claim],
@@ -45,6 +48,7 @@ impl<'m> Checked<'m> {
         tell: &mut dyn FnMut(usize),
     ) -> Checked<'m> {
         let mut checked = Checked::assuming(builds, claim, claim.assumes.clone(), tell);
+
         let mut needless = Vec::new();
         for assume in &claim.assumes {
             let others = checked
@@ -62,7 +66,9 @@ impl<'m> Checked<'m> {
                 checked = without;
             }
         }
-        // A check that fails, or finds nothing to look at, needs none.
+
+        // A failing or vacuous check needs no assumptions, so remark on unneeded ones only if all
+        // checks pass.
         if checked
             .checks
             .iter()
@@ -74,6 +80,7 @@ impl<'m> Checked<'m> {
         if next_door == NextDoor::Remark {
             checked.remarks.append(&mut checked.doubts);
         }
+
         checked
     }
 
@@ -86,6 +93,7 @@ impl<'m> Checked<'m> {
         let (trail, mut neighbours, mut checks) =
             (RefCell::default(), Neighbours::default(), Vec::new());
         let workspaces: Vec<&Workspace> = builds.iter().map(|build| build.workspace).collect();
+
         for (idx, check) in claim.checks.iter().enumerate() {
             tell(idx);
             let outcomes = builds.iter().enumerate().map(|(at, analysis)| {
@@ -110,6 +118,7 @@ impl<'m> Checked<'m> {
                 outcome,
             }));
         }
+
         if checks
             .iter()
             .all(|check| check.outcome.status == Status::Pass)
@@ -124,6 +133,7 @@ impl<'m> Checked<'m> {
             neighbours.add_described_lock(&inquiry, claim);
             neighbours.add_default_features(&inquiry);
         }
+
         let (remarks, doubts) = (
             neighbours.twins.into_iter().collect(),
             neighbours.doubts.into_iter().collect(),
@@ -150,6 +160,7 @@ impl<'m> Checked<'m> {
             assumed,
         } = self;
         let workspaces: Vec<&Workspace> = builds.iter().map(|build| build.workspace).collect();
+
         let verdict = match scope_verdict(workspaces[0], claim, verdict(&checks, &controls)) {
             Verdict::Verified if !doubts.is_empty() => Verdict::Inconclusive(doubts.join("; ")),
             Verdict::Inconclusive(why) => {
@@ -165,6 +176,7 @@ impl<'m> Checked<'m> {
             }
             verdict => verdict,
         };
+
         let (grounds, symbols) = (
             Grounds::of(&checks, &controls),
             named_symbols(workspaces[0], claim),
@@ -185,7 +197,8 @@ impl<'m> Checked<'m> {
     }
 }
 
-/// The outcome of a further build, which says so where it is not a pass.
+/// Prefixes the messages of an outcome with the number of its build, unless the check passed or was
+/// not run.
 fn in_build(number: usize, mut outcome: Outcome) -> Outcome {
     let prefix = format!("in build {number}: ");
     match &mut outcome.status {
@@ -224,7 +237,8 @@ fn unread(trail: &Trail) -> Vec<String> {
         .collect()
 }
 
-/// A claim whose scope names something that does not exist is not VERIFIED.
+/// Turns a VERIFIED verdict into INCONCLUSIVE if the claim's scope names a function that does not
+/// exist.
 fn scope_verdict(workspace: &Workspace, claim: &Claim, verdict: Verdict) -> Verdict {
     if verdict != Verdict::Verified {
         return verdict;

@@ -1,7 +1,7 @@
 //! `call-absent-under-lock`: a callee does not run while a function holds a guard of a lock class.
 //!
-//! Calls under the lock are followed. Sites are the points at which the guard is held. A call whose receiver is not
-//! known and whose name is the callee's leaves the check unresolved.
+//! Calls made under the lock are followed. The sites are the points at which the guard is held. A
+//! call with the callee's name and an unknown receiver leaves the check unresolved.
 
 use interlock_lints::Certainty;
 use interlock_source::{Acquisition, Function, Goal, LockClass, Point, Subject, Workspace};
@@ -24,6 +24,7 @@ pub(crate) fn check(
     let (workspace, class) = (inquiry.analysis.workspace, &lock.lock.class);
     let mut search = Search::default();
     let mut under_lock = Vec::new();
+
     for (body, point) in points(workspace, functions) {
         let Some(held) = held_of(point, class) else {
             continue;
@@ -47,6 +48,7 @@ pub(crate) fn check(
         }
         under_lock.extend((held.must || inquiry.is_control()).then_some((body, point)));
     }
+
     let is_live = |point: &&Point| {
         let mut live = functions.iter().flat_map(|function| {
             inquiry
@@ -67,6 +69,7 @@ pub(crate) fn check(
         let found = calls.filter_map(|point| within_calls(workspace, call, class, &reached, point));
         search.counterexamples.extend(found);
     }
+
     search.doubts = inquiry.doubts(
         functions,
         Some(lock),
@@ -81,7 +84,8 @@ pub(crate) fn check(
         .absence(vacuous.or_else(|| unknown_callee(inquiry, call)))
 }
 
-/// True if a call has the callee's name. The manifest may name its trait, another path to it, or the wrong type.
+/// Returns `true` if a call has the callee's bare name. The match is loose because the manifest may
+/// name the trait, another path, or the wrong type.
 pub(crate) fn may_be(subject: &Subject, call: &str) -> bool {
     let Subject::Call { name, path } = subject else {
         return false;
@@ -89,7 +93,8 @@ pub(crate) fn may_be(subject: &Subject, call: &str) -> bool {
     *name == bare_name(call) || path.is_some_and(|path| bare_name(&path) == bare_name(call))
 }
 
-/// A misspelt callee is absent everywhere.
+/// Returns the reason why the check is vacuous if nothing declares or calls `call`. A misspelt
+/// callee would otherwise always pass.
 fn unknown_callee(inquiry: &Inquiry<'_, '_>, call: &str) -> Option<String> {
     let workspace = inquiry.analysis.workspace;
     let fits = |path| {
@@ -116,6 +121,7 @@ fn unknown_callee(inquiry: &Inquiry<'_, '_>, call: &str) -> Option<String> {
     {
         return None;
     }
+
     let near = nearest_paths(
         call,
         workspace
@@ -150,7 +156,7 @@ fn within_calls(
     ))
 }
 
-/// The name of the callee at a point, if it is the one of the check.
+/// Returns the name of the callee at `point` if it matches `call`.
 fn fitting(call: &str, point: &Point) -> Option<String> {
     Callee::at(point)
         .filter(|callee| callee.fit(call) == Fit::Yes)

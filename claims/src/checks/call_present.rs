@@ -1,6 +1,8 @@
-//! `call-present`: a path from the entry of a function reaches a call of a callee, also within what it calls or starts.
+//! `call-present`: some path from a function's entry reaches a given call, directly or in code that
+//! the function calls or spawns.
 //!
-//! Sites are the live calls of the function. A call in dead code, or in a closure that nobody calls, is none.
+//! The sites are the function's live calls, which exclude dead code and closures that are never
+//! called.
 
 use interlock_lints::Certainty;
 use interlock_source::{Function, Goal, LiveCall, PointKind};
@@ -12,7 +14,7 @@ use crate::outcome::{Evidence, Outcome, Status};
 use crate::place::{Place, Site};
 use crate::points::{points, what_happens};
 
-/// Each of several functions must have the call.
+/// Runs the check. If the symbol matches several functions, each must contain the call.
 pub(crate) fn check(inquiry: &Inquiry<'_, '_>, call: &str, functions: &[&Function]) -> Outcome {
     let outcomes = functions
         .iter()
@@ -27,6 +29,7 @@ fn of_function(inquiry: &Inquiry<'_, '_>, call: &str, function: &Function) -> Ou
     let live = inquiry.analysis.prover().live_calls(function, &|word| {
         inquiry.is_control() || inquiry.vouches_for(word)
     });
+
     let own = live
         .iter()
         .filter(|live| live.chain.is_empty() && Callee::at(&live.point).is_some());
@@ -42,6 +45,7 @@ fn of_function(inquiry: &Inquiry<'_, '_>, call: &str, function: &Function) -> Ou
         .collect();
     sites.sort();
     sites.dedup();
+
     let found = live.iter().filter_map(|live| seen(inquiry, call, live));
     let (mut doubts, present): (Vec<Evidence>, Vec<Evidence>) =
         found.partition(Evidence::is_assumed);
@@ -58,7 +62,7 @@ fn of_function(inquiry: &Inquiry<'_, '_>, call: &str, function: &Function) -> Ou
             .borrow_mut()
             .followed
             .extend(places.map(|place| interlock_source::Name::new(&place.item)));
-        // Code of another build may return before it.
+        // Code behind an unread `cfg` may return before the call.
         let unread = inquiry.doubts(&[function], None, Goal::Unread);
         return unresolved(sites.clone(), unread).unwrap_or(Outcome {
             status: Status::Pass,
@@ -66,6 +70,7 @@ fn of_function(inquiry: &Inquiry<'_, '_>, call: &str, function: &Function) -> Ou
             evidence: present,
         });
     }
+
     doubts.extend(inquiry.doubts(
         &[function],
         None,
@@ -77,6 +82,7 @@ fn of_function(inquiry: &Inquiry<'_, '_>, call: &str, function: &Function) -> Ou
     if !inquiry.is_control() && points(workspace, &[function]).next().is_none() {
         return Outcome::without_sites(Status::Vacuous("the function calls nothing".to_owned()));
     }
+
     let absent = Evidence::new(
         Certainty::Derived,
         Place::of_function(workspace, function),
@@ -104,10 +110,12 @@ fn unresolved(sites: Vec<Site>, doubts: Vec<Evidence>) -> Option<Outcome> {
     })
 }
 
-/// The evidence that a live call is, if it may be of the callee.
+/// Returns the evidence for a live call that may match `call`. It is `assumed` if the match is
+/// doubtful.
 fn seen(inquiry: &Inquiry<'_, '_>, call: &str, live: &LiveCall) -> Option<Evidence> {
     let workspace = inquiry.analysis.workspace;
     let callee = Callee::at(&live.point).filter(|callee| callee.fit(call) != Fit::No)?;
+
     let is_own = matches!(&live.point.kind, PointKind::Call(own) if !own.targets.is_empty())
         && inquiry.analysis.prover().paths_named(call).count() == 1;
     let argument = call
@@ -130,6 +138,7 @@ fn seen(inquiry: &Inquiry<'_, '_>, call: &str, live: &LiveCall) -> Option<Eviden
         }
         doubt => doubt.map(str::to_owned),
     };
+
     let (certainty, but) = match doubt {
         Some(doubt) => (
             Certainty::Assumed("this call is the one that is meant, and runs".to_owned()),

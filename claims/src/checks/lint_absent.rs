@@ -1,7 +1,8 @@
-//! `lint-absent`: the bug that a lint looks for is not in a function.
+//! `lint-absent`: a function is free of the bug that a lint looks for.
 //!
-//! A finding with a place in the function refutes, a suppressed one too: a comment is no evidence. The lint's silence
-//! proves nothing, so the prover is asked the lint's question. Sites are the points that the lint could have looked at.
+//! Any finding located in the function refutes the claim, even a suppressed one, since a comment is
+//! not evidence. A silent lint proves nothing, so the prover also searches for the same bug. The
+//! sites are the points that the lint could have examined.
 
 use std::collections::BTreeSet;
 
@@ -13,17 +14,17 @@ use crate::outcome::{Evidence, Outcome, Search};
 use crate::place::{Place, Site};
 use crate::points::{points, what_happens};
 
-/// The things that a lint looks at.
+/// The kinds of points that a lint examines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Subject {
-    /// Locks of these families, with the words for their operations.
+    /// Locks of these families, with the noun phrase that describes them in messages.
     Locks(&'static [LockFamily], &'static str),
     Calls,
     Tasks,
     Anything,
 }
 
-/// The lints about a thread that comes back to a lock which it has.
+/// The lints that report a thread acquiring a lock it already holds.
 pub(crate) const REENTRIES: [&str; 4] = [
     "reentrant-lock",
     "recursive-read",
@@ -43,6 +44,7 @@ pub(crate) fn check(inquiry: &Inquiry<'_, '_>, lint: &str, functions: &[&Functio
             what_happens(point),
         ));
     }
+
     let findings = inquiry
         .analysis
         .findings()
@@ -72,6 +74,7 @@ pub(crate) fn check(inquiry: &Inquiry<'_, '_>, lint: &str, functions: &[&Functio
             ..found
         });
     }
+
     if !inquiry.is_control() {
         search.doubts = doubts(inquiry, lint, functions);
     }
@@ -80,7 +83,7 @@ pub(crate) fn check(inquiry: &Inquiry<'_, '_>, lint: &str, functions: &[&Functio
         .absence(vacuous)
 }
 
-/// The question of a lint, asked from above.
+/// Asks the prover for all paths on which the lint's bug might occur, and returns them as doubts.
 fn doubts(inquiry: &Inquiry<'_, '_>, lint: &str, functions: &[&Function]) -> Vec<Evidence> {
     let goal = match lint {
         "unawaited-future" => Goal::LostFuture,
@@ -104,7 +107,8 @@ fn doubts(inquiry: &Inquiry<'_, '_>, lint: &str, functions: &[&Function]) -> Vec
     doubts
 }
 
-/// The lint leaves out the rings whose parties it takes never to meet.
+/// Returns a doubt if the guard's lock is on any cycle of the lock graph, because the lint omits
+/// cycles whose parties it believes never run concurrently.
 fn ring_through(
     inquiry: &Inquiry<'_, '_>,
     guard: &Acquisition,
@@ -125,7 +129,7 @@ fn ring_through(
     })
 }
 
-/// The reason why a lint has nothing to look at, with the lint that has.
+/// Explains why the lint has nothing to examine in these functions, and suggests a lint that has.
 fn nothing_to_see(workspace: &Workspace, lint: &str, functions: &[&Function]) -> String {
     let sees = |other: &&str| {
         points(workspace, functions).any(|(_, point)| Subject::of(other).concerns(point))
@@ -143,7 +147,7 @@ fn nothing_to_see(workspace: &Workspace, lint: &str, functions: &[&Function]) ->
     )
 }
 
-/// The classes that functions acquire or hold, themselves or in calls.
+/// Returns the lock classes that the functions acquire, directly or through calls.
 pub(crate) fn locks_of(workspace: &Workspace, functions: &[&Function]) -> BTreeSet<String> {
     let effects =
         points(workspace, functions).flat_map(|(body, point)| workspace.effects(body, point));
@@ -152,7 +156,8 @@ pub(crate) fn locks_of(workspace: &Workspace, functions: &[&Function]) -> BTreeS
         .collect()
 }
 
-/// A control that brings a lock of its own shows nothing about the function.
+/// Returns `true` if the finding has no locks or involves a lock that the unedited functions use. A
+/// control that introduces its own lock proves nothing about them.
 fn is_about_own_lock(original: &Workspace, finding: &Finding, functions: &[&Function]) -> bool {
     let before: Vec<&Function> = functions
         .iter()
@@ -203,7 +208,7 @@ impl Subject {
         }
     }
 
-    /// True if the lint could look at the point.
+    /// Returns `true` if the lint could examine `point`.
     fn concerns(self, point: &Point) -> bool {
         match self {
             Subject::Locks(families, _) => {

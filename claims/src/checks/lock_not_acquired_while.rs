@@ -1,7 +1,8 @@
 //! `lock-not-acquired-while`: a function never waits for a lock class while it holds a guard of it.
 //!
-//! Sites are the acquisitions of the class in the function and every point at which a guard of it is held. A callee that
-//! waits for a guard of its own counts, too. One `try_lock` does not wait; a loop of them and a timeout do.
+//! The sites are the function's acquisitions of the class and every point at which it holds such a
+//! guard. A callee that waits for its own guard also counts. A single `try_lock` does not wait, but
+//! a loop of them or a timeout does.
 
 use interlock_lints::Certainty;
 use interlock_source::{
@@ -22,6 +23,7 @@ pub(crate) fn check(
 ) -> Outcome {
     let (workspace, class) = (inquiry.analysis.workspace, &lock.lock.class);
     let mut search = Search::default();
+
     let own: Vec<_> = points(workspace, functions).collect();
     for (body, point) in &own {
         if held_of(point, class).is_some() {
@@ -41,6 +43,7 @@ pub(crate) fn check(
             ));
         }
     }
+
     let is_own = |body: &Body| {
         functions
             .iter()
@@ -58,6 +61,7 @@ pub(crate) fn check(
                 .flat_map(|point| reentries(inquiry, class, callee.body, point)),
         );
     }
+
     search.doubts = inquiry.doubts(functions, Some(lock), Goal::Lock(lock));
     let vacuous = search
         .sites
@@ -81,8 +85,10 @@ fn reentries(
     let (workspace, Some(held)) = (inquiry.analysis.workspace, held_of(point, class)) else {
         return Vec::new();
     };
+
     let effects = workspace.effects(body, point).into_iter();
-    // The cell may be filled by then: that is the prover's doubt, and no counterexample.
+    // The cell may already be initialised, so this is a doubt for the prover rather than a
+    // counterexample.
     let runs_once = |step: &ChainStep| {
         ["get_or_init", "get_or_try_init", "call_once"]
             .iter()
@@ -90,6 +96,7 @@ fn reentries(
     };
     let effects =
         effects.filter(|effect| inquiry.is_control() || !effect.chain.iter().any(runs_once));
+
     let again = effects.filter(|effect| waits_for(effect, class) && effect.is_under(held));
     again
         .map(|effect| {
@@ -102,7 +109,8 @@ fn reentries(
         .collect()
 }
 
-/// A guard that only some paths hold refutes nothing: no run may take them. A control is noticed all the same.
+/// Marks the evidence as `assumed` if the guard is held only on some paths, since those may never
+/// be taken. Under a control the evidence stays as it is.
 pub(crate) fn if_held(inquiry: &Inquiry<'_, '_>, held: &Held, evidence: Evidence) -> Evidence {
     if held.must || inquiry.is_control() {
         return evidence;
@@ -113,7 +121,7 @@ pub(crate) fn if_held(inquiry: &Inquiry<'_, '_>, held: &Held, evidence: Evidence
     }
 }
 
-/// Whether an effect acquires the class and may wait for it.
+/// Returns `true` if the effect acquires `class` and may wait for it.
 pub(crate) fn waits_for(effect: &Effect, class: &LockClass) -> bool {
     effect.acquisition.lock.class == *class && effect.acquisition.wait != Wait::Never
 }
@@ -141,7 +149,7 @@ fn reentry(
         .because(acquired, "acquired again here")
 }
 
-/// Adds where the guard was acquired, and the calls that it came out of.
+/// Appends the steps that show the guard's acquisition and the calls that returned the guard.
 pub(crate) fn held_step(
     workspace: &Workspace,
     body: &Body,
@@ -156,7 +164,7 @@ pub(crate) fn held_step(
         .because(place, message)
 }
 
-/// How sure it is that the effect happens.
+/// Returns the certainty that the effect happens.
 pub(crate) fn certainty(effect: &Effect) -> Certainty {
     match effect.assumed {
         Some(assumption) => Certainty::Assumed(assumption.text().to_owned()),

@@ -1,7 +1,7 @@
 //! `lock-not-reachable`: no call chain from a function waits for a lock class.
 //!
-//! Spawned tasks and the receivers of channels are other roots: what they acquire does not count, unless the function
-//! waits for them. Sites are the calls and acquisitions looked at.
+//! Spawned tasks and channel receivers are separate roots, so their acquisitions count only if the
+//! function waits for them. The sites are the calls and acquisitions examined.
 
 use interlock_source::{Acquisition, Effect, Function, Goal, Point, PointKind, Reach, Workspace};
 
@@ -18,6 +18,7 @@ pub(crate) fn check(
 ) -> Outcome {
     let workspace = inquiry.analysis.workspace;
     let mut search = Search::default();
+
     for function in functions {
         let reach = workspace.reach(function);
         search.sites.extend(sites(workspace, &reach));
@@ -29,6 +30,7 @@ pub(crate) fn check(
             .counterexamples
             .extend(effects.map(|effect| counterexample(workspace, function, effect)));
     }
+
     search.doubts = inquiry.doubts(functions, None, Goal::Lock(lock));
     let vacuous = search
         .sites

@@ -1,4 +1,5 @@
-//! Controls that share one analysis: none of them edits what the checks of another look into.
+//! Batches controls into one analysis when none of them edits a function that another's checks
+//! examine.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,7 +9,8 @@ use super::{Plan, run, without_edits};
 use crate::analysis::Analysis;
 use crate::{CheckResult, Control, ControlResult, ControlVerdict};
 
-/// Up to so many controls have an analysis each, in which no other edit moves the lines of their evidence.
+/// With at most this many controls, each gets its own analysis, so that no other edit shifts the
+/// line numbers of its evidence.
 const N_ALONE: usize = 16;
 
 /// A control that is ready to run.
@@ -16,20 +18,21 @@ pub(crate) struct Trial<'a> {
     pub(crate) control: &'a Control,
     pub(crate) checks: &'a [CheckResult],
     pub(crate) plan: Plan,
-    /// The functions that the checks look into.
+    /// The functions that the claim's checks examine.
     pub(crate) followed: &'a BTreeSet<Name>,
 }
 
 #[derive(Default)]
 struct Batch {
-    /// Positions of its trials.
+    /// Indices of the trials in this batch.
     trials: Vec<usize>,
     texts: BTreeMap<Span, String>,
     edited: BTreeSet<Name>,
     followed: BTreeSet<Name>,
 }
 
-/// The results of the trials, in their order. `announce` is told the position of each before it runs.
+/// Runs the trials and returns their results in order. Calls `announce` with the index of each
+/// trial before it runs.
 pub(crate) fn run_all(
     original: &Analysis<'_>,
     trials: &[Trial<'_>],
@@ -45,6 +48,7 @@ pub(crate) fn run_all(
             None => batches.push(Batch::of(at, trial)),
         }
     }
+
     let mut results = BTreeMap::new();
     batches.reverse();
     while let Some(batch) = batches.pop() {
@@ -63,6 +67,7 @@ pub(crate) fn run_all(
                 batches.push(Batch::of(at, trial));
                 continue;
             }
+
             let overlap = || {
                 ControlVerdict::CouldNotApply("it edits a function and one within that".to_owned())
             };
@@ -72,6 +77,7 @@ pub(crate) fn run_all(
             );
         }
     }
+
     results.into_values().collect()
 }
 
@@ -107,7 +113,8 @@ impl Batch {
             .extend(trial.edited().chain(trial.followed.iter().copied()));
     }
 
-    /// True if a failure goes through a function that another control has edited.
+    /// Returns `true` if the failure's evidence passes through a function that another control of
+    /// the batch edited.
     fn has_helped(&self, trial: &Trial<'_>, result: &ControlResult) -> bool {
         let places = result.evidence.iter().flat_map(|found| {
             found

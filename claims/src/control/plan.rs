@@ -1,4 +1,4 @@
-//! The plan of a control: the text that each function has after its edits.
+//! Computes the text that each function has after a control's edits.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,18 +11,19 @@ use crate::place::changed_lines;
 use crate::subject::{counted, no_function};
 use crate::{AppliedEdit, Change, Control, ControlEdit, Excerpt, Place};
 
-/// The edits of a control, made on text.
+/// The edits of a control, applied to source text.
 #[derive(Debug, Default)]
 pub(crate) struct Plan {
     /// The new text of each function.
     pub(super) texts: BTreeMap<Span, String>,
     pub(super) edits: Vec<AppliedEdit>,
-    /// The reason why an edit was made elsewhere than the manifest says.
+    /// An explanation, if an edit was applied at a different location than the manifest specifies.
     pub(crate) moved: Option<String>,
 }
 
 impl Plan {
-    /// Makes the edits one after the other. `followed` are the functions that the claim's checks looked into.
+    /// Applies the control's edits in order. `followed` holds the functions that the claim's checks
+    /// examined.
     pub(crate) fn of(
         analysis: &Analysis<'_>,
         control: &Control,
@@ -35,6 +36,7 @@ impl Plan {
             if functions.is_empty() {
                 return Err(no_function(workspace, &edit.symbol));
             }
+
             let mut n_matches = 0;
             for function in functions {
                 let original = workspace.text(function.span);
@@ -61,6 +63,7 @@ impl Plan {
                         }
                         made => made.map_err(|error| error.to_string())?,
                     };
+
                 let lines = Excerpt::of(workspace, function.span);
                 let with = |text: &str| Excerpt {
                     text: lines.text.replacen(original, text, 1),
@@ -80,6 +83,7 @@ impl Plan {
             }
             check_matches(edit, n_matches)?;
         }
+
         if plan.edits.is_empty() {
             Err("the control has no edit".to_owned())
         } else {
@@ -88,8 +92,9 @@ impl Plan {
     }
 }
 
-/// The function with a control's text under its guard, and the line of that, where a refactoring has taken the pattern
-/// away and left its work: into a callee that the checks follow, or into another expression on the same variable.
+/// Relocates an edit whose pattern a refactoring has removed, by moving the code into a callee that
+/// the checks follow or rewriting the expression on the same variable. Returns the function's text
+/// with the control's code inserted under the guard, and the line of the insertion.
 fn moved(
     analysis: &Analysis<'_>,
     function: &Function,
@@ -104,6 +109,7 @@ fn moved(
             .split(' ')
             .any(|own| own == word)
     };
+
     let mut guarded = analysis.prover().guarded_code(function).into_iter();
     let at = match with_text(workspace, pattern).as_slice() {
         [callee] if followed.contains(&callee.path) => {
@@ -123,6 +129,7 @@ fn moved(
         }
         _ => return None,
     };
+
     let file = workspace.file(function.span.file);
     let (whole, code) = (file.bytes(function.span.range), file.bytes(at.range));
     let (before, after) = (
@@ -137,7 +144,7 @@ fn moved(
     Some((text, at.range.start.line))
 }
 
-/// An edit must change as many places as the manifest states, over all its functions.
+/// Checks that an edit changed as many places, across all its functions, as the manifest states.
 fn check_matches(edit: &ControlEdit, n_matches: usize) -> Result<(), String> {
     if n_matches == edit.matches {
         return Ok(());

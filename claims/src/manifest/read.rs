@@ -1,4 +1,4 @@
-//! From TOML to a manifest: every problem is noted with its line, and reading goes on.
+//! Parses TOML into a manifest, recording each problem with its line and continuing after it.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use super::{
 };
 use crate::nearest::{did_you_mean, nearest};
 
-/// Kinds that this version runs, then kinds that it only knows.
+/// The check kinds: first those that this version runs, then those that it only recognises.
 const KINDS: [&str; 9] = [
     "lint-absent",
     "lock-not-acquired-while",
@@ -30,6 +30,7 @@ pub(super) fn manifest(file: &str, text: &str) -> Result<Manifest, ManifestError
         file: file.to_owned(),
         problems,
     };
+
     let document = Document::new(text);
     let root =
         DeTable::parse(text).map_err(|error| failed(vec![syntax_problem(&document, &error)]))?;
@@ -39,6 +40,7 @@ pub(super) fn manifest(file: &str, text: &str) -> Result<Manifest, ManifestError
         table.reject_unknown_keys();
         parts
     };
+
     let problems = document.into_problems();
     match target {
         Some((target, builds)) if problems.is_empty() => Ok(Manifest {
@@ -173,6 +175,7 @@ fn claim(table: &Table<'_>) -> Claim {
             .filter_map(assume)
             .collect(),
     };
+
     if claim.checks.is_empty() {
         table
             .document
@@ -200,7 +203,7 @@ fn reject_unknown_checks(table: &Table<'_>, claim: &Claim) {
     }
 }
 
-/// An entry of `scope`: a symbol, or `{ symbol = "..", matches = n }`.
+/// Parses an entry of `scope`: a symbol, or `{ symbol = "..", matches = n }`.
 fn scope<'a>(claim: &Table<'a>, value: &'a Spanned<DeValue<'a>>) -> Option<Symbol> {
     let line = claim.document.line(value.span());
     if let Some(pattern) = value.get_ref().as_str() {
@@ -275,11 +278,12 @@ fn check(table: &Table<'_>) -> Check {
             };
         }
     };
+
     table.reject_unknown_keys();
     Check { line, kind }
 }
 
-/// A kind that this version does not run: its keys are not judged.
+/// Handles a check kind that this version cannot run. Its other keys are not validated.
 fn other_kind(table: &Table<'_>, kind: Located<String>) -> CheckKind {
     let is_missing = kind.value.is_empty();
     if !is_missing && !KINDS.contains(&kind.value.as_str()) {
@@ -331,14 +335,15 @@ fn control(table: &Table<'_>) -> Control {
     control
 }
 
-/// An entry of `edits`: a table of its own.
+/// Parses an entry of `edits`, which is a table of its own.
 fn whole_edit(table: &Table<'_>) -> Option<ControlEdit> {
     let edit = control_edit(table);
     table.reject_unknown_keys();
     edit
 }
 
-/// `check = n` or `checks = [..]`, counted from 1 in the manifest and from 0 here.
+/// Parses `check = n` or `checks = [..]`, converting the manifest's 1-based numbers to 0-based
+/// indices.
 fn named_checks(table: &Table<'_>) -> Vec<usize> {
     let mut checks = table.counts("checks");
     checks.extend(table.count("check"));
@@ -379,6 +384,7 @@ fn change(table: &Table<'_>) -> Option<Change> {
         table.document.problem(table.line, message);
         return None;
     };
+
     let text = table
         .text(KEYS.into_iter().find(|known| *known == key)?)?
         .value;
@@ -400,7 +406,7 @@ fn change(table: &Table<'_>) -> Option<Change> {
     })
 }
 
-/// `with` of a replacement, which may be empty: the code is then removed.
+/// Reads the `with` key of a replacement. An empty value removes the matched code.
 fn replacement(table: &Table<'_>) -> String {
     if !table.has("with") {
         table.missing("with");

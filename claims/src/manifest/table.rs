@@ -1,4 +1,5 @@
-//! A TOML table that knows its line and remembers which keys were asked for: the others are errors.
+//! A TOML table that tracks its line and the keys that were read, so that all other keys can be
+//! reported as unknown.
 
 use std::cell::RefCell;
 use std::ops::Range;
@@ -9,9 +10,9 @@ use toml::de::{DeTable, DeValue};
 use super::Problem;
 use crate::nearest::nearest;
 
-/// A manifest's text and what is wrong in it so far.
+/// A manifest's line index and the problems found so far.
 pub(super) struct Document {
-    /// The positions of its line ends.
+    /// The byte offsets of the newlines.
     newlines: Vec<usize>,
     problems: RefCell<Vec<Problem>>,
 }
@@ -42,7 +43,7 @@ impl Document {
     }
 }
 
-/// A value and the line it stands on.
+/// A value with its line in the manifest.
 pub(super) struct Located<T> {
     pub(super) value: T,
     pub(super) line: usize,
@@ -50,7 +51,7 @@ pub(super) struct Located<T> {
 
 /// A table of the manifest.
 pub(super) struct Table<'a> {
-    /// What the table is, for messages.
+    /// The table's name in error messages.
     what: &'static str,
     pub(super) line: usize,
     pub(super) document: &'a Document,
@@ -74,13 +75,13 @@ impl<'a> Table<'a> {
         }
     }
 
-    /// The value of a key; the key is known from here on.
+    /// Returns the value of `key`, and marks the key as known.
     fn get(&self, key: &'static str) -> Option<&'a Spanned<DeValue<'a>>> {
         self.known.borrow_mut().push(key);
         self.entries.get(key)
     }
 
-    /// Whether the table has the key, which is known from here on.
+    /// Returns `true` if the table has `key`, and marks the key as known.
     pub(super) fn has(&self, key: &'static str) -> bool {
         self.get(key).is_some()
     }
@@ -107,7 +108,7 @@ impl<'a> Table<'a> {
             .problem(self.line, format!("{} has no `{key}`", self.what));
     }
 
-    /// A text, empty or not.
+    /// Reads an optional string, which may be empty.
     pub(super) fn any_text(&self, key: &'static str) -> Option<Located<String>> {
         let value = self.get(key)?;
         let Some(text) = value.get_ref().as_str() else {
@@ -120,7 +121,7 @@ impl<'a> Table<'a> {
         })
     }
 
-    /// A text that must say something where it stands.
+    /// Reads an optional string, and records a problem if it is blank.
     pub(super) fn text(&self, key: &'static str) -> Option<Located<String>> {
         let text = self.any_text(key)?;
         if text.value.trim().is_empty() {
@@ -130,7 +131,7 @@ impl<'a> Table<'a> {
         Some(text)
     }
 
-    /// A text that must be there; empty after the problem is noted.
+    /// Reads a required string. If it is missing, records a problem and returns an empty string.
     pub(super) fn required(&self, key: &'static str) -> Located<String> {
         if !self.has(key) {
             self.missing(key);
@@ -185,7 +186,7 @@ impl<'a> Table<'a> {
         counts
     }
 
-    /// The tables of an array of tables.
+    /// Reads an array of tables.
     pub(super) fn tables(&self, key: &'static str, what: &'static str) -> Vec<Table<'a>> {
         let expected = "an array of tables";
         let mut tables = Vec::new();
@@ -198,7 +199,7 @@ impl<'a> Table<'a> {
         tables
     }
 
-    /// A table that must be there.
+    /// Reads a required table.
     pub(super) fn table(&self, key: &'static str, what: &'static str) -> Option<Table<'a>> {
         let Some(value) = self.get(key) else {
             self.missing(key);
@@ -227,7 +228,7 @@ impl<'a> Table<'a> {
         ))
     }
 
-    /// Notes the keys that nothing asked for.
+    /// Records a problem for each key that was never read.
     pub(super) fn reject_unknown_keys(&self) {
         let known = self.known.borrow();
         for key in self.entries.keys() {

@@ -1,4 +1,4 @@
-//! Whole audits of small crates: each verdict beside its twin.
+//! End-to-end audits of small crates, with a passing and a failing case for each verdict.
 
 use interlock_claims::{
     Audit, ClaimResult, ControlMode, ControlVerdict, Manifest, NotRunPolicy, Status, Verdict, run,
@@ -115,7 +115,7 @@ fn assert_inconclusive(result: &ClaimResult, because: &str) {
     }
 }
 
-/// A check that holds, with a control that breaks it.
+/// Returns a claim whose check passes and whose control makes it fail.
 fn raft_claim() -> String {
     raft_check("run")
         + &replace(
@@ -137,6 +137,7 @@ fn a_held_claim_with_a_failing_control_is_verified() {
         Some("MEDIUM")
     );
     assert!(result.checks[0].outcome.sites.len() >= 3);
+
     let control = &result.controls[0];
     assert_eq!(
         (&control.verdict, &control.failed_checks[..]),

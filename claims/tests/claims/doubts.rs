@@ -1,4 +1,5 @@
-//! Each rule of `docs/doubts.md`: code that comes back to a lock on a hidden way, and its twin that takes another lock.
+//! Tests each rule of `docs/doubts.md` with code that re-acquires a lock on a hidden path, and a
+//! variant that takes a different lock.
 
 use interlock_claims::{ClaimResult, ControlMode, Manifest, Status, Verdict, run_builds};
 use interlock_source::{Edition, LoadOptions, Sources, Workspace};
@@ -42,7 +43,8 @@ fn decide_in(workspace: &Workspace, claim: &str) -> ClaimResult {
         .remove(0)
 }
 
-/// `LOCK` in `body` stands for the statements that acquire the guard; without it they come first.
+/// Builds a test program. `LOCK` in `body` expands to the statements that acquire the guard, which
+/// come first if `body` has no `LOCK`.
 fn program(touched: &str, items: &str, body: &str) -> String {
     let body = if body.contains("LOCK") {
         body.to_owned()
@@ -168,6 +170,7 @@ fn waiting_for_a_task_is_waiting_for_its_locks() {
         "",
         "for _ in 0..n { if node.TOUCHED.try_lock().is_ok() { break; } }",
     );
+
     check_doubt(
         &program(
             "other",
@@ -395,6 +398,7 @@ fn controls_that_share_an_analysis_are_judged_each_by_its_own_edit() {
         };
         manifest += &format!("[[claim]]\nid = 'c{n}'\ntitle = 't'\n{claim}");
     }
+
     let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &text));
     let audit = run_builds(
         &Manifest::parse("audit.toml", &manifest).unwrap(),
@@ -402,6 +406,7 @@ fn controls_that_share_an_analysis_are_judged_each_by_its_own_edit() {
         ControlMode::Run,
         &mut |_| (),
     );
+
     let verified: Vec<bool> = audit
         .claims
         .iter()
@@ -575,6 +580,7 @@ fn a_default_feature_cannot_be_assumed_away() {
         std::fs::write(root.join("Cargo.toml"), package).expect("a temporary file");
         let text = program("log", "", "#[cfg(feature = \"eager\")] node.touch();");
         std::fs::write(root.join("src/lib.rs"), text).expect("a temporary file");
+
         let options = LoadOptions {
             dir: root.clone(),
             offline: true,
@@ -586,6 +592,7 @@ fn a_default_feature_cannot_be_assumed_away() {
         std::fs::remove_dir_all(&root).expect("the folder is ours");
         verdict
     };
+
     assert!(
         matches!(verdict("full"), Verdict::Inconclusive(why) if why.contains("is a default feature"))
     );

@@ -1,4 +1,4 @@
-//! Manifests that are right, and what is said of those that are not.
+//! Tests of valid manifests, and of the errors reported for invalid ones.
 
 use interlock_claims::{Change, CheckKind, Manifest, TargetSource};
 

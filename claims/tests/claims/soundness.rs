@@ -1,7 +1,9 @@
-//! Random programs of locks, calls, closures and stored functions are audited, compiled and run: none that is VERIFIED locks twice.
+//! Audits, compiles and runs random programs of locks, calls, closures and stored functions, and
+//! asserts that no VERIFIED program locks twice.
 //!
-//! The audit reads `std::sync::Mutex`. The compiled programs have a watchdog in its place, which notes the acquisition
-//! that would wait for ever and lets it pass, so no clock decides. `INTERLOCK_SCALE=full` makes ten times as many.
+//! The audit sees `std::sync::Mutex`. The compiled programs use a watchdog instead, which records
+//! an acquisition that would wait forever and lets it proceed, so no timeout is needed.
+//! `INTERLOCK_SCALE=full` generates ten times as many programs.
 
 use std::path::Path;
 use std::process::Command;
@@ -13,7 +15,8 @@ use rand::{Rng, SeedableRng};
 
 const N_FUNCTIONS: usize = 4;
 
-/// Every thread is joined before its parent goes on, so a lock that is taken will never be released.
+/// A mutex that records a deadlock instead of waiting. Every thread is joined before its parent
+/// continues, so waiting for a held lock would never end.
 const WATCHDOG: &str = "
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 static HUNG: AtomicBool = AtomicBool::new(false);
@@ -41,7 +44,8 @@ trait Step { fn step(&self); }
 pub fn entry() { { let first = S.a.lock().unwrap(); drop(first); } f0(); }
 ";
 
-/// `@` stands for more statements, `#` for a lock, `$` for a later function, `%` for a name of its own.
+/// Statement templates. `@` expands to more statements, `#` to a lock, `$` to a later function, and
+/// `%` to a unique name suffix.
 const STATEMENTS: [&str; 26] = [
     "let _guard = #.lock().unwrap(); @",
     "{ let _guard = #.lock().unwrap(); @ }",
@@ -88,7 +92,7 @@ with = 'let again = S.a.lock();'
 ";
 
 fn statements(random: &mut SmallRng, function: usize, depth: u32) -> String {
-    // Two in five are of the first kinds, which acquire.
+    // Two in five statements are drawn from the first templates, which acquire a lock.
     let n_kinds = if random.gen_ratio(2, 5) {
         7
     } else {
@@ -136,13 +140,14 @@ fn verdict(program: &str) -> Verdict {
     .verdict
 }
 
-/// For each program, true if it has locked `State::a` twice.
+/// Compiles and runs the programs. Returns, for each, `true` if it locked `State::a` twice.
 fn executed(programs: &[String]) -> Vec<bool> {
     let (mut text, mut main) = (WATCHDOG.to_owned(), String::new());
     for (at, program) in programs.iter().enumerate() {
         text += &format!("mod m{at} {{ use crate::Mutex; {ITEMS}{program} }}\n");
         main += &format!("m{at}::entry(); println!(\"{{}}\", HUNG.swap(false, SeqCst));\n");
     }
+
     let source = Path::new(env!("CARGO_TARGET_TMPDIR")).join("random_programs.rs");
     let binary = source.with_extension(std::env::consts::EXE_EXTENSION);
     std::fs::write(&source, format!("{text} fn main() {{ {main} }}")).unwrap();
@@ -156,6 +161,7 @@ fn executed(programs: &[String]) -> Vec<bool> {
         "{}",
         String::from_utf8_lossy(&built.stderr)
     );
+
     String::from_utf8(Command::new(binary).output().unwrap().stdout)
         .unwrap()
         .lines()
@@ -177,6 +183,7 @@ fn no_verified_program_locks_twice_and_no_other_is_refuted() {
         .zip(executed(&programs))
         .collect();
     assert_eq!(results.len(), programs.len());
+
     let wrong = results.iter().zip(&programs).filter(|(result, _)| {
         matches!(
             result,
@@ -192,6 +199,7 @@ fn no_verified_program_locks_twice_and_no_other_is_refuted() {
         wrong.len(),
         wrong.join("\n")
     );
+
     let n_hung = results.iter().filter(|(_, has_hung)| *has_hung).count();
     let n_verified = results
         .iter()

@@ -9,14 +9,13 @@ use crate::{Finding, Level, LintContext, declare_lint};
 
 declare_lint! {
     /// ## What it finds
-    /// `get`, `insert`, `entry`, `len`, `iter`, `remove` or another operation of a `DashMap` while a reference into
-    /// that map is alive (`Ref`, `RefMut`, `Entry`, or what an iterator yielded), exclusively on either side: in one
-    /// function, or through calls.
+    /// A `DashMap` operation (`get`, `insert`, `entry`, `len`, `iter`, `remove`, ..) while a
+    /// reference into the map is alive (`Ref`, `RefMut`, `Entry`, an iterator item), directly or
+    /// through calls, if either access is exclusive.
     ///
     /// ## Why it matters
-    /// The reference holds the lock of its shard. An operation that needs the same shard waits for it on the same
-    /// thread: it hangs at 0 % CPU. `len`, `iter`, `retain` and `clear` need every shard and hang each time, the
-    /// others when both keys share a shard.
+    /// The reference locks its shard, so the thread deadlocks if it needs that shard again: always
+    /// with `len`, `iter`, `retain` and `clear`, otherwise when both keys share a shard.
     ///
     /// ## Fires
     /// ```rust,fires
@@ -33,7 +32,7 @@ declare_lint! {
     /// }
     /// ```
     ///
-    /// Through a call, by a method of the same map:
+    /// Through a method call:
     ///
     /// ```rust,fires
     /// use dashmap::DashMap;
@@ -69,8 +68,8 @@ declare_lint! {
     /// }
     /// ```
     ///
-    /// Two readers: `DashMap` lets a reader in while a writer waits (5.3.4 and later do, 5.1 and 5.2 did not), so a read
-    /// under a read never waits for itself.
+    /// Two reads: `DashMap` readers do not queue behind a waiting writer (since 5.3.4; in 5.1 and
+    /// 5.2 they did).
     ///
     /// ```rust,silent
     /// use dashmap::DashMap;
@@ -82,8 +81,8 @@ declare_lint! {
     /// ```
     ///
     /// ## Limits
-    /// Maps that are reached by two different paths are taken for two maps. A change while the map is iterated is
-    /// `dashmap-mutation-in-iteration`; a reference that lives across an `.await` is `guard-across-await`.
+    /// Maps with different access paths count as different. See `dashmap-mutation-in-iteration` for
+    /// changes during iteration and `guard-across-await` for references held across `.await`.
     pub(crate) static LINT = {
         id: "dashmap-guard-reentry",
         level: Level::Deny,
@@ -95,7 +94,7 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     findings.extend(context.reentries(may_deadlock).iter().map(finding));
 }
 
-/// Whether an acquisition under a guard of the same lock is this lint's matter.
+/// Returns `true` if this lint covers acquiring `wanted` while `held` locks the same map.
 pub(crate) fn may_deadlock(held: &Acquisition, wanted: &Acquisition) -> bool {
     held.family == LockFamily::Map
         && wanted.wait != Wait::Never

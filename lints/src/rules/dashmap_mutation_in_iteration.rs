@@ -8,12 +8,12 @@ use crate::{Finding, Level, LintContext, declare_lint};
 
 declare_lint! {
     /// ## What it finds
-    /// `insert`, `remove`, `entry`, `get_mut`, `retain`, `clear` or another change of a `DashMap` while an iterator
-    /// of that map, or a reference that it yielded, is alive: in one function, or through calls.
+    /// A `DashMap` is changed (`insert`, `remove`, `entry`, `get_mut`, `retain`, `clear`, ..) while
+    /// its iterator or a yielded item is alive, directly or through calls.
     ///
     /// ## Why it matters
-    /// The iterator holds the read lock of the shard it stands in. A change of that shard waits for it on the same
-    /// thread: the node hangs at 0 % CPU, and only when both keys share a shard.
+    /// The iterator read-locks its current shard, so the thread deadlocks if the changed key is in
+    /// that shard.
     ///
     /// ## Fires
     /// ```rust,fires
@@ -42,8 +42,8 @@ declare_lint! {
     /// ```
     ///
     /// ## Limits
-    /// Maps that are reached by two different paths are taken for two maps. Other uses of a map while a reference into it
-    /// is held are `dashmap-guard-reentry`.
+    /// Maps with different access paths count as different. See `dashmap-guard-reentry` for other
+    /// uses under a reference.
     pub(crate) static LINT = {
         id: "dashmap-mutation-in-iteration",
         level: Level::Deny,
@@ -55,7 +55,7 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     findings.extend(context.reentries(mutates).iter().map(finding));
 }
 
-/// Whether an acquisition changes a map under an iterator: this lint's part of what waits for itself.
+/// Returns `true` if `wanted` changes a map that `held` is iterating over.
 pub(crate) fn mutates(held: &Acquisition, wanted: &Acquisition) -> bool {
     held.family == LockFamily::Map
         && held.extent == Extent::Iteration

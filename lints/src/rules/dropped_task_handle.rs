@@ -1,4 +1,5 @@
-//! `dropped-task-handle`: nobody can join, abort or hear of a spawned task.
+//! `dropped-task-handle`: a spawned task is detached, so it cannot be joined or aborted and its
+//! failure goes unnoticed.
 
 use interlock_source::{Body, PointKind, Span, Unheard};
 
@@ -7,23 +8,24 @@ use crate::{Certainty, Finding, Level, LintContext, Place, declare_lint};
 
 declare_lint! {
     /// ## What it finds
-    /// A spawn whose handle is dropped on every path and never joined, awaited, aborted, stored or returned.
+    /// A task handle that is dropped on every path, never joined, awaited, aborted, stored or
+    /// returned.
     ///
     /// ## Why it matters
-    /// Nobody can join, abort or hear of the task. On most of them nothing depends, so the lint is a `note`. Set it to `warn`,
-    /// and it is one where the dropped handle hides something:
+    /// The task cannot be joined or aborted, and fails unnoticed. That is usually harmless, hence a
+    /// `note`. If you set the lint to `warn`, it warns about a task that:
     ///
-    /// - it can end in an error that it has told nobody of;
-    /// - it is to run for ever, uses what its owner gave it, and can panic: what it does then stops unseen;
-    /// - it never ends, and its owner keeps the handles of other tasks, to end those;
-    /// - it ends when a channel is closed whose sender it keeps itself, and no message ends it;
-    /// - it writes files that others ask for by a channel: what is still queued when the process ends is lost.
+    /// - can return an unreported error;
+    /// - runs forever, uses its owner's data and can panic;
+    /// - never exits, while its owner keeps handles to stop other tasks;
+    /// - exits only when a channel closes, but holds its sender;
+    /// - writes files from a channel, losing the queue at process exit.
     ///
-    /// So is an endless task whose handle is kept by a type that neither has a `Drop` nor waits for it. Dropping
-    /// the type only detaches the task.
+    /// It also warns about an endless task whose handle is stored in a type that neither implements
+    /// `Drop` nor joins it.
     ///
-    /// Any other is a `note`: one that ends by itself or with a channel, that logs its errors, or that works for the whole
-    /// process; and all of tests, examples and benches.
+    /// Other tasks stay notes: those that finish, stop with a channel, log their errors or serve
+    /// the whole process, and all in tests, examples and benches.
     ///
     /// ## Fires
     /// ```rust,fires
@@ -50,9 +52,8 @@ declare_lint! {
     /// ```
     ///
     /// ## Limits
-    /// A handle that is stored counts as kept, also when nobody ever reads it; only those of endless tasks are followed into
-    /// the type that keeps them. An error is told when it is logged or a
-    /// closure on its way does something with it; whether anybody reads the log is not asked.
+    /// A stored handle counts as kept even if never read; only those of endless tasks are followed
+    /// further. An error counts as reported once it is logged or handled by a closure.
     pub(crate) static LINT = {
         id: "dropped-task-handle",
         level: Level::Note,
@@ -69,7 +70,7 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
             findings.push(kept(&owner, place(point.span, &body.item)));
         }
         let PointKind::HandleDropped { spawn, spawned, variable } = &point.kind else { continue };
-        // One task for each connection: what ends its loop is that the peer has gone.
+        // With one task per connection, an error usually just means that the peer has disconnected.
         let is_of_peer = point.in_loop && spawn.loops;
         let unheard = context.workspace.unheard(body, spawn);
         let unheard = unheard.filter(|unheard| *unheard != Unheard::Error || !is_of_peer);
@@ -84,12 +85,12 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     }
 }
 
-/// Whether the body drops the handle of the task that it spawns there.
+/// Returns `true` if `body` drops the handle of the task spawned at `at`.
 fn is_dropped(body: &Body, at: Span) -> bool {
     body.points.iter().any(|point| matches!(&point.kind, PointKind::HandleDropped { spawned, .. } if *spawned == at))
 }
 
-/// A task that its owner keeps the handle of, and does not end.
+/// Builds the finding for an endless task whose owner stores the handle but never stops the task.
 fn kept(owner: &str, primary: Place) -> Finding {
     let message = format!("this task never ends, and dropping `{owner}` only detaches it");
     Finding::new(&LINT, Certainty::Derived, primary, message)

@@ -11,12 +11,12 @@ use crate::{Certainty, Finding, Level, LintContext, Place, declare_lint};
 
 declare_lint! {
     /// ## What it finds
-    /// A guard of a blocking lock, or a reference into a concurrent map, whose scope contains an `.await`, or in async code
-    /// a call that blocks on a future.
+    /// A blocking guard or concurrent map reference held across an `.await`, or across a call in
+    /// async code that blocks on a future.
     ///
     /// ## Why it matters
-    /// The task may be parked while it holds the lock. Another task on the same worker thread that acquires the lock
-    /// then blocks the thread that would have resumed the holder: a deadlock without a lock-order cycle.
+    /// The task may be suspended with the lock held. Another task that wants the lock then blocks
+    /// the worker thread that would resume the holder: a deadlock.
     ///
     /// ## Fires
     /// ```rust,fires
@@ -32,17 +32,16 @@ declare_lint! {
     /// }
     /// ```
     ///
-    /// The other party is another run of the same code there. It is `warn` where it is not certain that both run at the
-    /// same time, with the same object.
+    /// Here the waiter is a second call of `flush`. The level drops to `warn` if the two are not
+    /// certain to run concurrently on the same object, or if either has its own thread, so that the
+    /// waiter is only delayed.
     ///
-    /// A guard of `std` or `parking_lot` keeps its task on one thread: it is `warn`, as only those who wait on that thread,
-    /// such as another branch of a `join!`, or in a task that the holder has started itself, surely hang it. In a
-    /// function that allows `clippy::await_holding_lock` such a warning is a `note`. It is `warn`, too, where the holder or
-    /// the waiter has a thread of its own: the waiter loses time, and nobody hangs.
+    /// `std` and `parking_lot` guards pin the task to one thread, so they are `warn` unless the
+    /// waiter is on that thread (as in `join!`) or spawned by the holder. Allowing
+    /// `clippy::await_holding_lock` makes that warning a `note`.
     ///
-    /// It is one level lower where the task is seldom parked with the guard: only some paths hold it, only some
-    /// implementations of a trait block, or the await is a `send` on a channel, which suspends only while that is full, and the
-    /// waiter does not receive.
+    /// The level is one lower if only some paths hold the guard, only some trait implementations
+    /// block, or the await is a channel `send` and the waiter is not the receiver.
     ///
     /// ## Silent
     /// ```rust,silent
@@ -57,7 +56,7 @@ declare_lint! {
     /// }
     /// ```
     ///
-    /// Nobody waits: nobody writes, or nobody else has the lock meanwhile.
+    /// No writer exists, or the lock is not shared:
     ///
     /// ```rust,silent
     /// use std::sync::{Mutex, RwLock};
@@ -75,7 +74,7 @@ declare_lint! {
     /// }
     /// ```
     ///
-    /// What is awaited never waits itself:
+    /// The awaited function never suspends:
     ///
     /// ```rust,silent
     /// use std::sync::Mutex;
@@ -90,8 +89,8 @@ declare_lint! {
     /// ```
     ///
     /// ## Limits
-    /// An `async fn` without code, as `sync` above, is taken for one that will wait. Guards that live in a field of a value
-    /// with a lifetime that is not followed are not seen.
+    /// An empty `async fn`, like `sync` above, is assumed to suspend. Guards in fields of values
+    /// with untracked lifetimes are missed.
     pub(crate) static LINT = {
         id: "guard-across-await",
         level: Level::Deny,
@@ -99,7 +98,7 @@ declare_lint! {
     }
 }
 
-/// Calls that are followed from an await point.
+/// The maximum depth of calls followed from an await point.
 const MAX_CALLS: u32 = 4;
 
 /// Libraries whose guards are not `Send`.
@@ -111,15 +110,17 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
         if !point.held.iter().any(|held| held.acquisition.blocking_guard) {
             continue;
         }
+
         let Some(parked) = parked(context.workspace, body, point) else { continue };
         for held in point.held.iter().filter(|held| held.acquisition.blocking_guard) {
             let (opponent, harm) = waiting(&opponents, context.workspace, (body, point), held);
-            // A reentrant lock lets its own thread pass: only other threads wait.
+            // A reentrant lock does not block its own thread, so only other threads wait.
             let is_doubtful = matches!(opponent, Opponent::Perhaps(_) | Opponent::Elsewhere(_)) || held.acquisition.reentrant;
             if !held.must && is_doubtful {
-                // Two doubts are one too many.
+                // With both the guard and the opponent uncertain, the finding is too speculative.
                 continue;
             }
+
             let is_rare = !held.must || (parked.is_seldom && harm != Harm::Needed);
             let level = match harm {
                 Harm::Needed | Harm::Hang if !is_rare => Level::Deny,
@@ -128,6 +129,7 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
                 _ if !held.must || is_allowed_for_clippy(context.workspace, body) => Level::Note,
                 _ => Level::Warn,
             };
+
             let told = match harm {
                 Harm::Delay => "waits meanwhile, on a thread that the holder does not need",
                 _ => "waits meanwhile, and blocks the thread that the holder may need to go on",
@@ -137,7 +139,8 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     }
 }
 
-/// True if an await point only sends on channels, itself or in what it calls: it suspends only while one of them is full.
+/// Returns `true` if the await point only sends on channels, directly or through calls, and so
+/// suspends only while a channel is full.
 fn waits_only_for_room(workspace: &Workspace, body: &Body, point: &Point, depth: u32) -> bool {
     let PointKind::Await { at } = point.kind else { return false };
     let is_operand = |call: &&Point| {
@@ -158,7 +161,7 @@ fn waits_only_for_room(workspace: &Workspace, body: &Body, point: &Point, depth:
     }
 }
 
-/// True if the function tells clippy that it holds a guard across an await on purpose.
+/// Returns `true` if the enclosing function allows or expects `clippy::await_holding_lock`.
 fn is_allowed_for_clippy(workspace: &Workspace, body: &Body) -> bool {
     let function = workspace.body(BodyId { part: 0, ..body.id });
     let text = workspace.digest_text(function.span);
@@ -166,20 +169,20 @@ fn is_allowed_for_clippy(workspace: &Workspace, body: &Body) -> bool {
     allowed.any(|rest| rest.split(')').next().is_some_and(|lints| lints.contains("await_holding_lock")))
 }
 
-/// What becomes of those who wait for a guard across an await.
+/// The consequence for code that waits for a guard held across an await.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Harm {
-    /// The holder may wait for them: all of them hang.
+    /// The holder may depend on the waiter's progress, so both hang.
     Needed,
-    /// The holder may need their thread: all of them hang.
+    /// The holder may need the waiter's thread to resume, so both hang.
     Hang,
-    /// The same, if they run on the one thread that the holder is bound to.
+    /// Both hang only if the waiter runs on the thread that the holder is pinned to.
     Perhaps,
-    /// They lose time.
+    /// The waiter is only delayed.
     Delay,
 }
 
-/// Who waits for a guard at a point, the most harmful first.
+/// Returns the most harmful opponent of `held` at a point, with its harm.
 fn waiting(
     opponents: &Opponents<'_>,
     workspace: &Workspace,
@@ -192,6 +195,7 @@ fn waiting(
         };
         opponents.of_guard_among((body, point.span, &point.held), &held.acquisition, blocks)
     };
+
     let starts = |other: &Point| match &other.kind {
         PointKind::Spawn(spawn) if other.held.iter().any(|known| known.acquisition.span == held.acquisition.span) => {
             spawn.body
@@ -199,16 +203,20 @@ fn waiting(
         _ => None,
     };
     let started: Vec<BodyId> = body.points.iter().filter_map(starts).collect();
-    // The holder may wait for what it starts, and for who receives what it sends. Branches of one `join!` have one thread.
+
+    // The holder may depend on tasks that it spawns and on the receiver of its messages. Branches
+    // of one `join!` share a thread.
     let sends = waits_only_for_room(workspace, body, point, 0);
     let is_needed = |other: &Body| {
         let start = workspace.started_in(other.id);
         start.is_some_and(|start| started.contains(&start)) || workspace.are_joined(body.id, other.id) || (sends && receives(other))
     };
-    // The compiler lets no such guard into a task that changes threads.
+
+    // These guards are not `Send`, so the task cannot move between threads.
     let is_bound = STAYS_ON_THREAD.iter().any(|library| held.acquisition.lock_type.starts_with(library));
     let harm = if is_bound { Harm::Perhaps } else { Harm::Hang };
-    // A thread of its own, which blocks on its futures, is blocked only by what it runs or starts itself.
+    // A dedicated thread that blocks on its futures can be blocked only by code that it runs or
+    // spawns itself.
     let is_near = |other: &Body| match workspace.is_on_own_thread(body.id) {
         true => {
             let start = workspace.started_in(other.id);
@@ -217,16 +225,17 @@ fn waiting(
         }
         false => !workspace.is_on_own_thread(other.id),
     };
+
     let by_harm = [(among(&is_needed), Harm::Needed), (among(&is_near), harm), (among(&|_| true), Harm::Delay)];
     let named = by_harm.into_iter().find(|(found, _)| found.is_named());
     named.unwrap_or_else(|| (among(&|_| true), harm))
 }
 
-/// Where a task or its thread is parked at a point, and the calls that lead there.
+/// The location where a task or its thread is parked, and the calls that lead there.
 struct Parked {
     place: Place,
     chain: Vec<ChainStep>,
-    /// It takes a full channel, or one of several implementations of a trait.
+    /// `true` if parking needs a full channel or a particular trait implementation.
     is_seldom: bool,
 }
 
@@ -257,10 +266,11 @@ fn suspends(body: &Body) -> bool {
     body.points.iter().any(|point| matches!(point.kind, PointKind::Await { .. }))
 }
 
-/// The `block_on` that a function without `await` comes to: it runs a future itself.
+/// Finds the `block_on` that a call of `target` reaches, where a function without `await` runs a
+/// future itself.
 fn blocked_on(workspace: &Workspace, (from, at): (&Body, Span), target: BodyId, depth: u32) -> Option<Parked> {
     let callee = workspace.body(target);
-    // Where an `async fn` suspends, the point that awaits it says so.
+    // An `async fn` that suspends is reported at the point that awaits it.
     if is_async(callee) && suspends(callee) || depth == MAX_CALLS {
         return None;
     }

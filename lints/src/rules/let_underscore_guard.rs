@@ -9,14 +9,13 @@ use crate::{Certainty, Finding, Level, LintContext, declare_lint};
 
 declare_lint! {
     /// ## What it finds
-    /// `let _ = m.lock();`, also as `_ = m.lock();`, after `unwrap`, `?` or `.await`, with a function of the workspace
-    /// that returns a guard, or as a part of a tuple: of every known library.
+    /// `let _ = m.lock();` or `_ = m.lock();` for any known library: also after `unwrap`, `?` or
+    /// `.await`, in a tuple, or through a function that returns a guard.
     ///
     /// ## Why it matters
-    /// `_` binds nothing. The guard is dropped at the end of the statement, and what follows runs without the lock,
-    /// though it reads as if it were held. `let _guard = m.lock();` holds it. A permit of a semaphore guards no data,
-    /// and may be asked for only to wait until there is one: that is a `note`. It is `warn` where nobody keeps a permit of
-    /// that semaphore, so that nobody ever waits for one.
+    /// `_` drops the guard at once, so the following code runs unlocked. `let _guard = m.lock();`
+    /// keeps it. A semaphore permit may be requested just to wait, so it is a `note`, or `warn` if
+    /// no code keeps a permit of that semaphore.
     ///
     /// ## Fires
     /// ```rust,fires
@@ -31,7 +30,7 @@ declare_lint! {
     /// }
     /// ```
     ///
-    /// A guard that a function returns:
+    /// A returned guard:
     ///
     /// ```rust,fires
     /// use parking_lot::{Mutex, MutexGuard};
@@ -50,7 +49,7 @@ declare_lint! {
     /// }
     /// ```
     ///
-    /// It is `warn` where nobody is known to have the same lock at the same time.
+    /// The level is `warn` if no concurrent user of the lock is known.
     ///
     /// ## Silent
     /// ```rust,silent
@@ -67,7 +66,7 @@ declare_lint! {
     /// }
     /// ```
     ///
-    /// What is no critical section, or is called for the wait:
+    /// No critical section, or only the wait matters:
     ///
     /// ```rust,silent
     /// use tokio::sync::{Semaphore, watch};
@@ -79,7 +78,7 @@ declare_lint! {
     /// }
     /// ```
     ///
-    /// The end of a block: a guard with a name would go there, too.
+    /// At the end of a block, where a named guard would drop too:
     ///
     /// ```rust,silent
     /// async fn finish(turn: &tokio::sync::Mutex<()>) {
@@ -93,7 +92,7 @@ declare_lint! {
     /// }
     /// ```
     ///
-    /// A call that does its work itself, and returns a guard for those who want to see the result:
+    /// A call that does the work itself and also returns a guard:
     ///
     /// ```rust,silent
     /// use std::collections::HashMap;
@@ -112,10 +111,10 @@ declare_lint! {
     /// ```
     ///
     /// ## Limits
-    /// Where only the wait for another holder is meant, `drop(m.lock())` says so and is silent. A reference into a
-    /// concurrent map or a watched value, and a borrow of a `RefCell`, are taken for the value, not to keep others out. A
-    /// guard in a struct that a pattern takes apart is not followed. A `try_` call that may have failed is `assumed`, and so
-    /// is one that may panic before there is a guard: in a test that is to panic, or a `blocking_` one in async code.
+    /// Write `drop(m.lock())` if you only mean to wait. Concurrent map references, `watch` and
+    /// `RefCell` borrows, and guards in destructured structs are ignored. A `try_` call is
+    /// `assumed`, as is one that may panic first: in a `should_panic` test, or `blocking_*` in
+    /// async code.
     pub(crate) static LINT = {
         id: "let-underscore-guard",
         level: Level::Deny,
@@ -123,10 +122,11 @@ declare_lint! {
     }
 }
 
-/// Operations that keep nobody out for long: the value that is seen, the wait until every task has given its permit back.
+/// Operations that start no critical section: they read a value, or wait until all tasks have
+/// returned their permits.
 const NO_SECTION: [&str; 5] = ["borrow", "borrow_and_update", "wait_for", "acquire_many", "acquire_many_owned"];
 
-/// Operations that panic where a runtime polls the code that calls them.
+/// Operations that panic when called from async code on a runtime.
 const PANICS_IN_ASYNC: [&str; 4] = ["blocking_lock", "blocking_lock_owned", "blocking_read", "blocking_write"];
 
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
@@ -149,20 +149,20 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     }
 }
 
-/// Whether somebody surely has the same lock at the same time, whom the guard was to keep out.
+/// Returns `true` if the lock certainly has a concurrent user that the guard was meant to exclude.
 fn is_contended(opponents: &Opponents<'_>, body: &Body, point: &Point, guard: &Held) -> bool {
     let excludes = |wanted: &Acquisition| exclusive_on_either_side(&guard.acquisition, wanted);
     matches!(opponents.of_guard((body, point.span, &point.held), &guard.acquisition, excludes), Opponent::Surely(_))
 }
 
-/// Whether the guard is what the operation is called for, and stands for a critical section.
+/// Returns `true` if the purpose of the acquisition is to start a critical section.
 fn protects(acquisition: &Acquisition) -> bool {
     let keeps_out = matches!(acquisition.family, LockFamily::Mutex | LockFamily::RwLock | LockFamily::Semaphore);
     keeps_out && !NO_SECTION.contains(&acquisition.operation.as_str())
 }
 
-/// Whether every permit of a semaphore is dropped at once. Where permits are made as a signal, waiting for one is all there
-/// is to do.
+/// Returns `true` if every permit of the semaphore is dropped at once. A semaphore that gets
+/// `add_permits` calls is a signal and is exempt, because waiting is its purpose.
 fn limits_nobody(context: &LintContext<'_>, permit: &Held) -> bool {
     let class = &permit.acquisition.lock.class;
     let (mut n_taken, mut n_discarded) = (0, 0);
@@ -179,14 +179,14 @@ fn limits_nobody(context: &LintContext<'_>, permit: &Held) -> bool {
     n_taken <= n_discarded
 }
 
-/// Whether the call that returns the guard also writes under that lock: it may be called for that. Of a mutex nobody can say
-/// whether it was locked to write.
+/// Returns `true` if the call that returns the guard also writes under that lock, and so may be
+/// made for its side effect. Mutexes are excluded, because locking one does not imply a write.
 fn does_its_work(workspace: &Workspace, body: &Body, guard: &Held) -> bool {
     let Some(call) = guard.chain.first().filter(|_| guard.acquisition.family == LockFamily::RwLock) else { return false };
     let is_write = |effect: &Effect| {
         effect.acquisition.mode == Mode::Exclusive
             && effect.acquisition.lock.class == guard.acquisition.lock.class
-            // A guard that was downgraded has written where it was acquired.
+            // A downgraded guard had write access where it was acquired.
             && (effect.acquisition.span != guard.acquisition.span || guard.acquisition.mode == Mode::Shared)
     };
     let calls = body.points.iter().filter(|point| point.span == call.span && matches!(point.kind, PointKind::Call(_)));

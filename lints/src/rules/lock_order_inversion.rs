@@ -1,4 +1,4 @@
-//! `lock-order-inversion`: threads acquire the same locks in orders that contradict each other.
+//! `lock-order-inversion`: threads acquire the same locks in conflicting orders.
 
 use std::collections::BTreeSet;
 
@@ -10,18 +10,17 @@ use crate::rings::{Link, Ring, rings};
 use crate::suppressions::is_allowed;
 use crate::{Finding, Level, LintContext, Place, callers_order, declare_lint, given_order};
 
-/// Further places that a finding names; more are counted.
+/// The maximum number of additional locations listed per finding. The rest are only counted.
 const MAX_FURTHER: usize = 24;
 
 declare_lint! {
     /// ## What it finds
-    /// A cycle of the lock graph: A is held while B is acquired in one place, B is held while A is acquired in
-    /// another, or a longer ring. Two readers of one lock are part of a ring where somebody waits to write it: the second
-    /// one queues behind that writer. Not reported: rings under one common outer lock, rings that only readers form, and
-    /// places that cannot run at the same time.
+    /// A lock-order cycle: one place acquires B while holding A and another A while holding B, or a
+    /// longer chain. Two readers of a lock conflict only if a writer can queue between them. Cycles
+    /// under a common outer lock, or whose places cannot run concurrently, are not reported.
     ///
     /// ## Why it matters
-    /// Two threads that enter the ring at different places wait for each other for ever.
+    /// Threads that enter the cycle at different points deadlock.
     ///
     /// ## Fires
     /// ```rust,fires
@@ -43,8 +42,7 @@ declare_lint! {
     /// }
     /// ```
     ///
-    /// Which of a map's locks comes first is the caller's choice here: `alter(&[1, 2])` and `alter(&[2, 1])` wait for each
-    /// other.
+    /// Here the caller picks the order, so `alter(&[1, 2])` and `alter(&[2, 1])` can deadlock:
     ///
     /// ```rust,fires
     /// use std::collections::HashMap;
@@ -78,12 +76,12 @@ declare_lint! {
     /// }
     /// ```
     ///
-    /// Keys that are sorted, numbered or in a `BTreeSet` have one order for all callers, and so have locks that are walked
-    /// whole.
+    /// Sorted keys, numeric ranges, a `BTreeSet` and iteration over all locks give every caller the
+    /// same order.
     ///
     /// ## Limits
-    /// Works on lock classes. Where the two places may mean different objects of a type, the finding is `assumed`.
-    /// Of several rings through one order only the shortest is shown.
+    /// Locks are compared by class: if the objects may differ, the finding is `assumed`. Only the
+    /// shortest cycle through an edge is shown.
     pub(crate) static LINT = {
         id: "lock-order-inversion",
         level: Level::Deny,
@@ -92,7 +90,8 @@ declare_lint! {
 }
 
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
-    // A suppression is of one place: rings that others close without it are told of all the same.
+    // A suppression covers one location, so cycles that other locations close without it are still
+    // reported.
     let mut suppressed = BTreeSet::new();
     loop {
         let found: Vec<Finding> = causes(rings(context, &suppressed)).iter().map(|rings| finding(rings)).collect();
@@ -110,16 +109,18 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     findings.extend(given_order::findings(context));
 }
 
-/// Every place that this lint tells of.
+/// Returns the witnesses of every lock-order edge that this lint reports.
 pub(crate) fn edges_told(context: &LintContext<'_>) -> impl Iterator<Item = Witness> {
     let links = rings(context, &BTreeSet::new()).into_iter().flat_map(|ring| ring.links);
     links.flat_map(|link| std::iter::once(link.witness).chain(link.others))
 }
 
-/// Rings by their cause: those among the locks of one type that share a lock are one, the surest and shortest ring first.
+/// Groups cycles by cause. Cycles among the locks of one type that share a lock form one group,
+/// with the most certain and shortest cycle first.
 fn causes(rings: Vec<Ring>) -> Vec<Vec<Ring>> {
     let mut causes = Vec::new();
     let mut of_owners: Vec<(BTreeSet<LockClass>, Vec<Ring>)> = Vec::new();
+
     for ring in rings {
         if owner(&ring).is_none() {
             causes.push(vec![ring]);
@@ -136,6 +137,7 @@ fn causes(rings: Vec<Ring>) -> Vec<Vec<Ring>> {
         of_owners.push((locks, all));
     }
     causes.extend(of_owners.into_iter().map(|(_, rings)| rings));
+
     for rings in &mut causes {
         let order = |ring: &Ring| (needs_writer(ring), ring.certainty.clone(), ring.links.len());
         rings.sort_by(|a, b| (order(a), classes(a).collect::<Vec<_>>()).cmp(&(order(b), classes(b).collect())));
@@ -143,12 +145,12 @@ fn causes(rings: Vec<Ring>) -> Vec<Vec<Ring>> {
     causes
 }
 
-/// The locks of a ring, in its order.
+/// Returns the lock classes of a cycle in order.
 fn classes(ring: &Ring) -> impl Iterator<Item = &LockClass> {
     ring.links.iter().map(|link| &link.witness.held.acquisition.lock.class)
 }
 
-/// The type that declares all locks of a ring.
+/// Returns the type that declares all locks of the cycle, if there is one.
 fn owner(ring: &Ring) -> Option<Name> {
     let mut owners = ring.links.iter().map(|link| match &link.witness.held.acquisition.lock.class {
         LockClass::Field { owner, .. } => Some(*owner),
@@ -171,7 +173,8 @@ fn finding(rings: &[Ring]) -> Finding {
         found = argued(found, link, &ring.links[(at + 1) % ring.links.len()]);
     }
     if rings.len() > 1 {
-        // The same locks and functions may have a ring more or less.
+        // The fingerprint lists the cycles, because the same locks and functions can gain or lose
+        // one.
         let of_ring = |ring| classes(ring).map(|class| format!("{class},")).chain(["\n".to_owned()]).collect();
         found.fingerprint = rings.iter().map(of_ring).collect::<BTreeSet<String>>().into_iter().collect();
     }
@@ -180,7 +183,8 @@ fn finding(rings: &[Ring]) -> Finding {
         .with_help("acquire them in one order everywhere, or release the first before the second");
     match ring {
         _ if ring.is_unlikely => found.at_most(Level::Note),
-        // Three have to come together, and a reader does not queue on every platform.
+        // This needs three threads to coincide, and readers do not queue behind a writer on every
+        // platform.
         _ if needs_writer(ring) => found.at_most(Level::Warn),
         _ => found,
     }
@@ -199,13 +203,14 @@ fn message(ring: &Ring) -> String {
     format!("{} are acquired in contradicting orders: {wait}", listed(&classes))
 }
 
-/// A function with its type or module.
+/// Shortens a function path to its last two segments.
 fn short(item: &str) -> &str {
     let ends = item.rmatch_indices("::").nth(1);
     ends.map_or(item, |(at, separator)| &item[at + separator.len()..])
 }
 
-/// What one thread does: it holds a lock, and waits for the one that the next thread holds.
+/// Appends the steps of one thread: it holds a lock and waits for the lock that the next thread
+/// holds.
 fn argued(found: Finding, link: &Link, next: &Link) -> Finding {
     let Witness { item, held, acquired, .. } = &link.witness;
     let (held_at, calls) = from_guard(held, item, &acquired.chain);
@@ -225,12 +230,13 @@ fn argued(found: Finding, link: &Link, next: &Link) -> Finding {
     }
 }
 
-/// Adds every other place that closes a ring, each once.
+/// Appends every other location that closes one of the cycles, without duplicates.
 fn further(mut found: Finding, rings: &[Ring]) -> Finding {
     let links = rings.iter().flat_map(|ring| &ring.links);
     let mut n_more: usize = links.clone().map(|link| link.n_more).sum();
     let mut known: BTreeSet<Span> = found.steps.iter().map(|step| step.place.span).collect();
     let mut n_further = 0;
+
     for witness in links.flat_map(|link| std::iter::once(&link.witness).chain(&link.others)) {
         let steps: Vec<(Place, String)> =
             shown(witness).into_iter().filter(|(place, _)| !known.contains(&place.span)).collect();
@@ -245,6 +251,7 @@ fn further(mut found: Finding, rings: &[Ring]) -> Finding {
         known.extend(steps.iter().map(|(place, _)| place.span));
         found = steps.into_iter().fold(found, |found, (place, message)| found.because(place, message));
     }
+
     match found.steps.last_mut() {
         Some(last) if n_more > 0 => last.message.push_str(&format!("; {n_more} more places close a ring")),
         _ => {}
@@ -252,7 +259,8 @@ fn further(mut found: Finding, rings: &[Ring]) -> Finding {
     found
 }
 
-/// A further place: where the function gets the guard, what it calls under it, and where that waits.
+/// Returns the steps for an additional location: the guard's acquisition, the call made under it,
+/// and the acquisition that waits.
 fn shown(witness: &Witness) -> Vec<(Place, String)> {
     let Witness { item, held, acquired, .. } = witness;
     let (from, to) = (&held.acquisition.lock.class, &acquired.acquisition.lock.class);

@@ -9,12 +9,12 @@ use crate::{Finding, Level, LintContext, declare_lint};
 
 declare_lint! {
     /// ## What it finds
-    /// A read acquisition of a reader-writer lock while the same thread or task holds a read guard of it, where the
-    /// library lets a waiting writer go first.
+    /// A thread or task read-locks a reader-writer lock that it already reads, and the library
+    /// gives waiting writers priority.
     ///
     /// ## Why it matters
-    /// When a writer asks for the lock between the two reads, the second read queues behind the writer, and the
-    /// writer waits for the first read: all three hang. `std`, `parking_lot` and `tokio` behave so.
+    /// A writer that arrives between the reads waits for the first and blocks the second: a
+    /// deadlock with `std`, `parking_lot` and `tokio`.
     ///
     /// ## Fires
     /// ```rust,fires
@@ -38,9 +38,9 @@ declare_lint! {
     /// }
     /// ```
     ///
-    /// It is `deny` when the writer surely runs at the same time on the same lock, and `warn` when it may. One that writes
-    /// a lock of the same type, which guards the same type of the workspace, may: a lock that is handed around has a name in
-    /// each place. A function that gives out a part of its receiver gives the same part each time:
+    /// The level is `deny` if a concurrent writer is certain, `warn` if possible. Writing any lock
+    /// of the same type around the same workspace type counts as possible. A getter is assumed to
+    /// return the same lock each time:
     ///
     /// ```rust,fires
     /// use std::sync::{Arc, RwLock};
@@ -79,7 +79,7 @@ declare_lint! {
     /// }
     /// ```
     ///
-    /// Nobody writes while others read:
+    /// No concurrent writer:
     ///
     /// ```rust,silent
     /// use std::sync::RwLock;
@@ -97,8 +97,8 @@ declare_lint! {
     /// ```
     ///
     /// ## Limits
-    /// Where no writer is found, and code outside the workspace might be one, it is a `note`.
-    /// Says nothing of locks whose readers never queue behind a writer, such as those of `spin`.
+    /// If only code outside the workspace could write, the level is `note`. Locks without writer
+    /// priority, such as `spin`'s, are ignored.
     pub(crate) static LINT = {
         id: "recursive-read",
         level: Level::Warn,
@@ -111,7 +111,7 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     findings.extend(context.reentries(may_deadlock).iter().filter_map(|reentry| finding(context.workspace, reentry, &opponents)));
 }
 
-/// Whether an acquisition under a guard of the same lock is this lint's matter.
+/// Returns `true` if this lint covers acquiring `wanted` while `held` locks the same lock.
 pub(crate) fn may_deadlock(held: &Acquisition, wanted: &Acquisition) -> bool {
     held.family == LockFamily::RwLock
         && wanted.wait != Wait::Never
@@ -130,24 +130,28 @@ fn finding(workspace: &Workspace, reentry: &Reentry<'_>, opponents: &Opponents<'
         .about([class])
         .with_help(reentry.help())
         .at_most(reentry.level());
+
     let own = (reentry.body, reentry.effect.begins_at(), reentry.around);
     let writes = |wanted: &Acquisition| wanted.mode == Mode::Exclusive;
     let is_apart = |writer: &Body| !workspace.have_common_dominator(reentry.body.id, writer.id);
     let apart = opponents.of_guard_among(own, &reentry.held.acquisition, |writer, wanted| writes(wanted) && is_apart(writer));
     let is_named = apart.is_named();
     let opponent = if is_named { apart } else { opponents.of_guard(own, &reentry.held.acquisition, writes) };
-    // A writer on the reader's own call path needs a second run of it. That is one doubt, as is a writer who may not be there,
-    // and two are one too many.
+
+    // A writer on the reader's own call path needs a second, concurrent run of that path. This
+    // counts as one assumption, as does an uncertain writer. Two assumptions make a note.
     let needs_two_runs = !is_named && opponent.is_named();
     let n_doubts = reentry.n_doubts + usize::from(needs_two_runs);
     let is_doubtful = (n_doubts > 0 && matches!(opponent, Opponent::Perhaps(_))) || n_doubts > 1;
     let found = if needs_two_runs { found.at_most(Level::Warn) } else { found };
-    // Whoever gives a function its lock may write it, and so does the other end of a channel.
+
+    // The caller that passes a lock in may write it, and so may the other end of a channel.
     let is_unwritten = matches!(opponent, Opponent::Perhaps(None))
         && !opponents.may_write(&reentry.held.acquisition)
         && !workspace.is_reader(&reentry.held.acquisition.lock_type)
         && (matches!(class, LockClass::Field { .. }) || workspace.is_called(reentry.body.id));
     let found = if is_doubtful || is_unwritten { found.at_most(Level::Note) } else { found };
+
     let found = found.against(opponent, "waits between the two reads, for the first of them")?;
     Some(found.because(primary, "this read queues behind a writer that waits for the other one: all of them hang"))
 }

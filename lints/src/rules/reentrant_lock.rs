@@ -8,12 +8,11 @@ use crate::{Finding, Level, LintContext, declare_lint};
 
 declare_lint! {
     /// ## What it finds
-    /// An acquisition of a mutex or reader-writer lock while the same thread or task holds that lock,
-    /// exclusively on either side: in one function, or through calls.
+    /// A thread or task acquires a mutex or reader-writer lock that it already holds, directly or
+    /// through calls, and either access is exclusive.
     ///
     /// ## Why it matters
-    /// The second acquisition waits for a guard that only its own thread can release. The thread hangs for ever,
-    /// and with it everyone who needs the lock.
+    /// The thread waits forever for its own guard, blocking everyone who needs the lock.
     ///
     /// ## Fires
     /// ```rust,fires
@@ -33,7 +32,7 @@ declare_lint! {
     /// }
     /// ```
     ///
-    /// A collection keeps the guards that are pushed into it:
+    /// Guards pushed into a collection stay held:
     ///
     /// ```rust,fires
     /// use std::sync::Mutex;
@@ -62,7 +61,7 @@ declare_lint! {
     /// }
     /// ```
     ///
-    /// A loop that locks each element and keeps the guards locks another one each turn:
+    /// Each iteration locks a different element:
     ///
     /// ```rust,silent
     /// use std::sync::Mutex;
@@ -79,8 +78,8 @@ declare_lint! {
     /// ```
     ///
     /// ## Limits
-    /// Two paths to one object are told apart by their spelling: a lock reached as `self.a` here and through another
-    /// owner there is not reported. Two readers are another matter: they deadlock only with a waiting writer.
+    /// Locks are compared by access path, so one reached through two different owners is missed.
+    /// For two reads, see `recursive-read`.
     pub(crate) static LINT = {
         id: "reentrant-lock",
         level: Level::Deny,
@@ -92,7 +91,7 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     findings.extend(context.reentries(deadlocks).iter().map(finding));
 }
 
-/// Whether an acquisition under a guard of the same lock is this lint's matter.
+/// Returns `true` if this lint covers acquiring `wanted` while `held` locks the same lock.
 pub(crate) fn deadlocks(held: &Acquisition, wanted: &Acquisition) -> bool {
     let is_lock = matches!(held.family, LockFamily::Mutex | LockFamily::RwLock);
     let waits = wanted.wait != Wait::Never && !(wanted.reentrant && wanted.family == LockFamily::Mutex);
@@ -116,8 +115,9 @@ fn finding(reentry: &Reentry<'_>) -> Finding {
         .at_most(if is_second_lookup(reentry) { Level::Note } else { reentry.level() })
 }
 
-/// True if the write stands in the function that gave out the read guard: `get_or_init` writes only what is missing, and a
-/// second call finds what the first one made. `recursive-read` reports that call.
+/// Returns `true` if the write is in the function that returned the read guard, as in
+/// `get_or_init`. Such a function writes only a missing value, which the first call has already
+/// created. `recursive-read` reports the second call.
 fn is_second_lookup(reentry: &Reentry<'_>) -> bool {
     let gave_guard = reentry.held.chain.last().is_some_and(|step| step.callee == reentry.effect.item);
     gave_guard && reentry.held.acquisition.mode == Mode::Shared && reentry.reads_first

@@ -1,13 +1,13 @@
-//! `suppression-without-reason`: a suppression does not say why.
+//! `suppression-without-reason`: a suppression comment gives no reason.
 
 use crate::{Finding, Level, LintContext, declare_lint};
 
 declare_lint! {
     /// ## What it finds
-    /// A `// interlock: allow(id)` comment without a reason after a colon. It suppresses nothing.
+    /// A `// interlock: allow(id)` comment without `: reason`. It suppresses nothing.
     ///
     /// ## Why it matters
-    /// The next reader cannot tell a judged exception from a silenced bug.
+    /// Readers cannot tell a deliberate exception from a hidden bug.
     ///
     /// ## Fires
     /// ```rust,fires
@@ -21,7 +21,7 @@ declare_lint! {
     /// ```
     ///
     /// ## Limits
-    /// Whether the reason is a good one is for people to judge.
+    /// The reason's quality is not checked.
     pub(crate) static LINT = {
         id: "suppression-without-reason",
         level: Level::Deny,
@@ -29,5 +29,5 @@ declare_lint! {
     }
 }
 
-/// Suppressions are judged when they are applied, after every other lint has run.
+/// Does nothing: suppressions are checked when they are applied, after all other lints have run.
 pub(crate) fn check(_: &LintContext<'_>, _: &mut Vec<Finding>) {}

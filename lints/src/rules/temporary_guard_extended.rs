@@ -1,4 +1,5 @@
-//! `temporary-guard-extended`: a guard that nobody needs any more is held while another lock is waited for.
+//! `temporary-guard-extended`: a temporary guard outlives its last use and is still held while the
+//! code waits.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,16 +16,15 @@ use crate::{Certainty, Finding, Level, LintContext, declare_lint};
 
 declare_lint! {
     /// ## What it finds
-    /// A guard that is a temporary in the scrutinee of a `match`, `if let` or `while let`, the head of a `for`, an
-    /// argument, a receiver or a block's tail, and lives on through code that uses nothing which borrows of it: an async
-    /// lock is held across an `.await`, or another lock is acquired, one that others hold while they wait in turn, or one at
-    /// the end of a long chain of calls. Of what is called with an argument or on a receiver only the statement's own
-    /// acquisitions count. And somebody waits for the guard.
+    /// A temporary guard of a contended lock outlives its last use: in a `match`, `if let`,
+    /// `while let` or `for` head, an argument, a receiver or a block tail. Meanwhile the code
+    /// awaits under an async lock, or takes another lock that is deep in a call chain or that
+    /// others hold while waiting. For arguments and receivers, acquisitions in callees do not
+    /// count.
     ///
     /// ## Why it matters
-    /// The code reads as if the lock were held for one expression. It is held through every arm, the whole loop or the
-    /// whole call: others wait for as long, and whatever is acquired there is acquired under it. It is `warn` where a task
-    /// waits and blocks the thread that other tasks need, otherwise a `note`.
+    /// The lock looks held for one expression but covers every arm, the loop or the call. The level
+    /// is `warn` if a waiting task blocks its worker thread, otherwise `note`.
     ///
     /// ## Fires
     /// ```rust,fires
@@ -84,7 +84,7 @@ declare_lint! {
     /// }
     /// ```
     ///
-    /// The other lock is free after a moment, and nothing else is waited for:
+    /// The other lock is only held briefly:
     ///
     /// ```rust,silent
     /// use std::collections::VecDeque;
@@ -99,7 +99,7 @@ declare_lint! {
     /// }
     /// ```
     ///
-    /// The lock is held for one call, as the code says:
+    /// The lock is visibly held for one call:
     ///
     /// ```rust,silent
     /// use std::sync::Mutex;
@@ -118,7 +118,7 @@ declare_lint! {
     /// }
     /// ```
     ///
-    /// What is bound refers to what the lock guards:
+    /// The binding borrows the guarded data:
     ///
     /// ```rust,silent
     /// use std::collections::HashMap;
@@ -134,9 +134,9 @@ declare_lint! {
     /// ```
     ///
     /// ## Limits
-    /// A guard that another lint tells of is not told of twice: one whose lock is acquired again (`reentrant-lock`,
-    /// `recursive-read`, the lints of maps), one that blocks a thread across an `.await` (`guard-across-await`), one in a ring
-    /// (`lock-order-inversion`). Whether a value borrows is judged by its type; where that is not known, nothing is said.
+    /// Guards reported by `reentrant-lock`, `recursive-read`, the `dashmap-*` lints,
+    /// `guard-across-await` or `lock-order-inversion` are skipped. Borrowing is judged by type, so
+    /// values of unknown type are not reported.
     pub(crate) static LINT = {
         id: "temporary-guard-extended",
         level: Level::Warn,
@@ -148,18 +148,20 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let told = told_elsewhere(context);
     let slow = slow_locks(context);
     let mut guards: BTreeMap<GuardKey, Extended<'_>> = BTreeMap::new();
+
     for (body, point) in context.points() {
         for held in point.held.iter().filter(|held| protects(held)) {
             let Some(construct) = held.extended_by else { continue };
             if told.contains(&guard_key(&body.item, held)) {
                 continue;
             }
+
             let mut note = |reason| keep_best(&mut guards, Extended { body, held, construct, reason });
             match point.kind {
                 PointKind::Await { at } if !held.acquisition.blocking_guard => note(Reason::Suspended(at)),
                 _ => {}
             }
-            // Whoever writes a call under a lock sees that it is held for the call.
+            // A lock taken in the call's own statement is visibly held for that call.
             let is_seen = matches!(construct, Construct::Argument | Construct::Receiver);
             let effects = context.workspace.effects(body, point).into_iter();
             let long = |effect: &Effect| {
@@ -170,11 +172,12 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
             waits.for_each(|effect| note(Reason::Acquired(effect)));
         }
     }
+
     let opponents = Opponents::of(context.workspace);
     findings.extend(guards.into_values().filter_map(|extended| extended.told(&opponents)));
 }
 
-/// Locks that somebody holds while he waits for something: an await point, or another lock.
+/// Returns the locks that some code holds across an await point or while acquiring another lock.
 fn slow_locks<'a>(context: &'a LintContext<'_>) -> BTreeSet<&'a LockClass> {
     let suspended = context.points().filter(|(body, point)| !body.is_test && matches!(point.kind, PointKind::Await { .. }));
     let suspended = suspended.flat_map(|(_, point)| &point.held);
@@ -182,27 +185,29 @@ fn slow_locks<'a>(context: &'a LintContext<'_>) -> BTreeSet<&'a LockClass> {
     suspended.chain(nested).map(|held| &held.acquisition.lock.class).collect()
 }
 
-/// So many calls on the way to an acquisition are more than a moment's work.
+/// The length from which a call chain to an acquisition counts as long-running work.
 const LONG: usize = 3;
 
-/// A guard: the function, and where there it comes from.
+/// Identifies a guard by its function and the span where that function obtains it.
 type GuardKey = (String, Span);
 
 fn guard_key(item: &str, held: &Held) -> GuardKey {
     (item.to_owned(), origin(held))
 }
 
-/// The acquisition, or the call that returned the guard.
+/// Returns the span of the acquisition, or of the call that returned the guard.
 fn origin(held: &Held) -> Span {
     held.chain.first().map_or(held.acquisition.span, |step| step.span)
 }
 
-/// Whether the guard stands for a critical section of its own.
+/// Returns `true` if the guard marks a critical section: it belongs to a mutex, reader-writer lock
+/// or concurrent map.
 fn protects(held: &Held) -> bool {
     matches!(held.acquisition.family, LockFamily::Mutex | LockFamily::RwLock | LockFamily::Map)
 }
 
-/// Whether another lock is waited for. The same one is the matter of other lints.
+/// Returns `true` if `effect` waits for a different lock than `held`. Other lints cover the same
+/// lock.
 fn waits_beside(held: &Held, effect: &Effect) -> bool {
     let wanted = &effect.acquisition;
     wanted.wait != Wait::Never
@@ -210,7 +215,8 @@ fn waits_beside(held: &Held, effect: &Effect) -> bool {
         && wanted.lock.class != held.acquisition.lock.class
 }
 
-/// Guards that a stronger lint tells of: one fix serves both.
+/// Returns the guards that a more serious lint already reports, since one fix resolves both
+/// findings.
 fn told_elsewhere(context: &LintContext<'_>) -> BTreeSet<GuardKey> {
     let is_on = |lint| context.config.level(lint) > Level::Allow;
     let again = |held: &Acquisition, wanted: &Acquisition| {
@@ -234,7 +240,7 @@ fn told_elsewhere(context: &LintContext<'_>) -> BTreeSet<GuardKey> {
     told
 }
 
-/// A guard that is kept for too long, and why that matters.
+/// A guard that is held too long, with the reason why that matters.
 #[derive(Clone)]
 struct Extended<'a> {
     body: &'a Body,
@@ -247,11 +253,12 @@ struct Extended<'a> {
 enum Reason {
     /// The task may be suspended here.
     Suspended(Span),
-    /// Another lock is waited for.
+    /// The code waits for another lock.
     Acquired(Effect),
 }
 
-/// Of several reasons, the surest and nearest; an await before an acquisition.
+/// Keeps the best reason per guard: the most certain, then the nearest. An await ranks before an
+/// acquisition.
 fn keep_best<'a>(guards: &mut BTreeMap<GuardKey, Extended<'a>>, extended: Extended<'a>) {
     let key = guard_key(&extended.body.item, extended.held);
     if guards.get(&key).is_none_or(|known| extended.rank() < known.rank()) {
@@ -281,7 +288,8 @@ impl Extended<'_> {
         }
     }
 
-    /// The finding, if somebody waits for the guard. Two doubts are one too many.
+    /// Returns the finding if other code waits for the guard, unless both the opponent and the
+    /// finding are uncertain.
     fn told(self, opponents: &Opponents<'_>) -> Option<Finding> {
         let held = &self.held.acquisition;
         let at = match &self.reason {
@@ -318,7 +326,7 @@ impl Extended<'_> {
     }
 }
 
-/// Whether another task waits for sure, and with it the thread that other tasks need.
+/// Returns `true` if the opponent is a separate task, which blocks a worker thread while it waits.
 fn stops_others(opponent: &Opponent) -> bool {
     match opponent {
         Opponent::Surely(Some(party)) | Opponent::Perhaps(Some(party)) | Opponent::Elsewhere(party) => {

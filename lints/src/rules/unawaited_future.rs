@@ -1,4 +1,4 @@
-//! `unawaited-future`: a future is made and never polled.
+//! `unawaited-future`: a future is created and never polled.
 
 use interlock_source::PointKind;
 
@@ -7,12 +7,11 @@ use crate::{Certainty, Finding, Level, LintContext, declare_lint};
 
 declare_lint! {
     /// ## What it finds
-    /// A call of an `async fn`, or an async block, whose future is dropped on every path without being awaited,
-    /// spawned, stored or handed on.
+    /// The future of an `async fn` or async block is dropped on every path, never awaited, spawned,
+    /// stored or passed on.
     ///
     /// ## Why it matters
-    /// A future does nothing until it is polled. The call looks as if it ran: the election is never triggered, the
-    /// message is never sent, and nothing reports it.
+    /// A future does nothing until polled. The call looks as if it ran, but is silently skipped.
     ///
     /// ## Fires
     /// ```rust,fires
@@ -37,8 +36,8 @@ declare_lint! {
     /// ```
     ///
     /// ## Limits
-    /// Only futures of `async fn` and async blocks are followed, not of functions that return `impl Future`: those may
-    /// have done their work when they return. In a test that is to panic, maybe in the very call, it is `assumed`.
+    /// Functions returning `impl Future` are ignored, as their work may already be done. In a
+    /// `should_panic` test the finding is `assumed`, since the call may panic.
     pub(crate) static LINT = {
         id: "unawaited-future",
         level: Level::Deny,
@@ -50,7 +49,8 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     for (body, point) in context.points() {
         let PointKind::FutureDropped { callee, made } = &point.kind else { continue };
         if context.workspace.is_tried(*made) {
-            // The type was taken for another: no future can be asked for its error.
+            // The code checks the value for an error, so it is not a future and its type was
+            // inferred wrongly.
             continue;
         }
         let message = format!("the future of `{callee}` is dropped and never polled");

@@ -4,11 +4,11 @@ use crate::{Finding, Level, LintContext, declare_lint};
 
 declare_lint! {
     /// ## What it finds
-    /// A `// interlock:` comment that matches no finding, names no lint, or has another form than
+    /// A `// interlock:` comment that matches no finding, names no lint, or is not
     /// `allow(lint-id): reason`.
     ///
     /// ## Why it matters
-    /// The bug it spoke of is gone, or it never worked. Left in place it would hide the next one.
+    /// A stale or broken suppression can hide the next bug.
     ///
     /// ## Fires
     /// ```rust,fires
@@ -26,7 +26,7 @@ declare_lint! {
     /// ```
     ///
     /// ## Limits
-    /// Code that a `cfg` predicate leaves out cannot use its suppressions.
+    /// Suppressions in code disabled by `cfg` match no finding.
     pub(crate) static LINT = {
         id: "unused-suppression",
         level: Level::Deny,
@@ -34,5 +34,5 @@ declare_lint! {
     }
 }
 
-/// Suppressions are judged when they are applied, after every other lint has run.
+/// Does nothing: suppressions are checked when they are applied, after all other lints have run.
 pub(crate) fn check(_: &LintContext<'_>, _: &mut Vec<Finding>) {}

@@ -1,4 +1,5 @@
-//! Objects that nobody else has yet, or any more: no other party waits for their locks.
+//! Tests of objects that are not yet shared, or no longer shared, so that their locks have no
+//! opponent.
 
 use interlock_lints::{Config, Level, run};
 use interlock_lockgraph::LockGraph;
@@ -16,7 +17,7 @@ impl S {
     async fn waits(&self) { let a = self.a.lock().unwrap(); tick().await; }
 ";
 
-/// Whether a lint finds more than a note where `methods` are among those of `S`.
+/// Returns `true` if `lint` reports more than a note when `methods` are added to `S`.
 fn finds(lint: &str, methods: &str) -> bool {
     let text = format!("{HEAD}{methods}\n}}");
     let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &text));
@@ -31,7 +32,7 @@ fn finds(lint: &str, methods: &str) -> bool {
         .any(|finding| finding.lint.id == lint && finding.level > Level::Note)
 }
 
-/// Holds each pair of a silent text and its twin with the bug against what is found.
+/// Asserts for each pair that the first source is silent and its twin with the bug is reported.
 fn compare(lint: &str, pairs: &[(&str, &str)]) {
     let expected: Vec<_> = pairs
         .iter()

@@ -1,10 +1,12 @@
-//! A guard across an await is an error where it can hang its holder, and less where it only costs time or is seldom parked.
+//! Tests that a guard across an await is an error if it can hang its holder, and a lower level if
+//! it only delays others or is rarely parked.
 
 use interlock_lints::{Config, Level, run};
 use interlock_lockgraph::LockGraph;
 use interlock_source::{Edition, Sources, Workspace};
 
-/// The levels of the findings where `start` runs a method that awaits something under a reference into a map.
+/// Returns the finding levels when `start` runs a method that awaits `awaited` while holding a
+/// reference into a map.
 fn levels(start: &str, awaited: &str) -> Vec<Level> {
     let text = format!(
         "use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! Findings that one change mends are one, with all their places; what needs changes of its own stays apart.
+//! Tests that findings with a single fix are merged, with all their locations, and that other
+//! findings stay separate.
 
 use interlock_lints::{Config, Finding, Report, run};
 use interlock_lockgraph::LockGraph;
@@ -21,7 +22,7 @@ fn report(functions: &str) -> Report {
     )
 }
 
-/// The lines that each finding of a lint names, primary place and steps.
+/// Returns, for each finding of `lint`, the line numbers of its primary location and steps.
 fn lines(report: &Report, lint: &str) -> Vec<Vec<u32>> {
     let own = report
         .findings
@@ -185,12 +186,14 @@ fn a_step_says_what_keeps_a_temporary_guard() {
             .message
             .clone()
     };
+
     let kept =
         of("if let Some(n) = s.list.lock().unwrap().pop() { s.list.lock().unwrap().push(n); }");
     assert!(
         kept.ends_with(", kept by this `if let` to its end"),
         "{kept}"
     );
+
     let long = of(
         "match s.list.lock().unwrap().pop() {\n Some(n) => s.list.lock().unwrap().push(n),\n None => {}\n}",
     );
@@ -198,6 +201,7 @@ fn a_step_says_what_keeps_a_temporary_guard() {
         long.ends_with(", kept by this `match` until line 4"),
         "{long}"
     );
+
     let needed = of(
         "if let Some(n) = s.list.lock().unwrap().first() {\n s.list.lock().unwrap().push(*n);\n}",
     );
@@ -205,6 +209,7 @@ fn a_step_says_what_keeps_a_temporary_guard() {
         needed.ends_with(", kept by this `if let` until line 3"),
         "{needed}"
     );
+
     let named = of("let mut list = s.list.lock().unwrap(); s.list.lock().unwrap();");
     assert!(!named.contains("kept"), "{named}");
 }

@@ -1,10 +1,12 @@
-//! Two places that only one function leads to meet only if that function runs twice at once.
+//! Tests of two locations that only one function reaches. They can deadlock only if that function
+//! runs twice concurrently.
 
 use interlock_lints::{Config, Level, run};
 use interlock_lockgraph::LockGraph;
 use interlock_source::{Edition, Sources, Workspace};
 
-/// The levels of a lint's findings in the methods of a type with two mutexes and a reader-writer lock.
+/// Returns the levels of the findings of `lint` in methods of a type with two mutexes and a
+/// reader-writer lock.
 fn levels(lint: &str, methods: &str) -> Vec<Level> {
     let text = format!(
         "use std::sync::{{Arc, Mutex, RwLock}};

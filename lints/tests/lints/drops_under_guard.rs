@@ -1,4 +1,4 @@
-//! A `Drop` that locks, run where a value goes under a guard of the same lock.
+//! Tests of a `Drop` that acquires a lock, for values dropped while a guard of that lock is held.
 
 use interlock_lints::{Config, Level, run};
 use interlock_lockgraph::LockGraph;
@@ -18,7 +18,7 @@ pub struct Lease { tenant: Tenant }
 fn lease(hotel: &Arc<Hotel>) -> Lease { Lease { tenant: Stay { hotel: hotel.clone() } } }
 ";
 
-/// How many times a method of the hotel can wait for itself.
+/// Counts the `reentrant-lock` findings in a `Hotel` method with the given body.
 fn found(body: &str) -> usize {
     found_in(Edition::E2021, body)
 }
@@ -86,6 +86,7 @@ fn what_a_closure_hands_out_goes_later() {
             "let gone = {made}; let guard = self.suite.lock().unwrap(); drop(gone); drop(guard);"
         ))
     };
+
     for made in [
         "self.rooms.lock().map(|mut rooms| rooms.remove(&1))",
         "self.rooms.lock().ok().and_then(|mut rooms| rooms.remove(&1))",
@@ -100,6 +101,7 @@ fn what_a_closure_hands_out_goes_later() {
             "{made}"
         );
     }
+
     for made in [
         "self.rooms.lock().map(|rooms| rooms.len())",
         "self.rooms.lock().unwrap().insert(1, Stay { hotel: self.clone() })",
@@ -152,7 +154,7 @@ fn the_parts_of_a_condition_go_in_reverse() {
     );
 }
 
-/// How many times a shop can wait for itself where it drops what may own a clerk.
+/// Counts the `reentrant-lock` findings where a shop drops a value that may own a clerk.
 fn found_where_dropped(clerk: &str) -> usize {
     let text = format!(
         "

@@ -1,4 +1,5 @@
-//! Elements of collections: those that a function looks up for its caller, and those that are known to be two.
+//! Tests of locks in collections: elements that a function looks up for its caller, and elements
+//! known to be distinct.
 
 use interlock_lints::{Config, run};
 use interlock_lockgraph::LockGraph;
@@ -12,7 +13,7 @@ pub struct Guest { room: u32 }
 pub struct Hotel { rooms: Mutex<HashMap<u32, Room>>, till: Mutex<u32>, spare: Room }
 ";
 
-/// The lints that speak of these methods.
+/// Returns the ids of the lints that report these `Hotel` methods.
 fn lints(methods: &str) -> Vec<&'static str> {
     let text = format!("{HOTEL}\nimpl Hotel {{ {methods} }}\n");
     let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &text));

@@ -1,16 +1,17 @@
-//! Runs the examples of every lint's documentation: `fires` with its expectations, `silent` with none of any lint.
+//! Runs the examples in every lint's documentation. A `fires` block must match its markers, and a
+//! `silent` block must trigger no lint.
 
 use interlock_lints::{Config, Finding, Lint, lints, run};
 use interlock_lockgraph::LockGraph;
 use interlock_source::{Edition, Sources, Workspace};
 
-/// A code block of a lint's documentation.
+/// A code block from a lint's documentation.
 struct Example {
     fires: bool,
     text: String,
 }
 
-/// A message that is expected to start at a place.
+/// A message expected at a line and column.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Expectation {
     line: u32,
@@ -21,6 +22,7 @@ struct Expectation {
 fn examples(lint: &Lint) -> Vec<Example> {
     let mut examples = Vec::new();
     let mut current: Option<Example> = None;
+
     for line in lint.docs {
         let line = line.strip_prefix(' ').unwrap_or(line);
         match (line.trim_end(), &mut current) {
@@ -44,11 +46,13 @@ fn examples(lint: &Lint) -> Vec<Example> {
             _ => {}
         }
     }
+
     assert!(current.is_none(), "{}: a code block is not closed", lint.id);
     examples
 }
 
-/// `//^^^ message` below a line: the message starts where the first `^` points at.
+/// Parses the `//^^^ message` markers. Each expects its message at the column of its first `^` in
+/// the code line above.
 fn expectations(text: &str) -> Vec<Expectation> {
     let mut found = Vec::new();
     let mut code_line = 0;
@@ -73,7 +77,7 @@ fn expectations(text: &str) -> Vec<Expectation> {
     found
 }
 
-/// Every place that the findings of a lint name, with its message.
+/// Returns every location that the findings name, with its message.
 fn reported(workspace: &Workspace, findings: &[&Finding]) -> Vec<Expectation> {
     let mut found = Vec::new();
     let mut push = |place: &interlock_lints::Place, message: &str| {
@@ -95,7 +99,7 @@ fn reported(workspace: &Workspace, findings: &[&Finding]) -> Vec<Expectation> {
     found
 }
 
-/// Compares what a lint says of an example with what is drawn under it. `Err` tells the difference.
+/// Compares the findings for an example with its markers. `Err` describes the difference.
 fn judge(lint: &Lint, example: &Example) -> Result<(), String> {
     let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &example.text));
     if !workspace.coverage().unparsed.is_empty() {
@@ -104,6 +108,7 @@ fn judge(lint: &Lint, example: &Example) -> Result<(), String> {
             workspace.coverage().unparsed
         ));
     }
+
     let report = run(
         &workspace,
         &LockGraph::build(&workspace),
@@ -114,13 +119,16 @@ fn judge(lint: &Lint, example: &Example) -> Result<(), String> {
         .iter()
         .partition(|finding| finding.lint.id == lint.id);
     let (expected, found) = (expectations(&example.text), reported(&workspace, &own));
+
     if example.fires && own.is_empty() {
         return Err("does not fire".to_owned());
     }
     if !example.fires && !own.is_empty() {
         return Err(format!("is not silent: {found:#?}"));
     }
-    // An example shows one lint. A task that loops is spawned on purpose in the example of its own lint only.
+
+    // An example must trigger only its own lint. Only the task lint's example spawns a looping
+    // task, on purpose.
     if !others.is_empty() {
         let ids: Vec<_> = others
             .iter()
@@ -128,6 +136,7 @@ fn judge(lint: &Lint, example: &Example) -> Result<(), String> {
             .collect();
         return Err(format!("other lints fire: {ids:?}"));
     }
+
     let missing: Vec<_> = expected
         .iter()
         .filter(|wanted| !found.iter().any(|one| fits(wanted, one)))
@@ -138,7 +147,7 @@ fn judge(lint: &Lint, example: &Example) -> Result<(), String> {
     Ok(())
 }
 
-/// A message may be longer than what is drawn.
+/// Returns `true` if the positions are equal and the found message starts with the expected one.
 fn fits(wanted: &Expectation, found: &Expectation) -> bool {
     (wanted.line, wanted.column) == (found.line, found.column)
         && found.message.starts_with(&wanted.message)
@@ -159,6 +168,7 @@ fn every_example_does_what_it_says() {
             "{} has no silent example",
             lint.id
         );
+
         for example in &examples {
             if example.fires {
                 assert!(
@@ -172,6 +182,7 @@ fn every_example_does_what_it_says() {
             }
         }
     }
+
     assert!(failures.is_empty(), "{}", failures.join("\n----\n"));
 }
 
@@ -184,6 +195,7 @@ fn the_documentation_has_its_headings() {
             .map(|line| line.trim())
             .filter(|line| line.starts_with("## "))
             .collect();
+
         assert_eq!(
             headings,
             [
@@ -215,7 +227,7 @@ fn lints_are_sorted_by_id() {
     assert!(ids.is_sorted(), "{ids:?}");
 }
 
-/// The harness itself: what must fail does fail.
+/// Tests that the harness itself rejects wrong examples.
 mod harness {
     use super::{Example, judge};
     use interlock_lints::find;
@@ -233,7 +245,8 @@ mod harness {
             "    f();\n",
             "    f();\n   //^^ the future of `example::f` is dropped\n",
         );
-        // The marker of the first is one column short of `f`: its caret is at column 5.
+
+        // The first caret must be in column 5, directly under `f`.
         assert_eq!(
             judge(
                 lint,

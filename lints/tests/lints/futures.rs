@@ -1,10 +1,10 @@
-//! Futures that nobody polls, and those that somebody else has.
+//! Tests that tell unpolled futures from futures stored for other code to poll.
 
 use interlock_lints::{Config, run};
 use interlock_lockgraph::LockGraph;
 use interlock_source::{Edition, Sources, Workspace};
 
-/// How many futures a method loses.
+/// Counts the `unawaited-future` findings in a method with the given body.
 fn lost(body: &str) -> usize {
     let text = format!(
         "use std::{{future::Future, pin::Pin}};

@@ -1,4 +1,5 @@
-//! Gates: a lock that everybody holds who comes to two others keeps their orders apart.
+//! Tests of gates: an outer lock that all parties hold makes conflicting inner lock orders
+//! harmless.
 
 use interlock_lints::{Config, run};
 use interlock_lockgraph::LockGraph;
@@ -9,7 +10,7 @@ use std::sync::{Arc, Mutex, RwLock};
 async fn tick() {}
 ";
 
-/// How many findings that are no notes a lint has in a text.
+/// Counts the findings of `lint` in `text`.
 fn found(lint: &str, text: &str) -> usize {
     let workspace = Workspace::analyse(Sources::of_text(
         "example",
@@ -32,7 +33,8 @@ fn found(lint: &str, text: &str) -> usize {
 const AB: &str = "fn ab(&self) { let a = self.a.lock().unwrap(); *self.b.lock().unwrap() += *a; }";
 const BA: &str = "fn ba(&self) { let b = self.b.lock().unwrap(); *self.a.lock().unwrap() += *b; }";
 
-/// Rings of a type whose private methods `ab` and `ba` are called by its public ones, `x` and `y`.
+/// Counts the lock cycles in a type whose public methods `x` and `y` call its private methods `ab`
+/// and `ba`.
 fn rings(x: &str, y: &str) -> usize {
     let fields = "big: RwLock<()>, a: Mutex<u8>, b: Mutex<u8>";
     let methods = format!("{AB} {BA} pub fn x(&self) {{ {x} }} pub fn y(&self) {{ {y} }}");
@@ -53,7 +55,7 @@ fn a_lock_that_all_callers_hold_is_a_gate() {
     assert_eq!(rings(&call(writes, "ab"), &call(reads, "ba")), 0);
     assert_eq!(rings(&call(reads, "ab"), &call(reads, "ba")), 1);
     assert_eq!(rings(&call(writes, "ab"), &call("", "ba")), 1);
-    // One of two callers does without it.
+    // One of the two callers does not hold the gate.
     assert_eq!(
         rings(
             &call(writes, "ab"),
@@ -77,9 +79,9 @@ fn the_lock_around_an_object_is_a_gate_of_its_own_locks() {
         found("lock-order-inversion", &text)
     };
     assert_eq!(engine("a: Mutex<u8>, b: Mutex<u8>", ""), 0);
-    // Two engines may share them.
+    // Two engines may share locks that are behind an `Arc`.
     assert_eq!(engine("a: Arc<Mutex<u8>>, b: Arc<Mutex<u8>>", ""), 1);
-    // Others can have one without that lock.
+    // Other crates can use a public engine without the outer lock.
     assert_eq!(engine("a: Mutex<u8>, b: Mutex<u8>", "pub"), 1);
 }
 
@@ -116,12 +118,14 @@ fn a_thread_does_not_wait_for_the_locks_of_another() {
         let both = [nested("ab", a, b), nested("ba", b, a)].concat();
         found("lock-order-inversion", &format!("{statics} {both}"))
     };
+
     let own = "thread_local! { static A: Mutex<u8> = Mutex::new(0); static B: Mutex<u8> = Mutex::new(0); }";
     let shared = "static A: Mutex<u8> = Mutex::new(0); static B: Mutex<u8> = Mutex::new(0);";
     let within = |first: &str, second: &str| {
         let inner = format!("{second}.with(|two| *two.lock().unwrap() += *one);");
         format!("{first}.with(|one| {{ let one = one.lock().unwrap(); {inner} }});")
     };
+
     assert_eq!(
         found(
             "lock-order-inversion",

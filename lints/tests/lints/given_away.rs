@@ -1,4 +1,4 @@
-//! Futures and closures that a library is given: who runs them, and under which guards.
+//! Tests of futures and closures passed to a library: where they run, and under which guards.
 
 use interlock_lints::{Config, Level, run};
 use interlock_lockgraph::LockGraph;
@@ -19,7 +19,8 @@ fn levels(lint: &str, text: &str) -> Vec<Level> {
         .collect()
 }
 
-/// A method that holds `m` while it runs the code, and another one that locks it.
+/// Returns the `reentrant-lock` levels when one method holds `m` while it runs `code` and another
+/// method locks `m`.
 fn under_guard(code: &str) -> Vec<Level> {
     let text = format!(
         "use tokio::sync::Mutex;
@@ -49,6 +50,7 @@ fn what_a_combinator_is_given_runs_where_its_future_is_awaited() {
         "Box::pin(self.one(1))",
         "retry(|| self.one(1))",
     ];
+
     for made in made {
         assert_eq!(
             under_guard(&format!("{made}.await;")),
@@ -101,7 +103,8 @@ fn the_closures_of_a_collected_chain_run_once() {
     assert_eq!(levels("reentrant-lock", text), []);
 }
 
-/// A program whose `main` runs the code, with two methods that lock in contradicting orders.
+/// Returns the `lock-order-inversion` levels for a program whose `main` runs `code` and whose two
+/// methods lock in opposite orders.
 fn in_main(code: &str) -> Vec<Level> {
     let text = format!(
         "use std::sync::{{Arc, Mutex}};
@@ -145,7 +148,7 @@ fn what_borrows_nothing_may_be_kept_and_run_by_another_thread() {
         [Level::Warn]
     );
     assert_eq!(in_main("outside::register(turn); s.ab();"), []);
-    // Whoever borrows from `main` is done before `main` goes on.
+    // A closure that borrows from `main` finishes before `main` continues.
     assert_eq!(in_main("outside::visit(|| s.ba()); s.ab();"), []);
     assert_eq!(
         in_main(&format!(
@@ -185,6 +188,7 @@ fn a_guard_that_the_callee_drops_is_not_held_twice() {
             .map(|finding| finding.lint.id)
             .collect::<Vec<_>>()
     };
+
     assert_eq!(found("drop(state);", "self.tell(state)"), [""; 0]);
     assert_eq!(
         found(

@@ -1,4 +1,4 @@
-//! Locks that a function is given: which they are, and in which order they are acquired, its callers say.
+//! Tests of locks passed as arguments, where callers determine their identity and order.
 
 use interlock_lints::{Config, Level, run};
 use interlock_lockgraph::LockGraph;
@@ -53,7 +53,7 @@ fn locks_that_are_given_in_both_orders_make_a_ring() {
     assert_eq!(of("one_by_one", "&self.safe, &self.till"), [""; 0]);
 }
 
-/// What is found where accounts pay each other, with a caller.
+/// Returns the lints that report accounts paying each other, with `caller` as an extra method.
 fn accounts(before: &str, caller: &str) -> Vec<&'static str> {
     found(&format!(
         "pub struct Account {{ id: u64, sum: Mutex<u8>, parts: Vec<Account> }}
@@ -78,14 +78,18 @@ fn two_objects_that_callers_name_in_any_order_are_found() {
         ),
         [""; 0]
     );
+
     let handed_on = "pub fn send(&self, to: &Account) { self.pay(to); }";
     assert_eq!(accounts("", handed_on), ["lock-order-inversion"]);
+
     let named = "fn close(&self, id: u64) { let rest = Account::open(id); self.pay(&rest); }
         fn open(id: u64) -> Account { Account { id, sum: Mutex::new(0), parts: Vec::new() } }";
     assert_eq!(accounts("", named), [""; 0]);
+
     let unseen = "pub fn settle(&self, all: &dyn elsewhere::All) { let other = all.next(); self.pay(&other); }";
     assert_eq!(accounts("", unseen), [""; 0]);
-    // Others may still call what only hands both on.
+
+    // External code may still call the method that only forwards both accounts.
     assert_eq!(
         accounts("", &format!("{handed_on} {named}")),
         ["lock-order-inversion"]
@@ -97,6 +101,7 @@ fn a_task_is_told_which_locks_it_is_given() {
     let one = "async fn one(a: Arc<Mutex<u32>>, b: Arc<Mutex<u8>>) { let x = a.lock(); let y = b.lock(); }";
     let two =
         "fn two(a: Arc<Mutex<u32>>, b: Arc<Mutex<u8>>) { let y = b.lock(); let x = a.lock(); }";
+
     let levels = |order: &str| {
         let start = format!("tokio::spawn(one({order})); std::thread::spawn(move || two(a, b));");
         let made = "let a = Arc::new(Mutex::new(0u32)); let b = Arc::new(Mutex::new(0u8));";
@@ -116,6 +121,7 @@ fn a_task_is_told_which_locks_it_is_given() {
             .filter(|finding| finding.lint.id == "lock-order-inversion");
         orders.map(|finding| finding.level).collect::<Vec<_>>()
     };
+
     assert_eq!(levels("c, d"), [Level::Deny]);
     assert_eq!(levels("a.clone(), b.clone()"), [Level::Deny]);
 }

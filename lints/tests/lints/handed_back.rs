@@ -1,4 +1,4 @@
-//! Guards and values that are moved into a callee, which hands some of them back.
+//! Tests of guards and values that are moved into a callee, which returns some of them.
 
 use interlock_lints::{Config, run};
 use interlock_lockgraph::LockGraph;
@@ -16,7 +16,7 @@ impl Drop for Ticket {
 impl Ticket { fn void(mut self) -> Option<OwnedSemaphorePermit> { self.permit.take() } }
 ";
 
-/// The number of deadlocks among the methods of the depot.
+/// Counts the deadlocks reported in the given `Depot` methods.
 fn found(methods: &str) -> usize {
     let text = format!("{SUPPORT}\nimpl Depot {{ {methods} }}\n");
     let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &text));

@@ -1,4 +1,5 @@
-//! Guards and futures in what functions hand out: a clone keeps no guard, a struct keeps its futures.
+//! Tests of guards and futures in return values: a clone holds no guard, and a struct keeps its
+//! futures.
 
 use interlock_lints::{Config, Level, run};
 use interlock_lockgraph::LockGraph;
@@ -11,7 +12,7 @@ pub struct Entry { n: u64 }
 impl Drop for Entry { fn drop(&mut self) { println!(\"{}\", self.n); } }
 ";
 
-/// Lints that find more than a note.
+/// Returns the ids of the lints that report more than a note.
 fn found(text: &str) -> Vec<&'static str> {
     let workspace = Workspace::analyse(Sources::of_text(
         "example",
@@ -113,14 +114,14 @@ fn a_guard_leaves_a_function_only_where_its_type_has_room_for_one() {
             }}"
         ))
     };
-    // What is returned has a `Drop`, so that a caller keeps it apart.
+    // The returned value has a `Drop`, so the caller tracks it as a resource.
     let even = "match read { Some(Ok((even, _))) => return Some(even), _ => None }";
     assert_eq!(read("Option<Arc<Entry>>", even), [""; 0]);
     let all = "Option<Result<(Arc<Entry>, bool), std::sync::MutexGuard<'_, Arc<Entry>>>>";
     assert_eq!(read(all, "read"), ["reentrant-lock"]);
 }
 
-/// What is found in methods of a type with two locks.
+/// Returns the lints that report the given methods of a type with two locks.
 fn in_desk(methods: &str) -> Vec<&'static str> {
     found(&format!(
         "use std::sync::{{MutexGuard, RwLock, RwLockWriteGuard}};
@@ -198,6 +199,7 @@ fn a_call_that_writes_under_its_lock_may_be_meant_for_that() {
             pub fn print(&self) {{ let _ = self.enter(); println!(\"alone\"); }}"
         ))
     };
+
     assert_eq!(
         entered("*self.shelf.write().unwrap() = 1", "shelf.read()"),
         [""; 0]

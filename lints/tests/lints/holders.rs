@@ -1,10 +1,11 @@
-//! Whether the other party has the same object: types that are made in several places, and who holds them.
+//! Tests that decide if the opponent uses the same object, for types that are constructed in
+//! several places.
 
 use interlock_lints::{Config, Level, run};
 use interlock_lockgraph::LockGraph;
 use interlock_source::{Edition, Sources, Workspace};
 
-/// A cache that is made in two places, read twice by a reader.
+/// A cache that is constructed in two places and has a reader that locks it twice.
 const CACHE: &str = "
 use std::sync::{Arc, RwLock};
 struct Cache { rows: RwLock<Vec<u8>> }
@@ -20,7 +21,7 @@ struct Writer { cache: Arc<Cache> }
 impl Writer { fn write(&self) { self.cache.add(); } }
 ";
 
-/// Levels of the findings about two reads.
+/// Returns the levels of the `recursive-read` findings.
 fn levels(text: &str) -> Vec<Level> {
     let workspace = Workspace::analyse(Sources::of_text(
         "example",

@@ -1,4 +1,4 @@
-//! Levels, certainty, order and fingerprints: what the runner makes of what the checks push.
+//! Tests of the levels, certainty, order and fingerprints that the runner assigns to findings.
 
 use interlock_lints::{Certainty, Config, Finding, Level, Report, run};
 use interlock_lockgraph::LockGraph;
@@ -13,7 +13,7 @@ fn findings(text: &str) -> Vec<Finding> {
     report_with(text, &Config::default()).findings
 }
 
-/// A struct with a lock, and a method body.
+/// Returns source for a struct with a mutex and a method with the given body.
 fn method(body: &str) -> String {
     format!(
         "use std::sync::Mutex;\nstruct S {{ m: Mutex<u8> }}\nimpl S {{ fn f(&self, b: bool) {{ {body} }} }}\n"
@@ -41,7 +41,8 @@ fn a_guard_held_on_every_path_is_derived_and_deny() {
     );
 }
 
-/// Levels of what is found in a test with a discarded guard and a dropped future, with the attribute and without.
+/// Returns the finding levels in a test that has the given attribute, discards a guard and drops a
+/// future.
 fn levels_in_a_test(attribute: &str) -> Vec<Level> {
     let body = "let _ = m.lock(); let _fut = later();";
     let text = format!(
@@ -227,7 +228,8 @@ fn one_object_reached_from_two_types_is_a_cycle() {
     assert_eq!((found.len(), found[0].level), (1, Level::Deny));
 }
 
-/// A struct with a reader-writer lock, read twice in `f`, and more functions of its impl.
+/// Returns source for a struct whose reader-writer lock is read twice in `f`, with `more` as
+/// further methods.
 fn read_twice(lock: &str, reads: &str, more: &str) -> String {
     format!(
         "use {lock};\nstruct S {{ m: RwLock<u8> }}\nimpl S {{\nfn f(&self, b: bool) {{ {reads} }}\n{more}\n}}\n"
@@ -327,7 +329,7 @@ fn what_raises_a_level_is_no_part_of_the_identity() {
     );
 }
 
-/// A struct with a concurrent map, and a method body.
+/// Returns source for a struct with a concurrent map and a method with the given body.
 fn on_map(body: &str) -> String {
     let method = format!("fn f(&self, b: bool) {{ {body} }}");
     format!(
@@ -345,6 +347,7 @@ fn a_map_is_used_under_its_own_reference() {
             .collect::<Vec<_>>()
     };
     let reentry = |level| vec![("dashmap-guard-reentry", level)];
+
     let mut wrong = Vec::new();
     let mut expect = |body, expected| {
         let found = one(body);
@@ -352,6 +355,7 @@ fn a_map_is_used_under_its_own_reference() {
             wrong.push((body, found));
         }
     };
+
     for body in [
         "let r = self.m.get(&1).unwrap(); self.m.insert(2, 3); drop(r);",
         "let r = self.m.get(&1).unwrap(); self.m.remove(&1);",
@@ -364,8 +368,10 @@ fn a_map_is_used_under_its_own_reference() {
     ] {
         expect(body, reentry(Level::Deny));
     }
+
     let on_some_paths = "let r = self.m.get(&1).unwrap(); if b { drop(r); } self.m.insert(2, 3);";
     expect(on_some_paths, reentry(Level::Warn));
+
     for silent in [
         "let r = self.m.get(&1); let s = self.m.get(&2);",
         "let n = self.m.get(&1).map(|r| *r); self.m.insert(2, 3);",
@@ -392,6 +398,7 @@ fn a_discarded_guard_is_graded_by_what_it_guards() {
             .map(|finding| (finding.level, finding.certainty.word()))
             .collect::<Vec<_>>()
     };
+
     assert_eq!(
         levels("let _ = self.m.lock().await;"),
         [(Level::Deny, "derived")]

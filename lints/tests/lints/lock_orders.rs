@@ -1,4 +1,4 @@
-//! Rings of lock orders: who can wait for whom, and which places a finding names.
+//! Tests of lock-order cycles: which can deadlock, and which locations a finding lists.
 
 use interlock_lints::{Config, Finding, Level, run};
 use interlock_lockgraph::LockGraph;
@@ -26,7 +26,7 @@ fn findings(code: &str) -> Vec<Finding> {
         .collect()
 }
 
-/// Checks the levels of the findings about methods of `S`.
+/// Asserts the levels of the findings for the given methods of `S`.
 #[track_caller]
 fn expect(methods: &str, levels: &[Level]) {
     let found = findings(&format!("impl S {{ {methods} }}"));
@@ -148,7 +148,7 @@ fn a_gate_excludes_where_it_is_one_object() {
     );
     let of_peer = |method: &str| gated(method, "peer.gate").replace("&self", "&self, peer: &Peer");
     expect(&[of_peer(AB), of_peer(BA)].concat(), &[Level::Note]);
-    // One of them alone holds it.
+    // Only one of the two methods holds the gate.
     expect(
         &[gated(AB, "self.gate"), BA.to_owned()].concat(),
         &[Level::Deny],
@@ -210,7 +210,7 @@ fn a_variable_that_one_run_locks_in_both_orders_is_no_ring() {
     );
 }
 
-/// The orders that a loop over `ids` takes with the locks of a map, as levels.
+/// Returns the finding levels for a loop that locks elements of a collection and keeps the guards.
 fn in_loop(params: &str, before: &str, head: &str, lock: &str) -> Vec<Level> {
     let code = format!(
         "use std::collections::*; pub struct Regions {{ all: HashMap<u32, Mutex<u32>>, row: Vec<Mutex<u32>> }}
@@ -268,6 +268,7 @@ fn guards_that_are_collected_in_the_callers_order_are_found() {
 #[test]
 fn locks_that_a_loop_keeps_in_one_order_are_none() {
     let of_key = |params, before, head| in_loop(params, before, head, "self.all[id]");
+
     assert_eq!(of_key("ids: &BTreeSet<u32>", "", "id in ids"), []);
     assert_eq!(
         of_key(
@@ -285,6 +286,7 @@ fn locks_that_a_loop_keeps_in_one_order_are_none() {
         ),
         []
     );
+
     assert_eq!(in_loop("n: usize", "", "id in 0..n", "self.row[id]"), []);
     assert_eq!(
         in_loop(
@@ -404,7 +406,8 @@ fn a_lock_of_the_ring_keeps_out_who_holds_it_already() {
     expect(&[once.as_str(), writer].concat(), &[Level::Deny]);
 }
 
-/// A trait with two implementations, which lock `a` and `b`, and methods of `S` that call it.
+/// Returns the finding levels for methods of `S` that call a trait whose two implementations lock
+/// `a` and `b`.
 fn told(methods: &str) -> Vec<Level> {
     let lock = |field: &str| format!("fn tell(&self) {{ let g = self.0.{field}.lock(); }}");
     let found = findings(&format!(

@@ -1,4 +1,4 @@
-//! Code that looks like a bug and is none, each beside the bug that it looks like.
+//! Tests of correct code that resembles a bug, each paired with that bug.
 
 use interlock_lints::{Config, Finding, Level, run};
 use interlock_lockgraph::LockGraph;
@@ -28,7 +28,8 @@ fn lints(text: &str) -> Vec<&'static str> {
         .collect()
 }
 
-/// The text is silent with the first words in the place of `HERE`, and has a finding of the lint with the second.
+/// Asserts that `lint` is silent when `HERE` is replaced by `harmless`, and fires when it is
+/// replaced by `bug`.
 #[track_caller]
 fn check(lint: &str, text: &str, [harmless, bug]: [&str; 2]) {
     assert!(

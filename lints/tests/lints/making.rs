@@ -1,4 +1,4 @@
-//! Places that only run while an object is made: nobody else has it yet.
+//! Tests of code that runs only while an object is being constructed, before it is shared.
 
 use interlock_lints::{Config, Level, run};
 use interlock_lockgraph::LockGraph;
@@ -9,7 +9,7 @@ use std::sync::{Arc, LazyLock, RwLock};
 use std::thread::spawn;
 ";
 
-/// The levels of all findings that need a second party.
+/// Returns the levels of all findings that need a second party.
 fn levels(text: &str) -> Vec<Level> {
     let workspace = Workspace::analyse(Sources::of_text(
         "example",
@@ -29,7 +29,8 @@ fn levels(text: &str) -> Vec<Level> {
     found.map(|finding| finding.level).collect()
 }
 
-/// `init` takes the locks of the store in another order than `commit`, which a thread runs.
+/// Returns source in which `init` locks the store in the opposite order to `commit`, which runs on
+/// a thread.
 fn chain(new: &str, methods: &str) -> String {
     format!(
         "pub struct Store {{ tips: RwLock<u8>, links: RwLock<u8> }}

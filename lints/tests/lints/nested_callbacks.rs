@@ -1,10 +1,12 @@
-//! A callback that a closure calls runs under the guards of whoever runs that closure.
+//! Tests that a callback called from a closure runs under the guards of the code that runs the
+//! closure.
 
 use interlock_lints::{Config, run};
 use interlock_lockgraph::LockGraph;
 use interlock_source::{Edition, Sources, Workspace};
 
-/// The number of double locks where `with_first` hands its callback on in this way.
+/// Counts the `reentrant-lock` findings when `with_first` forwards its callback with the given
+/// code.
 fn found(hands_on: &str) -> usize {
     let text = format!(
         "pub struct Peers {{ all: std::sync::Mutex<Vec<u8>> }}

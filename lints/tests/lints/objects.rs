@@ -1,4 +1,5 @@
-//! One lock under two names: what a constructor puts into several fields, and ways that lead back to where they began.
+//! Tests of one lock with two names: a lock that a constructor stores in several fields, and access
+//! paths that lead back to their own object.
 
 use interlock_lints::{Certainty, Config, Finding, run};
 use interlock_lockgraph::LockGraph;
@@ -14,7 +15,7 @@ fn findings(text: &str) -> Vec<Finding> {
     .findings
 }
 
-/// The lints that report something, with how sure they are.
+/// Returns the lint id of each finding, with `true` if the finding is `derived`.
 fn found(text: &str) -> Vec<(&'static str, bool)> {
     let findings = findings(text).into_iter();
     findings
@@ -29,7 +30,8 @@ fn found(text: &str) -> Vec<(&'static str, bool)> {
 
 const REENTRANT: &str = "reentrant-lock";
 
-/// A shop that sells under its own lock, with a clerk made by an expression.
+/// Returns source for a shop that sells while holding its lock, and whose clerk is created by the
+/// expression `clerk`.
 fn shop(clerk: &str, constructor: &str) -> String {
     format!(
         "use std::sync::{{Arc, Mutex}};
@@ -92,7 +94,8 @@ fn a_field_that_is_assigned_later_tells_nothing() {
     );
 }
 
-/// A ship whose `me` is made by an expression, and which calls it under its lock.
+/// Returns source for a ship that calls its field `me` while holding its lock. The code `make`
+/// creates that field.
 fn ship(make: &str) -> String {
     format!(
         "use std::sync::{{Arc, Mutex, Weak}};
@@ -238,7 +241,7 @@ fn a_back_reference_that_is_set_late_leads_back() {
     );
 }
 
-/// Two locks out of a map by type, the second one under the first.
+/// Returns the findings for two nested locks that are looked up in a map keyed by type.
 fn by_type(first: &str, second: &str) -> Vec<(&'static str, bool)> {
     found(&format!(
         "use std::any::Any;

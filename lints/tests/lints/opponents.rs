@@ -1,4 +1,4 @@
-//! The other party of a finding: who waits, whether that is certain, and who cannot.
+//! Tests of a finding's opponent: which code can wait for the lock, and how certain that is.
 
 use interlock_lints::{Config, Finding, Level, run};
 use interlock_lockgraph::LockGraph;
@@ -11,7 +11,8 @@ use dashmap::DashMap;
 async fn tick() {}
 ";
 
-/// Findings of a lint in a text, as levels, with the last step of each.
+/// Returns the level of each finding of `lint` in `text`, with the message of the step that names
+/// the opponent.
 fn found(lint: &str, text: &str) -> Vec<(Level, String)> {
     let found = findings(lint, text).into_iter();
     found
@@ -49,7 +50,7 @@ fn levels(lint: &str, text: &str) -> Vec<Level> {
         .collect()
 }
 
-/// A struct with a lock and methods.
+/// Returns source for a struct with a lock of type `field` and the given methods.
 fn with(field: &str, methods: &str) -> String {
     format!("struct S {{ m: {field} }}\nimpl S {{ {methods} }}\n")
 }
@@ -62,7 +63,7 @@ fn a_guard_across_an_await_is_an_error_when_somebody_waits_for_it() {
     let (map, writes) = ("DashMap<u8, u8>", "fn w(&self) { self.m.insert(1, 2); }");
     let looks = "async fn f(&self) { let g = self.m.get(&1).unwrap(); tick().await; }";
 
-    // A guard of std keeps the task on its thread: whether others wait on that one is not known.
+    // A `std` guard pins the task to its thread, and it is unknown if a waiter runs on that thread.
     assert_eq!(level("Mutex<u8>", holds), [Level::Warn]);
     let sets = "fn w(&self) { *self.m.write().unwrap() = 1; }";
     assert_eq!(
@@ -93,12 +94,12 @@ fn nobody_waits_for_what_an_exclusive_receiver_owns() {
         ),
         []
     );
-    // Others may have a clone of the `Arc`.
+    // Other code may hold a clone of the `Arc`.
     assert_eq!(
         level("Arc<Mutex<u8>>", &format!("{holds} {other}")).len(),
         1
     );
-    // Both parties borrow the one object exclusively.
+    // Both parties borrow the same object exclusively.
     let both = format!("{holds} {}", holds.replace("fn f", "fn g"));
     assert!(!level("Arc<Mutex<u8>>", &both).contains(&Level::Deny));
 }
@@ -187,6 +188,7 @@ fn a_phase_that_is_over_is_no_error() {
             &state.replace("SIGNAL", signal).replace("WAIT", wait),
         )
     };
+
     assert_eq!(
         level(
             "self.ready.notify_waiters();",
@@ -195,12 +197,14 @@ fn a_phase_that_is_over_is_no_error() {
         [Level::Warn]
     );
     assert_eq!(level("", "self.ready.notified().await;"), [Level::Deny]);
-    // Whoever only hands on awaits no signal.
+
+    // An await of something other than the signal does not order the two parties.
     assert_eq!(
         level("self.ready.notify_waiters();", "tick().await;"),
         [Level::Deny]
     );
-    // A queue is filled again and again.
+
+    // A signal that is awaited in a loop fires repeatedly, so the phase never ends.
     assert_eq!(
         level(
             "self.ready.notify_one();",
@@ -260,7 +264,7 @@ fn a_future_that_is_ready_at_once_parks_no_task() {
         level("tokio::task::yield_now().await; n + 1"),
         [Level::Warn]
     );
-    // It parks the thread.
+    // `block_on` parks the thread.
     assert_eq!(
         level("futures::executor::block_on(tokio::task::yield_now()); n + 1"),
         []
@@ -301,16 +305,18 @@ impl Any {
     let boxed = "
 struct Any { line: Box<dyn Line> }
 impl Any { fn set(&mut self) { self.line.lock().write().unwrap().0 = 1; self.line.show(); } }";
+
     for whole in [any, boxed] {
         assert_eq!(
             level("Arc::new(RwLock::new(Rate(1)))", whole),
             [Level::Note],
             "{whole}"
         );
-        // Two ports may have one lock.
+        // Two ports may share one lock.
         assert_eq!(level("common.clone()", whole), [Level::Warn], "{whole}");
     }
-    // Others may have the port while somebody borrows what points to it.
+
+    // The port is behind an `Arc`, so other code can use it while its owner is borrowed.
     let shared = boxed
         .replace("Box<dyn Line>", "Arc<Mutex<Port>>")
         .replace("self.line.", "self.line.lock().unwrap().");
@@ -318,7 +324,8 @@ impl Any { fn set(&mut self) { self.line.lock().write().unwrap().0 = 1; self.lin
         level("Arc::new(RwLock::new(Rate(1)))", &shared),
         [Level::Warn]
     );
-    // Somebody else has a clone of the lock.
+
+    // Another thread has a clone of the lock.
     let given = format!(
         "{any} fn give(port: &mut Port) {{ let m = port.lock(); std::thread::spawn(move || m.write().unwrap().0 = 3); }}"
     );

@@ -1,4 +1,5 @@
-//! Locks that a workspace writes itself are locks: what makes them one is what their methods give.
+//! Tests that lock types defined in the workspace are recognised by the guards that their methods
+//! return.
 
 use interlock_lints::{Config, run};
 use interlock_lockgraph::LockGraph;
@@ -24,7 +25,7 @@ impl<T> Fair<T> {
 pub struct S { a: Spin<u32>, b: Spin<u32>, f: Fair<u32>, g: Fair<u32> }
 ";
 
-/// Checks which lints speak, and of which locks.
+/// Asserts which lints report `code`, and for which locks.
 #[track_caller]
 fn expect(code: &str, expected: &[(&str, &[&str])]) {
     let workspace = Workspace::analyse(Sources::of_text(
@@ -38,6 +39,7 @@ fn expect(code: &str, expected: &[(&str, &[&str])]) {
         &LockGraph::build(&workspace),
         &Config::default(),
     );
+
     let found: Vec<(&str, Vec<&str>)> = report
         .findings
         .iter()

@@ -1,10 +1,11 @@
-//! What a function itself shows keeps findings out: branches that exclude each other, keys that it compares.
+//! Tests of findings that a function's own logic rules out: mutually exclusive branches, and keys
+//! that it compares.
 
 use interlock_lints::{Config, run};
 use interlock_lockgraph::LockGraph;
 use interlock_source::{Edition, Sources, Workspace};
 
-/// How many findings a lint has in a text.
+/// Counts the findings of `lint` in `text`.
 fn found(lint: &str, text: &str) -> usize {
     let text = format!("use std::sync::Mutex;\n{text}");
     let workspace = Workspace::analyse(Sources::of_text("example", Edition::E2021, &text));

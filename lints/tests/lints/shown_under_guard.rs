@@ -1,4 +1,5 @@
-//! `Display` and `Debug` of the workspace, run by whatever shows a value in a text.
+//! Tests of the workspace's `Display` and `Debug` implementations, which run when a value is
+//! formatted.
 
 use interlock_lints::{Config, run};
 use interlock_lockgraph::LockGraph;
@@ -13,7 +14,8 @@ impl fmt::Display for Shop {
 impl fmt::Debug for Shop { fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result { f.write_str(\"Shop\") } }
 ";
 
-/// How many times a method that holds the till can wait for itself.
+/// Counts the `reentrant-lock` findings in a method that runs `shows` while holding the `till`
+/// lock.
 fn found(shows: &str) -> usize {
     let text = format!(
         "{SUPPORT}\nimpl Shop {{ pub fn f(self: &Arc<Self>) {{ let till = self.till.lock(); {shows} }} }}"

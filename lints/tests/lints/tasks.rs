@@ -1,4 +1,4 @@
-//! Dropped task handles: what a reader should know of is `warn`, the rest `note`.
+//! Tests of dropped task handles: harmful cases are `warn` and the rest are `note`.
 
 use interlock_lints::{Config, Level, run};
 use interlock_lockgraph::LockGraph;
@@ -11,7 +11,8 @@ struct Store;
 impl Store { async fn flush(&self) {} fn write(&self) -> std::io::Result<()> { Ok(()) } }
 ";
 
-/// Level and end of the message of each dropped handle, where the lint may warn.
+/// Returns the level and message suffix of each dropped-handle finding, with the lint set to
+/// `warn`.
 fn dropped(text: &str) -> Vec<(Level, String)> {
     let workspace = Workspace::analyse(Sources::of_text(
         "example",
@@ -23,6 +24,7 @@ fn dropped(text: &str) -> Vec<(Level, String)> {
         .levels
         .insert("dropped-task-handle".to_owned(), Level::Warn);
     let report = run(&workspace, &LockGraph::build(&workspace), &config);
+
     let handles = report
         .findings
         .iter()
@@ -115,6 +117,7 @@ fn an_error_that_nobody_hears_of_is_lost() {
             "fn start(store: Arc<Store>, tx: std::sync::mpsc::Sender<u32>) {{ std::thread::spawn(move || {code}); }}"
         )
     };
+
     for lost in [
         "store.write()",
         "{ eprintln!(\"started\"); store.write() }",
@@ -123,6 +126,7 @@ fn an_error_that_nobody_hears_of_is_lost() {
     ] {
         is_worth_reading(&start(lost), ERROR);
     }
+
     for told in [
         "tx.send(1)",
         "{ let sent = tx.send(1); sent }",
@@ -161,7 +165,9 @@ fn a_type_that_keeps_the_handle_of_an_endless_task_ends_it() {
             {more}"
         )
     };
+
     assert_eq!(dropped(&feeds("")), [(Level::Warn, String::new())]);
+
     let aborts = "for task in &self.tasks { task.abort(); }";
     assert_eq!(
         dropped(&feeds(&format!(
@@ -176,6 +182,7 @@ fn a_type_that_keeps_the_handle_of_an_endless_task_ends_it() {
         ))),
         []
     );
+
     let waits = "for task in self.tasks { task.await.unwrap(); }";
     assert_eq!(
         dropped(&feeds(&format!(
@@ -202,7 +209,7 @@ fn a_channel_that_its_reader_keeps_open_never_ends_it() {
         ", and it keeps the channel open that it reads until that is closed",
     );
     is_a_note(&line("tx: peer, rx", "drop(n);"));
-    // Its owner sends what ends it.
+    // The owner sends a message that stops the task.
     is_a_note(&line("tx, rx", "if n == 0 { return; }"));
     is_a_note(&line("tx, rx", "match n { 0 => break, _ => {} }"));
 }

@@ -1,4 +1,4 @@
-//! A guard that is kept for too long is told of once: by the strongest lint that has something to say of it.
+//! Tests that a guard held too long is reported once, by the most serious lint that applies.
 
 use interlock_lints::{Config, Level, run};
 use interlock_lockgraph::LockGraph;
@@ -126,6 +126,7 @@ fn a_stronger_lint_speaks_alone() {
             "match *self.map.get(&1).unwrap() { 0 => { self.lock_b(); self.map.clear(); } _ => {} }",
         ),
     ];
+
     for (stronger, body) in pairs {
         expect(body, &[stronger]);
         let mut config = Config::default();
@@ -136,6 +137,7 @@ fn a_stronger_lint_speaks_alone() {
             "{body}"
         );
     }
+
     let ring = "{ let b = self.b.lock(); self.a.lock(); } match self.a.lock().unwrap().pop() { _ => self.lock_b() }";
     expect(ring, &["lock-order-inversion"]);
 }

@@ -1,4 +1,4 @@
-//! Bugs in code that nobody runs: worth a note at most.
+//! Tests that bugs in code that never runs are at most a note.
 
 use std::path::Path;
 
@@ -6,7 +6,7 @@ use interlock_lints::{Config, Level, run};
 use interlock_lockgraph::LockGraph;
 use interlock_source::{LoadOptions, Workspace};
 
-/// The level of a double lock in a library, by what its program does.
+/// Returns the levels of a double lock in a library, given the body of the program's `main`.
 fn level(name: &str, main: &str) -> Vec<Level> {
     levels("reentrant-lock", name, main)
 }
@@ -18,6 +18,7 @@ fn levels(lint: &str, name: &str, main: &str) -> Vec<Level> {
         std::fs::create_dir_all(path.parent().unwrap_or(Path::new(""))).unwrap();
         std::fs::write(path, text).unwrap();
     };
+
     write(
         "Cargo.toml",
         "[workspace]\nmembers = [\"app\", \"depot\"]\n",
@@ -45,6 +46,7 @@ fn levels(lint: &str, name: &str, main: &str) -> Vec<Level> {
         "[package]\nname = \"app\"\n[dependencies]\ndepot = { path = \"../depot\" }\n",
     );
     write("app/src/main.rs", &format!("fn main() {{ {main} }}"));
+
     let workspace = Workspace::load(&LoadOptions {
         dir: root.clone(),
         offline: true,
@@ -52,6 +54,7 @@ fn levels(lint: &str, name: &str, main: &str) -> Vec<Level> {
     });
     std::fs::remove_dir_all(&root).unwrap();
     let workspace = workspace.unwrap();
+
     let report = run(
         &workspace,
         &LockGraph::build(&workspace),

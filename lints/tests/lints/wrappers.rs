@@ -1,4 +1,5 @@
-//! Wrappers of a library's lock are acquired where their methods are called, and behave as the library's lock does.
+//! Tests that a wrapper of a library's lock behaves like that lock, and is acquired where the
+//! wrapper's methods are called.
 
 use interlock_lints::{Config, run};
 use interlock_lockgraph::LockGraph;
@@ -31,7 +32,8 @@ impl<T> Table<T> {
 }
 ";
 
-/// Checks that the lints speak which the lines name in a comment, there and nowhere else.
+/// Asserts that the findings are exactly those named in the trailing `// lint-id` comments of
+/// `code`.
 #[track_caller]
 fn expect(code: &str) {
     let text = format!("{LOCKS}\n{code}\n");
@@ -84,6 +86,7 @@ fn other_methods_of_a_wrapper_reach_the_same_lock() {
         .findings
         .len()
     };
+
     assert_eq!(
         (n_findings(&code("drop(a)")), n_findings(&code(""))),
         (0, 1)

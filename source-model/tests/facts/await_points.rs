@@ -1,4 +1,5 @@
-//! Await points: where a task may be parked, and where a future is ready as soon as it is polled.
+//! Tests of await points: where a task may be suspended, and where a future is ready on its first
+//! poll.
 
 use interlock_source::{Edition, PointKind, Sources, Workspace};
 
@@ -21,7 +22,7 @@ struct Idle;
 impl Hook for Idle { async fn run(&self) { drop(1) } }
 ";
 
-/// How many await points `f` has at which its task may be suspended.
+/// Counts the await points in `f` at which its task may be suspended.
 fn suspensions(text: &str) -> usize {
     let workspace = Workspace::analyse(Sources::of_text(
         "t",
@@ -34,7 +35,7 @@ fn suspensions(text: &str) -> usize {
         .count()
 }
 
-/// Whether there is one in a statement.
+/// Returns `true` if the statement `code` has exactly one await point that may suspend.
 fn statement(code: &str) -> bool {
     suspensions(&format!("async fn f(s: &Store) {{ {code} }}")) == 1
 }
@@ -71,7 +72,7 @@ fn what_waits_somewhere_may_suspend_its_task() {
 
 #[test]
 fn all_that_a_macro_polls_has_to_run_through() {
-    // The macro, and the branch that waits.
+    // Both the macro and the waiting branch count as await points.
     let select = |other: &str| {
         suspensions(&format!(
             "async fn f(s: &Store) {{ tokio::select! {{ _ = s.count() => {{}}, _ = {other} => {{}} }} }}"
@@ -107,7 +108,7 @@ fn what_is_not_known_may_suspend() {
         suspensions("async fn f(n: u8) { if n > 0 { Box::pin(f(n - 1)).await } }"),
         1
     );
-    // The task of another thread.
+    // The awaited task runs on another thread.
     assert!(statement("tokio::spawn(async { 1 }).await;"));
     assert!(statement("remote::with(s.count()).await;"));
     assert!(statement("futures::future::join_all([s.count()]).await;"));
@@ -156,7 +157,7 @@ fn what_was_not_read_may_suspend() {
         awaits("#[cached] async fn g() { let n = 1; let m = n; }"),
         1
     );
-    // A statement that does not parse.
+    // `g` contains a statement that does not parse.
     assert_eq!(awaits("async fn g() { let n = 1; let m = n n; }"), 0);
     assert_eq!(awaits("async fn g() { let n = 1; let m = n n.await; }"), 1);
 }

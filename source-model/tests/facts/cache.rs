@@ -1,10 +1,11 @@
-//! The cache: a run that uses it finds what a run without it finds, whatever has happened to the pack.
+//! Tests that a run with the cache gives the same results as one without it, whatever has happened
+//! to the pack file.
 
 use std::path::{Path, PathBuf};
 
 use interlock_source::{LoadOptions, Workspace};
 
-/// A workspace below the temporary directory; removed at the end.
+/// A workspace in the temporary directory, removed on drop.
 struct Folder(PathBuf);
 
 impl Drop for Folder {
@@ -57,7 +58,8 @@ impl Folder {
 
     fn run(&self, use_cache: bool) -> Run {
         let manifest_path = Some(self.0.join("Cargo.toml"));
-        // The environment may name a folder that other runs share.
+        // Set explicitly, because the environment may name a target directory that other runs
+        // share.
         let target_directory = Some(self.0.join("target"));
         let options = LoadOptions {
             manifest_path,
@@ -72,7 +74,7 @@ impl Folder {
 struct Run(Workspace);
 
 impl Run {
-    /// All that lints ask for, as text.
+    /// Returns all facts that lints use, as text.
     fn facts(&self) -> String {
         let workspace = &self.0;
         let outlines: Vec<_> = workspace.files().iter().map(|file| &file.outline).collect();
@@ -149,15 +151,15 @@ fn an_edit_costs_its_own_file_only() {
     assert_eq!(folder.run(true).n_kept(), 3);
 }
 
-/// Edits of `src/store.rs` that change what `src/lib.rs` means.
+/// Checks edits of `src/store.rs` that change the meaning of the cached `src/lib.rs`.
 #[test]
 fn what_other_files_see_is_judged_anew() {
     let folder = Folder::new("seen");
     let before = folder.run(true).facts();
     let edits = [
-        // A line further down: places move, nothing else does.
+        // Only source locations change.
         ("impl Store", "\n\nimpl Store"),
-        // The accessor means another lock.
+        // The accessor returns a different lock.
         ("{ &self.rows }", "{ &self.spare }"),
         ("use std::sync::Mutex", "use tokio::sync::Mutex"),
         ("pub fn put(&self", "pub async fn put(&self"),
@@ -170,6 +172,7 @@ fn what_other_files_see_is_judged_anew() {
             "impl Drop for Store { fn drop(&mut self) { self.put(0); } }\nimpl Store",
         ),
     ];
+
     for (from, to) in edits {
         assert!(FILES[2].1.contains(from), "{from}");
         folder.write("src/store.rs", FILES[2].1.replacen(from, to, 1));
@@ -205,7 +208,7 @@ fn entries_of_what_is_gone_are_dropped() {
     assert!(after + 2000 < before, "{after} bytes, {before} before");
 }
 
-/// Numbers without a pattern; the same in every run.
+/// A deterministic pseudo-random number generator.
 struct Numbers(u64);
 
 impl Numbers {
@@ -225,6 +228,7 @@ fn a_damaged_pack_changes_nothing_but_the_notes() {
     folder.run(true);
     let pack = std::fs::read(folder.pack()).unwrap();
     let mut numbers = Numbers(7);
+
     for round in 0..45 {
         let mut damaged = pack.clone();
         let at = numbers.next(pack.len());
@@ -238,16 +242,18 @@ fn a_damaged_pack_changes_nothing_but_the_notes() {
                 .for_each(|byte| *byte = 0xff),
         }
         std::fs::write(folder.pack(), &damaged).unwrap();
+
         let run = folder.run(true);
         assert_eq!(run.facts(), expected, "round {round}, byte {at}");
-        // A pack that seems to be of another version is replaced without a word.
+        // A pack that appears to be from another version is replaced without a note.
         let in_version = (16..48).contains(&at) && round % 3 != 1;
         assert!(
             in_version || run.notes().contains("facts.pack"),
             "round {round}, byte {at}: {}",
             run.notes()
         );
-        // It is whole again.
+
+        // The previous run has repaired the pack.
         let next = folder.run(true);
         assert_eq!((next.n_kept(), next.notes()), (3, String::new()));
     }
@@ -286,13 +292,14 @@ fn a_folder_that_cannot_be_written_is_a_note() {
 fn runs_side_by_side_do_not_harm_each_other() {
     let folder = Folder::new("beside");
     let expected = folder.run(false).facts();
+
     std::thread::scope(|scope| {
         for thread in 0..4 {
             let (folder, expected) = (&folder, &expected);
             scope.spawn(move || {
                 for round in 0..8 {
                     if (round + thread) % 3 == 0 {
-                        // Whoever reads it at this moment keeps its own view of it.
+                        // A run that is reading the pack right now keeps its own view of it.
                         let _ = std::fs::remove_file(folder.pack());
                     }
                     let run = folder.run(true);
@@ -304,6 +311,7 @@ fn runs_side_by_side_do_not_harm_each_other() {
             });
         }
     });
+
     folder.run(true);
     assert_eq!(folder.run(true).n_kept(), 3);
     assert_eq!(files_below(&folder.0.join("target")), [folder.pack()]);

@@ -1,14 +1,16 @@
-//! What calls do to held sets: effects of callees, guards that come out of calls, closures, futures and tasks.
+//! Tests of how calls affect held sets: effects of callees, returned guards, closures, futures and
+//! tasks.
 //!
-//! Long because it is a flat list of cases. Below a call stands what it acquires and by which functions, below `at()`
-//! what is held there, below a future or task that nobody polls or keeps that it is dropped.
+//! Long because it is a flat list of cases. The marker below a call lists the locks that it
+//! acquires and through which functions. The marker below `at()` lists the held locks. The marker
+//! below an unpolled future or a detached task says that it is dropped.
 
 use interlock_source::{
     Assumption, Body, ChainStep, Edition, Effect, Held, LineCol, Point, PointKind, Sources, Wait,
     Workspace,
 };
 
-/// What the examples call and lock.
+/// The functions and locks that the examples use.
 const SUPPORT: &str = "
 use std::sync::{Arc, Mutex, MutexGuard, RwLock};
 
@@ -22,7 +24,8 @@ async fn tick() -> u32 { 0 }
 async fn fill(d: &Depot) { let n = d.shelf.lock().unwrap().count(); }
 ";
 
-/// Compares what calls do with what is drawn; `nothing` stands for a place where nothing is found.
+/// Compares the effects of calls with the markers in `text`. The marker `nothing` expects no
+/// effect.
 #[track_caller]
 fn check(text: &str) {
     probe::compare(
@@ -110,7 +113,7 @@ fn lock(held: &Held) -> String {
     format!("{} {named}", if held.must { "held" } else { "maybe" })
 }
 
-/// The functions called on the way, outermost first.
+/// Formats the functions of a call chain, outermost first.
 fn functions(chain: &[ChainStep]) -> String {
     let names = chain
         .iter()

@@ -1,6 +1,7 @@
-//! Guards within other values: tuples that a function returns, variants, generic wrappers; and guards that go with a flag.
+//! Tests of guards inside other values (returned tuples, enum variants, generic wrappers) and of
+//! guards whose state follows a flag.
 //!
-//! `at()` marks a point; below it stands what is held there.
+//! Each `at()` marks a point, and the marker below it lists the locks held there.
 
 use interlock_source::{Edition, Held, LineCol, PointKind, Workspace};
 

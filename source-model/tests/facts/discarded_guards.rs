@@ -1,4 +1,4 @@
-//! Guards that are acquired only for `_` to drop them.
+//! Tests of guards that are dropped at once because they are bound to `_`.
 
 use interlock_source::{Edition, LineCol, PointKind, Workspace};
 
@@ -16,7 +16,8 @@ impl Depot {
 }
 ";
 
-/// Compares the discarded guards with what is drawn; `kept` stands for a place where none is.
+/// Compares the discarded guards with the markers in `text`. The marker `kept` expects no discarded
+/// guard.
 #[track_caller]
 fn check(text: &str) {
     let text = format!("{text}\n{SUPPORT}");

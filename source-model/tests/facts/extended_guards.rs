@@ -1,4 +1,4 @@
-//! Guards that a construct keeps although nobody needs them any more.
+//! Tests of temporary guards that a construct keeps alive after their last use.
 
 use interlock_source::{Edition, LineCol, PointKind, Workspace};
 
@@ -36,7 +36,8 @@ fn check(text: &str) {
     probe::compare(&text, Edition::E2024, "nothing", kept);
 }
 
-/// What keeps a temporary guard at markers, awaits, and calls of the examples' functions.
+/// Returns the construct that extends each temporary guard held at a marker, an await, or a call of
+/// an example function.
 fn kept(workspace: &Workspace) -> Vec<(LineCol, String)> {
     let points = workspace.bodies().iter().flat_map(|body| &body.points);
     let points = points.filter(|point| match &point.kind {

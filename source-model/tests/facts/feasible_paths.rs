@@ -1,6 +1,6 @@
-//! Effects of callees that cannot happen: what a caller hands over, and what branches show.
+//! Tests that a callee's effects are ruled out by the caller's arguments and by branch conditions.
 //!
-//! Below a call stands what it acquires, or `nothing`.
+//! The marker below a call names the lock that it acquires, or `nothing`.
 
 use interlock_source::{Edition, LineCol, PointKind, Workspace};
 
@@ -32,7 +32,7 @@ fn check(text: &str) {
     );
 }
 
-/// What the calls of functions named `f..` acquire.
+/// Returns the locks acquired by calls in functions whose name starts with `f`.
 fn effects(workspace: &Workspace) -> Vec<(LineCol, String)> {
     let mut found = Vec::new();
     for body in workspace

@@ -1,6 +1,7 @@
-//! Effects of callees that cannot happen, by what a value says apart from its variant: fields, lists, types, constants.
+//! Tests that a callee's effects are ruled out by facts other than a value's variant: its fields,
+//! emptiness, type or constant value.
 //!
-//! Below a call stands what it acquires, or `nothing`.
+//! The marker below a call names the lock that it acquires, or `nothing`.
 
 use interlock_source::{Edition, LineCol, PointKind, Workspace};
 
@@ -44,7 +45,7 @@ fn check(text: &str) {
     );
 }
 
-/// What the calls of functions named `f..` acquire.
+/// Returns the locks acquired by the calls in the function `f`.
 fn effects(workspace: &Workspace) -> Vec<(LineCol, String)> {
     let mut found = Vec::new();
     for body in workspace

@@ -1,8 +1,8 @@
-//! Modules that import each other with globs: a name is found however the ring is entered.
+//! Tests that names resolve through a cycle of glob imports, wherever the cycle is entered.
 
 use interlock_source::{Edition, Sources, Workspace};
 
-/// The classes that a function locks behind a type that comes to it through a glob.
+/// Returns the lock classes that a function acquires through a type imported by a glob.
 fn locked(imports: &str) -> Vec<String> {
     let text = format!(
         "mod doc {{

@@ -1,11 +1,12 @@
-//! Where guards live: every construct that keeps or ends a guard scope, in editions 2021 and 2024.
+//! Tests of guard scopes: every construct that keeps or drops a guard, in editions 2021 and 2024.
 //!
-//! Long because it is a flat list of cases. `at()` marks a point; below it stands what is held there. Where the
-//! editions differ, the answers are those of the compiler's own drop elaboration (`rustc --emit=mir`).
+//! Long because it is a flat list of cases. Each `at()` marks a point, and the marker below it
+//! lists the locks held there. Where the editions differ, the expectations come from the compiler's
+//! drop elaboration (`rustc --emit=mir`).
 
 use interlock_source::{Body, Edition, Held, LineCol, Point, PointKind, Sources, Workspace};
 
-/// What the examples call and lock.
+/// The functions and locks that the examples use.
 const SUPPORT: &str = "
 use std::sync::{Condvar, Mutex, MutexGuard, RwLock};
 use dashmap::DashMap;
@@ -23,7 +24,7 @@ impl Shelf {
 struct Depot { shelf: Mutex<Shelf>, desk: Mutex<Option<u32>>, rate: RwLock<u32>, bays: DashMap<u32, u32>, bell: Condvar }
 ";
 
-/// Compares what is held at each `at()` with what is drawn below it, in both editions.
+/// Compares the locks held at each `at()` with the marker below it, in both editions.
 #[track_caller]
 fn check(text: &str) {
     check_in(Edition::E2021, text);
@@ -39,7 +40,8 @@ fn markers(workspace: &Workspace) -> Vec<(LineCol, String)> {
     workspace.bodies().iter().flat_map(markers_of).collect()
 }
 
-/// Markers, await points (they start with the awaited expression), and functions of the examples that are polled.
+/// Returns the held locks at each `at()`, at each await point (located at the awaited expression),
+/// and at each call of the examples' async functions.
 fn markers_of(body: &Body) -> Vec<(LineCol, String)> {
     let points = body.points.iter().filter(|point| match &point.kind {
         PointKind::Call(call) => ["at", "tick", "send", "num"].contains(&call.name.as_str()),
@@ -587,7 +589,7 @@ fn f(d: &Depot) {
 
 #[test]
 fn a_let_chain_holds_in_the_later_operands_and_the_body() {
-    // Let chains are of edition 2024 only.
+    // Let chains exist only in edition 2024.
     check_in(
         Edition::E2024,
         "
@@ -1641,7 +1643,7 @@ fn f(d: &Depot) {
 
 // ---- await points ----
 
-/// The same for examples that await.
+/// Like `check`, with async helpers added for examples that await.
 #[track_caller]
 fn check_async(text: &str) {
     check(&format!(

@@ -1,8 +1,10 @@
-//! Which implementations of a trait a call means: type arguments tell them apart, and many are followed like few.
+//! Tests of which trait implementations a call may run. Type arguments narrow the choice, and a
+//! large number of implementations is still followed.
 
 use interlock_source::{Dispatch, Edition, PointKind, Sources, Workspace};
 
-/// The lines of the functions that the calls in `f` may run, and how each target is known.
+/// Returns, for each call in `f`, the line numbers of its possible targets and its kind of
+/// dispatch.
 fn called(text: &str) -> Vec<(Vec<u32>, Dispatch)> {
     let workspace = Workspace::analyse(Sources::of_text("t", Edition::E2021, text));
     let own = workspace.bodies().iter().filter(|body| body.item == "t::f");
@@ -82,7 +84,8 @@ impl<T: Weigh> Weigh for Option<T> { fn weigh(&self) {} }
         [(vec![3], Dispatch::Direct)]
     );
     assert_eq!(of("(p: &dyn Weigh)"), [(vec![3, 4, 5, 6], Dispatch::Trait)]);
-    // `Later` is no parameter, but whatever is a future and weighs something is a parcel, too.
+    // `Later` has a blanket implementation, so every implementor of `Weigh` remains a possible
+    // target.
     let futures = "trait Later: Weigh { } impl<F: std::future::Future + Weigh> Later for F { }";
     assert_eq!(
         called(&format!(
@@ -126,7 +129,7 @@ fn arguments_choose_between_implementations_for_one_type() {
     };
     assert_eq!(of("Put"), [(vec![3], Dispatch::Direct)]);
     assert_eq!(of("Get"), [(vec![4], Dispatch::Direct)]);
-    // Nothing is known of `made`: either may run.
+    // The type of `made()` is unknown, so either implementation may run.
     let of_unknown = called(&format!("{HANDLERS}fn f(h: Desk) {{ h.handle(made()); }}"));
     assert_eq!(
         of_unknown,

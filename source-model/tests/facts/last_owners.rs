@@ -1,6 +1,6 @@
-//! `Drop` implementations run where a value is there, and its last owner goes.
+//! Tests that a `Drop` implementation runs only where a value exists and its last owner is dropped.
 //!
-//! Below an expression stands which `Drop` runs when its value goes, or `nothing`.
+//! The marker below an expression is `drop` if dropping its value runs a `Drop`, or `nothing`.
 
 use interlock_source::{Dispatch, Edition, LineCol, PointKind, Workspace};
 

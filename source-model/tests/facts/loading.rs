@@ -1,10 +1,11 @@
-//! Loading a workspace from disk: which files are found, and what becomes of those that cannot be read.
+//! Tests of loading a workspace from disk: which files are found, and how unreadable ones are
+//! handled.
 
 use std::path::{Path, PathBuf};
 
 use interlock_source::{LoadError, LoadOptions, Sources, Workspace};
 
-/// A folder with files that is removed at the end of the test.
+/// A temporary directory of files, removed on drop.
 struct Folder(PathBuf);
 
 impl Folder {
@@ -60,7 +61,7 @@ fn unread(sources: &Sources) -> Vec<(&str, &str)> {
         .collect()
 }
 
-/// The files found from `src/lib.rs`; nothing may be unread.
+/// Asserts which files are found from `src/lib.rs`, and that all of them can be read.
 fn check(name: &str, files: &[(&str, &str)], expected: &[&str]) {
     let files = [&[MANIFEST], files].concat();
     let sources = Folder::new(name, &files).load();
@@ -184,6 +185,7 @@ fn files_that_cannot_be_read_are_facts() {
     );
     std::fs::write(folder.0.join("src/c.rs"), [0xff, 0xfe]).unwrap();
     let sources = folder.load();
+
     let expected = [
         ("src/a.rs", "no such file"),
         ("src/b.rs", "not a regular file"),
@@ -265,6 +267,7 @@ fn a_workspace_that_cargo_rejects_is_read_from_its_manifests() {
         ("crates/c/Cargo.toml", member),
         ("crates/c/src/lib.rs", ""),
     ];
+
     let sources = Folder::new("fallback", &files).load();
     assert_eq!(
         paths(&sources),
@@ -282,7 +285,7 @@ fn a_workspace_that_cargo_rejects_is_read_from_its_manifests() {
     );
 }
 
-/// The error of loading, as its text.
+/// Returns the load error's message, with the directory's path replaced by `ROOT`.
 fn error(folder: &Folder, options: LoadOptions) -> String {
     let error: LoadError = Sources::load(&options).unwrap_err();
     error.to_string().replace(
@@ -309,12 +312,14 @@ fn errors_name_the_file_and_what_to_do() {
         manifest_path: Some(folder.0.join(path)),
         ..folder.options()
     };
+
     assert!(error(&folder, at("gone/Cargo.toml")).contains("does not exist"));
     assert!(
         error(&folder, at("broken/Cargo.toml"))
             .contains("`ROOT/broken/Cargo.toml` is not valid TOML")
     );
     assert!(error(&folder, at("Cargo.toml")).contains("`ROOT/Cargo.toml` has no packages"));
+
     let unknown = LoadOptions {
         features: vec!["nope".into()],
         ..at("c/Cargo.toml")

@@ -1,8 +1,10 @@
-//! Acquisitions and held guards as lines of text, with the file and line that they are told at.
+//! Test helper that renders acquisitions and held guards as text, with the file and line at which
+//! they are reported.
 
 use interlock_source::{PointKind, Workspace};
 
-/// `function file:line class` of each acquisition, and `function: locks` of what is held at each `at()`.
+/// Returns `function file:line class` for each acquisition, and `function holds locks` for each
+/// `at()`.
 pub(crate) fn facts(workspace: &Workspace) -> Vec<String> {
     let mut facts = Vec::new();
     for body in workspace.bodies() {
@@ -38,5 +40,6 @@ pub(crate) fn facts(workspace: &Workspace) -> Vec<String> {
             }
         }
     }
+
     facts
 }

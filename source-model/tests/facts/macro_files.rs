@@ -1,11 +1,12 @@
-//! Macros of other files and crates of the workspace: which calls mean them, and what is kept of files that use them.
+//! Tests of macros defined in other files and crates of the workspace: which calls resolve to them,
+//! and how their users are cached.
 
 use std::path::PathBuf;
 
 use crate::located::facts;
 use interlock_source::{LoadOptions, Sources, Workspace};
 
-/// A workspace below the temporary directory; removed at the end.
+/// A workspace in the temporary directory, removed on drop.
 struct Folder(PathBuf);
 
 impl Drop for Folder {
@@ -60,6 +61,7 @@ fn definitions_of_other_files_are_found_where_they_can_be_named() {
             "one::user::f holds g: one::user::D::a".into(),
         ]
     };
+
     let files = [
         ONE,
         ("src/lib.rs", "#[macro_use] mod macros;\nmod user;\n"),
@@ -70,6 +72,7 @@ fn definitions_of_other_files_are_found_where_they_can_be_named() {
         &[&files[..], &[("src/user.rs", user)]].concat(),
     );
     assert_eq!(facts(&by_attribute.run(false)), expected(3));
+
     let by_import = Folder::new(
         "import",
         &[
@@ -83,7 +86,8 @@ fn definitions_of_other_files_are_found_where_they_can_be_named() {
         ],
     );
     assert_eq!(facts(&by_import.run(false)), expected(4));
-    // Nothing leads from one module to a macro of its neighbour: the call means another.
+
+    // A macro in a sibling module is not in scope, so the call refers to a different macro.
     let unrelated = [
         ONE,
         ("src/lib.rs", "mod macros;\nmod user;\n"),
@@ -94,7 +98,8 @@ fn definitions_of_other_files_are_found_where_they_can_be_named() {
         facts(&Folder::new("unrelated", &unrelated).run(false)),
         ["one::user::f holds "]
     );
-    // What another crate exports under that name is imported.
+
+    // The name is imported from another crate.
     let foreign = format!("use other::hold;\n{user}");
     let imported = [&files[..], &[("src/user.rs", foreign.as_str())]].concat();
     assert_eq!(
@@ -107,7 +112,9 @@ fn definitions_of_other_files_are_found_where_they_can_be_named() {
         facts(&Folder::new("renamed", &imported).run(false)),
         ["one::user::f holds "]
     );
-    // The order of two modules decides over two definitions; it is not looked at.
+
+    // With two definitions the module order decides. That order is not analysed, so the call is not
+    // expanded.
     let lib = "#[macro_use] mod macros;\n#[macro_use] mod more;\nmod user;\n";
     let another = "macro_rules! hold { ($e:expr) => { $e.lock().unwrap(); } }\n";
     let two = [
@@ -147,6 +154,7 @@ fn exported_macros_are_found_by_the_crates_that_import_them() {
             ("user/src/lib.rs", user),
         ],
     );
+
     let expected = [("user::f", 1), ("user::m::g", 2)].map(|(function, line)| {
         [
             format!("{function} user/src/lib.rs:{line} kit::ALL"),
@@ -174,6 +182,7 @@ fn modules_of_a_macro_are_read() {
             ("src/b.rs", &lock("B")),
         ],
     );
+
     assert_eq!(
         facts(&folder.run(false)),
         [
@@ -199,6 +208,7 @@ fn what_is_kept_of_a_file_ends_with_the_definitions_that_it_uses() {
             ("src/user.rs", user),
         ],
     );
+
     for (field, line) in [("a", 1), ("a", 1), ("b", 1), ("b", 2)] {
         folder.write(
             "src/macros.rs",
@@ -230,6 +240,7 @@ fn what_is_kept_of_a_function_ends_with_the_file_that_its_body_is_in() {
             ("src/user.rs", &user("a")),
         ],
     );
+
     for field in ["a", "a", "b"] {
         folder.write("src/user.rs", &user(field));
         assert_eq!(
@@ -253,6 +264,7 @@ fn an_edit_of_a_definition_changes_what_its_calls_are() {
             ("src/user.rs", user),
         ],
     );
+
     let options = LoadOptions {
         manifest_path: Some(folder.0.join("Cargo.toml")),
         offline: true,
@@ -265,6 +277,7 @@ fn an_edit_of_a_definition_changes_what_its_calls_are() {
         facts(&Workspace::analyse(edited)),
         ["one::user::f src/user.rs:3 one::user::D::b"]
     );
+
     let without = sources.with_text(file, String::new());
     assert_eq!(
         facts(&Workspace::analyse(without.clone())),
@@ -293,6 +306,7 @@ fn a_body_of_another_file_than_its_function_is_not_edited() {
             ("src/user.rs", user),
         ],
     );
+
     let workspace = folder.run(false);
     let bodies: Vec<_> = workspace
         .functions()

@@ -1,4 +1,5 @@
-//! Macros by path: `select!` and its like suspend a task only where they are those of a library of futures.
+//! Tests that `select!` and similar macros suspend a task only if their path resolves to a futures
+//! library.
 
 use interlock_source::{Edition, PointKind, Sources, Workspace};
 
@@ -6,14 +7,14 @@ fn load(text: &str) -> Workspace {
     Workspace::analyse(Sources::of_text("t", Edition::E2021, text))
 }
 
-/// Whether a task may suspend anywhere.
+/// Returns `true` if `text` has any await point.
 fn suspends(text: &str) -> bool {
     let workspace = load(text);
     let mut points = workspace.bodies().iter().flat_map(|body| &body.points);
     points.any(|point| matches!(point.kind, PointKind::Await { .. }))
 }
 
-/// The futures that are dropped and never polled.
+/// Counts the futures that are dropped without being polled.
 fn n_dropped(text: &str) -> usize {
     let workspace = load(text);
     let points = workspace.bodies().iter().flat_map(|body| &body.points);

@@ -1,4 +1,5 @@
-//! Macros of the workspace: what their calls expand to is seen, with its place, and what cannot be expanded is counted.
+//! Tests that the workspace's macros are expanded with correct locations, and that calls which
+//! cannot be expanded are counted.
 
 use crate::located::facts;
 use interlock_source::{Coverage, Edition, PointKind, Sources, Workspace};
@@ -29,7 +30,8 @@ fn check(text: &str, expected: &[&str]) -> Coverage {
     workspace.coverage().clone()
 }
 
-/// What is read of a call that is not expanded, and how it is counted: facts, unread calls, lines and reasons of gaps.
+/// Asserts, for macro calls that are not expanded, the facts still found, the number of unread
+/// calls, and the line and reason of each gap.
 #[track_caller]
 fn check_not_expanded(text: &str, expected: &[&str], n_unread: usize, gaps: &[(u32, &str)]) {
     let coverage = check(text, expected);
@@ -91,7 +93,7 @@ fn what_a_macro_adds_to_code_is_at_its_call() {
     let places: Vec<_> = acquired
         .map(|at| (at.start.line, at.start.column, at.end.column))
         .collect();
-    // Within an item that a macro makes, the call is the one in the definition.
+    // Inside an item that a macro generates, the location is the call in the macro's definition.
     assert_eq!(places, [(3, 35, 49), (3, 59, 73), (5, 13, 27)]);
 }
 
@@ -292,7 +294,8 @@ fn each_expansion_has_statics_of_its_own() {
 
 #[test]
 fn arguments_of_other_macros_are_read() {
-    // Two definitions under predicates, an unknown fragment kind, no rule that fits, and no definition at all.
+    // The cases are two definitions under `cfg`, an unknown fragment kind, no matching rule, and no
+    // definition.
     check_not_expanded(
         "#[cfg(a)] macro_rules! m { ($e:expr) => { } }
         #[cfg(not(a))] macro_rules! m { ($e:expr) => { $e } }
@@ -392,6 +395,7 @@ fn a_long_list_is_taken_apart_as_far_as_the_limit() {
         fn g(d: &Depot) -> u32 {{ value!(d; {list}) }}"
         )
     };
+
     check_not_expanded(
         &calls(100),
         &[
@@ -401,6 +405,7 @@ fn a_long_list_is_taken_apart_as_far_as_the_limit() {
         0,
         &[],
     );
+
     let gaps = [
         (8, reason("items")),
         (8, reason("types")),

@@ -1,4 +1,5 @@
-//! Names of locks that several fields share: one class, that of the field for which the lock was made.
+//! Tests that a lock shared by several fields has one class, named after the field for which it was
+//! created.
 
 use interlock_source::{Edition, LockRef, Sources, Workspace};
 
@@ -14,7 +15,7 @@ fn classes(workspace: &Workspace) -> Vec<String> {
         .collect()
 }
 
-/// A front whose view gets a lock that an expression makes.
+/// Returns source for a front whose view receives the lock that the expression `people` creates.
 fn front(people: &str) -> String {
     format!(
         "use std::sync::{{Arc, Mutex}};

@@ -1,12 +1,14 @@
-//! A library with a curated model as the workspace itself: its own types are the locks that they are from outside.
+//! Tests of analysing a library that has a curated library model. Its own types must be the same
+//! locks that its users see.
 //!
-//! Below each method that acquires stands the lock class that it acquires, and the classes that are held then.
+//! The marker below each acquiring method names the acquired lock class and the classes held at
+//! that point.
 
 use interlock_source::{Edition, LineCol, PointKind, Wait, Workspace};
 
 use crate::probe;
 
-/// A library with a lock behind a private module, as such libraries have it.
+/// A library that defines its lock in a private module, as real lock libraries do.
 const TOKIO: &str = "
 pub mod sync {
     mod mutex {
@@ -46,6 +48,7 @@ fn acquisitions(workspace: &Workspace) -> Vec<(LineCol, String)> {
             Wait::Task => "",
             Wait::Never => " at once",
         };
+
         let held: Vec<String> = point
             .held
             .iter()

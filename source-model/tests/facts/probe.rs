@@ -1,14 +1,15 @@
-//! Expectations drawn under source: `//^^ text` says what holds at the code above its first caret.
+//! Test helper for markers in source text. `//^^ text` states the fact expected at the code above
+//! its first caret.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_source::{Edition, LineCol, Sources, Workspace};
 
-/// Facts by the place that they are about.
+/// Facts by source position.
 type Facts = BTreeMap<LineCol, BTreeSet<String>>;
 
-/// Analyses the text in an edition, and compares what `facts` finds with what is drawn: no fact may be missing on
-/// either side. A drawn `absent` stands for no fact at all.
+/// Analyses `text` and asserts that `facts` returns exactly the facts in its markers. A marker
+/// equal to `absent` expects no fact.
 #[track_caller]
 pub(crate) fn compare(
     text: &str,
@@ -19,7 +20,7 @@ pub(crate) fn compare(
     compare_in("example", text, edition, absent, facts);
 }
 
-/// The same for the text of a crate of that name.
+/// Like [`compare`], for a crate named `krate`.
 #[track_caller]
 pub(crate) fn compare_in(
     krate: &str,
@@ -61,7 +62,7 @@ fn year(edition: Edition) -> &'static str {
     }
 }
 
-/// The expectations: each is about the closest line above that is not one itself.
+/// Parses the markers. Each refers to the closest line above it that is not a marker.
 fn drawn(text: &str, edition: Edition) -> Vec<(LineCol, String)> {
     let mut drawn = Vec::new();
     let mut source_line = 0;
@@ -70,6 +71,7 @@ fn drawn(text: &str, edition: Edition) -> Vec<(LineCol, String)> {
             source_line = number;
             continue;
         };
+
         let column = line
             .chars()
             .position(|letter| letter == '^')
@@ -85,10 +87,11 @@ fn drawn(text: &str, edition: Edition) -> Vec<(LineCol, String)> {
             fact.to_owned(),
         ));
     }
+
     drawn
 }
 
-/// `2021: a, 2024: b` is `a` or `b`; any other text holds in every edition.
+/// Selects `a` or `b` from `2021: a, 2024: b`. Any other text applies to every edition.
 fn in_edition(fact: &str, edition: Edition) -> &str {
     let both = fact
         .strip_prefix("2021: ")
@@ -125,5 +128,6 @@ fn difference(text: &str, expected: &Facts, found: &Facts) -> String {
             found.get(place)
         ));
     }
+
     lines.join("\n")
 }

@@ -1,10 +1,11 @@
-//! Which functions can meet in one process.
+//! Tests of which functions can run in the same process.
 
 use std::path::Path;
 
 use interlock_source::{Beside, LoadOptions, Workspace};
 
-/// The workspace of some packages; each is a name, the text of its manifest below `[package]`, a file and its text.
+/// Loads a workspace of packages, each given as its name, extra manifest text, a file name and that
+/// file's contents.
 fn load(name: &str, packages: &[(&str, &str, &str, &str)]) -> Workspace {
     let root =
         std::env::temp_dir().join(format!("interlock-processes-{name}-{}", std::process::id()));
@@ -13,6 +14,7 @@ fn load(name: &str, packages: &[(&str, &str, &str, &str)]) -> Workspace {
         std::fs::create_dir_all(path.parent().unwrap_or(Path::new(""))).unwrap();
         std::fs::write(path, text).unwrap();
     };
+
     let names: Vec<String> = packages
         .iter()
         .map(|(name, ..)| format!("\"{name}\""))
@@ -30,6 +32,7 @@ fn load(name: &str, packages: &[(&str, &str, &str, &str)]) -> Workspace {
         );
         write(&format!("{name}/src/{file}"), text);
     }
+
     let workspace = Workspace::load(&LoadOptions {
         dir: root.clone(),
         offline: true,
@@ -39,7 +42,7 @@ fn load(name: &str, packages: &[(&str, &str, &str, &str)]) -> Workspace {
     workspace.unwrap()
 }
 
-/// Whether two functions run at the same time.
+/// Decides if the two functions with these paths can run concurrently.
 fn runs_beside(workspace: &Workspace, first: &str, second: &str) -> Beside {
     let body = |path: &str| {
         workspace
@@ -52,11 +55,11 @@ fn runs_beside(workspace: &Workspace, first: &str, second: &str) -> Beside {
     workspace.runs_beside(body(first), body(second))
 }
 
-/// Whether a thread of a program runs beside a function that another library uses as well; `node` is added to the program's
-/// dependencies.
+/// Decides if a program's thread runs concurrently with a function that another library also calls.
+/// `node` is appended to the program's dependencies.
 fn beside(name: &str, node: &str) -> Beside {
     let shared = "[dependencies]\nshared = { path = \"../shared\" }\n";
-    // More functions than are kept one by one.
+    // Use more callers than the analysis tracks individually.
     let connect = (0..9)
         .map(|at| format!("pub fn connect{at}() {{ shared::set(); }}\n"))
         .collect::<String>();

@@ -1,4 +1,4 @@
-//! Which bodies run at the same time, by where their threads begin.
+//! Tests of which bodies run concurrently, based on where their threads start.
 
 use interlock_source::{Beside, Body, Condition, Edition, Sources, Workspace};
 
@@ -57,6 +57,7 @@ fn threads_begin_at_main_at_spawns_and_with_functions_that_others_call() {
             Beside::Never,
         ),
     ];
+
     let found: Vec<_> = cases
         .iter()
         .map(|(text, _)| (*text, beside(&workspace(text), "a", "b")))
@@ -88,6 +89,7 @@ fn branches_of_one_join_run_beside_each_other() {
             Beside::Never,
         ),
     ];
+
     let of_main = |body: &str| {
         beside(
             &workspace(&format!("{head}async fn main() {{ {body} }}")),

@@ -1,7 +1,8 @@
-//! Traits of the workspace that are locks: a method such as `lock` gives a guard that the implementation chooses.
+//! Tests of workspace traits that act as locks: a method such as `lock` returns a guard whose type
+//! the implementation chooses.
 //!
-//! Below each call that acquires stands the class, what waits, whether that rests on the trait's declaration alone, and
-//! which classes are held then.
+//! The marker below each acquiring call names the lock class, whether a thread or a task waits,
+//! whether that is assumed from the trait's declaration alone, and the classes held at that point.
 
 use interlock_source::{Acquisition, Edition, LineCol, PointKind, Wait, Workspace};
 
@@ -52,7 +53,7 @@ fn manner(acquisition: &Acquisition) -> String {
     format!("{wait}{blocks}{assumed}")
 }
 
-/// A runtime with a mutex of its choice, as libraries that support several runtimes have it.
+/// A runtime trait with an associated mutex, as in libraries that support several runtimes.
 const RUNTIME: &str = "
 pub trait Runtime { type Mutex<T: 'static>: AsyncMutex<T>; }
 pub trait AsyncMutex<T>: 'static {

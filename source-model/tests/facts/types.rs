@@ -1,19 +1,22 @@
-//! Which lock a receiver is: types through fields, generics, patterns, closures, collections and names.
+//! Tests of resolving a receiver to its lock class through fields, generics, patterns, closures,
+//! collections and imports.
 //!
-//! Long because it is a flat list of cases. Below each method that acquires stands the lock class that it acquires;
-//! nothing else may be taken for a lock.
+//! Long because it is a flat list of cases. The marker below each acquiring method names its lock
+//! class. No other call may be treated as an acquisition.
 
 use interlock_source::{Edition, LineCol, PointKind, ReceiverKind, Workspace};
 
 use crate::probe;
 
-/// What the examples lock. Names are imported by each example, as imports are part of what is tested.
+/// The locks that the examples use. Each example has its own imports, because imports are under
+/// test too.
 const SUPPORT: &str = "
 struct Shelf { n: u32 }
 struct Depot { shelf: std::sync::Mutex<Shelf>, rate: std::sync::RwLock<u32> }
 ";
 
-/// Compares the lock classes of all acquisitions with what is drawn; `no lock` stands for a place without one.
+/// Compares the lock class of every acquisition with the markers in `text`. The marker `no lock`
+/// expects no acquisition.
 #[track_caller]
 fn check(text: &str) {
     probe::compare(
@@ -608,7 +611,8 @@ fn f(t: &Town) {
 
 #[test]
 fn the_second_part_of_a_pair_that_iteration_makes_is_the_element() {
-    // These are the elements of the fields, `locks[]` and `named[]`: the pair is not part of the collection.
+    // The classes are the fields' elements, `locks[]` and `named[]`, because the pair is not stored
+    // in the collection.
     check(
         "
 use std::collections::HashMap;
@@ -1030,7 +1034,7 @@ fn f<T: Town>(town: &T, of: &T::Of) {{
 
 // ---- what the coverage says of receivers ----
 
-/// Compares what every lock-like call is called on with what is drawn.
+/// Compares the receiver of every lock-like call with the markers in `text`.
 #[track_caller]
 fn check_receivers(text: &str) {
     probe::compare(

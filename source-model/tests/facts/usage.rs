@@ -1,4 +1,5 @@
-//! What the programs of a workspace run and make, where nobody outside can use its packages.
+//! Tests of which functions a workspace's programs run and which types they create, when no
+//! external crate can use its packages.
 
 use std::path::Path;
 
@@ -24,7 +25,7 @@ const LIBRARY: &str = "
     #[cfg(test)]
     mod tests { #[test] fn old() { super::Old::new().show(); } }";
 
-/// A library and a program that uses it; `header` is added to the library's `[package]`.
+/// Loads a library and a program that uses it. `header` is appended to the library's `[package]`.
 fn load(name: &str, header: &str) -> Workspace {
     load_with(name, header, "main.rs")
 }
@@ -36,6 +37,7 @@ fn load_with(name: &str, header: &str, app: &str) -> Workspace {
         std::fs::create_dir_all(path.parent().unwrap_or(Path::new(""))).unwrap();
         std::fs::write(path, text).unwrap();
     };
+
     write(
         "Cargo.toml",
         "[workspace]\nmembers = [\"app\", \"depot\"]\n",
@@ -53,6 +55,7 @@ fn load_with(name: &str, header: &str, app: &str) -> Workspace {
         &format!("app/src/{app}"),
         "fn main() { depot::New::new().show(); run(depot::named); }",
     );
+
     let workspace = Workspace::load(&LoadOptions {
         dir: root.clone(),
         offline: true,

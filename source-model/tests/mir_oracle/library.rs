@@ -1,11 +1,12 @@
-//! What functions of libraries do with the guards they get: the one part that MIR does not tell.
+//! Describes what library functions do with the guards passed to them, which is the one thing that
+//! MIR does not show.
 //!
-//! A call that might make a guard and is not listed here is an error.
+//! A call that might create a guard and is not listed here is an error.
 
 use crate::parse::{Function, Operand, Place, Step};
 use crate::walk::{Guard, State, forever};
 
-/// Functions that acquire, with the lock as the first argument.
+/// Functions that acquire the lock passed as their first argument.
 const ACQUIRES: &[&str] = &[
     "lock",
     "read",
@@ -17,9 +18,9 @@ const ACQUIRES: &[&str] = &[
     "upgradable_read",
     "read_recursive",
 ];
-/// The same, where the guard may be absent.
+/// Functions that try to acquire their first argument and may return no guard.
 const TRIES: &[&str] = &["try_lock", "try_read", "try_write"];
-/// Functions whose result can own guards and owns none yet.
+/// Functions that return an empty value of a type that can own guards.
 const MAKES_EMPTY: &[&str] = &[
     "new",
     "with_capacity",
@@ -29,12 +30,12 @@ const MAKES_EMPTY: &[&str] = &[
     "from_residual",
 ];
 
-/// Fields of the fixtures' `Depot`, in order: which lock a place is.
+/// The fields of the fixtures' `Depot` in order, used to map a field index to a lock name.
 const DEPOT: &[&str] = &[
     "shelf", "desk", "rate", "bell", "rack", "tray", "gate", "yard",
 ];
 
-/// The number of a marker call, or of a future that is polled.
+/// Returns the marker number of an `at::<N>` call, or of a poll of a `wait::<N>` future.
 pub(crate) fn marker(callee: &str) -> Option<u32> {
     let digits = match callee.split_once("at::<") {
         Some((path, rest)) if path.is_empty() || path.ends_with("::") => rest.split('>').next()?,
@@ -46,7 +47,7 @@ pub(crate) fn marker(callee: &str) -> Option<u32> {
     digits.parse().ok()
 }
 
-/// The discriminant of a variant of the standard library.
+/// Returns the discriminant of a standard library enum variant.
 pub(crate) fn variant(name: &str) -> Option<u128> {
     match name {
         "None" | "Ok" | "Ready" | "Continue" => Some(0),
@@ -55,10 +56,11 @@ pub(crate) fn variant(name: &str) -> Option<u128> {
     }
 }
 
-/// Whether a value of the type can own a guard. Fixtures name their own such types `Keeper..`.
+/// Returns `true` if a value of the type can own a guard. The fixtures name their own such types
+/// `Keeper..`.
 pub(crate) fn can_own(ty: &str) -> bool {
     let owned = without_references(ty);
-    // The parts of a box are pointers: what it owns is behind them.
+    // The fields of a box are raw pointers, and the owned value is behind them.
     let is_pointer = owned.starts_with("std::ptr::");
     !is_pointer && names_guard(&owned)
         || ["{closure@", "{coroutine@", "{async", "dyn ", "impl "]
@@ -70,11 +72,12 @@ fn names_guard(owned: &str) -> bool {
     owned.contains("Guard<") || owned.contains("Keeper")
 }
 
-/// The type without what stands behind references.
+/// Removes references, raw pointers and their pointee types from a type's text.
 fn without_references(ty: &str) -> String {
     let mut kept = String::new();
     let mut depth = 0_u32;
-    // The depth at which a reference started: what follows it belongs to it until its list goes on.
+    // The nesting depth at which the current reference started. It extends to the next separator or
+    // closing bracket at that depth.
     let mut behind = None;
     for letter in ty.chars() {
         match letter {
@@ -94,7 +97,7 @@ fn without_references(ty: &str) -> String {
     kept
 }
 
-/// A call of a function that is not read.
+/// A call to a function whose MIR is not read.
 pub(crate) struct Call<'a> {
     pub(crate) block: u32,
     pub(crate) function: &'a Function,
@@ -107,7 +110,7 @@ pub(crate) struct Call<'a> {
 type Moved = Vec<(Guard, Vec<Step>)>;
 
 impl Call<'_> {
-    /// The states after the call, given what moves operands.
+    /// Returns the possible states after the call. `moved` moves the guards out of an operand.
     pub(crate) fn run(
         &self,
         before: &State,
@@ -121,6 +124,7 @@ impl Call<'_> {
         if matches!(name.as_str(), "unwrap" | "expect") && variant == Some(self.failing()) {
             return Ok(Vec::new());
         }
+
         let given: Vec<Moved> = self.args.iter().map(|arg| moved(&mut state, arg)).collect();
         state.overwrite(&to);
         if let Some(target) = &target
@@ -128,6 +132,7 @@ impl Call<'_> {
         {
             return Ok(states);
         }
+
         let given: Moved = given.concat();
         if given.is_empty() {
             let known = self
@@ -136,20 +141,22 @@ impl Call<'_> {
             state.known.extend(known);
             return self.makes(&name, state, &to, target);
         }
+
         match name.as_str() {
             "forget" => state.put(&forever(), given),
-            // A guard in the arguments of an `async fn` is the callee's, as with any other function.
+            // A guard passed to an `async fn` belongs to the callee, as with any other function.
             _ if self.ty.contains("{async fn body") && !is_future_step(&name) => {}
             _ if can_own(self.ty) => state.put(&to, flattened(given)),
             _ => {}
         }
+
         if let Some(variant) = self.variant_of_result(&name, variant) {
             state.known.insert(to, variant);
         }
         Ok(vec![state])
     }
 
-    /// The last name of the callee's path.
+    /// Returns the last segment of the callee's path.
     fn name(&self) -> String {
         let mut plain = String::new();
         let mut depth = 0_i32;
@@ -169,7 +176,7 @@ impl Call<'_> {
             .to_owned()
     }
 
-    /// What the first argument refers to.
+    /// Returns the place that the first argument refers to.
     fn target(&self, state: &State) -> Option<Place> {
         let Some(Operand::From(first)) = self.args.first() else {
             return None;
@@ -192,7 +199,7 @@ impl Call<'_> {
         state.known.get(&state.resolve(&first.place)).copied()
     }
 
-    /// The discriminant of the first argument's variant that has no value.
+    /// Returns the discriminant of `None` or `Err`, depending on the first argument's type.
     fn failing(&self) -> u128 {
         let ty = self.args.first().and_then(|arg| match arg {
             Operand::From(from) => self.function.type_of(from),
@@ -216,7 +223,8 @@ impl Call<'_> {
         }
     }
 
-    /// Functions that change what their first argument refers to, or look at it.
+    /// Applies a function that modifies or inspects the place that its first argument refers to.
+    /// Returns `None` for other functions.
     fn through_reference(
         &self,
         name: &str,
@@ -280,7 +288,7 @@ impl Call<'_> {
                     .extend(known.map(|known| (to.clone(), u128::from(known == is_variant))));
             }
             "poll" => return polled(state, target, to, self.ty),
-            // The pointer stays the same.
+            // These functions return a pointer to the same place.
             "new_unchecked" | "as_mut" | "get_unchecked_mut" => {
                 state.refs.insert(to.clone(), target.clone());
             }
@@ -289,10 +297,12 @@ impl Call<'_> {
             }
             _ => return None,
         }
+
         Some(vec![state.clone()])
     }
 
-    /// Whether an argument is of a type that owns guards: those of parameters belong to the caller.
+    /// Returns `true` if an argument's type owns guards. Guards in parameters belong to the caller
+    /// and are not tracked.
     fn gets_guards(&self) -> bool {
         let types = self.args.iter().filter_map(|arg| match arg {
             Operand::From(from) => self.function.type_of(from),
@@ -303,7 +313,7 @@ impl Call<'_> {
             .any(|ty| names_guard(&without_references(ty)))
     }
 
-    /// A call that got no guard: it acquires, or its result owns none.
+    /// Applies a call that received no guard. It must either acquire a lock or return no guard.
     fn makes(
         &self,
         name: &str,
@@ -322,6 +332,7 @@ impl Call<'_> {
                 Err(format!("what does `{}` make?", self.callee))
             };
         }
+
         let lock = match name.strip_prefix("make_") {
             Some(lock) => lock.split('_').next().unwrap_or_default().to_owned(),
             None => target.map_or_else(|| "?".to_owned(), |target| lock_at(&target)),
@@ -337,6 +348,7 @@ impl Call<'_> {
             },
         };
         held.guards.insert((guard, to.clone()));
+
         if !tries {
             return Ok(vec![held]);
         }
@@ -348,7 +360,7 @@ impl Call<'_> {
     }
 }
 
-/// The lock of a guard that a future will yield.
+/// The prefix of the lock name of a guard that a future will yield.
 const PROMISE: &str = "future of ";
 
 impl Guard {
@@ -357,12 +369,12 @@ impl Guard {
     }
 }
 
-/// Calls between the call of an `async fn` and its poll.
+/// Returns `true` for the calls that occur between calling an `async fn` and polling its future.
 fn is_future_step(name: &str) -> bool {
     matches!(name, "into_future" | "new" | "pin")
 }
 
-/// Where in its result a function puts a guard is not known.
+/// Clears the projections of the guards, because their position in a function's result is unknown.
 fn flattened(guards: Moved) -> Moved {
     guards
         .into_iter()
@@ -378,7 +390,8 @@ fn lock_at(place: &Place) -> String {
     field.map_or_else(|| "?".to_owned(), ToString::to_string)
 }
 
-/// The guard that was pushed last comes out; of several that are not told apart, one may stay.
+/// Pops the guard that was pushed last. If its slot represents several guards, a second state keeps
+/// one in the collection.
 fn popped(state: &State, target: &Place, to: &Place) -> Vec<State> {
     let within = |at: &Place| at.local == target.local && at.steps.starts_with(&target.steps);
     let last = state
@@ -392,6 +405,7 @@ fn popped(state: &State, target: &Place, to: &Place) -> Vec<State> {
         none.known.insert(to.clone(), 0);
         return vec![none];
     };
+
     let place = Place {
         steps: last.clone(),
         ..*target
@@ -400,6 +414,7 @@ fn popped(state: &State, target: &Place, to: &Place) -> Vec<State> {
     let taken = some.take(&place, false);
     some.put(to, flattened(taken));
     some.known.insert(to.clone(), 1);
+
     if last.last() == Some(&Step::Field(1)) {
         let mut stays = some.clone();
         stays
@@ -410,7 +425,7 @@ fn popped(state: &State, target: &Place, to: &Place) -> Vec<State> {
     vec![some]
 }
 
-/// A future that yields a guard is not ready, or yields it.
+/// Polls a future that yields a guard. Returns one state for `Pending` and one for `Ready`.
 fn polled(state: &State, target: &Place, to: &Place, ty: &str) -> Option<Vec<State>> {
     let promise = state
         .guards

@@ -1,8 +1,9 @@
-//! The compiler as oracle for guard scopes: at every marker of the fixtures in `tests/scopes/` the held set is the one
-//! that `rustc --emit=mir` gives, in editions 2021 and 2024.
+//! Uses the compiler as an oracle for guard scopes. At every marker of the fixtures in
+//! `tests/scopes/`, the held set must equal the one derived from `rustc --emit=mir`, in editions
+//! 2021 and 2024.
 //!
-//! The compiler's answers are kept beside the fixtures, so that a compiler whose MIR reads otherwise still leaves
-//! something to compare with. `INTERLOCK_BLESS=1` writes them anew.
+//! The compiler's answers are stored next to the fixtures, so that the test still works with a
+//! compiler whose MIR format differs. `INTERLOCK_BLESS=1` regenerates them.
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -19,7 +20,7 @@ use std::path::{Path, PathBuf};
 use interlock_source::Edition;
 use walk::Answer;
 
-/// Answers by function and marker.
+/// Held sets by function name and marker number.
 pub(crate) type Answers = BTreeMap<String, BTreeMap<u32, Answer>>;
 
 const EDITIONS: [(Edition, &str); 2] = [(Edition::E2021, "2021"), (Edition::E2024, "2024")];
@@ -28,14 +29,15 @@ pub(crate) fn fixtures() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/scopes")
 }
 
-/// The fixtures of an edition as one crate: a module a file. `since_2024.rs` needs that edition.
+/// Joins the fixtures into one crate, with one module per file. `since_2024.rs` is included only
+/// for edition 2024.
 pub(crate) fn crate_text(year: &str) -> String {
     let mut text = String::from("#![allow(warnings)]\n");
     for (name, content) in fixture_files() {
         if name == "since_2024" && year != "2024" {
             continue;
         }
-        // Headers cannot stand within a file.
+        // Strip the `//!` headers, which cannot appear in the middle of a file.
         let body: String = content
             .lines()
             .filter(|line| !line.starts_with("//!"))
@@ -88,7 +90,7 @@ fn note(text: &str) {
     eprintln!("note: {text}; compared with the kept answers");
 }
 
-/// The compiler's answers: of the compiler at hand, held against those that are kept.
+/// Returns the stored compiler answers, after comparing them with those of the installed compiler.
 fn expected(year: &str, text: &str, problems: &mut Vec<String>) -> Answers {
     let version = rustc::version();
     let fresh = rustc::answers(text, year);
@@ -102,6 +104,7 @@ fn expected(year: &str, text: &str, problems: &mut Vec<String>) -> Answers {
         )
         .unwrap();
     }
+
     let (kept_of, kept) = read(&std::fs::read_to_string(snapshot_path(year)).unwrap());
     match fresh {
         Ok(fresh) if kept_of == version => {
@@ -120,7 +123,8 @@ fn expected(year: &str, text: &str, problems: &mut Vec<String>) -> Answers {
     kept
 }
 
-/// `function marker`, what is expected, what was found.
+/// Returns one line per differing marker, with its function, the expected answer and the answer
+/// found.
 fn differences(expected: &Answers, found: &Answers) -> Vec<String> {
     let flat = |answers: &Answers| -> BTreeMap<(String, u32), String> {
         let each = answers.iter().flat_map(|(function, markers)| {
@@ -130,9 +134,11 @@ fn differences(expected: &Answers, found: &Answers) -> Vec<String> {
         });
         each.collect()
     };
+
     let (expected, found) = (flat(expected), flat(found));
     let absent = || "not reached".to_owned();
     let keys: std::collections::BTreeSet<_> = expected.keys().chain(found.keys()).collect();
+
     let lines = keys
         .into_iter()
         .filter(|key| expected.get(*key) != found.get(*key))
@@ -228,7 +234,9 @@ fn each_fixture_has_markers_of_its_own() {
                 numbers.len(),
                 "{name}: a marker twice in `{head}`"
             );
-            // The compiler leaves out the modules of names that are alone.
+
+            // MIR omits the module path of a unique name, so functions are identified by their bare
+            // name.
             let name = head
                 .split("fn ")
                 .nth(1)
@@ -238,5 +246,6 @@ fn each_fixture_has_markers_of_its_own() {
             n_functions += 1;
         }
     }
+
     assert!(n_functions >= 90, "{n_functions} fixtures");
 }

@@ -1,4 +1,4 @@
-//! Our answers for the same fixtures.
+//! Computes the analyser's held sets for the same fixtures.
 
 use std::collections::BTreeMap;
 
@@ -30,7 +30,7 @@ pub(crate) fn answers(text: &str, edition: Edition) -> Answers {
     answers
 }
 
-/// `at::<3>()` where it is called, `wait::<3>()` where it is awaited.
+/// Returns the marker number of a point that calls `at::<3>()` or awaits `wait::<3>()`.
 fn marker(text: &str, point: &Point) -> Option<u32> {
     let name = match &point.kind {
         PointKind::Call(call) if call.name == "at" => "at::<",
@@ -58,7 +58,7 @@ fn answer(held: &[Held]) -> Answer {
     answer
 }
 
-/// The field that the lock is.
+/// Returns the name of the field that holds the lock, or `?`.
 fn lock(held: &Held) -> String {
     let path = held.acquisition.lock.path.as_ref();
     match path.and_then(|path| path.projections.last()) {

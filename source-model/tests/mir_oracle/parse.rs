@@ -1,17 +1,19 @@
-//! Reads the text of `rustc --emit=mir`: functions, blocks, and the statements that move or drop values.
+//! Parses the output of `rustc --emit=mir`: functions, blocks, and the statements that move or drop
+//! values.
 //!
-//! The format is for people and changes between compilers, so whatever is not understood is an error, not a guess.
+//! The format is unstable and meant for humans, so any unrecognised input is an error.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A step into a value. Downcasts to a named variant are no steps: only one variant is there at a time.
+/// A projection of a place. Downcasts to a named variant are omitted, because only one variant
+/// exists at a time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Step {
     Field(u32),
     /// The saved state of a coroutine at one of its suspension points.
     Saved(u32),
     Deref,
-    /// An element at an index that is not known.
+    /// An element at an unknown index.
     Element,
     /// The elements from one position up to another.
     Slice(u32, u32),
@@ -26,14 +28,14 @@ impl Step {
     }
 }
 
-/// `(_3.0: T)`, `(*_1)`, ..
+/// A MIR place, such as `(_3.0: T)` or `(*_1)`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct Place {
     pub(crate) local: u32,
     pub(crate) steps: Vec<Step>,
 }
 
-/// A place with its type, where the text tells it.
+/// A place with its type, if the MIR text gives one.
 #[derive(Clone, Debug)]
 pub(crate) struct Typed {
     pub(crate) place: Place,
@@ -42,7 +44,7 @@ pub(crate) struct Typed {
 
 #[derive(Clone, Debug)]
 pub(crate) enum Operand {
-    /// `move p` and `copy p`: a guard that is copied was moved, the copy is an optimisation.
+    /// `move p` or `copy p`. Copying a guard is an optimised move.
     From(Typed),
     Const(String),
 }
@@ -52,7 +54,8 @@ pub(crate) enum Rvalue {
     Use(Operand),
     Ref(Place),
     Discriminant(Place),
-    /// A tuple, array, struct, variant, closure or coroutine; the name is the variant's, if any.
+    /// A tuple, array, struct, variant, closure or coroutine, with the variant's name if it has
+    /// one.
     Aggregate(String, Vec<Operand>),
 }
 
@@ -77,12 +80,12 @@ pub(crate) enum Line {
 pub(crate) struct Function {
     pub(crate) name: String,
     pub(crate) types: BTreeMap<u32, String>,
-    /// Locals that are variables of the source.
+    /// The locals that correspond to source variables.
     pub(crate) variables: BTreeSet<u32>,
     pub(crate) blocks: BTreeMap<u32, Vec<Line>>,
 }
 
-/// Every function of a crate.
+/// Parses every function in a crate's MIR.
 pub(crate) fn functions(text: &str) -> Result<Vec<Function>, String> {
     let mut functions = Vec::new();
     let mut lines = text.lines();
@@ -106,6 +109,7 @@ fn function<'a>(head: &str, lines: &mut impl Iterator<Item = &'a str>) -> Result
     for param in split_list(&inside(&head[open..])?) {
         function.declare(&param)?;
     }
+
     let mut block = None;
     for line in lines {
         let line = line.trim_end();
@@ -131,6 +135,7 @@ fn function<'a>(head: &str, lines: &mut impl Iterator<Item = &'a str>) -> Result
             function.blocks.entry(at).or_default();
         }
     }
+
     Err(format!("`{}` has no end", function.name))
 }
 
@@ -144,7 +149,7 @@ impl Function {
         Ok(())
     }
 
-    /// The written type of a place.
+    /// Returns the type of a place as the MIR text gives it.
     pub(crate) fn type_of<'a>(&'a self, typed: &'a Typed) -> Option<&'a str> {
         match &typed.ty {
             Some(ty) => Some(ty),
@@ -156,7 +161,7 @@ impl Function {
     }
 }
 
-/// `debug name => _3;`
+/// Parses the local's number from `debug name => _3;`.
 fn variable(line: &str) -> Option<u32> {
     line.strip_prefix("debug ")?
         .split_once(" => _")?
@@ -183,6 +188,7 @@ fn statement(line: &str) -> Result<Option<Line>, String> {
         "nop" | "coroutine_drop" => return Ok(None),
         _ => {}
     }
+
     let ignored = [
         "Storage",
         "FakeRead(",
@@ -195,11 +201,13 @@ fn statement(line: &str) -> Result<Option<Line>, String> {
     if ignored.iter().any(|prefix| line.starts_with(prefix)) {
         return Ok(None);
     }
+
     if let Some(rest) = line.strip_prefix("discriminant(") {
         let (place, rest) = place(rest)?;
         let value = rest.strip_prefix(") = ").ok_or("no value")?;
         return Ok(Some(Line::SetDiscriminant(place.place, number(value)?)));
     }
+
     match line.rsplit_once(" -> ") {
         Some((front, targets)) if !targets.contains(" = ") && is_target(targets) => {
             terminator(front, targets).map(Some)
@@ -220,6 +228,7 @@ fn terminator(front: &str, targets: &str) -> Result<Line, String> {
             .find(|(known, _)| known == label)
             .map(|(_, block)| *block)
     };
+
     if front == "goto" {
         return Ok(Line::Goto(first("").ok_or("no target")?));
     }
@@ -240,6 +249,7 @@ fn terminator(front: &str, targets: &str) -> Result<Line, String> {
             .collect();
         return Ok(Line::Switch(on, cases?, first("otherwise")));
     }
+
     let (to, rest) = place(front)?;
     let rest = rest
         .strip_prefix(" = ")
@@ -255,7 +265,8 @@ fn terminator(front: &str, targets: &str) -> Result<Line, String> {
     })
 }
 
-/// `[return: bb1, unwind unreachable]`, `bb3`: labels with blocks; unwinding is left out.
+/// Parses `[return: bb1, unwind unreachable]` or `bb3` into labels and blocks, omitting unwind
+/// targets.
 fn targets_of(text: &str) -> Result<Vec<(String, u32)>, String> {
     if let Some(block) = text.strip_prefix("bb") {
         return Ok(vec![(String::new(), number(block)?)]);
@@ -300,6 +311,7 @@ fn rvalue(text: &str) -> Result<Rvalue, String> {
     if text.starts_with("move ") || text.starts_with("copy ") || text.starts_with("const ") {
         return Ok(Rvalue::Use(operand(text)?));
     }
+
     let Some((head, list)) = list_at_end(text) else {
         return Ok(Rvalue::Aggregate(variant_name(text), Vec::new()));
     };
@@ -314,7 +326,7 @@ fn variant_name(head: &str) -> String {
     head.rsplit("::").next().unwrap_or_default().to_owned()
 }
 
-/// `name: move _1` is `move _1`.
+/// Strips the field name from `name: move _1`, leaving `move _1`.
 fn field_value(text: &str) -> &str {
     let is_operand = |text: &str| {
         ["move ", "copy ", "const "]
@@ -333,12 +345,12 @@ fn operand(text: &str) -> Result<Operand, String> {
         .or_else(|| text.strip_prefix("copy "))
     {
         Some(rest) => Ok(Operand::From(place(rest)?.0)),
-        // Also functions by their path.
+        // Function paths are treated as constants too.
         None => Ok(Operand::Const(text.trim_start_matches("const ").to_owned())),
     }
 }
 
-/// A place at the start of the text, and what follows it.
+/// Parses a place at the start of `text`, and returns it with the remaining text.
 fn place(text: &str) -> Result<(Typed, &str), String> {
     let (mut typed, mut rest) = if let Some(inner) = text.strip_prefix('(') {
         parenthesised(inner)?
@@ -355,6 +367,7 @@ fn place(text: &str) -> Result<(Typed, &str), String> {
         };
         (Typed { place, ty: None }, &digits[end..])
     };
+
     while let Some(index) = rest.strip_prefix('[') {
         let end = index.find(']').ok_or("no end of an index")?;
         let fixed = index[..end]
@@ -374,7 +387,7 @@ fn place(text: &str) -> Result<(Typed, &str), String> {
     Ok((typed, rest))
 }
 
-/// `(*p)`, `(p.0: T)`, `(p as Variant)`, after the parenthesis.
+/// Parses `(*p)`, `(p.0: T)` or `(p as Variant)`. `text` starts after the opening parenthesis.
 fn parenthesised(text: &str) -> Result<(Typed, &str), String> {
     if let Some(inner) = text.strip_prefix('*') {
         let (mut typed, rest) = place(inner)?;
@@ -385,6 +398,7 @@ fn parenthesised(text: &str) -> Result<(Typed, &str), String> {
             rest.strip_prefix(')').ok_or("no end of a dereference")?,
         ));
     }
+
     let (mut typed, rest) = place(text)?;
     if let Some(rest) = rest.strip_prefix(" as ") {
         let end = closing(rest).ok_or("no end of a downcast")?;
@@ -394,6 +408,7 @@ fn parenthesised(text: &str) -> Result<(Typed, &str), String> {
         typed.ty = None;
         return Ok((typed, &rest[end + 1..]));
     }
+
     let rest = rest
         .strip_prefix('.')
         .ok_or_else(|| format!("an unknown projection at `{rest}`"))?;
@@ -404,7 +419,7 @@ fn parenthesised(text: &str) -> Result<(Typed, &str), String> {
     Ok((typed, &rest[end + 1..]))
 }
 
-/// Where the bracket that encloses the text closes.
+/// Returns the offset of the first unmatched `)` in `text`.
 fn closing(text: &str) -> Option<usize> {
     let mut depth = 0_u32;
     for (at, letter) in text.char_indices() {
@@ -418,14 +433,14 @@ fn closing(text: &str) -> Option<usize> {
     None
 }
 
-/// What the text's first bracket encloses.
+/// Returns the contents of the parentheses at the start of `text`.
 fn inside(text: &str) -> Result<String, String> {
     let text = text.strip_prefix('(').ok_or("no bracket")?;
     let end = closing(text).ok_or("no closing bracket")?;
     Ok(text[..end].to_owned())
 }
 
-/// Splits `head(list)`, `head { list }` or `[list]`.
+/// Splits `head(list)`, `head { list }` or `[list]` into head and list.
 fn list_at_end(text: &str) -> Option<(&str, &str)> {
     let (open, close) = match text.chars().last()? {
         ')' => ('(', ')'),
@@ -447,7 +462,7 @@ fn list_at_end(text: &str) -> Option<(&str, &str)> {
     None
 }
 
-/// Splits at the commas that no bracket or string encloses.
+/// Splits a list at the commas outside brackets and strings.
 fn split_list(text: &str) -> Vec<String> {
     let mut parts = Vec::new();
     let (mut depth, mut quoted, mut before) = (0_i32, false, ' ');

@@ -1,4 +1,4 @@
-//! Runs the compiler on the fixtures and reads its answers.
+//! Runs the compiler on the fixtures and derives the held sets from its MIR.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -9,14 +9,14 @@ fn compiler() -> Command {
     Command::new(std::env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()))
 }
 
-/// `rustc 1.95.0`, without the commit.
+/// Returns the compiler version without the commit, such as `rustc 1.95.0`.
 pub(crate) fn version() -> String {
     let output = compiler().arg("--version").output().unwrap();
     let text = String::from_utf8(output.stdout).unwrap();
     text.split(' ').take(2).collect::<Vec<_>>().join(" ")
 }
 
-/// What the compiler says of each marker of the crate.
+/// Compiles `text` and returns the held set at each of its markers.
 pub(crate) fn answers(text: &str, year: &str) -> Result<Answers, String> {
     let folder =
         Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("mir-{year}-{}", std::process::id()));
@@ -51,7 +51,7 @@ fn emit(text: &str, year: &str, folder: &Path) -> Result<String, String> {
     std::fs::read_to_string(folder.join("example.mir")).map_err(|error| error.to_string())
 }
 
-/// Crates with the names and signatures of lock libraries: only signatures matter to a caller's MIR.
+/// Returns the stub crates that mimic lock libraries. Only their signatures affect a caller's MIR.
 fn stand_ins() -> Vec<PathBuf> {
     let entries = std::fs::read_dir(fixtures().join("stand_ins")).unwrap();
     let mut files: Vec<PathBuf> = entries.map(|entry| entry.unwrap().path()).collect();
@@ -60,7 +60,8 @@ fn stand_ins() -> Vec<PathBuf> {
 }
 
 fn run(command: &mut Command, year: &str) -> Result<(), String> {
-    // Without unwinding and checks of pointers the text is a fraction of its size, and the scopes are the same.
+    // Disabling unwinding and pointer checks makes the MIR much smaller without changing the
+    // scopes.
     command.args([
         "--crate-type",
         "lib",
@@ -82,7 +83,7 @@ fn read(mir: &str) -> Result<Answers, String> {
     for function in parse::functions(mir)? {
         let markers =
             walk::markers(&function).map_err(|problem| format!("{}: {problem}", function.name))?;
-        // Closures and coroutines count with the function that they stand in.
+        // Closures and coroutines count as part of their enclosing function.
         let name = function
             .name
             .split("::{closure#")

@@ -1,37 +1,38 @@
-//! Walks the MIR of a function with exact states: which guard lies where, on every path. Nothing is joined, so what the
-//! compiler's drop flags and variants rule out is not seen; at a marker the states are compared.
+//! Walks a function's MIR with exact states, tracking which place holds each guard on every path.
+//! States are never merged, so paths that drop flags or known variants rule out are not visited.
+//! The states are compared at each marker.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::library;
 use crate::parse::{Function, Line, Operand, Place, Rvalue, Step, Typed};
 
-/// More states than this in one function mean that the walk does not end by itself.
+/// The state limit per function. Exceeding it means that the walk would not terminate.
 const MAX_STATES: usize = 50_000;
 
-/// What is held at a marker, by lock: on every path, or on some.
+/// The locks held at a marker, each with `true` if held on every path and `false` if only on some.
 pub(crate) type Answer = BTreeMap<String, bool>;
 
-/// A guard that exists: the block that made it, and its lock.
+/// A live guard, identified by the block that created it and its lock.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Guard {
     pub(crate) made: u32,
     pub(crate) lock: String,
 }
 
-/// One exact state.
+/// The exact state on one path.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct State {
     pub(crate) guards: BTreeSet<(Guard, Place)>,
-    /// What references and raw pointers point to.
+    /// The target of each reference and raw pointer.
     pub(crate) refs: BTreeMap<Place, Place>,
-    /// Variants that are known, and drop flags.
+    /// The known discriminants and drop flag values.
     pub(crate) known: BTreeMap<Place, u128>,
-    /// Which place a number is the discriminant of.
+    /// For each place that holds an unknown discriminant, the place that it was read from.
     pub(crate) asks: BTreeMap<Place, Place>,
 }
 
-/// A place that is never dropped: of forgotten guards.
+/// Returns a place that is never dropped, for guards passed to `mem::forget`.
 pub(crate) fn forever() -> Place {
     Place {
         local: u32::MAX,
@@ -39,7 +40,8 @@ pub(crate) fn forever() -> Place {
     }
 }
 
-/// Whether a place is part of the value in another one: what a reference points to is not.
+/// Returns `true` if `inner` is part of the value in `outer`. The target of a reference is not a
+/// part.
 fn is_within(inner: &Place, outer: &Place) -> bool {
     let Some((steps, rest)) = inner.steps.split_at_checked(outer.steps.len()) else {
         return false;
@@ -53,7 +55,7 @@ fn is_within(inner: &Place, outer: &Place) -> bool {
 }
 
 impl State {
-    /// The place with its references followed.
+    /// Returns `place` with each known reference replaced by its target.
     pub(crate) fn resolve(&self, place: &Place) -> Place {
         let mut at = Place {
             local: place.local,
@@ -68,9 +70,10 @@ impl State {
         at
     }
 
-    /// Removes and returns the guards in a place, with the steps from there.
+    /// Removes and returns the guards in `place`, each with its projections relative to `place`.
     ///
-    /// A guard whose exact position in a value is not known lies in each part that can own it.
+    /// A guard at an unknown position within a value is treated as being in any part that can own
+    /// it.
     pub(crate) fn take(&mut self, place: &Place, can_own: bool) -> Vec<(Guard, Vec<Step>)> {
         let mut taken = Vec::new();
         self.guards.retain(|(guard, at)| {
@@ -95,7 +98,8 @@ impl State {
         }
     }
 
-    /// What is known of a value and its parts, by the steps from there.
+    /// Returns the known discriminants and flags within an operand, each with its relative
+    /// projections.
     fn known_within(&self, operand: &Operand) -> Vec<(Vec<Step>, u128)> {
         let Operand::From(from) = operand else {
             return Vec::new();
@@ -119,7 +123,7 @@ impl State {
         }
     }
 
-    /// Forgets what was known of a place that is written.
+    /// Forgets everything known about a place that is being overwritten.
     pub(crate) fn overwrite(&mut self, place: &Place) {
         self.guards.retain(|(_, at)| !is_within(at, place));
         self.refs.retain(|at, _| !is_within(at, place));
@@ -129,7 +133,7 @@ impl State {
     }
 }
 
-/// Held sets at the markers of a function; markers that nothing reaches are absent.
+/// Returns the held set at each marker of a function, omitting unreachable markers.
 pub(crate) fn markers(function: &Function) -> Result<BTreeMap<u32, Answer>, String> {
     let mut seen: BTreeMap<u32, Vec<BTreeSet<Guard>>> = BTreeMap::new();
     let mut first = State::default();
@@ -160,7 +164,7 @@ fn is_coroutine(function: &Function) -> bool {
         .is_some_and(|ty| ty.starts_with("Pin<&mut {async "))
 }
 
-/// Where a coroutine notes how far it is: states from 3 on are suspension points.
+/// Returns the place of a coroutine's state discriminant. Values from 3 on are suspension points.
 fn saved_state() -> Place {
     Place {
         local: 1,
@@ -168,7 +172,8 @@ fn saved_state() -> Place {
     }
 }
 
-/// A guard that is there in every state is held; one that is in some only may be.
+/// Merges the states at a marker. A guard present in all of them must be held, and one present in
+/// only some may be.
 fn answer(states: &[BTreeSet<Guard>]) -> Answer {
     let mut answer = Answer::new();
     let all: BTreeSet<&Guard> = states.iter().flatten().collect();
@@ -229,6 +234,7 @@ impl Walk<'_> {
                 Line::Unreachable => {}
             }
         }
+
         Ok(())
     }
 
@@ -241,7 +247,8 @@ impl Walk<'_> {
                 let flag = [("false", 0), ("true", 1)]
                     .into_iter()
                     .find(|(name, _)| name == text);
-                // Only the compiler's own flags: a variable of the source may be set by anyone.
+                // This is meant for the compiler's drop flags. `switch` ignores the value of a
+                // source variable, which other code may change.
                 if let Some((_, flag)) = flag {
                     state.known.insert(to, flag);
                 }
@@ -261,6 +268,7 @@ impl Walk<'_> {
                     state.asks.insert(to, of);
                 }
             }
+
             Rvalue::Aggregate(name, operands) => {
                 let parts: Vec<_> = operands
                     .iter()
@@ -298,7 +306,7 @@ impl Walk<'_> {
         }
     }
 
-    /// What a reference that came from elsewhere points to: a place of its own.
+    /// Returns the place that represents the target of a pointer of unknown origin.
     fn points_to(&self, place: &Place, from: &Typed) -> Option<Place> {
         let ty = self.function.type_of(from)?;
         if ty.starts_with('&') || ty.starts_with('*') {
@@ -307,7 +315,7 @@ impl Walk<'_> {
                 ..*place
             });
         }
-        // The pointer within a box leads to what the box owns.
+        // The pointer inside a box leads to the value that the box owns.
         let boxed = self
             .function
             .types
@@ -320,7 +328,7 @@ impl Walk<'_> {
         })
     }
 
-    /// The guards that an operand hands over.
+    /// Moves the guards out of an operand and returns them.
     fn moved(&self, state: &mut State, operand: &Operand) -> Vec<(Guard, Vec<Step>)> {
         let Operand::From(from) = operand else {
             return Vec::new();
@@ -342,8 +350,9 @@ impl Walk<'_> {
             Operand::From(from) => state.known.get(&state.resolve(&from.place)).copied(),
             Operand::Const(_) => None,
         };
-        // Flags with a name are variables of the source: both sides may run.
+        // A named flag is a source variable, so either branch may run.
         let known = known.filter(|_| !self.is_variable(on));
+
         match known {
             Some(known) => {
                 let taken = cases
@@ -359,7 +368,7 @@ impl Walk<'_> {
                 };
                 for (value, block) in cases {
                     let mut state = state.clone();
-                    // The same question has the same answer until the place is written.
+                    // The discriminant keeps this value until the place is written.
                     state
                         .known
                         .extend(asked.map(|place| (place.clone(), *value)));
@@ -377,7 +386,7 @@ impl Walk<'_> {
         from.place.steps.is_empty() && self.function.variables.contains(&from.place.local)
     }
 
-    /// A coroutine that returns at a suspension point goes on there when it is polled again.
+    /// Re-enters a coroutine that returned at a suspension point, as its next poll would.
     fn suspend(&self, state: &State, open: &mut Vec<(u32, State)>) {
         let is_suspended = state.known.get(&saved_state()).is_some_and(|at| *at >= 3);
         if is_suspended && is_coroutine(self.function) {
