@@ -1,7 +1,9 @@
-//! A client: one connection to one of several servers at a time, many requests in flight, connected again when it breaks.
+//! The client. It connects to one of several servers at a time, keeps many requests in flight, and
+//! reconnects when the connection breaks.
 //!
-//! Requests go out in the order in which they were begun. A request whose connection breaks before its answer comes may
-//! or may not have been done: that is its caller's to find out, or to prevent with a message id.
+//! Requests are sent in the order in which they were started. If the connection breaks before the
+//! response arrives, the request may or may not have been executed. The caller must check that, or
+//! use a message id to make a retry safe.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -25,27 +27,27 @@ use crate::wire::{
 
 mod calls;
 
-/// Requests that one write carries at most.
+/// The maximum number of requests in one write.
 const BATCH_REQUESTS: usize = 512;
-/// First wait before a new attempt; it doubles up to [`RECONNECT_MAX`].
+/// The initial delay before reconnecting. It doubles up to [`RECONNECT_MAX`].
 const RECONNECT_START: Duration = Duration::from_millis(20);
 const RECONNECT_MAX: Duration = Duration::from_secs(1);
-/// A sign of life is asked for so often, and a connection without one for three times as long is given up.
+/// The interval between pings. A connection that is silent for three intervals is closed.
 const PING: Duration = Duration::from_secs(10);
 
-/// How a client connects.
+/// The connection settings of a client.
 #[derive(Clone, Debug)]
 pub struct ClientOptions {
-    /// Servers as `host:port`, tried in turn.
+    /// The servers' addresses as `host:port`, tried in turn.
     pub addresses: Vec<String>,
-    /// The cluster that is meant; empty for any.
+    /// The expected cluster name. An empty name accepts any cluster.
     pub cluster: String,
-    /// How long a request may take, connecting included.
+    /// The timeout of a request, including the time to connect.
     pub timeout: Duration,
 }
 
 impl ClientOptions {
-    /// A client of these servers that waits ten seconds.
+    /// Creates options for these servers with a timeout of ten seconds.
     pub fn new(addresses: Vec<String>) -> Self {
         Self {
             addresses,
@@ -55,33 +57,33 @@ impl ClientOptions {
     }
 }
 
-/// Why a request has no answer, or not the one that was asked for.
+/// The reason why a request failed.
 #[derive(Clone, Debug, Error)]
 pub enum ClientError {
-    /// The servers decline.
+    /// The server rejected the request.
     #[error(transparent)]
     Refused(#[from] ApiError),
-    /// The connection broke before the answer came: it may have been done.
+    /// The connection broke before the response arrived. The request may have been executed.
     #[error("the connection was lost before the answer came: {0}")]
     Lost(String),
-    /// No answer in time.
+    /// No response arrived in time.
     #[error("no answer within {} ms{}", .limit.as_millis(), .reason.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default())]
     Timeout {
-        /// The time that was given.
+        /// The timeout that elapsed.
         limit: Duration,
-        /// Why there is no connection, where there is none.
+        /// The last connection error, if the client is not connected.
         reason: Option<String>,
     },
-    /// Larger than a server takes: it was not sent.
+    /// The request exceeds the servers' size limit and was not sent.
     #[error("the request has {n_bytes} bytes, and a server takes {}", Limit::CLIENT.0)]
     TooLarge {
-        /// Its bytes.
+        /// The request's size in bytes.
         n_bytes: usize,
     },
-    /// The client ends.
+    /// The client is closed.
     #[error("the client is closed")]
     Closed,
-    /// An answer to another question.
+    /// The response's type does not match the request.
     #[error("the server answered with something else")]
     Unexpected,
 }
@@ -91,11 +93,12 @@ type Answered = Result<Response, ClientError>;
 struct Begun {
     request: Request,
     answer: oneshot::Sender<Answered>,
-    /// Servers without an engine that it was sent to.
+    /// The number of servers that refused the request because their engine is shut down.
     n_refusals: usize,
 }
 
-/// A connection to a cluster. Clones share it; it closes with the last one.
+/// A connection to a cluster. Clones share the connection, which closes when the last clone is
+/// dropped.
 #[derive(Clone)]
 pub struct Client {
     sender: mpsc::Sender<Begun>,
@@ -103,12 +106,13 @@ pub struct Client {
     timeout: Duration,
 }
 
-/// What the client's tasks share. The locks are leaves.
+/// The state shared by the client's tasks. All its locks are leaf locks.
 #[derive(Default)]
 struct State {
-    /// Requests on the wire by their numbers.
+    /// The requests in flight, by request number.
     waiting: Mutex<BTreeMap<u64, Begun>>,
-    /// A request that the next server is to be asked: the last one has no engine, and did nothing.
+    /// A request to resend to the next server, because the previous server's engine was shut down
+    /// and did not execute it.
     refused: Mutex<Option<Begun>>,
     link: Mutex<Link>,
 }
@@ -119,7 +123,7 @@ struct Link {
     last_error: Option<String>,
 }
 
-/// An answer that is to come.
+/// A pending response.
 pub struct Answer {
     receiver: oneshot::Receiver<Answered>,
     state: Arc<State>,
@@ -127,10 +131,10 @@ pub struct Answer {
 }
 
 impl Answer {
-    /// Waits for it, as long as the client's options say, and longer where the request itself waits.
+    /// Waits for the response, up to the client's timeout plus the request's own waiting time.
     ///
     /// # Errors
-    /// None came.
+    /// Fails if no response arrives.
     pub async fn wait(self) -> Answered {
         match timeout(self.limit, self.receiver).await {
             Ok(Ok(answered)) => answered,
@@ -144,7 +148,7 @@ impl Answer {
 }
 
 impl Client {
-    /// A client of these servers. Connects when the first request comes.
+    /// Creates a client and starts connecting in the background.
     pub fn new(options: ClientOptions) -> Self {
         let (sender, receiver) = mpsc::channel(BATCH_REQUESTS);
         let state = Arc::new(State::default());
@@ -156,7 +160,7 @@ impl Client {
             last_number: 0,
             next_address: 0,
         };
-        // Ends when the last clone of the client is dropped: its channel closes.
+        // The task exits when the last clone of the client is dropped, which closes its channel.
         drop(task::spawn(connector.run()));
         Self {
             sender,
@@ -165,16 +169,17 @@ impl Client {
         }
     }
 
-    /// Begins a request behind those begun before.
+    /// Queues a request after all earlier ones, without waiting for the response.
     ///
     /// # Errors
-    /// The client ends.
+    /// Fails if the client is closed or the request cannot be queued in time.
     pub async fn begin(&self, request: Request) -> Result<Answer, ClientError> {
         let own_wait = if let Request::Fetch { fetch, .. } = &request {
             fetch.expires
         } else {
             Duration::ZERO
         };
+
         let (answer, receiver) = oneshot::channel();
         let limit = self.timeout.saturating_add(own_wait);
         let queued = timeout(
@@ -193,6 +198,7 @@ impl Client {
         queued
             .map_err(timed_out)?
             .map_err(|_| ClientError::Closed)?;
+
         Ok(Answer {
             receiver,
             state: self.state.clone(),
@@ -200,21 +206,21 @@ impl Client {
         })
     }
 
-    /// Sends a request and waits for its answer.
+    /// Sends a request and waits for its response.
     ///
     /// # Errors
-    /// No answer came.
+    /// Fails if no response arrives.
     pub async fn request(&self, request: Request) -> Answered {
         self.begin(request).await?.wait().await
     }
 
-    /// The server that it is connected to.
+    /// Returns the server that the client is connected to.
     pub fn server(&self) -> Option<ServerId> {
         self.state.link.lock().server
     }
 }
 
-/// Connects, and connects again.
+/// The background task that connects and reconnects.
 struct Connector {
     options: ClientOptions,
     receiver: mpsc::Receiver<Begun>,
@@ -223,7 +229,7 @@ struct Connector {
     next_address: usize,
 }
 
-/// How a connection's writing ended.
+/// The reason why a connection ended.
 enum Ended {
     Broken(ConnectionError),
     NobodyAsks,
@@ -232,6 +238,7 @@ enum Ended {
 impl Connector {
     async fn run(mut self) {
         let mut wait = RECONNECT_START;
+
         loop {
             let begun = Instant::now();
             let error = match self.connect_and_talk().await {
@@ -242,7 +249,8 @@ impl Connector {
             if self.receiver.is_closed() && self.receiver.is_empty() {
                 return;
             }
-            // Every server gets its attempt before there is a pause.
+
+            // Try every server once before pausing.
             let was_up = begun.elapsed() > RECONNECT_MAX;
             wait = if was_up { RECONNECT_START } else { wait };
             if was_up
@@ -263,7 +271,7 @@ impl Connector {
         };
         let lost = std::mem::take(&mut *self.state.waiting.lock());
         for begun in lost.into_values() {
-            // Nobody may wait any more.
+            // The caller may have stopped waiting.
             let _unwanted = begun.answer.send(Err(ClientError::Lost(error.to_owned())));
         }
     }
@@ -279,6 +287,7 @@ impl Connector {
             return Ended::NobodyAsks;
         };
         self.next_address += 1;
+
         let hello = Hello::new(self.options.cluster.clone(), Role::Client);
         let (source, write_half) = match open_connection(&address, &hello, RECONNECT_MAX).await {
             Ok((greeting, source, write_half)) => {
@@ -292,6 +301,7 @@ impl Connector {
             }
             Err(error) => return Ended::Broken(error),
         };
+
         let reader = read(source, self.state.clone(), n_addresses);
         interlock_sync::pin!(reader);
         select! {
@@ -302,8 +312,9 @@ impl Connector {
     }
 }
 
-/// Gives every response to whom it belongs, until the connection breaks. A server whose engine is shut down is left where
-/// there are others: it did nothing, and will answer nothing else until it is started again.
+/// Passes each response to its caller until the connection breaks. If a server's engine is shut
+/// down and there are other servers, disconnects: that server executed nothing and will refuse
+/// every request until it is restarted.
 async fn read(mut source: FrameSource, state: Arc<State>, n_servers: usize) -> ConnectionError {
     source.set_limit(Limit::PEER);
     loop {
@@ -311,6 +322,7 @@ async fn read(mut source: FrameSource, state: Arc<State>, n_servers: usize) -> C
             Ok(frame) => frame,
             Err(error) => return error,
         };
+
         match response_of(&frame) {
             Ok(Some(response)) => {
                 let Some(mut begun) = state.waiting.lock().remove(&frame.number) else {
@@ -325,7 +337,7 @@ async fn read(mut source: FrameSource, state: Arc<State>, n_servers: usize) -> C
                         "the engine of the server is shut down".to_owned(),
                     );
                 }
-                // Nobody may wait any more.
+                // The caller may have stopped waiting.
                 let _unwanted = begun.answer.send(Ok(response));
             }
             Ok(None) => match greeting_of(&frame) {
@@ -338,7 +350,7 @@ async fn read(mut source: FrameSource, state: Arc<State>, n_servers: usize) -> C
     }
 }
 
-/// Sends what is begun, all that waits in one write.
+/// Sends the queued requests, batching all that are waiting into one write.
 async fn write(
     receiver: &mut mpsc::Receiver<Begun>,
     last_number: &mut u64,
@@ -350,6 +362,7 @@ async fn write(
     let mut bytes = Vec::new();
     let refused = state.refused.lock().take();
     batch.extend(refused);
+
     loop {
         if batch.is_empty() {
             select! {
@@ -362,19 +375,21 @@ async fn write(
                 }
             }
         }
+
         for begun in batch.drain(..).filter(|begun| !begun.answer.is_closed()) {
             *last_number += 1;
             let begin = bytes.len();
             put_request(&mut bytes, *last_number, &begun.request);
             let n_bytes = bytes.len() - begin - HEADER_BYTES;
             if n_bytes > Limit::CLIENT.0 as usize {
-                // The server would end the connection, and with it everything that is on its way.
+                // The server would close the connection, which would fail all requests in flight.
                 bytes.truncate(begin);
                 let _unwanted = begun.answer.send(Err(ClientError::TooLarge { n_bytes }));
                 continue;
             }
             state.waiting.lock().insert(*last_number, begun);
         }
+
         if let Err(error) = write_within(&mut write_half, &bytes, PING * 3).await {
             return Ended::Broken(error);
         }

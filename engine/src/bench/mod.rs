@@ -1,3 +1,3 @@
-//! Measurements of the engine's own parts, for its command and its examples.
+//! Benchmarks of the engine's components, used by its binary and its examples.
 
 pub mod raft;

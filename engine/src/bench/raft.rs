@@ -1,4 +1,5 @@
-//! How many entries a raft group of three agrees on: raft alone in memory, and whole nodes with a synced log each.
+//! Throughput benchmarks of a three-node raft group: bare raft in memory, and full nodes that each
+//! sync a log.
 
 use std::fmt;
 use std::io;
@@ -20,36 +21,36 @@ use crate::raft::{ApplyQueue, GroupOptions, Network, Node, NodeContext, Reaction
 
 const N_NODES: u64 = 3;
 
-/// What to measure.
+/// The workload of a benchmark.
 #[derive(Clone, Copy, Debug)]
 pub struct Load {
-    /// Proposals that are under way at a time.
+    /// The number of proposals in flight.
     pub window: usize,
-    /// Bytes of an entry.
+    /// The size of an entry in bytes.
     pub entry_bytes: usize,
-    /// How long.
+    /// The duration of the benchmark.
     pub duration: Duration,
 }
 
-/// What was measured.
+/// The result of a benchmark.
 #[derive(Clone, Debug)]
 pub struct Measured {
-    /// Proposals under way at a time.
+    /// The number of proposals in flight.
     pub window: usize,
-    /// Entries that the leader applied.
+    /// The number of entries that the leader applied.
     pub n_entries: u64,
-    /// Time that it took.
+    /// The elapsed time.
     pub duration: Duration,
-    /// Half of the entries were applied within this time after they were proposed. Zero where it was not measured.
+    /// The median latency from proposing an entry to applying it. Zero if it was not measured.
     pub p50: Duration,
-    /// 99 of 100 were.
+    /// The 99th percentile of the latency from proposing an entry to applying it.
     pub p99: Duration,
-    /// Syncs of the leader's log.
+    /// The number of syncs of the leader's log.
     pub n_syncs: u64,
 }
 
 impl Measured {
-    /// Entries per second.
+    /// Returns the throughput in entries per second.
     pub fn rate(&self) -> f64 {
         self.n_entries as f64 / self.duration.as_secs_f64()
     }
@@ -71,13 +72,13 @@ impl fmt::Display for Measured {
     }
 }
 
-/// The columns of a [`Measured`] as it is displayed.
+/// The column headers for the `Display` output of [`Measured`].
 pub const COLUMNS: &str = "window    entries/s    p50 us    p99 us  syncs/entry";
 
-/// Raft alone: three nodes on this thread, no disk, no tasks.
+/// Benchmarks bare raft: three nodes on the current thread, with no disk and no tasks.
 ///
 /// # Errors
-/// Where raft refuses its configuration.
+/// Fails if raft rejects its configuration.
 pub fn alone(load: Load) -> raft::Result<Measured> {
     let mut nodes = (1..=N_NODES)
         .map(memory_node)
@@ -86,6 +87,7 @@ pub fn alone(load: Load) -> raft::Result<Measured> {
     let data = vec![b'x'; load.entry_bytes];
     nodes[0].campaign()?;
     let mut started = Instant::now();
+
     while n_entries == 0 || started.elapsed() < load.duration {
         if nodes[0].raft.state == StateRole::Leader {
             for _ in n_pending..load.window {
@@ -93,6 +95,7 @@ pub fn alone(load: Load) -> raft::Result<Measured> {
             }
             n_pending = load.window;
         }
+
         for node in &mut nodes {
             let n_applied = drain_readies(node, &mut messages);
             if node.raft.id == 1 && n_applied > 0 {
@@ -103,11 +106,13 @@ pub fn alone(load: Load) -> raft::Result<Measured> {
                 n_pending -= n_applied;
             }
         }
+
         for message in std::mem::take(&mut messages) {
             let to = usize::try_from(message.to - 1).unwrap_or(0);
             nodes[to].step(message)?;
         }
     }
+
     let (p50, p99) = (Duration::ZERO, Duration::ZERO);
     Ok(Measured {
         window: load.window,
@@ -136,13 +141,14 @@ fn memory_node(id: u64) -> raft::Result<RawNode<MemStorage>> {
     )
 }
 
-/// Handles what a node has ready: how many entries with data it applied.
+/// Handles all of a node's pending `Ready`s. Returns the number of non-empty entries applied.
 fn drain_readies(node: &mut RawNode<MemStorage>, messages: &mut Vec<Message>) -> usize {
     let mut n_applied = 0;
     while node.has_ready() {
         let mut ready = node.ready();
         messages.extend(ready.take_messages());
         let mut committed = ready.take_committed_entries();
+
         if let Err(error) = node.raft.raft_log.store.wl().append(ready.entries()) {
             tracing::error!(%error, "the log in memory refuses entries");
         }
@@ -154,10 +160,12 @@ fn drain_readies(node: &mut RawNode<MemStorage>, messages: &mut Vec<Message>) ->
                 .set_hardstate(hard_state.clone());
         }
         messages.extend(ready.take_persisted_messages());
+
         let mut light = node.advance(ready);
         messages.extend(light.take_messages());
         committed.extend(light.take_committed_entries());
         node.advance_apply();
+
         n_applied += committed
             .iter()
             .filter(|entry| !entry.data.is_empty())
@@ -167,7 +175,7 @@ fn drain_readies(node: &mut RawNode<MemStorage>, messages: &mut Vec<Message>) ->
     n_applied
 }
 
-/// Forgets old entries, as a snapshot would let us do.
+/// Discards old entries, as a snapshot would allow.
 fn trim(node: &RawNode<MemStorage>) {
     let applied = node.raft.raft_log.applied;
     let first = raft::Storage::first_index(&node.raft.raft_log.store).unwrap_or(applied);
@@ -179,7 +187,7 @@ fn trim(node: &RawNode<MemStorage>) {
     }
 }
 
-/// The nodes, as they reach each other.
+/// An in-process network that passes messages directly to the nodes.
 #[derive(Clone, Default)]
 struct Neighbours(Arc<[OnceLock<Node>; N_NODES as usize]>);
 
@@ -200,14 +208,15 @@ impl Reactions for Silence {
     }
 }
 
-/// Three whole nodes in this process, each with its log in a folder inside this one. Every entry is synced by a
-/// majority before it counts. The folders are removed afterwards.
+/// Benchmarks three full nodes in this process, each with its log in a subdirectory of `folder`. An
+/// entry counts only once a majority has synced it. The subdirectories are removed afterwards.
 ///
 /// # Errors
-/// Where a node does not start, or none leads within half a minute.
+/// Fails if a node does not start or no leader is elected within 30 seconds.
 pub async fn group(folder: &Path, load: Load) -> io::Result<Measured> {
     let neighbours = Neighbours::default();
     let mut leader_queue = None;
+
     for server in 1..=N_NODES {
         let (node, queue) = start(folder, server, neighbours.clone())
             .await
@@ -222,15 +231,17 @@ pub async fn group(folder: &Path, load: Load) -> io::Result<Measured> {
             ))),
         }
     }
+
     let (leader, queue) = leader_queue.ok_or_else(|| io::Error::other("there are no nodes"))?;
     let (applied, progress) = watch::channel(0);
-    // Ends with its node.
+    // This task exits when its node stops.
     drop(interlock_sync::task::spawn(apply(
         leader.clone(),
         queue,
         applied,
     )));
     lead(&leader).await?;
+
     let n_syncs = leader.n_syncs();
     let started = Instant::now();
     let mut workers = JoinSet::new();
@@ -241,11 +252,13 @@ pub async fn group(folder: &Path, load: Load) -> io::Result<Measured> {
     while let Some(worked) = workers.join_next().await {
         latencies.append(&mut worked.map_err(io::Error::other)?);
     }
+
     let duration = started.elapsed();
     let n_syncs = leader.n_syncs() - n_syncs;
     for node in neighbours.0.iter().filter_map(OnceLock::get) {
         node.delete().await.map_err(io::Error::other)?;
     }
+
     latencies.sort_unstable();
     let at = |share: usize| {
         latencies
@@ -280,7 +293,7 @@ async fn start(
     Node::start(options, context).await
 }
 
-/// A state machine that only says how far it is. It cuts the log from time to time.
+/// A state machine that only reports its applied index and periodically compacts the log.
 async fn apply(node: Node, mut queue: ApplyQueue, applied: watch::Sender<u64>) {
     let mut last_snapshot = 0;
     while let Some(applies) = queue.pop_all().await {
@@ -292,7 +305,7 @@ async fn apply(node: Node, mut queue: ApplyQueue, applied: watch::Sender<u64>) {
         if index > last_snapshot + 200_000 {
             last_snapshot = index;
             if let Ok(checkpoint) = node.checkpoint(false) {
-                // One that fails leaves a longer log.
+                // A failed snapshot only leaves the log longer.
                 drop(interlock_sync::task::spawn(
                     checkpoint.install(Bytes::new()),
                 ));
@@ -312,7 +325,8 @@ async fn lead(node: &Node) -> io::Result<()> {
     Err(io::Error::other("no leader"))
 }
 
-/// One of those who propose: the next entry when the one before is applied. The time that each took.
+/// A worker that proposes each entry once the previous one is applied. Returns the latency of each
+/// entry.
 async fn work(
     node: Node,
     mut applied: watch::Receiver<u64>,

@@ -1,4 +1,4 @@
-//! The requests by name, each with the answer that it has.
+//! Typed client methods, one for each kind of request.
 
 use interlock_sync::time::Duration;
 
@@ -10,7 +10,7 @@ use crate::api::{
 use crate::core::config::{ConsumerConfig, StreamConfig};
 use crate::core::names::ServerId;
 
-/// Takes the answer apart, or says why it is not the one that was asked for.
+/// Extracts the expected variant from a response, or returns the matching error.
 macro_rules! expect {
     ($answered:expr, $pattern:pat => $value:expr) => {
         match $answered? {
@@ -22,18 +22,18 @@ macro_rules! expect {
 }
 
 impl Answer {
-    /// Waits for the answer of a publication.
+    /// Waits for the acknowledgement of a publish.
     ///
     /// # Errors
-    /// It is not known to be stored.
+    /// On error, the message may or may not have been stored.
     pub async fn published(self) -> Result<PubAck, ClientError> {
         expect!(self.wait().await, Response::Published(ack) => ack)
     }
 
-    /// Waits for the answer of a request that has nothing to tell.
+    /// Waits for the response to a request that returns no data.
     ///
     /// # Errors
-    /// It is not known to be done.
+    /// On error, the request may or may not have been executed.
     pub async fn done(self) -> Result<(), ClientError> {
         done(self.wait().await)
     }
@@ -43,31 +43,31 @@ impl Client {
     /// Creates a stream.
     ///
     /// # Errors
-    /// Refused, or no answer.
+    /// Fails if the server rejects the request or no response arrives.
     pub async fn create_stream(&self, config: StreamConfig) -> Result<StreamInfo, ClientError> {
         stream(self.request(Request::StreamCreate(config)).await)
     }
 
-    /// Changes a stream.
+    /// Updates a stream's configuration.
     ///
     /// # Errors
-    /// Refused, or no answer.
+    /// Fails if the server rejects the request or no response arrives.
     pub async fn update_stream(&self, config: StreamConfig) -> Result<StreamInfo, ClientError> {
         stream(self.request(Request::StreamUpdate(config)).await)
     }
 
-    /// A stream's state.
+    /// Returns a stream's state.
     ///
     /// # Errors
-    /// Refused, or no answer.
+    /// Fails if the server rejects the request or no response arrives.
     pub async fn stream_info(&self, name: &str) -> Result<StreamInfo, ClientError> {
         stream(self.request(Request::StreamInfo(name.to_owned())).await)
     }
 
-    /// All streams.
+    /// Returns the names of all streams.
     ///
     /// # Errors
-    /// Refused, or no answer.
+    /// Fails if the server rejects the request or no response arrives.
     pub async fn stream_names(&self) -> Result<Vec<String>, ClientError> {
         expect!(self.request(Request::StreamNames).await, Response::Names(names) => names)
     }
@@ -75,15 +75,15 @@ impl Client {
     /// Deletes a stream.
     ///
     /// # Errors
-    /// Refused, or no answer.
+    /// Fails if the server rejects the request or no response arrives.
     pub async fn delete_stream(&self, name: &str) -> Result<(), ClientError> {
         done(self.request(Request::StreamDelete(name.to_owned())).await)
     }
 
-    /// Removes messages: how many.
+    /// Removes messages from a stream and returns their number.
     ///
     /// # Errors
-    /// Refused, or no answer.
+    /// Fails if the server rejects the request or no response arrives.
     pub async fn purge_stream(
         &self,
         name: &str,
@@ -98,10 +98,10 @@ impl Client {
         expect!(self.request(request).await, Response::Removed(n_messages) => n_messages)
     }
 
-    /// Moves a stream to these servers: its state as the move begins.
+    /// Moves a stream to the given servers. Returns the stream's state at the start of the move.
     ///
     /// # Errors
-    /// Refused, or no answer.
+    /// Fails if the server rejects the request or no response arrives.
     pub async fn move_stream(
         &self,
         name: &str,
@@ -116,10 +116,10 @@ impl Client {
         )
     }
 
-    /// Makes another member lead a stream.
+    /// Transfers a stream's leadership to another member.
     ///
     /// # Errors
-    /// Refused, or no answer.
+    /// Fails if the server rejects the request or no response arrives.
     pub async fn step_down_stream(
         &self,
         name: &str,
@@ -134,10 +134,10 @@ impl Client {
         )
     }
 
-    /// Stores a message.
+    /// Publishes a message and waits until it is stored.
     ///
     /// # Errors
-    /// It is not known to be stored.
+    /// On error, the message may or may not have been stored.
     pub async fn publish(&self, publish: Publish) -> Result<PubAck, ClientError> {
         self.begin(Request::Publish(publish))
             .await?
@@ -148,7 +148,7 @@ impl Client {
     /// Reads a message.
     ///
     /// # Errors
-    /// Refused, or no answer.
+    /// Fails if the server rejects the request or no response arrives.
     pub async fn message(&self, stream: &str, at: MessageAt) -> Result<Message, ClientError> {
         let request = Request::MessageGet {
             stream: stream.to_owned(),
@@ -157,10 +157,10 @@ impl Client {
         expect!(self.request(request).await, Response::Message(message) => message)
     }
 
-    /// Reads a message from the replica that is asked, which may be behind the others.
+    /// Reads a message from the replica that receives the request, which may lag behind the others.
     ///
     /// # Errors
-    /// Refused, or no answer.
+    /// Fails if the server rejects the request or no response arrives.
     pub async fn message_direct(
         &self,
         stream: &str,
@@ -176,7 +176,7 @@ impl Client {
     /// Creates a consumer.
     ///
     /// # Errors
-    /// Refused, or no answer.
+    /// Fails if the server rejects the request or no response arrives.
     pub async fn create_consumer(
         &self,
         stream: &str,
@@ -192,7 +192,7 @@ impl Client {
     /// Deletes a consumer.
     ///
     /// # Errors
-    /// Refused, or no answer.
+    /// Fails if the server rejects the request or no response arrives.
     pub async fn delete_consumer(&self, stream: &str, consumer: &str) -> Result<(), ClientError> {
         let request = Request::ConsumerDelete {
             stream: stream.to_owned(),
@@ -201,10 +201,10 @@ impl Client {
         done(self.request(request).await)
     }
 
-    /// Asks for messages.
+    /// Fetches a batch of messages from a consumer.
     ///
     /// # Errors
-    /// Refused, or no answer.
+    /// Fails if the server rejects the request or no response arrives.
     pub async fn fetch(
         &self,
         stream: &str,
@@ -221,10 +221,10 @@ impl Client {
         expect!(self.request(request).await, Response::Fetched(deliveries, end) => (deliveries, end))
     }
 
-    /// Acknowledges a delivery, and waits until that is durable.
+    /// Acknowledges a delivery and waits until the acknowledgement is durable.
     ///
     /// # Errors
-    /// Refused, or no answer.
+    /// Fails if the server rejects the request or no response arrives.
     pub async fn ack(
         &self,
         stream: &str,

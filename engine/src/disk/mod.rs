@@ -1,6 +1,6 @@
-//! Disks: what the engine asks of a file system, and where the asking blocks.
+//! The engine's file system abstraction, and the way to run its blocking calls.
 //!
-//! Everything that is written goes through [`Vfs`], so that each write, sync, rename and removal can be made to fail.
+//! All writes go through [`Vfs`], so that a test can make any write, sync, rename or removal fail.
 
 #[cfg(feature = "mutation")]
 mod simulated;
@@ -18,16 +18,16 @@ use interlock_sync::task;
 pub use simulated::{Fault, Operation, SimulatedDisk, When};
 pub use standard::StandardVfs;
 
-/// How a file is opened.
+/// The mode in which a file is opened.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Open {
-    /// It must be there; it is only read.
+    /// Opens an existing file for reading.
     Read,
-    /// It must be there.
+    /// Opens an existing file for reading and writing.
     Write,
-    /// It is made where it is missing.
+    /// Creates the file if it is missing.
     Create,
-    /// It is made, and emptied where it was there.
+    /// Creates the file if it is missing, and empties it otherwise.
     Truncate,
 }
 
@@ -35,39 +35,42 @@ pub enum Open {
 pub trait Vfs: Send + Sync + 'static {
     /// Opens a file.
     fn open(&self, path: &Path, how: Open) -> io::Result<Arc<dyn VfsFile>>;
-    /// Files and folders directly inside a folder, sorted.
+    /// Returns the files and directories directly inside a directory, sorted.
     fn list(&self, folder: &Path) -> io::Result<Vec<PathBuf>>;
-    /// Makes a folder and those above it. Durable once the folders above were synced.
+    /// Creates a directory and its missing parents. Durable once the parent directories are synced.
     fn create_folders(&self, folder: &Path) -> io::Result<()>;
-    /// Renames a file over another, in the same folder. Durable once the folder was synced.
+    /// Renames a file within a directory, replacing the target. Durable once the directory is
+    /// synced.
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()>;
     /// Removes a file.
     fn remove_file(&self, path: &Path) -> io::Result<()>;
-    /// Removes a folder with all that is in it.
+    /// Removes a directory and its contents.
     fn remove_folder(&self, folder: &Path) -> io::Result<()>;
-    /// Makes the entries of a folder durable. `Unsupported` where the platform has no such thing.
+    /// Makes a directory's entries durable. Fails with `Unsupported` if the platform cannot sync
+    /// directories.
     fn sync_folder(&self, folder: &Path) -> io::Result<()>;
-    /// Whether there is something at this path.
+    /// Returns `true` if a file or directory exists at `path`.
     fn exists(&self, path: &Path) -> bool;
-    /// What to wait for before this path is touched, where a test stalls the disk.
+    /// Returns a future to await before accessing the path, if a test has stalled the disk.
     fn stalled(&self, _path: &Path) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>> {
         None
     }
 }
 
-/// An open file. Positions are bytes from its beginning.
+/// An open file. Positions are byte offsets from its start.
 pub trait VfsFile: Send + Sync {
-    /// Reads up to `buffer.len()` bytes; fewer at the end of the file.
+    /// Reads up to `buffer.len()` bytes, or fewer at the end of the file.
     fn read_at(&self, buffer: &mut [u8], position: u64) -> io::Result<usize>;
-    /// Writes some of the bytes: how many. Extends the file where it must.
+    /// Writes some of the bytes and returns their number. Extends the file if necessary.
     fn write_at(&self, bytes: &[u8], position: u64) -> io::Result<usize>;
     /// Makes the contents durable.
     fn sync(&self) -> io::Result<()>;
-    /// Cuts the file, or fills it up with zeros.
+    /// Truncates the file or extends it with zeros.
     fn set_len(&self, bytes: u64) -> io::Result<()>;
-    /// Its length.
+    /// Returns the file's length in bytes.
     fn length(&self) -> io::Result<u64>;
-    /// Reserves space, where the platform can; the file is then at least this long, filled with zeros.
+    /// Preallocates space if the platform supports it. The file is then at least `bytes` long,
+    /// padded with zeros.
     fn reserve(&self, bytes: u64) -> io::Result<()>;
 }
 
@@ -75,7 +78,8 @@ impl dyn VfsFile + '_ {
     /// Writes all of the bytes.
     ///
     /// # Errors
-    /// The disk's; `WriteZero` where it takes no byte. Bytes before the failing one may have been written.
+    /// Fails on a disk error, or with `WriteZero` if the disk accepts no bytes. A prefix of the
+    /// bytes may have been written.
     pub fn write_all_at(&self, bytes: &[u8], position: u64) -> io::Result<()> {
         let mut written = 0;
         while written < bytes.len() {
@@ -90,7 +94,7 @@ impl dyn VfsFile + '_ {
     /// Reads from a position to the end of the file.
     ///
     /// # Errors
-    /// The disk's.
+    /// Fails on a disk error.
     pub fn read_from(&self, position: u64) -> io::Result<Vec<u8>> {
         let remaining = self.length()?.saturating_sub(position);
         let mut bytes = vec![0; usize::try_from(remaining).map_err(io::Error::other)?];
@@ -106,10 +110,10 @@ impl dyn VfsFile + '_ {
     }
 }
 
-/// Syncs a folder; a platform that cannot is not an error.
+/// Syncs a directory. Succeeds if the platform does not support that.
 ///
 /// # Errors
-/// The disk's, but for `Unsupported`.
+/// Fails on any disk error except `Unsupported`.
 pub fn sync_folder(vfs: &dyn Vfs, folder: &Path) -> io::Result<()> {
     match vfs.sync_folder(folder) {
         Err(error) if error.kind() == io::ErrorKind::Unsupported && !crate::mutant!(M95) => Ok(()),
@@ -117,16 +121,16 @@ pub fn sync_folder(vfs: &dyn Vfs, folder: &Path) -> io::Result<()> {
     }
 }
 
-/// Replaces a file such that a crash leaves the old one or the new one: written beside, synced, renamed, folder synced
-/// (O-22).
+/// Replaces a file atomically, so that a crash leaves the old or the new contents. Writes and syncs
+/// a temporary file, renames it, and syncs the directory (O-22).
 ///
 /// # Errors
-/// The disk's. The file beside is removed again, as far as the disk lets it.
+/// Fails on a disk error. The temporary file is then removed if possible.
 pub fn replace_file(vfs: &dyn Vfs, path: &Path, bytes: &[u8]) -> io::Result<()> {
     let beside = path.with_extension("new");
     let written = write_beside(vfs, &beside, bytes).and_then(|()| vfs.rename(&beside, path));
     if let Err(error) = written {
-        // The disk is failing already; what matters is the first error.
+        // The disk is already failing, and only the first error matters.
         let _removed = vfs.remove_file(&beside);
         return Err(error);
     }
@@ -140,7 +144,7 @@ fn write_beside(vfs: &dyn Vfs, beside: &Path, bytes: &[u8]) -> io::Result<()> {
     file.sync()
 }
 
-/// A disk as tasks use it: its file system, and a place where calls may block.
+/// A disk for use by async tasks: a file system and a way to run its blocking calls.
 #[derive(Clone)]
 pub struct Disk {
     vfs: Arc<dyn Vfs>,
@@ -148,7 +152,7 @@ pub struct Disk {
 }
 
 impl Disk {
-    /// The machine's disk. Calls block threads kept for that.
+    /// Returns the real file system. Calls run on the blocking thread pool.
     pub fn standard() -> Self {
         Self {
             vfs: Arc::new(StandardVfs),
@@ -156,22 +160,23 @@ impl Disk {
         }
     }
 
-    /// A file system of one's own whose calls block, as the machine's do.
+    /// Wraps a custom file system whose calls block like those of the real one.
     pub fn blocking(vfs: Arc<dyn Vfs>) -> Self {
         Self { vfs, blocks: true }
     }
 
-    /// A disk in memory, whose calls return at once and run where they are made.
+    /// Wraps an in-memory file system whose calls return at once and run on the caller's thread.
     pub fn in_place(vfs: Arc<dyn Vfs>) -> Self {
         Self { vfs, blocks: false }
     }
 
-    /// Its file system, for calls that may block where they are.
+    /// Returns the file system, for callers that are allowed to block.
     pub fn vfs(&self) -> &Arc<dyn Vfs> {
         &self.vfs
     }
 
-    /// Does work that may block, on this path, and waits for it without blocking the caller's thread.
+    /// Runs blocking `work` that accesses `path`, and waits for it without blocking the caller's
+    /// thread.
     pub async fn run<T: Send + 'static>(
         &self,
         path: &Path,

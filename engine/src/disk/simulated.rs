@@ -1,5 +1,5 @@
-//! A disk in memory with live and durable bytes, faults on demand and a power switch. It is shared by its clones.
-//! Long because one machine has them all.
+//! An in-memory disk that tracks live and durable bytes separately and can simulate faults and
+//! power loss. Clones share one disk. Long because one state machine implements all of this.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
@@ -14,56 +14,56 @@ use interlock_sync::random::Random;
 
 use super::{Open, Vfs, VfsFile};
 
-/// Unit in which a power loss tears a write, in bytes.
+/// The granularity in bytes at which a power loss tears a write.
 const SECTOR_BYTES: usize = 512;
 
-/// What a fault makes fail.
+/// The kind of disk operation that a fault applies to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Operation {
-    /// Opening for reading, and reads.
+    /// Reads, and opening a file for reading.
     Read,
-    /// Making or opening a file for writing.
+    /// Creating a file or opening it for writing.
     Create,
-    /// Writes, also those that only reserve.
+    /// Writes, including preallocation.
     Write,
     /// Syncs of files.
     Sync,
-    /// Syncs of folders.
+    /// Syncs of directories.
     SyncFolder,
     /// Renames.
     Rename,
-    /// Removals of files and folders.
+    /// Removals of files and directories.
     Remove,
-    /// Any of these but `Read`.
+    /// Any operation except `Read`.
     AnyWrite,
 }
 
-/// When a fault strikes.
+/// The matching calls on which a fault triggers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum When {
-    /// Each time.
+    /// Every matching call.
     Always,
-    /// At the n-th matching call only, counted from 1.
+    /// Only the n-th matching call, counting from 1.
     Nth(u64),
 }
 
-/// A fault: calls of this operation on paths that contain this text fail with this errno.
+/// An injected fault: calls of `operation` on paths that contain `path` fail with `errno`.
 #[derive(Clone, Debug)]
 pub struct Fault {
-    /// What fails.
+    /// The operation that fails.
     pub operation: Operation,
-    /// A part of the path; empty fits all.
+    /// A substring of the affected paths. An empty string matches all paths.
     pub path: String,
     /// The errno: 5 EIO, 28 ENOSPC, 13 EACCES, 30 EROFS, 2 ENOENT, 95 EOPNOTSUPP.
     pub errno: i32,
-    /// When it strikes.
+    /// The matching calls on which the fault triggers.
     pub when: When,
-    /// For a write: half of the bytes are written before it fails.
+    /// `true` if a failing write first writes half of its bytes.
     pub short: bool,
 }
 
 impl Fault {
-    /// A fault that strikes each time.
+    /// Creates a fault that triggers on every matching call.
     pub fn always(operation: Operation, path: &str, errno: i32) -> Self {
         Self {
             operation,
@@ -74,7 +74,7 @@ impl Fault {
         }
     }
 
-    /// The same at the n-th matching call only.
+    /// Restricts the fault to the n-th matching call.
     pub fn nth(self, n: u64) -> Self {
         Self {
             when: When::Nth(n),
@@ -82,7 +82,7 @@ impl Fault {
         }
     }
 
-    /// The same with half of the bytes written first.
+    /// Makes a failing write first write half of its bytes.
     pub fn short(self) -> Self {
         Self {
             short: true,
@@ -99,12 +99,13 @@ impl Fault {
     }
 }
 
-/// A file's contents. The inode outlives its name: an open handle goes on after a removal.
+/// A file's contents. An inode outlives its name, so an open handle keeps working after the file is
+/// removed.
 #[derive(Default)]
 struct Inode {
     live: Vec<u8>,
     durable: Vec<u8>,
-    /// Sectors written since the last sync: each may or may not survive a power loss.
+    /// The sectors written since the last sync. Each may or may not survive a power loss.
     dirty: BTreeSet<usize>,
 }
 
@@ -120,34 +121,34 @@ struct State {
     n_faults_struck: u64,
     n_write_faults: u64,
     is_off: bool,
-    /// Whether it is one whose entries are durable at once, and which knows no syncs of folders.
+    /// `true` if the disk simulates a platform that has no directory syncs and does not need them.
     lacks_folder_syncs: bool,
 }
 
-/// A disk in memory.
+/// An in-memory disk for tests.
 #[derive(Clone, Default)]
 pub struct SimulatedDisk {
     state: Arc<Mutex<State>>,
 }
 
 impl SimulatedDisk {
-    /// Makes calls fail from here on.
+    /// Injects a fault for subsequent calls.
     pub fn fail(&self, fault: Fault) {
         self.state.lock().faults.push((fault, 0));
     }
 
-    /// From here on a sync of a folder is `Unsupported`, as on a platform that has none. What it would have made durable
-    /// is so all the same.
+    /// Makes directory syncs fail with `Unsupported` from now on, as on a platform without them.
+    /// The directory's entries still become durable.
     pub fn lack_folder_syncs(&self) {
         self.state.lock().lacks_folder_syncs = true;
     }
 
-    /// Ends all faults.
+    /// Removes all faults.
     pub fn heal(&self) {
         self.state.lock().faults.clear();
     }
 
-    /// Makes tasks that touch paths with this text wait.
+    /// Stalls tasks that access a path containing `path`.
     pub fn stall(&self, path: &str) {
         self.state
             .lock()
@@ -155,34 +156,34 @@ impl SimulatedDisk {
             .insert(path.to_owned(), watch::Sender::new(true));
     }
 
-    /// Lets them go on.
+    /// Ends the stall for `path`.
     pub fn release(&self, path: &str) {
         // Dropping the sender is the signal.
         self.state.lock().stalls.remove(path);
     }
 
-    /// Lets everything go on.
+    /// Ends all stalls.
     pub fn release_all(&self) {
         self.state.lock().stalls.clear();
     }
 
-    /// Syncs of files so far.
+    /// Returns the number of file syncs so far.
     pub fn n_syncs(&self) -> u64 {
         self.state.lock().n_syncs
     }
 
-    /// How often a fault struck.
+    /// Returns the number of times that a fault has triggered.
     pub fn n_faults_struck(&self) -> u64 {
         self.state.lock().n_faults_struck
     }
 
-    /// How often a fault struck that was not one of reading.
+    /// Returns the number of times that a fault has triggered on an operation other than a read.
     pub fn n_write_faults(&self) -> u64 {
         self.state.lock().n_write_faults
     }
 
-    /// Cuts the power: what was not synced survives sector by sector, as the draw has it. Calls of tasks that were
-    /// running fail until [`Self::power_on`].
+    /// Simulates a power loss, in which each unsynced sector survives at random. Calls from tasks
+    /// that are still running fail until [`Self::power_on`].
     pub fn power_off(&self, random: &mut Random) {
         let mut state = self.state.lock();
         state.is_off = true;
@@ -192,7 +193,8 @@ impl SimulatedDisk {
             durable,
             ..
         } = &mut *state;
-        // A change of a folder that was not synced may have reached the disk all the same.
+
+        // An unsynced directory change may still have reached the disk.
         let paths: BTreeSet<PathBuf> = live.keys().chain(durable.keys()).cloned().collect();
         for path in paths {
             let (now, kept) = (live.get(&path).copied(), durable.get(&path).copied());
@@ -203,13 +205,15 @@ impl SimulatedDisk {
                 };
             }
         }
+
         for inode in inodes.iter_mut() {
             inode.tear(random);
         }
         *live = durable.clone();
     }
 
-    /// Cuts the power for good: what a machine that is started again finds. Whoever still has this disk finds it off.
+    /// Simulates a power loss and returns the disk that a restarted machine would find. This disk
+    /// stays powered off.
     pub fn after_power_loss(&self, random: &mut Random) -> Self {
         self.power_off(random);
         let state = self.state.lock();
@@ -232,12 +236,12 @@ impl SimulatedDisk {
         }
     }
 
-    /// Ends a power loss.
+    /// Restores power after [`Self::power_off`].
     pub fn power_on(&self) {
         self.state.lock().is_off = false;
     }
 
-    /// Paths of all files, and their live contents.
+    /// Returns the path and live contents of every file.
     pub fn files(&self) -> BTreeMap<PathBuf, Vec<u8>> {
         let state = self.state.lock();
         state
@@ -247,7 +251,7 @@ impl SimulatedDisk {
             .collect()
     }
 
-    /// Changes bytes of a file behind its owner's back, live and durable.
+    /// Corrupts a file by changing both its live and its durable bytes.
     pub fn corrupt(&self, path: &Path, change: impl Fn(&mut Vec<u8>)) {
         let mut state = self.state.lock();
         if let Some(inode) = state.live.get(path).copied() {
@@ -310,7 +314,7 @@ impl State {
         }
     }
 
-    /// Folders move at once and durably, as they are made.
+    /// Renames a directory. Like creating one, this is durable at once.
     fn rename_folder(&mut self, from: &Path, to: &Path) {
         let moved = |path: &Path| {
             path.strip_prefix(from)
@@ -351,6 +355,7 @@ impl Vfs for SimulatedDisk {
         };
         let mut state = self.state.lock();
         state.enter(operation, path)?;
+
         let inode = match (state.live.get(path).copied(), how) {
             (Some(inode), _) => inode,
             (None, Open::Read | Open::Write) => return Err(io::ErrorKind::NotFound.into()),
@@ -367,6 +372,7 @@ impl Vfs for SimulatedDisk {
                 inode
             }
         };
+
         if how == Open::Truncate {
             state.inodes[inode].live.clear();
             state.inodes[inode].dirty.insert(0);
@@ -395,7 +401,7 @@ impl Vfs for SimulatedDisk {
     fn create_folders(&self, folder: &Path) -> io::Result<()> {
         self.enter(Operation::Create, folder)?;
         let mut state = self.state.lock();
-        // Folders are durable at once; what is inside them is not.
+        // Directories are durable at once, but their contents are not.
         state.folders.extend(folder.ancestors().map(Path::to_owned));
         Ok(())
     }
@@ -464,7 +470,7 @@ impl Vfs for SimulatedDisk {
             .find(|(text, _)| path.contains(text.as_str()));
         let mut stalled = stall.map(|(_, sender)| sender.subscribe())?;
         Some(Box::pin(async move {
-            // The error is the signal: the sender went.
+            // The error is the signal: it means that the sender was dropped.
             let _released = stalled.wait_for(|stalled| !stalled).await;
         }))
     }
@@ -514,7 +520,8 @@ impl VfsFile for SimulatedFile {
         if entered.is_ok() {
             state.inodes[self.inode].sync();
         } else {
-            // As Linux has it: the pages are clean again although they never reached the disk.
+            // As on Linux, a failed sync marks the pages clean although they never reached the
+            // disk.
             state.inodes[self.inode].dirty.clear();
         }
         entered

@@ -1,4 +1,4 @@
-//! The machine's own file system.
+//! The real file system.
 
 use std::fs::{File, OpenOptions};
 use std::io;
@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use super::{Open, Vfs, VfsFile};
 
-/// The file system of the process.
+/// The operating system's file system.
 pub struct StandardVfs;
 
 impl Vfs for StandardVfs {
@@ -80,7 +80,8 @@ impl VfsFile for StandardFile {
     }
 
     fn reserve(&self, bytes: u64) -> io::Result<()> {
-        // Zeros are written, not only reserved: a sync of a block that was never written costs a journal commit.
+        // Write zeros instead of only allocating, because syncing a never-written block costs a
+        // journal commit.
         let zeros = vec![0; 256 * 1024];
         let mut position = self.0.metadata()?.len();
         while position < bytes {

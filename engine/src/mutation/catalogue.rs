@@ -1,4 +1,5 @@
-//! The catalogue: id, the scenarios that must catch it, and the bug in a sentence (`docs/engine/mutations.md`).
+//! The catalogue of mutations. Each has an id, the scenarios that must catch it, and a one-sentence
+//! description (`docs/engine/mutations.md`).
 //!
 //! Long because it is a flat list.
 
@@ -7,32 +8,33 @@ use std::str::FromStr;
 
 macro_rules! catalogue {
     ($($id:ident $text:literal $scenarios:literal $bug:literal)+) => {
-        /// A bug that can be put back.
+        /// A known bug that a test can switch on.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub enum Mutation { $(#[doc = $bug] $id,)+ }
 
         impl Mutation {
-            /// All of them, in the order of their ids.
+            /// All mutations, ordered by id.
             pub const ALL: &[Self] = &[$(Self::$id,)+];
 
-            /// Its id: `M-61`.
+            /// Returns the mutation's id, such as `M-61`.
             pub fn id(self) -> &'static str {
                 match self { $(Self::$id => $text,)+ }
             }
 
-            /// The scenarios that it names.
+            /// Returns the ids of the scenarios listed for this mutation.
             pub fn names(self) -> impl Iterator<Item = &'static str> {
                 let scenarios = match self { $(Self::$id => $scenarios,)+ };
                 scenarios.split(' ')
             }
 
-            /// Those of them that must catch it.
+            /// Returns the listed scenarios that must catch this mutation, which excludes those in
+            /// `MISSED`.
             pub fn caught_by(self) -> impl Iterator<Item = &'static str> {
                 let is_missed = move |scenario: &str| MISSED.iter().any(|(bug, by, _)| *bug == self && *by == scenario);
                 self.names().filter(move |scenario| !is_missed(scenario))
             }
 
-            /// The bug in a sentence.
+            /// Returns a one-sentence description of the bug.
             pub fn bug(self) -> &'static str {
                 match self { $(Self::$id => $bug,)+ }
             }
@@ -40,7 +42,7 @@ macro_rules! catalogue {
     };
 }
 
-/// Scenarios that a bug names and that hold with it, and why.
+/// The scenarios that are listed for a mutation but still pass with it, each with the reason.
 pub const MISSED: &[(Mutation, &str, &str)] = &[
     (
         Mutation::M01,
@@ -163,7 +165,7 @@ impl fmt::Display for Mutation {
     }
 }
 
-/// No mutation has this id.
+/// The error for an id that matches no mutation.
 #[derive(Debug, PartialEq, Eq)]
 pub struct UnknownMutation(pub String);
 

@@ -1,7 +1,7 @@
-//! Bugs that can be put back: one switch each, chosen at run time, per thread.
+//! Mutations: known bugs that a test can switch on individually, at run time and per thread.
 //!
-//! Only builds with the feature `mutation` have this. A scenario runs twice: as shipped, where it must hold, and with
-//! each mutation that it names, where it must fail with the symptom that it names.
+//! This module exists only with the `mutation` feature. A scenario runs as shipped, where it must
+//! pass, and again with each of its mutations, where it must fail with the expected symptom.
 
 mod catalogue;
 
@@ -11,24 +11,24 @@ use std::sync::OnceLock;
 
 pub use catalogue::{MISSED, Mutation};
 
-/// The environment's switch, for processes: `INTERLOCK_MUTATION=M-61`.
+/// The environment variable that enables a mutation for a whole process: `INTERLOCK_MUTATION=M-61`.
 pub const VARIABLE: &str = "INTERLOCK_MUTATION";
 
 thread_local! {
     static ACTIVE: Cell<Option<Mutation>> = const { Cell::new(None) };
 }
 
-/// Whether this bug is put back, on this thread or in this process.
+/// Returns `true` if `mutation` is enabled on this thread or for this process.
 pub fn is(mutation: Mutation) -> bool {
     ACTIVE.get().or_else(of_process) == Some(mutation)
 }
 
-/// What is active on this thread, to be handed to threads that it starts.
+/// Returns the mutation enabled on this thread, so that it can be passed to spawned threads.
 pub fn active() -> Option<Mutation> {
     ACTIVE.get()
 }
 
-/// Puts a bug back on this thread, or none.
+/// Enables a mutation on this thread, or disables it with `None`.
 pub fn set(mutation: Option<Mutation>) {
     ACTIVE.set(mutation);
 }

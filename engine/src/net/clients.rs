@@ -1,4 +1,5 @@
-//! The listener for clients: many requests in flight on a connection, answered in batches, in whatever order they end.
+//! The listener for clients. A connection can have many requests in flight. Responses are written
+//! in batches, in order of completion.
 
 use std::sync::Arc;
 
@@ -20,25 +21,27 @@ use crate::wire::{
     put_response, request_of,
 };
 
-/// Responses that one write carries at most.
+/// The maximum number of responses in one write.
 const BATCH_RESPONSES: usize = 512;
-/// A buffer that grew beyond this is given back.
+/// The capacity to which a larger write buffer is shrunk after use.
 const KEPT_BUFFER_BYTES: usize = 4 << 20;
-/// Wait after a connection that could not be taken.
+/// The delay after a failed `accept`.
 const ACCEPT_RETRY: Duration = Duration::from_millis(50);
 
-/// Bounds of the listener.
+/// The limits of the client listener.
 #[derive(Clone, Copy, Debug)]
 pub struct ClientLimits {
-    /// Clients at the same time.
+    /// The maximum number of concurrent clients.
     pub n_connections: usize,
-    /// Requests of one client that are not answered yet; its next one is not read before.
+    /// The maximum number of unanswered requests per client. At the limit, no further request is
+    /// read.
     pub n_in_flight: usize,
-    /// A client that sends nothing for so long is gone. Ours asks for a sign of life in between.
+    /// The time after which a silent client is disconnected. The engine's own client sends pings to
+    /// stay connected.
     pub idle: Duration,
-    /// Time for greetings.
+    /// The timeout for the handshake.
     pub greeting: Duration,
-    /// Time for requests in flight when the server ends.
+    /// The time that in-flight requests get to finish when the server stops.
     pub grace: Duration,
 }
 
@@ -54,7 +57,7 @@ impl Default for ClientLimits {
     }
 }
 
-/// The listener of one server.
+/// The client listener of one server.
 #[derive(Clone)]
 pub struct Clients {
     cluster: String,
@@ -65,7 +68,7 @@ pub struct Clients {
     quit: Token,
 }
 
-/// What a connection writes: a response with the permission to be in flight, or a sign of life.
+/// A message for a connection to write: a response with its in-flight permit, or a reply to a ping.
 enum Outgoing {
     Response {
         number: u64,
@@ -75,17 +78,17 @@ enum Outgoing {
     Pong,
 }
 
-/// One connection, as the tasks of its requests see it.
+/// The state of one connection that its request tasks use.
 struct Connection<H> {
     host: Arc<H>,
     in_flight: Arc<Semaphore>,
     sender: mpsc::UnboundedSender<Outgoing>,
-    /// The client is gone: nobody waits for messages any more.
+    /// Cancelled when the client disconnects, so that fetches stop waiting for messages.
     gone: Token,
 }
 
 impl Clients {
-    /// A listener that takes clients once it is started, until the token is cancelled.
+    /// Creates a listener that, once started, accepts clients until `quit` is cancelled.
     pub fn new(
         cluster: String,
         me: ServerId,
@@ -103,7 +106,7 @@ impl Clients {
         }
     }
 
-    /// Takes clients.
+    /// Starts accepting clients.
     pub fn start<H: Host>(&self, listener: TcpListener, host: &Arc<H>) {
         let is_started = self
             .tasks
@@ -114,7 +117,8 @@ impl Clients {
         );
     }
 
-    /// Waits until the listener and every connection is gone. The token is cancelled by then.
+    /// Waits until the listener and all connections have exited. The caller must have cancelled
+    /// `quit`.
     pub async fn wait(&self) {
         self.tasks.close();
         self.tasks.wait().await;
@@ -136,6 +140,7 @@ impl Clients {
                     continue;
                 }
             };
+
             let permit = permits.clone().try_acquire_owned().ok();
             let (clients, host) = (self.clone(), host.clone());
             let is_started = self.tasks.spawn(async move {
@@ -148,7 +153,7 @@ impl Clients {
         }
     }
 
-    /// Serves one client until it goes or the server ends.
+    /// Serves one client until it disconnects or the server stops.
     async fn serve<H: Host>(&self, stream: TcpStream, host: Arc<H>, has_room: bool) {
         let address = stream
             .peer_addr()
@@ -177,6 +182,7 @@ impl Clients {
         stream.set_nodelay(true)?;
         let (read_half, mut write_half) = stream.into_split();
         let mut source = FrameSource::new(read_half, Limit::GREETING);
+
         let hello = select! {
             biased;
             () = self.quit.cancelled() => return Err(ConnectionError::Closed),
@@ -192,6 +198,7 @@ impl Clients {
         if let Some(reason) = refusal.or_else(|| (!has_room).then(too_many)) {
             return refuse(&mut write_half, reason, limit).await;
         }
+
         let welcome = Greeting::Welcome {
             cluster: self.cluster.clone(),
             server: self.me,
@@ -201,7 +208,8 @@ impl Clients {
         Ok((source, write_half))
     }
 
-    /// Reads requests until the client goes or the server ends; then answers those that are in flight.
+    /// Reads requests until the client disconnects or the server stops. On a stop, first answers
+    /// the requests in flight.
     async fn requests_of<H: Host>(
         &self,
         mut source: FrameSource,
@@ -224,14 +232,16 @@ impl Clients {
         let is_writing = self
             .tasks
             .spawn(writer.run(receiver, connection.gone.clone()));
+
         let ended = select! {
             biased;
             () = self.quit.cancelled() => ConnectionError::Closed,
             () = connection.gone.cancelled() => ConnectionError::Closed,
             ended = self.read(&mut source, &connection) => ended,
         };
+
         if is_writing && self.quit.is_cancelled() {
-            // Whoever holds a permit is not answered yet.
+            // Each unanswered request holds a permit, so wait for all permits.
             let all = u32::try_from(self.limits.n_in_flight).unwrap_or(u32::MAX);
             let _in_time = timeout(self.limits.grace, in_flight.acquire_many(all)).await;
         }
@@ -270,7 +280,7 @@ impl Clients {
             return self.begin_request(frame.number, request, connection).await;
         }
         match greeting_of(frame)? {
-            // A writer that is gone has cancelled the connection.
+            // If the writer has exited, it has already cancelled the connection.
             Some(Greeting::Ping) => connection
                 .sender
                 .send(Outgoing::Pong)
@@ -279,7 +289,8 @@ impl Clients {
         }
     }
 
-    /// Begins a request. It is polled once here, in order; a task of its own waits for the rest.
+    /// Starts a request. It is polled once here, to preserve request order, and a spawned task
+    /// completes it if necessary.
     async fn begin_request<H: Host>(
         &self,
         number: u64,
@@ -297,21 +308,24 @@ impl Clients {
             Ok(response) => return respond(&connection.sender, number, response, permit),
             Err(waits) => waits,
         };
+
         let (sender, gone) = (connection.sender.clone(), connection.gone.clone());
         let is_started = self.tasks.spawn(async move {
             let response = if waits_for_messages {
                 select! {
                     biased;
-                    // Messages for a client that is gone would count as delivered.
+                    // Stop fetching, because messages for a disconnected client would count as
+                    // delivered.
                     () = gone.cancelled() => return,
                     response = answer => response,
                 }
             } else {
                 answer.await
             };
-            // A client that is gone needs no answer.
+            // A disconnected client needs no response.
             let _gone = respond(&sender, number, response, permit);
         });
+
         if is_started {
             Ok(())
         } else {
@@ -335,7 +349,7 @@ fn respond(
         .map_err(|_| ConnectionError::Closed)
 }
 
-/// Writes what is to be written, all that waits at once.
+/// The task that writes a connection's responses, batching all that are queued.
 struct Writer {
     half: OwnedWriteHalf,
     counters: Counters,
@@ -350,7 +364,7 @@ impl Writer {
             let n_outgoing = select! {
                 biased;
                 n_outgoing = receiver.recv_many(&mut outgoing, BATCH_RESPONSES) => n_outgoing,
-                // What was answered before goes out first: hence behind the queue.
+                // This branch comes after the queue, so that earlier responses are written first.
                 () = gone.cancelled() => 0,
             };
             if n_outgoing == 0 {
@@ -362,7 +376,7 @@ impl Writer {
             }
         }
         gone.cancel();
-        // The connection ends either way.
+        // The connection is closed even if the shutdown fails.
         let _closed = timeout(self.limit, self.half.shutdown()).await;
     }
 
@@ -374,7 +388,7 @@ impl Writer {
         let mut permits = Vec::with_capacity(outgoing.len());
         for message in outgoing.drain(..) {
             match message {
-                // Dropped with its permission: the client waits for its time to be over.
+                // Drop the response and its permit. The client waits until it times out.
                 Outgoing::Response {
                     response: Response::Silence,
                     ..
@@ -390,16 +404,18 @@ impl Writer {
                 Outgoing::Pong => put_greeting(bytes, &Greeting::Pong),
             }
         }
+
         if bytes.is_empty() {
             return Ok(());
         }
         connection::write_within(&mut self.half, bytes, self.limit).await?;
+
         self.counters.client_responses.inc_by(permits.len() as u64);
         self.counters.client_writes.inc();
         self.counters.client_bytes_sent.inc_by(bytes.len() as u64);
         bytes.clear();
         bytes.shrink_to(KEPT_BUFFER_BYTES);
-        // Only what is written makes room for new requests.
+        // Release the permits for new requests only after the responses are written.
         drop(permits);
         Ok(())
     }

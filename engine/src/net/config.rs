@@ -1,4 +1,4 @@
-//! The configuration file of a server: `engine.example.toml` shows all of it.
+//! The configuration file of a server. `engine.example.toml` shows every option.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -9,36 +9,36 @@ use thiserror::Error;
 
 use crate::core::names::ServerId;
 
-/// Longest time that a file may give: an hour.
+/// The longest duration that the configuration accepts: one hour.
 const DURATION_MS_MAX: u64 = 3_600_000;
 
-/// Why a configuration is refused: the file, and in it the key.
+/// An error in a configuration. It names the file and, where possible, the key.
 #[derive(Debug, Error)]
 pub enum ConfigError {
     /// The file cannot be read.
     #[error("failed to read {}: {error}", .file.display())]
     Unreadable {
-        /// The file.
+        /// The configuration file.
         file: PathBuf,
-        /// The system's reason.
+        /// The underlying I/O error.
         error: std::io::Error,
     },
-    /// It is no TOML, or has a key that there is not, or a value of another kind.
+    /// The file is not valid TOML, or has an unknown key or a value of the wrong type.
     #[error("{}: {problem}", .file.display())]
     Malformed {
-        /// The file.
+        /// The configuration file.
         file: PathBuf,
-        /// What and where, with a suggestion where something similar exists.
+        /// The problem and its location, with a suggestion if a similar key exists.
         problem: String,
     },
-    /// A value that cannot be.
+    /// A key has an invalid value.
     #[error("{}: `{key}`: {problem}", .file.display())]
     Value {
-        /// The file.
+        /// The configuration file.
         file: PathBuf,
-        /// The key.
+        /// The key with the invalid value.
         key: String,
-        /// What is wrong with it.
+        /// The reason why the value is invalid.
         problem: String,
     },
 }
@@ -47,26 +47,26 @@ pub enum ConfigError {
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Config {
-    /// This server's number, from 1.
+    /// This server's id, starting at 1.
     pub server: u64,
     /// The cluster's name.
     #[serde(default = "default_cluster")]
     pub cluster: String,
-    /// Folder of all data; from the file's own folder where it is relative.
+    /// The data directory. A relative path is resolved against the configuration file's directory.
     pub data: PathBuf,
-    /// Where it listens.
+    /// The addresses to listen on.
     #[serde(default)]
     pub listen: Listen,
-    /// Numbers and addresses of the servers of the cluster, this one included or not.
+    /// The addresses of the cluster's servers, by id. This server may be included or left out.
     #[serde(default)]
     pub peers: BTreeMap<String, String>,
-    /// Lengths of time.
+    /// The intervals and timeouts.
     #[serde(default)]
     pub timing: Timing,
-    /// How messages are kept.
+    /// The settings of the message store.
     #[serde(default)]
     pub store: Store,
-    /// Bounds of connections.
+    /// The connection limits.
     #[serde(default)]
     pub limits: Limits,
 }
@@ -75,55 +75,57 @@ pub struct Config {
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Listen {
-    /// For clients.
+    /// The address for clients.
     pub clients: String,
-    /// For other servers.
+    /// The address for other servers.
     pub peers: String,
-    /// For operators.
+    /// The address of the HTTP monitoring endpoints.
     pub http: String,
 }
 
-/// Lengths of time, in milliseconds.
+/// Intervals and timeouts, in milliseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Timing {
-    /// Length of a tick: the others are counted in ticks, and rounded up.
+    /// The duration of a tick. The raft timeouts are rounded up to whole ticks.
     pub tick_ms: u64,
-    /// Between two heartbeats of a leader.
+    /// The interval between a leader's heartbeats.
     pub heartbeat_ms: u64,
-    /// Without a leader for at least so long, a server campaigns.
+    /// The minimum time without a leader before a server starts an election.
     pub election_min_ms: u64,
-    /// And for at most so long.
+    /// The maximum time without a leader before a server starts an election.
     pub election_max_ms: u64,
-    /// Between two heartbeats to another server, which say what is led here.
+    /// The interval between server-to-server heartbeats, which list the groups that this server
+    /// leads.
     pub peer_heartbeat_ms: u64,
-    /// A server, or what it leads, that is silent for so long counts as dead.
+    /// The silence after which a server, or a group that it leads, counts as dead.
     pub peer_silence_ms: u64,
 }
 
-/// How messages are kept.
+/// The settings of the message store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Store {
-    /// Bytes of a block file after which the next one begins.
+    /// The size of a block file, in bytes, after which a new block is started.
     pub block_bytes: u64,
-    /// Whether a stream of one replica is synced in each call that changes it.
+    /// `true` to sync a single-replica stream in every call that changes it.
     pub sync_always: bool,
-    /// Whether a publisher to a stream of one replica is told of a failed write. Otherwise nobody answers.
+    /// `true` to report a failed write to the publisher of a single-replica stream. Otherwise the
+    /// publisher gets no response.
     pub answer_failed_writes: bool,
 }
 
-/// Bounds of connections.
+/// The connection limits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Limits {
-    /// Clients at the same time.
+    /// The maximum number of concurrent clients.
     pub clients: usize,
-    /// Requests of one client that are not answered yet.
+    /// The maximum number of unanswered requests per client.
     pub in_flight: usize,
-    /// Frames that wait for one server.
+    /// The maximum number of frames queued for one peer.
     pub peer_queue_frames: usize,
-    /// Bytes that wait for one server.
+    /// The maximum number of bytes queued for one peer.
     pub peer_queue_bytes: usize,
 }
 
@@ -178,10 +180,10 @@ impl Default for Limits {
 }
 
 impl Config {
-    /// Reads a file.
+    /// Loads the configuration from a file.
     ///
     /// # Errors
-    /// The file cannot be read, or says something that cannot be.
+    /// Fails if the file cannot be read or is invalid.
     pub fn load(file: &Path) -> Result<Self, ConfigError> {
         let unreadable = |error| ConfigError::Unreadable {
             file: file.to_owned(),
@@ -190,10 +192,11 @@ impl Config {
         Self::parse(&std::fs::read_to_string(file).map_err(unreadable)?, file)
     }
 
-    /// The configuration that a text gives; the file is named in errors, and its folder is where paths begin.
+    /// Parses a configuration. `file` is named in errors, and relative paths are resolved against
+    /// its directory.
     ///
     /// # Errors
-    /// The text says something that cannot be.
+    /// Fails if the configuration is invalid.
     pub fn parse(text: &str, file: &Path) -> Result<Self, ConfigError> {
         let mut config: Self = toml::from_str(text).map_err(|error| malformed(file, &error))?;
         if let Some((key, problem)) = config.refusal() {
@@ -207,12 +210,12 @@ impl Config {
         Ok(config)
     }
 
-    /// This server.
+    /// Returns this server's id.
     pub fn id(&self) -> ServerId {
         ServerId(self.server)
     }
 
-    /// The other servers.
+    /// Returns the addresses of the other servers.
     pub fn others(&self) -> BTreeMap<ServerId, String> {
         let others = self
             .peers
@@ -221,14 +224,14 @@ impl Config {
         others.filter(|(id, _)| *id != self.id()).collect()
     }
 
-    /// All servers of the cluster, in order.
+    /// Returns the sorted ids of all servers in the cluster.
     pub fn servers(&self) -> Vec<ServerId> {
         let mut servers: Vec<ServerId> = self.others().into_keys().chain([self.id()]).collect();
         servers.sort();
         servers
     }
 
-    /// The first key whose value cannot be, and why.
+    /// Returns the first key with an invalid value, and the reason.
     fn refusal(&self) -> Option<(String, String)> {
         let refuse = |key: &str, problem: &str| Some((key.to_owned(), problem.to_owned()));
         if self.server == 0 {
@@ -237,6 +240,7 @@ impl Config {
         if let Some(problem) = crate::core::names::refuse_name(&self.cluster) {
             return refuse("cluster", problem);
         }
+
         let Listen {
             clients,
             peers,
@@ -250,6 +254,7 @@ impl Config {
         if let Some((key, _)) = listeners.iter().find(|(_, address)| !is_address(address)) {
             return refuse(key, "an address is `host:port`");
         }
+
         if let Some((number, _)) = self
             .peers
             .iter()
@@ -266,6 +271,7 @@ impl Config {
                 "an address is `host:port`".to_owned(),
             ));
         }
+
         self.timing.refusal().or_else(|| self.sizes_refusal())
     }
 
@@ -300,6 +306,7 @@ impl Timing {
             peer_heartbeat_ms,
             peer_silence_ms,
         } = *self;
+
         let rising = [
             ("timing.tick_ms", tick_ms, 1),
             ("timing.heartbeat_ms", heartbeat_ms, tick_ms),
@@ -320,6 +327,7 @@ impl Timing {
                 2 * peer_heartbeat_ms.min(DURATION_MS_MAX),
             ),
         ];
+
         let mut bad = rising
             .into_iter()
             .filter(|(_, value, min)| value < min || *value > DURATION_MS_MAX);
@@ -331,12 +339,12 @@ impl Timing {
         })
     }
 
-    /// Length of a tick.
+    /// Returns the duration of a tick.
     pub fn tick(&self) -> Duration {
         Duration::from_millis(self.tick_ms)
     }
 
-    /// A number of milliseconds in ticks, at least one.
+    /// Converts milliseconds to ticks, rounding up to at least one.
     pub fn ticks(&self, ms: u64) -> usize {
         usize::try_from(ms.div_ceil(self.tick_ms.max(1)).max(1)).unwrap_or(usize::MAX)
     }
@@ -367,7 +375,8 @@ fn malformed(file: &Path, error: &toml::de::Error) -> ConfigError {
     }
 }
 
-/// Of "unknown field `a`, expected one of `b`, `c`": the expected one that is most like the unknown one.
+/// Parses the message "unknown field `a`, expected one of `b`, `c`" and returns the expected key
+/// closest to the unknown one.
 fn nearest_key(message: &str) -> Option<&str> {
     let quoted: Vec<&str> = message
         .strip_prefix("unknown field ")?
@@ -464,6 +473,7 @@ mod tests {
             &format!("{LEAST}cluster = 'a b'\n"),
             &["`cluster`: a name may not contain spaces"],
         );
+
         is_refused(
             &format!("{LEAST}[listen]\nhttp = '7601'\n"),
             &["`listen.http`: an address is `host:port`"],
@@ -476,6 +486,7 @@ mod tests {
             &format!("{LEAST}[peers]\n2 = 'a'\n"),
             &["`peers.2`: an address is `host:port`"],
         );
+
         is_refused(
             &format!("{LEAST}[timing]\nheartbeat_ms = 50\n"),
             &["`timing.heartbeat_ms`: 50 is not in 100..="],

@@ -1,4 +1,4 @@
-//! A socket as frames: what both ends of every connection share.
+//! Framed I/O on a socket, used by both ends of every connection.
 
 use std::io;
 
@@ -10,37 +10,37 @@ use crate::wire::{
     Frame, FrameReader, Greeting, Hello, Limit, WireError, greeting_of, put_greeting, put_hello,
 };
 
-/// Why a connection ends.
+/// The reason why a connection ended.
 #[derive(Debug, Error)]
 pub enum ConnectionError {
-    /// The system's reason.
+    /// An I/O error occurred.
     #[error(transparent)]
     Io(#[from] io::Error),
-    /// The other end sent what cannot be.
+    /// The other end sent invalid data.
     #[error(transparent)]
     Wire(#[from] WireError),
-    /// The other end does not want it.
+    /// The handshake was refused.
     #[error("refused: {0}")]
     Refused(String),
-    /// It was closed within a frame.
+    /// The connection was closed in the middle of a frame.
     #[error("closed in the middle of a frame")]
     Cut,
-    /// It was closed.
+    /// The connection was closed.
     #[error("closed")]
     Closed,
-    /// Nothing came for too long.
+    /// The other end did not respond in time.
     #[error("silent for {} ms", .0.as_millis())]
     Silent(Duration),
 }
 
-/// Frames as they come in.
+/// A reader of incoming frames.
 pub struct FrameSource {
     half: OwnedReadHalf,
     reader: FrameReader,
 }
 
 impl FrameSource {
-    /// The frames of a socket, none with a longer body than the limit.
+    /// Creates a reader that rejects frames whose body exceeds `limit`.
     pub fn new(half: OwnedReadHalf, limit: Limit) -> Self {
         Self {
             half,
@@ -48,15 +48,16 @@ impl FrameSource {
         }
     }
 
-    /// Takes longer frames from here on.
+    /// Changes the size limit for subsequent frames.
     pub fn set_limit(&mut self, limit: Limit) {
         self.reader.set_limit(limit);
     }
 
-    /// The next frame, or nothing where the other end is done. May be dropped and asked again: nothing is lost.
+    /// Reads the next frame, or returns `None` if the other end has closed the connection. This
+    /// method is cancel safe.
     ///
     /// # Errors
-    /// The connection is broken, or what came is no frame.
+    /// Fails if the connection is broken or the data is not a valid frame.
     pub async fn next(&mut self) -> Result<Option<Frame>, ConnectionError> {
         loop {
             if let Some(frame) = self.reader.next_frame()? {
@@ -72,10 +73,10 @@ impl FrameSource {
         }
     }
 
-    /// The next frame, which must be there within this time.
+    /// Reads the next frame, which must arrive within `limit`.
     ///
     /// # Errors
-    /// As [`Self::next`], or nothing came.
+    /// Fails like [`Self::next`], or if no frame arrives.
     pub async fn next_within(&mut self, limit: Duration) -> Result<Frame, ConnectionError> {
         let frame = timeout(limit, self.next())
             .await
@@ -84,10 +85,11 @@ impl FrameSource {
     }
 }
 
-/// Connects, says hello and waits to be welcome: the greeting's cluster and server with the socket's halves.
+/// Connects and performs the handshake. Returns the welcome, which names the cluster and server,
+/// and both halves of the socket.
 ///
 /// # Errors
-/// Nobody is there, nobody answers in time, or the answer is a refusal.
+/// Fails if the connection cannot be made, times out or is refused.
 pub(crate) async fn open(
     address: &str,
     hello: &Hello,
@@ -109,10 +111,10 @@ pub(crate) async fn open(
     }
 }
 
-/// Writes everything, or gives up when the other end takes nothing for so long.
+/// Writes all bytes, giving up after `limit`.
 ///
 /// # Errors
-/// The connection is broken, or the other end takes nothing.
+/// Fails if the connection is broken or the write times out.
 pub(crate) async fn write_within(
     half: &mut OwnedWriteHalf,
     bytes: &[u8],
@@ -122,10 +124,10 @@ pub(crate) async fn write_within(
     Ok(written.map_err(|_| ConnectionError::Silent(limit))??)
 }
 
-/// Sends one greeting.
+/// Sends one handshake or keep-alive frame.
 ///
 /// # Errors
-/// As [`write_within`].
+/// See [`write_within`].
 pub(crate) async fn greet(
     half: &mut OwnedWriteHalf,
     greeting: &Greeting,

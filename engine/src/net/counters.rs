@@ -1,4 +1,4 @@
-//! What the sockets count.
+//! The metrics of a server's sockets.
 
 use std::fmt;
 
@@ -8,14 +8,14 @@ use prometheus_client::registry::Registry;
 
 macro_rules! counters {
     ($($name:ident: $kind:ident = $metric:literal $help:literal;)+) => {
-        /// Numbers of one server's sockets. A clone counts into the same ones.
+        /// The counters of one server's sockets. Clones share the same counters.
         #[derive(Clone, Default)]
         pub struct Counters {
             $(#[doc = $help] pub $name: $kind,)+
         }
 
         impl Counters {
-            /// Enters all of them.
+            /// Registers all counters with a metrics registry.
             pub fn register(&self, registry: &mut Registry) {
                 $(registry.register($metric, $help, self.$name.clone());)+
             }

@@ -1,4 +1,4 @@
-//! The pages for operators: `/healthz`, `/varz`, `/jsz`, `/metrics`.
+//! The HTTP monitoring endpoints: `/healthz`, `/varz`, `/jsz` and `/metrics`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,7 +20,7 @@ use crate::core::health;
 const JSON: &str = "application/json";
 const METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
-/// What the pages are made of.
+/// The state shared by the endpoint handlers.
 struct Pages<H> {
     host: Arc<H>,
     counters: Counters,
@@ -28,10 +28,10 @@ struct Pages<H> {
     begun: Instant,
 }
 
-/// Serves the pages until the token is cancelled.
+/// Serves the endpoints until `quit` is cancelled.
 ///
 /// # Errors
-/// The listener's.
+/// Fails on an I/O error of the listener.
 pub async fn serve<H: Host>(
     listener: TcpListener,
     host: Arc<H>,
@@ -79,8 +79,8 @@ async fn healthz<H: Host>(
     (code, [(header::CONTENT_TYPE, JSON)], document.to_string()).into_response()
 }
 
-/// The options of `/healthz`, and whether all problems are wanted. Unknown ones are left alone, as load balancers add
-/// their own.
+/// Parses the query of `/healthz` into the health options and the `details` flag. Unknown
+/// parameters are ignored, because load balancers add their own.
 fn health_options(options: &Options) -> Result<(health::Options, bool), String> {
     let switch = |names: &[&str]| {
         let given = names
@@ -104,7 +104,8 @@ fn health_options(options: &Options) -> Result<(health::Options, bool), String> 
     Ok((asked, switch(&["details"])?))
 }
 
-/// The first problem, or all of them. A healthy server's is exactly `{"status":"ok"}`.
+/// Builds the `/healthz` response with the first problem, or all of them if `has_details`. A
+/// healthy server returns exactly `{"status":"ok"}`.
 fn health_document(report: &health::Report, has_details: bool) -> Value {
     let status = report.word();
     match report.problems.first() {
@@ -184,7 +185,7 @@ fn document(value: &Value) -> Response {
     ([(header::CONTENT_TYPE, JSON)], format!("{value:#}\n")).into_response()
 }
 
-/// Bytes of memory that the process keeps; 0 where the platform does not say.
+/// Returns the process's resident memory in bytes, or 0 if the platform does not report it.
 fn resident_bytes() -> u64 {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));

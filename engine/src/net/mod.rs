@@ -1,6 +1,8 @@
-//! Sockets of a server: its peers, its clients, its pages for operators. `docs/engine/protocol.md` has the bytes.
+//! A server's sockets for peers, clients and HTTP monitoring. `docs/engine/protocol.md` describes
+//! the wire format.
 //!
-//! Nothing here decides anything: frames and requests go to a [`Host`], and what it answers goes back.
+//! This module has no engine logic. It passes frames and requests to a [`Host`] and sends back the
+//! responses.
 
 pub mod clients;
 pub mod config;
@@ -25,26 +27,27 @@ pub use connection::{ConnectionError, FrameSource};
 pub(crate) use connection::{open as open_connection, write_within};
 pub use counters::Counters;
 
-/// Who stands behind the sockets: the server, or a stand-in of a test.
+/// The backend behind the sockets: the real server or a test double.
 pub trait Host: Send + Sync + 'static {
-    /// A frame of another server has come. Never blocks.
+    /// Handles a frame from another server. Never blocks.
     fn deliver(&self, from: ServerId, frame: PeerFrame);
-    /// A connection with another server is gone, and frames with it: answers that are waited for may never come. Never
-    /// blocks.
+    /// Reports that a connection to a peer was lost, along with its frames, so pending responses
+    /// may never arrive. Never blocks.
     fn lose(&self, peer: ServerId);
-    /// Answers a request; [`Response::Silence`] is not sent. It is polled once in the order in which the requests of a connection came in: what must keep
-    /// that order happens before its first await.
+    /// Handles a request. [`Response::Silence`] is not sent to the client. The futures of one
+    /// connection are first polled in request order, so order-sensitive work must happen before the
+    /// first await.
     fn handle(self: Arc<Self>, request: Request) -> impl Future<Output = Response> + Send;
-    /// Whether all is well.
+    /// Runs a health check.
     fn health(&self, options: &health::Options) -> impl Future<Output = health::Report> + Send;
-    /// The server in numbers.
+    /// Returns the server's statistics for `/varz`.
     fn varz(&self) -> serde_json::Map<String, serde_json::Value>;
-    /// Its streams and consumers in numbers; the query's options as they came.
+    /// Returns the stream and consumer statistics for `/jsz`, given the raw query parameters.
     fn jsz(&self, options: &BTreeMap<String, String>) -> serde_json::Value;
-    /// Enters its metrics.
+    /// Registers the host's metrics.
     fn register(self: Arc<Self>, registry: &mut Registry);
     /// Waits until the cluster has a leader.
     fn leader_is_known(&self) -> impl Future<Output = ()> + Send;
-    /// Ends everything, in order.
+    /// Performs an orderly shutdown.
     fn shutdown(&self) -> impl Future<Output = ()> + Send;
 }

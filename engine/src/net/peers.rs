@@ -1,6 +1,8 @@
-//! The transport between servers: one connection to each of the others to send on, and a listener for theirs.
+//! The transport between servers: an outgoing connection to each peer, and a listener for incoming
+//! connections.
 //!
-//! A frame that cannot be sent at once is dropped and counted: raft asks again, and a late frame helps nobody.
+//! A frame that cannot be sent at once is dropped and counted. Raft retries, and a late frame would
+//! be useless.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,27 +25,28 @@ use crate::wire::{
     put_peer_frame, weight,
 };
 
-/// Frames that one write carries at most: a bound on the time in which nothing else is looked at.
+/// The maximum number of frames in one write. This bounds the time during which the sender handles
+/// nothing else.
 const BATCH_FRAMES: usize = 512;
-/// A buffer that grew beyond this is given back.
+/// The capacity to which a larger write buffer is shrunk after use.
 const KEPT_BUFFER_BYTES: usize = 4 << 20;
-/// First wait before a new attempt; it doubles up to [`PeerLimits::reconnect_max`].
+/// The initial delay before reconnecting. It doubles up to [`PeerLimits::reconnect_max`].
 const RECONNECT_START: Duration = Duration::from_millis(50);
 
-/// Bounds of the transport.
+/// The limits of the peer transport.
 #[derive(Clone, Copy, Debug)]
 pub struct PeerLimits {
-    /// Frames that wait for one peer.
+    /// The maximum number of frames queued for one peer.
     pub queue_frames: usize,
-    /// Bytes that wait for one peer, estimated.
+    /// The maximum estimated number of bytes queued for one peer.
     pub queue_bytes: usize,
-    /// A connection on which nothing came for so long is given up; a third of it apart, a sign of life is asked for.
+    /// The time after which a silent connection is closed. A ping is sent every third of this time.
     pub idle: Duration,
-    /// Time for connecting and for greetings.
+    /// The timeout for connecting and for the handshake.
     pub greeting: Duration,
-    /// Longest wait between attempts.
+    /// The maximum delay between connection attempts.
     pub reconnect_max: Duration,
-    /// Connections of others at most.
+    /// The maximum number of incoming connections.
     pub n_connections: usize,
 }
 
@@ -60,16 +63,16 @@ impl Default for PeerLimits {
     }
 }
 
-/// Who is who.
+/// The configuration of the peer transport.
 #[derive(Clone, Debug)]
 pub struct PeerOptions {
-    /// The cluster's name: a server of another one is refused.
+    /// The cluster's name. Servers of other clusters are refused.
     pub cluster: String,
-    /// This server.
+    /// This server's id.
     pub me: ServerId,
-    /// The other servers, as `host:port`.
+    /// The addresses of the other servers, as `host:port`.
     pub addresses: BTreeMap<ServerId, String>,
-    /// Bounds.
+    /// The transport's limits.
     pub limits: PeerLimits,
 }
 
@@ -81,18 +84,20 @@ pub struct Peers {
     tasks: Tracker,
 }
 
-/// What waits for one peer.
+/// The send queue and connection state for one peer.
 struct Link {
-    /// Whether somebody takes frames out.
+    /// `true` while an outgoing connection is draining the queue.
     is_up: AtomicBool,
-    /// Connections of the peer to this server: what it says comes in through them.
+    /// The number of connections from the peer to this server. The peer's frames arrive on them.
     n_incoming: AtomicUsize,
-    /// The peer has connected: it is worth an attempt to connect to it.
+    /// Notified when the peer connects, which makes an outgoing attempt likely to succeed.
     has_come: Notify,
-    /// An estimate: added before a frame is queued, taken away when it leaves.
+    /// The estimated size of the queue. It is increased before a frame is queued and decreased when
+    /// the frame leaves.
     queued_bytes: AtomicUsize,
     sender: mpsc::Sender<PeerFrame>,
-    /// Taken by the task that sends. A leaf lock, held for the taking only.
+    /// The queue's receiver, until the sender task takes it. The lock is a leaf lock and is held
+    /// only to take the receiver.
     receiver: Mutex<Option<mpsc::Receiver<PeerFrame>>>,
 }
 
@@ -109,14 +114,14 @@ impl Link {
         })
     }
 
-    /// Queues a frame: whether there was room and a connection.
+    /// Queues a frame. Returns `false` if there is no connection or the queue is full.
     fn offer(&self, frame: PeerFrame, bytes_max: usize) -> bool {
         if !self.is_up.load(Ordering::Acquire) {
             return false;
         }
         let n_bytes = weight(&frame);
         let before = self.queued_bytes.fetch_add(n_bytes, Ordering::AcqRel);
-        // An empty queue takes any frame, so that a large one cannot wait for ever.
+        // An empty queue accepts any frame, so that a large frame is not refused forever.
         let fits = before == 0 || before + n_bytes <= bytes_max;
         let is_queued = fits && self.sender.try_send(frame).is_ok();
         if !is_queued {
@@ -126,7 +131,7 @@ impl Link {
     }
 }
 
-/// Counts a connection of a peer for as long as it lives.
+/// A guard that counts an incoming connection from a peer while that connection is open.
 struct Incoming(Option<Arc<Link>>);
 
 impl Incoming {
@@ -149,7 +154,8 @@ impl Drop for Incoming {
 
 impl PeerNetwork for Peers {
     fn try_send(&self, to: ServerId, frame: PeerFrame) -> bool {
-        // Its reader would end the connection, for all groups, and be sent it again and again.
+        // The peer would close the connection for all groups on an oversized frame, and the frame
+        // would be resent endlessly.
         let is_readable = weight(&frame) <= Limit::PEER.0 as usize;
         if !is_readable {
             tracing::error!(%to, "a frame of {} bytes is more than a server takes, and is dropped", weight(&frame));
@@ -167,7 +173,7 @@ impl PeerNetwork for Peers {
     }
 
     fn is_reachable(&self, to: ServerId) -> bool {
-        // Both ways: an answer comes in on the peer's own connection.
+        // Both directions must be up, because responses arrive on the peer's own connection.
         let is_up = |link: &Arc<Link>| {
             link.is_up.load(Ordering::Acquire) && link.n_incoming.load(Ordering::Acquire) > 0
         };
@@ -176,7 +182,8 @@ impl PeerNetwork for Peers {
 }
 
 impl Peers {
-    /// The transport, which does nothing until it is started: its host is made with it.
+    /// Creates the transport. It is idle until started, because the host is constructed from it
+    /// first.
     pub fn new(options: PeerOptions, counters: Counters) -> Arc<Self> {
         let links = options.addresses.keys().filter(|peer| **peer != options.me);
         let links = links
@@ -190,7 +197,7 @@ impl Peers {
         })
     }
 
-    /// Takes connections of the others, and connects to them, until the token is cancelled.
+    /// Accepts connections from peers and connects to them, until `quit` is cancelled.
     pub fn start<H: Host>(self: &Arc<Self>, listener: TcpListener, host: &Arc<H>, quit: &Token) {
         for (peer, link) in &self.links {
             let Some(receiver) = link.receiver.lock().take() else {
@@ -211,13 +218,15 @@ impl Peers {
         );
     }
 
-    /// Waits until every task is gone. The token of [`Self::start`] is cancelled by then.
+    /// Waits until all tasks have exited. The cancellation token passed to [`Self::start`] must
+    /// have been cancelled.
     pub async fn wait(&self) {
         self.tasks.close();
         self.tasks.wait().await;
     }
 
-    /// Runs a task until it ends or the token is cancelled. Every await of it may be its last.
+    /// Spawns a task that runs until it finishes or `quit` is cancelled. It may be cancelled at any
+    /// await.
     fn spawn(&self, quit: &Token, future: impl Future<Output = ()> + Send + 'static) {
         let quit = quit.clone();
         let is_spawned = self.tasks.spawn(async move {
@@ -238,7 +247,8 @@ impl Peers {
             let stream = match listener.accept().await {
                 Ok((stream, _)) => stream,
                 Err(error) => {
-                    // No file descriptors, or a connection that ended before it was taken: neither ends the listener.
+                    // Keep listening: either file descriptors ran out or the connection closed
+                    // before it was accepted.
                     tracing::warn!("failed to take a connection of a server: {error}");
                     sleep(RECONNECT_START).await;
                     continue;
@@ -256,7 +266,7 @@ impl Peers {
         }
     }
 
-    /// Serves one connection of another server until it ends.
+    /// Serves one incoming connection from a peer until it closes.
     async fn receive<H: Host>(&self, stream: TcpStream, host: &H) {
         let address = stream
             .peer_addr()
@@ -267,7 +277,7 @@ impl Peers {
                 let _counted = Incoming::new(self.links.get(&from));
                 let ended = self.deliver_all(from, source, write_half, host).await;
                 tracing::debug!("the connection of server {from} ends: {ended}");
-                // Its answers came on this one.
+                // The peer's responses arrived on this connection, so some may be lost.
                 host.lose(from);
             }
             Err(error) => {
@@ -285,6 +295,7 @@ impl Peers {
         stream.set_nodelay(true)?;
         let (read_half, mut write_half) = stream.into_split();
         let mut source = FrameSource::new(read_half, Limit::GREETING);
+
         let hello = Hello::try_from(source.next_within(limits.greeting).await?)?;
         let refusal = hello.refusal(&self.options.cluster, me, true);
         let Role::Server { me: from, .. } = hello.role else {
@@ -298,6 +309,7 @@ impl Peers {
         if let Some(reason) = refusal {
             return refuse(&mut write_half, reason, limits.greeting).await;
         }
+
         let welcome = Greeting::Welcome {
             cluster: self.options.cluster.clone(),
             server: me,
@@ -338,7 +350,7 @@ impl Peers {
     }
 }
 
-/// Says why, and ends in that error.
+/// Sends a refusal with `reason` and returns it as the error.
 pub(super) async fn refuse<T>(
     write_half: &mut OwnedWriteHalf,
     reason: String,
@@ -348,7 +360,7 @@ pub(super) async fn refuse<T>(
     Err(ConnectionError::Refused(reason))
 }
 
-/// Sends to one peer, over one connection after the other.
+/// The task that sends frames to one peer and reconnects as needed.
 struct Sender<H> {
     peers: Arc<Peers>,
     host: Arc<H>,
@@ -367,14 +379,17 @@ impl<H: Host> Sender<H> {
             let was_up = self.link.is_up.swap(false, Ordering::AcqRel);
             self.forget_queued();
             if was_up {
-                // Behind the flag: what is sent from here on is refused, and what was sent before is lost.
+                // This must follow clearing `is_up`: frames sent from now on are refused, and those
+                // sent earlier are lost.
                 self.host.lose(self.peer);
             }
-            // Said once, not at every attempt.
+
+            // Log a reason once instead of on every attempt.
             if reason != last_reason {
                 tracing::info!("no connection to server {}: {reason}", self.peer);
                 last_reason = reason;
             }
+
             let limits = self.peers.options.limits;
             wait = if begun.elapsed() > limits.reconnect_max {
                 RECONNECT_START
@@ -390,7 +405,8 @@ impl<H: Host> Sender<H> {
         }
     }
 
-    /// What waited for a connection that is gone: stale by the time there is another one.
+    /// Drops the frames queued for a lost connection, because they would be stale after
+    /// reconnecting.
     fn forget_queued(&mut self) {
         while let Ok(frame) = self.receiver.try_recv() {
             self.link
@@ -433,6 +449,7 @@ impl<H: Host> Sender<H> {
         let mut heard = Instant::now();
         let mut frames = Vec::with_capacity(BATCH_FRAMES);
         let mut bytes = Vec::new();
+
         loop {
             select! {
                 biased;
@@ -453,6 +470,7 @@ impl<H: Host> Sender<H> {
                     self.encode(&mut frames, &mut bytes);
                 }
             }
+
             if let Err(error) = self.write(&mut write_half, &mut bytes).await {
                 return error;
             }
@@ -472,7 +490,7 @@ impl<H: Host> Sender<H> {
         }
     }
 
-    /// One write for all that was queued.
+    /// Writes all encoded frames in one write.
     async fn write(
         &self,
         write_half: &mut OwnedWriteHalf,
@@ -493,7 +511,7 @@ impl<H: Host> Sender<H> {
     }
 }
 
-/// A server answers on a connection of ours with signs of life, and with nothing else.
+/// Checks that a frame is a pong, the only frame that a peer may send on an outgoing connection.
 fn only_pong(frame: Option<crate::wire::Frame>) -> Result<(), ConnectionError> {
     let frame = frame.ok_or(ConnectionError::Closed)?;
     match greeting_of(&frame)? {

@@ -1,4 +1,4 @@
-//! A server with its sockets: the order in which they begin and end.
+//! Runs a server with its sockets, and defines the order of startup and shutdown.
 
 use std::future::Future;
 use std::io;
@@ -16,28 +16,28 @@ use super::config::Config;
 use super::peers::{PeerLimits, PeerOptions, Peers};
 use super::{Counters, Host, http};
 
-/// How long connections of clients may take to end once nothing is behind them.
+/// The time that client connections get to close after the host has shut down.
 const CLIENTS_LIMIT: Duration = Duration::from_secs(8);
 
-/// Why a server does not start.
+/// The reason why a server failed to start.
 #[derive(Debug, Error)]
 pub enum ServeError {
-    /// An address is taken, or is not this machine's.
+    /// An address is in use or does not belong to this machine.
     #[error("failed to listen on {address} (`listen.{key}`): {error}")]
     Listen {
         /// The key in the configuration.
         key: &'static str,
-        /// The address.
+        /// The address that could not be bound.
         address: String,
-        /// The system's reason.
+        /// The underlying I/O error.
         error: io::Error,
     },
-    /// What stands behind the sockets does not start.
+    /// The backend behind the sockets failed to start.
     #[error("failed to start: {0}")]
     Host(String),
 }
 
-/// The three listeners.
+/// The listeners for clients, peers and HTTP.
 struct Listeners {
     clients: TcpListener,
     peers: TcpListener,
@@ -63,10 +63,11 @@ async fn bind(key: &'static str, address: &str) -> Result<TcpListener, ServeErro
     TcpListener::bind(address).await.map_err(refused)
 }
 
-/// Runs a server until the token is cancelled. `make_host` starts what stands behind the sockets, on the transport.
+/// Runs a server until `quit` is cancelled. `make_host` starts the backend on top of the peer
+/// transport.
 ///
 /// # Errors
-/// An address cannot be bound, or the host does not start.
+/// Fails if an address cannot be bound or the host does not start.
 pub async fn serve<H: Host, F>(
     config: &Config,
     make_host: impl FnOnce(Arc<Peers>) -> F,
@@ -78,6 +79,7 @@ where
     let counters = Counters::default();
     let peers = Peers::new(peer_options(config), counters.clone());
     let host = make_host(peers.clone()).await.map_err(ServeError::Host)?;
+
     let started = start(config, &peers, &host, &counters, &quit).await;
     if started.is_ok() {
         until(&quit, host.leader_is_known()).await;
@@ -87,15 +89,17 @@ where
         quit.cancelled().await;
         tracing::info!("shutting down");
     }
+
     quit.cancel();
-    // The host first: it ends the requests that wait, whose answers the connections then write.
+    // Shut down the host first. It completes the waiting requests, and the connections then write
+    // their responses.
     host.shutdown().await;
     peers.wait().await;
     started?.wait().await;
     Ok(())
 }
 
-/// What serves clients and operators.
+/// The running client listener and HTTP server.
 struct Started {
     clients: Clients,
     pages: JoinHandle<io::Result<()>>,
@@ -114,8 +118,8 @@ impl Started {
     }
 }
 
-/// Binds the listeners and serves. Whoever waits for a leader does so behind them: the votes that make one come in
-/// through them (O-36).
+/// Binds the listeners and starts serving. Waiting for a leader must come after this, because the
+/// votes that elect one arrive through the listeners (O-36).
 async fn start<H: Host>(
     config: &Config,
     peers: &Arc<Peers>,
@@ -126,12 +130,14 @@ async fn start<H: Host>(
     if crate::mutant!(M117) {
         until(quit, host.leader_is_known()).await;
     }
+
     let Listeners {
         clients: for_clients,
         peers: for_peers,
         http: for_http,
     } = Listeners::bind(config).await?;
     peers.start(for_peers, host, quit);
+
     let limits = client_limits(config);
     let clients = Clients::new(
         config.cluster.clone(),
@@ -147,6 +153,7 @@ async fn start<H: Host>(
         counters.clone(),
         quit.clone(),
     ));
+
     let listen = &config.listen;
     tracing::info!(
         "listening: clients {} · peers {} · http {}",
@@ -157,7 +164,7 @@ async fn start<H: Host>(
     Ok(Started { clients, pages })
 }
 
-/// Waits for something, or for the end.
+/// Waits until `future` completes or `quit` is cancelled.
 async fn until(quit: &Token, future: impl Future<Output = ()>) {
     select! {
         biased;

@@ -1,4 +1,5 @@
-//! The server behind the sockets: what the engine's [`Server`] says to operators, and how a process runs one.
+//! Connects the engine's [`Server`] to the sockets and monitoring endpoints, and runs it in a
+//! process.
 
 mod counted_disk;
 mod numbers;
@@ -27,19 +28,19 @@ use crate::settings::Settings;
 
 pub use counted_disk::{CountedVfs, DiskCounters};
 
-/// A silence is noticed within this fraction of itself.
+/// The number of liveness scans per silence timeout, which bounds how late a silence is detected.
 const SCANS_PER_SILENCE: u32 = 6;
 
-/// A server, and what is counted of its disk.
+/// A server together with its disk counters.
 struct Served {
     server: Arc<Server>,
     disk: DiskCounters,
 }
 
-/// Runs the server of a configuration until the token is cancelled.
+/// Runs a server with this configuration until `quit` is cancelled.
 ///
 /// # Errors
-/// An address cannot be bound, or what is on the disk cannot be recovered.
+/// Fails if an address cannot be bound or the data on disk cannot be recovered.
 pub async fn serve(config: &Config, quit: Token) -> Result<(), ServeError> {
     let settings = settings(config);
     let make = |peers: Arc<Peers>| async move {
@@ -111,10 +112,10 @@ impl Host for Served {
 
     async fn leader_is_known(&self) {
         let meta = self.server.engine().and_then(|engine| engine.meta());
-        // A server that stands alone needs none.
+        // A standalone server needs no leader.
         let Some(meta) = meta else { return };
         let mut status = meta.watch();
-        // An error means that the node has ended: nobody waits any more.
+        // An error means that the node has stopped, so there is nothing to wait for.
         let _ended = status.wait_for(|status| status.leader.is_some()).await;
     }
 

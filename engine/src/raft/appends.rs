@@ -1,20 +1,23 @@
-//! Mends and checks append messages: raft 0.7.0 can build one whose entries do not follow its index.
+//! Repairs and checks append messages, because raft 0.7.0 can build one whose entries do not
+//! directly follow the message's `index`.
 //!
-//! With `batch_append` it puts entries into a message of the same turn that had none, whatever that one's index is. The
-//! receiver counts from the index and so acknowledges more entries than it has; the leader then commits what only it
-//! has. Seeded runs lost acknowledged entries by this.
+//! With `batch_append`, raft adds entries to an empty append message of the same turn without
+//! checking that message's index. The receiver counts from the index and so acknowledges more
+//! entries than it has. The leader then commits entries that no follower has. Seeded runs lost
+//! acknowledged entries this way.
 
 use raft::eraftpb::{Message, MessageType};
 
-/// Whether the entries of a message follow its index, one after the other.
+/// Returns `true` if the message's entries have consecutive indexes starting at
+/// `message.index + 1`.
 pub(super) fn is_contiguous(message: &Message) -> bool {
     (message.index.wrapping_add(1)..)
         .zip(message.entries.iter())
         .all(|(index, entry)| entry.index == index)
 }
 
-/// Gives appends the index that their entries follow, and the term there. One that is beyond help is taken out: raft
-/// sends again what was lost.
+/// Sets the `index` and `log_term` of each append message to those of the entry before its first
+/// entry. Drops a message that cannot be repaired, since raft resends lost messages.
 pub(super) fn mend(messages: &mut Vec<Message>, term: impl Fn(u64) -> Option<u64>) {
     messages.retain_mut(|message| {
         if message.get_msg_type() != MessageType::MsgAppend {

@@ -1,4 +1,5 @@
-//! The apply queue: committed entries on their way to the state machine, in order, taken all at once.
+//! The apply queue, which delivers committed entries to the state machine in order. The consumer
+//! takes all queued items at once.
 
 use std::sync::Arc;
 
@@ -8,45 +9,45 @@ use interlock_sync::lock::Mutex;
 
 use crate::core::names::ServerId;
 
-/// What the state machine is to do next.
+/// An item for the state machine to apply.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Apply {
-    /// A committed entry. Without data: a leader's first one.
+    /// A committed entry. A leader's first entry has no data.
     Entry {
-        /// Its index.
+        /// The entry's index.
         index: u64,
-        /// Its term.
+        /// The entry's term.
         term: u64,
-        /// What was proposed.
+        /// The proposed data.
         data: Bytes,
     },
-    /// A committed change of members, which the node has applied. It takes an index, and is nothing to the state
-    /// machine itself.
+    /// A committed membership change that the node has already applied. It occupies a log index but
+    /// does not affect the state machine.
     Members {
-        /// Its index.
+        /// The entry's index.
         index: u64,
-        /// Its term.
+        /// The entry's term.
         term: u64,
-        /// Those who vote from here on.
+        /// The voters after the change.
         voters: Vec<ServerId>,
-        /// Those who only follow.
+        /// The non-voting members after the change.
         learners: Vec<ServerId>,
     },
-    /// A snapshot takes the place of everything before.
+    /// A snapshot that replaces all earlier state.
     Snapshot {
-        /// The last entry that it covers.
+        /// The index of the last entry that the snapshot covers.
         index: u64,
-        /// That entry's term.
+        /// The term of the last entry that the snapshot covers.
         term: u64,
-        /// What a state machine gave to [`super::Checkpoint::install`].
+        /// The data that a state machine passed to [`super::Checkpoint::install`].
         data: Bytes,
     },
-    /// Everything that this server knew to be committed when it started has been delivered.
+    /// Marks that all entries known to be committed when this server started have been delivered.
     RecoveryDone,
 }
 
 impl Apply {
-    /// The index up to which the state machine is when it has applied this.
+    /// Returns the state machine's applied index after it has applied this item.
     pub fn index(&self) -> Option<u64> {
         match self {
             Self::Entry { index, .. }
@@ -61,13 +62,13 @@ impl Apply {
 struct Waiting {
     applies: Vec<Apply>,
     is_paused: bool,
-    /// No more will come.
+    /// `true` if no more items will be pushed.
     is_closed: bool,
-    /// Nobody takes them any more.
+    /// `true` if the consumer has been dropped.
     is_abandoned: bool,
 }
 
-/// The queue as both ends see it. Its lock is a leaf.
+/// The state shared by both ends of the queue. No other lock is acquired while its lock is held.
 #[derive(Default)]
 pub(super) struct ApplyChannel {
     waiting: Mutex<Waiting>,
@@ -101,7 +102,7 @@ impl ApplyChannel {
     }
 }
 
-/// The state machine's end of the queue. When it is dropped, what comes is thrown away.
+/// The state machine's end of the queue. Once it is dropped, new items are discarded.
 pub struct ApplyQueue {
     channel: Arc<ApplyChannel>,
 }
@@ -111,18 +112,21 @@ impl ApplyQueue {
         Self { channel }
     }
 
-    /// Waits for something and takes all there is. `None` once the node is closed and everything was taken.
+    /// Waits until the queue has items and takes them all. Returns `None` once the node is closed
+    /// and the queue is empty.
     pub async fn pop_all(&mut self) -> Option<Vec<Apply>> {
         loop {
             if let Some(popped) = self.try_pop_all() {
                 return popped;
             }
-            // A change between the look and the wait leaves its permit: there is one consumer.
+            // A change between the check and the wait is not missed: `Notify` stores a permit, and
+            // there is only one consumer.
             self.channel.changed.notified().await;
         }
     }
 
-    /// None while there is nothing to take; `Some(None)` at the end.
+    /// Returns `None` if nothing is available yet, and `Some(None)` if the queue is closed and
+    /// empty.
     fn try_pop_all(&mut self) -> Option<Option<Vec<Apply>>> {
         let mut waiting = self.channel.waiting.lock();
         if waiting.is_paused && !waiting.is_closed {

@@ -1,4 +1,5 @@
-//! Snapshots of the state machine: begun at an applied entry, written beside, adopted, and only then the log is cut.
+//! Snapshots of the state machine. A snapshot starts at an applied entry, is written to a temporary
+//! file and is adopted. Only then is the log compacted.
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
@@ -12,16 +13,16 @@ use super::status::Role;
 use crate::core::write_error::{ErrorClass, WriteError};
 use crate::disk::{Vfs, sync_folder};
 
-/// Why no snapshot may be begun.
+/// The reason why a snapshot cannot be started.
 #[derive(Clone, Debug, PartialEq, Error)]
 pub enum CheckpointRefused {
-    /// A member is being caught up by the last snapshot.
+    /// A member is catching up from the latest snapshot.
     #[error("a catch-up is running")]
     CatchUp,
-    /// Another snapshot is being made.
+    /// Another snapshot is in progress.
     #[error("another snapshot is in progress")]
     InProgress,
-    /// The last snapshot covers everything that is applied.
+    /// The latest snapshot already covers all applied entries.
     #[error("nothing was applied since the last one")]
     NothingApplied,
     /// The node is closed.
@@ -32,13 +33,13 @@ pub enum CheckpointRefused {
     WriteError(WriteError),
 }
 
-/// Why a snapshot was not installed. The one before it stands.
+/// The reason why a snapshot was not installed. The previous snapshot remains in effect.
 #[derive(Clone, Debug, PartialEq, Error)]
 pub enum InstallError {
-    /// The node was closed meanwhile.
+    /// The node was closed during the installation.
     #[error("the node was closed")]
     Closed,
-    /// Another one took its place.
+    /// A newer snapshot replaced this one.
     #[error("aborted by a newer one")]
     Aborted,
     /// The disk failed.
@@ -46,7 +47,7 @@ pub enum InstallError {
     Write(WriteError),
 }
 
-/// Which snapshot is in progress.
+/// Tracks the snapshot that is in progress.
 #[derive(Debug, Default)]
 pub(super) struct CheckpointSlot {
     n_begun: u64,
@@ -54,7 +55,7 @@ pub(super) struct CheckpointSlot {
 }
 
 impl CheckpointSlot {
-    /// Begins one; one that was in progress is aborted by that.
+    /// Starts a snapshot and returns its id. This aborts any snapshot in progress.
     fn begin(&mut self) -> u64 {
         self.n_begun += 1;
         self.current = Some(self.n_begun);
@@ -65,20 +66,20 @@ impl CheckpointSlot {
         self.current == Some(id)
     }
 
-    /// Ends this one. A newer one is not touched.
+    /// Ends the snapshot `id`. A newer snapshot is not affected.
     fn end(&mut self, id: u64) {
         if self.is_current(id) || crate::mutant!(M17) {
             self.current = None;
         }
     }
 
-    /// Ends whichever is in progress.
+    /// Aborts the snapshot in progress, if any.
     pub(super) fn abort(&mut self) {
         self.current = None;
     }
 }
 
-/// A snapshot in progress. Dropping it ends it.
+/// A snapshot in progress. Dropping the value ends the snapshot.
 pub struct Checkpoint {
     node: Node,
     id: u64,
@@ -112,6 +113,7 @@ impl Checkpoint {
         if node.is_closed() || node.shared.status.borrow().role == Role::Closed {
             return Err(CheckpointRefused::Closed);
         }
+
         let applied = node.shared.applied.load(Ordering::Acquire);
         let (snapshot, term) = node
             .shared
@@ -120,6 +122,7 @@ impl Checkpoint {
         let term = term
             .filter(|_| applied > snapshot.index)
             .ok_or(CheckpointRefused::NothingApplied)?;
+
         let id = node.shared.checkpoint.lock().begin();
         Ok(Self {
             node: node.clone(),
@@ -131,20 +134,20 @@ impl Checkpoint {
         })
     }
 
-    /// The entry that it covers.
+    /// Returns the index of the last entry that the snapshot covers.
     pub fn index(&self) -> u64 {
         self.position.index
     }
 
-    /// The term of that entry.
+    /// Returns the term of the last entry that the snapshot covers.
     pub fn term(&self) -> u64 {
         self.position.term
     }
 
-    /// Makes the snapshot durable (O-22), adopts it, and cuts the log.
+    /// Makes the snapshot durable (O-22), adopts it, and compacts the log.
     ///
     /// # Errors
-    /// See [`InstallError`]. What was written of it is removed.
+    /// See [`InstallError`]. On error, the partly written snapshot is removed.
     pub async fn install(self, data: Bytes) -> Result<(), InstallError> {
         let shared = &self.node.shared;
         let folder = shared.options.folder.clone();
@@ -155,6 +158,7 @@ impl Checkpoint {
             data,
         };
         let beside = folder.join(format!("{}.new", self.id));
+
         let written = {
             let (snapshot, path) = (snapshot.clone(), beside.clone());
             shared
@@ -170,6 +174,7 @@ impl Checkpoint {
         if let Err(error) = written {
             return Err(self.fail("write", beside, &error).await);
         }
+
         let renamed = {
             let (from, to, folder) = (beside.clone(), adopted.clone(), folder.clone());
             shared
@@ -184,15 +189,17 @@ impl Checkpoint {
             }
             _ => {}
         }
+
         if !self.adopt(snapshot) {
             let why = self.interrupted().unwrap_or(InstallError::Aborted);
             return Err(self.give_up(adopted, why, None).await);
         }
+
         self.cut_log(&folder).await;
         Ok(())
     }
 
-    /// Why it may not go on, if so.
+    /// Returns the reason why the installation must stop, if there is one.
     fn interrupted(&self) -> Option<InstallError> {
         let shared = &self.node.shared;
         if shared.is_closed() {
@@ -202,7 +209,8 @@ impl Checkpoint {
         (!is_current).then_some(InstallError::Aborted)
     }
 
-    /// Makes it the group's snapshot, unless it was interrupted or a newer one is.
+    /// Makes `snapshot` the group's snapshot, unless the installation was interrupted or a newer
+    /// snapshot exists.
     fn adopt(&self, snapshot: StoredSnapshot) -> bool {
         if self.interrupted().is_some() {
             return false;
@@ -231,12 +239,12 @@ impl Checkpoint {
             tracing::warn!(%error, "an old snapshot stays");
         }
         if let Err(closed) = self.node.compact(index).await {
-            // The snapshot stands; the log is cut at the next one.
+            // The snapshot stays valid. The log is compacted at the next snapshot.
             tracing::debug!(%closed, "the log is not cut");
         }
     }
 
-    /// Interrupted: what was written goes away, and no error of it counts.
+    /// Cleans up after an interruption: removes the written file and only logs a write error.
     async fn give_up(
         &self,
         path: PathBuf,
@@ -254,7 +262,8 @@ impl Checkpoint {
         why
     }
 
-    /// Failed: the snapshot before it stands. A disk that takes no writes at all is the whole node's error.
+    /// Cleans up after a failed write. The previous snapshot remains in effect. A permission or
+    /// out-of-space error fails the whole node.
     async fn fail(&self, operation: &str, path: PathBuf, error: &std::io::Error) -> InstallError {
         let error = WriteError::io(operation, &path, error);
         self.remove(path).await;

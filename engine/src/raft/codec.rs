@@ -1,6 +1,7 @@
-//! Raft messages as bytes between servers. No protobuf is parsed from a socket.
+//! The wire encoding of raft messages between servers. It avoids parsing protobuf from a socket.
 //!
-//! Every field has a fixed width and little-endian order; what is longer than its bytes, or unknown, is refused.
+//! Every field is fixed-width and little-endian. A length that exceeds the input, or an unknown
+//! value, is rejected.
 
 use bytes::Bytes;
 use raft::eraftpb::{Message, MessageType, Snapshot};
@@ -12,7 +13,7 @@ use super::fields::{
 
 const VERSION: u8 = 1;
 
-/// Kinds of messages in the order of their numbers on the wire.
+/// The message types, indexed by their number on the wire.
 const KINDS: [MessageType; 19] = [
     MessageType::MsgHup,
     MessageType::MsgBeat,
@@ -35,18 +36,18 @@ const KINDS: [MessageType; 19] = [
     MessageType::MsgRequestPreVoteResponse,
 ];
 
-/// Bytes that are no message.
+/// An error from decoding a raft message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum CodecError {
-    /// Another version of the format.
+    /// The message uses another version of the format.
     #[error("version {0} of the message format")]
     Version(u8),
-    /// Cut, too long, or with a value that there is none of.
+    /// The input is truncated, has trailing bytes, or contains an invalid value.
     #[error("not a raft message")]
     Malformed,
 }
 
-/// A message as bytes.
+/// Encodes a message.
 pub fn encode(message: &Message) -> Vec<u8> {
     let payload: usize = message
         .entries
@@ -54,6 +55,7 @@ pub fn encode(message: &Message) -> Vec<u8> {
         .map(|entry| entry.data.len() + ENTRY_FIELD_BYTES)
         .sum();
     let mut buffer = Vec::with_capacity(128 + payload + message.get_snapshot().data.len());
+
     buffer.push(VERSION);
     let kind = KINDS
         .iter()
@@ -66,12 +68,14 @@ pub fn encode(message: &Message) -> Vec<u8> {
     for field in numbers(message) {
         put_u64(&mut buffer, field);
     }
+
     put_sized(&mut buffer, &message.context);
     put_length(&mut buffer, message.entries.len());
     for entry in message.entries.iter() {
         put_entry(&mut buffer, entry);
         buffer.push(u8::from(entry.sync_log));
     }
+
     buffer.push(u8::from(message.has_snapshot()));
     if message.has_snapshot() {
         let metadata = message.get_snapshot().get_metadata();
@@ -99,7 +103,7 @@ fn numbers(message: &Message) -> [u64; 11] {
     ]
 }
 
-/// The message that bytes hold. Its data shares their memory.
+/// Decodes a message. Its payloads share the memory of `bytes`.
 ///
 /// # Errors
 /// See [`CodecError`].
@@ -114,6 +118,7 @@ pub fn decode(bytes: &Bytes) -> Result<Message, CodecError> {
 fn read(bytes: &Bytes) -> Option<Message> {
     let mut reader = FieldReader::new(bytes);
     let _version = reader.u8()?;
+
     let mut message = Message::default();
     message.set_msg_type(*KINDS.get(usize::from(reader.u8()?))?);
     message.reject = reader.flag()?;
@@ -129,8 +134,9 @@ fn read(bytes: &Bytes) -> Option<Message> {
     message.deprecated_priority = reader.u64()?;
     message.priority = reader.u64()?.cast_signed();
     message.context = reader.sized()?;
+
     let n_entries = usize::try_from(reader.u32()?).ok()?;
-    // Checked before memory is reserved for them.
+    // Check the count before allocating memory for the entries.
     if n_entries > reader.remaining() / ENTRY_FIELD_BYTES {
         return None;
     }
@@ -141,6 +147,7 @@ fn read(bytes: &Bytes) -> Option<Message> {
         entries.push(entry);
     }
     message.set_entries(entries.into());
+
     if reader.flag()? {
         message.set_snapshot(read_snapshot(&mut reader)?);
     }
@@ -165,7 +172,7 @@ mod tests {
     use protobuf::Message as _;
     use raft::eraftpb::{ConfState, Entry, EntryType, Message};
 
-    /// Small numbers, large ones, and the ends of their range.
+    /// Returns a random number of any magnitude, often 0 or `u64::MAX`.
     fn number(random: &mut Random) -> u64 {
         let shift = random.below(64);
         match random.below(8) {
@@ -209,6 +216,7 @@ mod tests {
             from: number(random),
             ..Message::default()
         };
+
         message.set_msg_type(KINDS[usize::try_from(random.below(19)).unwrap_or(0)]);
         (message.term, message.log_term, message.index) =
             (number(random), number(random), number(random));
@@ -217,6 +225,7 @@ mod tests {
         (message.deprecated_priority, message.priority) =
             (number(random), number(random).cast_signed());
         (message.reject, message.context) = (random.chance(50), data(random));
+
         let n_entries = random.below(5);
         message.set_entries(
             (0..n_entries)
@@ -224,6 +233,7 @@ mod tests {
                 .collect::<Vec<_>>()
                 .into(),
         );
+
         if random.chance(30) {
             let mut conf_state = ConfState {
                 auto_leave: random.chance(50),

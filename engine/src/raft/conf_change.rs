@@ -1,5 +1,5 @@
-//! Reads the data of a committed change of members. Raft writes it as protobuf; a parser for the three fields that it
-//! has keeps the general one away from what other servers send.
+//! Decodes the data of a committed membership change. Raft writes it as protobuf. A small parser
+//! for its three fields avoids running the general protobuf parser on data from other servers.
 
 use bytes::Bytes;
 use raft::eraftpb::{ConfChangeSingle, ConfChangeTransition, ConfChangeType, ConfChangeV2};
@@ -9,7 +9,8 @@ enum Field<'a> {
     Bytes(&'a [u8]),
 }
 
-/// The change that an entry's data holds; `None` where it holds none. Empty data is the way out of a joint one.
+/// Decodes the membership change in an entry's data, or returns `None` if the data is invalid.
+/// Empty data means leaving a joint configuration.
 pub(super) fn decode(data: &[u8]) -> Option<ConfChangeV2> {
     let mut change = ConfChangeV2::default();
     let mut rest = data;
@@ -47,7 +48,8 @@ fn decode_single(data: &[u8]) -> Option<ConfChangeSingle> {
     Some(single)
 }
 
-/// A field's number and its value: a varint or bytes, as the two low bits of its tag say.
+/// Reads a field's number and value. The three low bits of the tag say if the value is a varint or
+/// bytes.
 fn field<'a>(rest: &mut &'a [u8]) -> Option<(u64, Field<'a>)> {
     let tag = varint(rest)?;
     let value = match tag & 7 {
@@ -96,6 +98,7 @@ mod tests {
             ConfChangeType::AddLearnerNode,
         ];
         let mut any = |of: u64| usize::try_from(random.below(of)).unwrap_or(0);
+
         let mut change = ConfChangeV2::default();
         change.set_transition(transitions[any(3)]);
         for _ in 0..any(4) {
@@ -106,6 +109,7 @@ mod tests {
             single.set_change_type(kinds[any(3)]);
             change.mut_changes().push(single);
         }
+
         change.context = Bytes::from(vec![7; any(5)]);
         change
     }

@@ -1,6 +1,7 @@
-//! The task that drives a raft node: inputs in, one ready at a time, durable before it is spoken of.
+//! The task that drives a raft node. It takes inputs, handles one `Ready` at a time, and persists
+//! state before it sends messages that depend on that state.
 //!
-//! From taking a ready until raft has been told to go on, nothing else is asked of the node.
+//! Between taking a `Ready` and advancing raft, the driver makes no other call to the node.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,13 +24,13 @@ use super::turn::{Outcome, Turn};
 use crate::core::names::ServerId;
 use crate::core::write_error::WriteError;
 
-/// Inputs that one turn takes at most.
+/// The maximum number of inputs that one turn processes.
 const INPUTS_PER_TURN: usize = 4096;
 
-/// The bits of a read's context that are its number; the server is in the others.
+/// The mask for the sequence number in a read's context. The remaining bits hold the server id.
 const READ_NUMBER: u64 = (1 << 40) - 1;
 
-/// What a handle asks.
+/// A request from a node handle to the driver.
 pub(super) enum Input {
     Message(Message),
     Propose {
@@ -37,7 +38,7 @@ pub(super) enum Input {
         data: Bytes,
         reply: oneshot::Sender<Result<Proposed, ProposeError>>,
     },
-    /// Entries that stand in the log in a row.
+    /// Proposes entries that must be consecutive in the log.
     ProposeAll {
         term: Option<u64>,
         entries: Vec<Bytes>,
@@ -76,11 +77,11 @@ pub(super) enum Input {
     Look,
 }
 
-/// Why a turn ended the loop.
+/// The reason why the driver's loop stopped.
 pub(super) enum End {
-    /// Somebody closed the node.
+    /// The node was closed.
     Quit,
-    /// The node's own error.
+    /// The node failed with a write error.
     Failed(WriteError),
 }
 
@@ -90,43 +91,44 @@ impl From<WriteError> for End {
     }
 }
 
-/// Whether the next turn waits for an input or a tick.
+/// Says if the next turn starts at once or waits for an input or a tick.
 enum Next {
     Again,
     Wait,
 }
 
-/// Everything of the driver but the node.
+/// The driver's state, excluding the raft node.
 pub(super) struct Driver {
     pub(super) shared: Arc<Shared>,
     inputs: mpsc::UnboundedReceiver<Input>,
-    /// None while a write is under way.
+    /// The log writer. `None` while a write is in progress.
     pub(super) writer: Option<LogWriter>,
     next_tick: Instant,
-    /// What was last published, and the place where the next is made.
+    /// The last published status, reused as the buffer for the next one.
     shown: Status,
     reads: BTreeMap<u64, oneshot::Sender<u64>>,
     n_reads: u64,
-    /// Whether reads were answered at the end of the last turn.
+    /// `true` if the node could serve reads at the end of the last turn.
     answers_reads: bool,
-    /// The last entry that every peer which is heard has, while this node leads.
+    /// The highest index that all responsive peers have, while this node is the leader.
     pub(super) slowest: Option<u64>,
-    /// Step-downs that are waited for, and the tick at which they end in any case.
+    /// Pending step-down requests, each with the tick at which the step-down is forced.
     leaving: Vec<(oneshot::Sender<()>, u64)>,
-    /// Answered when the turn has said what it had to say.
+    /// Replies to send at the end of the turn, after the turn's messages.
     replies: Vec<oneshot::Sender<()>>,
     pub(super) compactions: Vec<(u64, oneshot::Sender<()>)>,
-    /// A heartbeat has passed since the commit index was last looked at.
+    /// `true` if a heartbeat interval has passed since the commit index was last checked for
+    /// persisting.
     pub(super) keeps_commit: bool,
 }
 
-/// Closes the node when the driver's task ends, in whichever way.
+/// A guard that closes the node when the driver's task exits for any reason.
 struct Ending(Arc<Shared>);
 
 impl Drop for Ending {
     fn drop(&mut self) {
         if !self.0.is_closed() {
-            // Raft panics where its rules are broken. The node has ended; its error says so.
+            // Raft panics when its invariants are violated. Record the panic as the node's error.
             self.0
                 .latch(&WriteError::other("the driver ended by a panic"));
         }
@@ -162,6 +164,7 @@ impl Driver {
     pub(super) async fn run(mut self, mut host: Host) {
         let _ending = Ending(self.shared.clone());
         let mut next = Next::Again;
+
         let end = loop {
             let input = match next {
                 Next::Again => None,
@@ -175,6 +178,7 @@ impl Driver {
                 Err(end) => break end,
             };
         };
+
         match end {
             End::Quit => self.leave().await,
             End::Failed(error) => {
@@ -204,10 +208,11 @@ impl Driver {
         let outcome = self.handle_ready(host).await?;
         let mut held = host.hold().await;
         self.conclude(&mut held);
-        // In each turn, and before anything is delivered: whoever applies an entry finds its leader in the status (G-15).
+        // Publish in every turn and before delivery, so that the task that applies an entry finds
+        // the entry's leader in the status (G-15).
         self.publish(&held);
         let goes_on = held.has_ready() && !outcome.waits;
-        // Who is told of entries may ask for the node (O-35).
+        // Release the node first, because a receiver of the entries may lock it (O-35).
         held.release();
         self.deliver(outcome).await?;
         self.compact().await?;
@@ -219,15 +224,16 @@ impl Driver {
         })
     }
 
-    /// Handles one ready, if there is one: makes it durable, says what waited for that (O-23, O-24, W13), applies what is
-    /// committed.
+    /// Handles one `Ready`, if there is one: persists it, sends the messages that had to wait for
+    /// that (O-23, O-24, W13), and applies the committed entries.
     async fn handle_ready(&mut self, host: &mut Host) -> Result<Outcome, End> {
         let mut held = host.hold().await;
         if !held.has_ready() {
             return Ok(Outcome::default());
         }
         let mut turn = held.begin()?;
-        // A leader may speak before its own disk: the others' count without it.
+        // A leader may send before its own write is durable, because the followers'
+        // acknowledgements count independently.
         self.send(std::mem::take(&mut turn.messages));
         self.answer_reads(std::mem::take(&mut turn.reads));
         #[cfg(feature = "mutation")]
@@ -235,7 +241,8 @@ impl Driver {
             self.persist(&mut turn).await?;
             return self.settle(held, turn, false).await;
         }
-        // Raft goes on while the disk works where the node is shared; an actor's waits here, with its turn open.
+        // A shared node is advanced now, so that raft can continue during the disk write. An
+        // actor-owned node stays in this turn until the write completes.
         let is_early = held.is_shared() && !crate::mutant!(M114);
         if is_early {
             held.advance_early(&mut turn);
@@ -245,7 +252,7 @@ impl Driver {
         self.settle(host.hold().await, turn, is_early).await
     }
 
-    /// What a turn leads to once it is durable.
+    /// Completes a turn after it has been persisted, and returns its outcome.
     async fn settle(
         &mut self,
         mut held: Held<'_>,
@@ -289,7 +296,7 @@ impl Driver {
         }
     }
 
-    /// Takes what waits, up to a bound, and a tick if it is due.
+    /// Processes pending inputs, up to a limit, and a tick if one is due.
     fn take_inputs(&mut self, machine: &mut Machine, first: Option<Input>) {
         machine.set_processed(self.shared.processed.load(Ordering::Acquire));
         let mut input = first;
@@ -301,7 +308,8 @@ impl Driver {
         }
         let now = Instant::now();
         if now >= self.next_tick {
-            // From now on: ticks that were missed while the disk kept the node are not made up for.
+            // Schedule from the current time, so that ticks missed during a slow disk write are
+            // skipped.
             self.next_tick = now + self.shared.options.timing.tick;
             machine.tick();
             let is_heartbeat = machine
@@ -365,12 +373,14 @@ impl Driver {
         }
     }
 
-    /// Contexts of reads are unique in the group: a leader answers them for all.
+    /// Returns the context of a read. It must be unique in the group, because the leader serves the
+    /// reads of all members.
     fn read_context(&self, number: u64) -> u64 {
         (self.shared.options.server.0 << READ_NUMBER.count_ones()) | (number & READ_NUMBER)
     }
 
-    /// Raft ignores a read until the leader has committed in its term, and a message may be lost.
+    /// Resubmits pending reads. Raft ignores a read until the leader has committed in its term, and
+    /// a message may be lost.
     fn retry_reads(&mut self, machine: &mut Machine) {
         self.reads.retain(|_, reply| !reply.is_closed());
         for number in self.reads.keys() {
@@ -378,7 +388,8 @@ impl Driver {
         }
     }
 
-    /// What the turn's end settles.
+    /// Does the bookkeeping at the end of a turn: step-downs, pending reads and the limit for
+    /// compaction.
     fn conclude(&mut self, machine: &mut Machine) {
         let now = machine.n_ticks();
         if machine.is_leader() && self.leaving.iter().any(|(_, until)| now >= *until) {
@@ -414,7 +425,7 @@ fn u64_of(bytes: &[u8]) -> Option<u64> {
     bytes.try_into().ok().map(u64::from_le_bytes)
 }
 
-/// Whoever asked may have gone.
+/// Sends a reply, ignoring that the caller may have stopped waiting.
 pub(super) fn answer<T>(reply: oneshot::Sender<T>, value: T) {
     let _gone = reply.send(value);
 }

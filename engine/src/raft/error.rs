@@ -1,37 +1,37 @@
-//! Why a node refused what it was asked for.
+//! The errors with which a node rejects requests.
 
 use thiserror::Error;
 
 use crate::core::names::ServerId;
 use crate::core::write_error::WriteError;
 
-/// The node is closed: stopped, deleted, or ended by its own write error.
+/// The node is closed because it was stopped or deleted, or had a write error.
 #[derive(Clone, Debug, PartialEq, Error)]
 #[error("the node is closed{}", .cause.as_ref().map(|cause| format!(": {cause}")).unwrap_or_default())]
 pub struct Closed {
-    /// The write error that ended it, if one did.
+    /// The write error that closed the node, if any.
     pub cause: Option<WriteError>,
 }
 
-/// A proposal that was not taken.
+/// The reason why a proposal was rejected.
 #[derive(Clone, Debug, PartialEq, Error)]
 pub enum ProposeError {
-    /// Another server leads, or none. It is never forwarded.
+    /// This server is not the leader. Proposals are never forwarded.
     #[error("not the leader")]
     NotLeader {
-        /// Who leads, as far as this one knows.
+        /// The current leader, if this server knows one.
         leader: Option<ServerId>,
     },
-    /// It was made for another term of this leader.
+    /// The proposal was made for a different term of this leader.
     #[error("made for another term than {term}")]
     StaleTerm {
-        /// The term of the node.
+        /// The node's current term.
         term: u64,
     },
-    /// There is too much on its way, or leadership is.
+    /// Too much data is in flight, or a leadership transfer is in progress.
     #[error("dropped: too much is on its way")]
     Dropped,
-    /// It is larger than an entry may be.
+    /// The proposal exceeds the maximum entry size.
     #[error("larger than an entry may be")]
     TooLarge,
     /// The node is closed.
@@ -39,16 +39,17 @@ pub enum ProposeError {
     Closed(#[from] Closed),
 }
 
-/// A change of members that was not taken.
+/// The reason why a membership change was rejected.
 #[derive(Clone, Debug, PartialEq, Error)]
 pub enum ChangeError {
-    /// Another server leads, or none.
+    /// This server is not the leader.
     #[error("not the leader")]
     NotLeader {
-        /// Who leads, as far as this one knows.
+        /// The current leader, if this server knows one.
         leader: Option<ServerId>,
     },
-    /// Another change is not applied yet, the change is impossible, or leadership is on its way elsewhere.
+    /// An earlier change is not applied yet, the change is invalid, or a leadership transfer is in
+    /// progress.
     #[error("refused: another change is under way, or it is impossible")]
     Refused,
     /// The node is closed.
@@ -56,7 +57,7 @@ pub enum ChangeError {
     Closed(#[from] Closed),
 }
 
-/// A read index that there is none for.
+/// The reason why a read index request failed.
 #[derive(Clone, Debug, PartialEq, Error)]
 pub enum ReadIndexError {
     /// The node is closed.

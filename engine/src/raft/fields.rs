@@ -1,12 +1,13 @@
-//! Fields of a fixed width in little-endian order, and what is built of them: written to a buffer, read with bounds.
+//! Encodes fixed-width little-endian fields and the structures built from them, and decodes them
+//! with bounds checks.
 
 use bytes::Bytes;
 use raft::eraftpb::{ConfState, Entry, EntryType};
 
-/// Bytes of an entry's fields besides its data and context.
+/// The encoded size of an entry, excluding its data and context.
 pub(super) const ENTRY_FIELD_BYTES: usize = 8 + 8 + 1 + 4 + 4;
 
-/// Reads fields one after the other. Every read is `None` once the bytes do not suffice.
+/// Reads fields in sequence. A read returns `None` if too few bytes remain.
 pub(super) struct FieldReader<'a> {
     bytes: &'a Bytes,
     at: usize,
@@ -17,7 +18,7 @@ impl<'a> FieldReader<'a> {
         Self { bytes, at: 0 }
     }
 
-    /// Bytes read so far.
+    /// Returns the number of bytes read so far.
     pub(super) fn position(&self) -> usize {
         self.at
     }
@@ -45,7 +46,7 @@ impl<'a> FieldReader<'a> {
         self.array().map(u64::from_le_bytes)
     }
 
-    /// A length, then as many bytes; they share the reader's memory.
+    /// Reads a length-prefixed byte string. The result shares the reader's memory.
     pub(super) fn sized(&mut self) -> Option<Bytes> {
         let n_bytes = usize::try_from(self.u32()?).ok()?;
         let end = self
@@ -85,7 +86,7 @@ impl<'a> FieldReader<'a> {
 
     fn servers(&mut self) -> Option<Vec<u64>> {
         let n_servers = usize::try_from(self.u32()?).ok()?;
-        // Checked before memory is reserved for them.
+        // Check the count before allocating memory for the ids.
         if n_servers > self.remaining() / 8 {
             return None;
         }
@@ -115,7 +116,7 @@ pub(super) fn put_u64(buffer: &mut Vec<u8>, value: u64) {
     buffer.extend_from_slice(&value.to_le_bytes());
 }
 
-/// A length in 32 bits. What is longer was refused where it came in.
+/// Writes a length as 32 bits. Longer inputs were rejected when they entered the engine.
 pub(super) fn put_length(buffer: &mut Vec<u8>, length: usize) {
     put_u32(
         buffer,

@@ -1,4 +1,4 @@
-//! Who owns the raft node: the driver alone, or a lock that the driver takes as everybody else must.
+//! Ownership of the raft node: the driver either owns it exclusively or shares it through a lock.
 
 use std::ops::{Deref, DerefMut};
 #[cfg(feature = "shared-lock")]
@@ -9,16 +9,17 @@ use interlock_sync::lock::{AsyncMutex, AsyncMutexGuard};
 
 use super::machine::Machine;
 
-/// Where the driver finds the node.
+/// The driver's access to the raft node.
 pub(super) enum Host {
-    /// Nobody else can reach it.
+    /// The driver owns the node exclusively.
     Actor(Box<Machine>),
-    /// Others lock it too. Held only while memory is touched, never over the disk; nothing else is locked under it.
+    /// Other tasks also lock the node. The lock is held only for in-memory work, never during disk
+    /// I/O, and no other lock is acquired under it.
     #[cfg(feature = "shared-lock")]
     SharedLock(Arc<AsyncMutex<Machine>>),
 }
 
-/// The node, for as long as this lives.
+/// A guard that gives exclusive access to the raft node.
 pub(super) enum Held<'h> {
     Own(&'h mut Machine),
     #[cfg(feature = "shared-lock")]
@@ -44,10 +45,10 @@ impl Held<'_> {
         }
     }
 
-    /// Lets others have it.
+    /// Releases the node so that other tasks can lock it.
     pub(super) fn release(self) {}
 
-    /// The bug: takes the lock that it holds.
+    /// A deliberate bug: acquires the lock that this guard already holds.
     #[cfg(all(feature = "shared-lock", feature = "mutation"))]
     pub(super) async fn lock_again(&self) {
         if let Self::Guard(_held, lock) = self {

@@ -1,4 +1,4 @@
-//! Raft's own log lines, sent on as events.
+//! Forwards raft's `slog` records to `tracing`.
 
 use slog::{Drain, Level, Logger, Never, OwnedKVList, Record};
 
@@ -19,7 +19,7 @@ impl Drain for Events {
     }
 }
 
-/// A logger for one raft node.
+/// Returns a logger for one raft node.
 pub(super) fn logger() -> Logger {
     Logger::root(Events, slog::o!())
 }

@@ -1,5 +1,5 @@
-//! A raft node with its rules, without I/O: what it is asked goes in, what is to be made durable, sent and delivered
-//! comes out.
+//! A raft node plus the engine's own rules, without I/O. It takes requests and produces the data to
+//! persist, send and deliver.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ use super::status::{Peer, Role, Status};
 use crate::core::names::ServerId;
 use crate::core::write_error::WriteError;
 
-/// A raft node that one owner drives.
+/// A raft node that is driven by a single owner.
 pub(super) struct Machine {
     pub(super) node: RawNode<LogView>,
     pub(super) view: LogView,
@@ -26,30 +26,30 @@ pub(super) struct Machine {
     limits: Limits,
     random: Random,
     n_ticks: u64,
-    /// Ticks without a leader after which it campaigns, and the term and role that they were drawn for.
+    /// The election timeout in ticks. `timeout_of` holds the term and role for which it was chosen.
     timeout_ticks: usize,
     timeout_of: (u64, StateRole),
     observer: bool,
-    /// The tick at which each server was last heard.
+    /// The tick of the last message from each server.
     heard: BTreeMap<u64, u64>,
     /// The tick at which each peer was first seen waiting for a snapshot.
     snapshot_since: BTreeMap<u64, u64>,
-    /// The tick at which each peer last asked for a snapshot.
+    /// The tick at which each peer last requested a snapshot.
     pub(super) requests: BTreeMap<u64, u64>,
-    /// The tick at which this node's own state machine last asked for one.
+    /// The tick at which the local state machine last requested a snapshot.
     pub(super) asked: u64,
-    /// The last entry that was handed to the state machine's queue.
+    /// The index of the last entry that was pushed to the apply queue.
     pub(super) delivered: u64,
-    /// The last entry that the state machine has processed, as of this turn.
+    /// The index of the last entry that the state machine has processed, as of this turn.
     processed: u64,
     voters: Vec<ServerId>,
     learners: Vec<ServerId>,
-    /// Once this much is delivered, the recovery is over.
+    /// Recovery is complete once the entries up to this index have been delivered.
     pub(super) recovers_until: Option<u64>,
 }
 
 impl Machine {
-    /// A node on a log. `applied` is delivered already.
+    /// Creates a node on top of a log. The entries up to `applied` count as already delivered.
     pub(super) fn new(
         options: &GroupOptions,
         view: LogView,
@@ -60,7 +60,7 @@ impl Machine {
             id: options.server.0,
             election_tick: timing.election_ticks.start,
             heartbeat_tick: timing.heartbeat_ticks,
-            // Raft's own draw is not used, and has one outcome. See `tick`.
+            // Raft's own randomized timeout is unused, so its range has a single value. See `tick`.
             min_election_tick: timing.election_ticks.start,
             max_election_tick: timing.election_ticks.start + 1,
             applied,
@@ -73,11 +73,13 @@ impl Machine {
             max_committed_size_per_ready: limits.committed_bytes_per_turn,
             ..Config::default()
         };
+
         let commit = view.with(|state| state.hard_state.commit);
         let node = RawNode::new(&config, view.clone(), &logger());
         let node = node.map_err(|error| {
             WriteError::other(format!("open {}: {error}", options.folder.display()))
         })?;
+
         let owner = format!("{}/{}", options.name, options.server);
         let mut machine = Self {
             node,
@@ -126,15 +128,16 @@ impl Machine {
         self.timeout_of = (self.node.raft.term, self.node.raft.state);
     }
 
-    /// A new term or role has a new timeout.
+    /// Chooses a new election timeout if the term or role has changed.
     fn refresh_timeout(&mut self) {
         if self.timeout_of != (self.node.raft.term, self.node.raft.state) {
             self.draw_timeout();
         }
     }
 
-    /// A tick. Raft counts a leader's; elections are counted here, because their timeouts come from the seed, and
-    /// because an observer's time must pass (its lease ends, it may vote) without an end.
+    /// Advances time by one tick. Raft handles a leader's ticks. Election timeouts are counted
+    /// here, because they derive from the seed, and because time must pass for an observer (so that
+    /// its lease expires and it may vote) without ever starting an election.
     pub(super) fn tick(&mut self) {
         self.n_ticks += 1;
         if self.is_leader() {
@@ -162,7 +165,7 @@ impl Machine {
         }
     }
 
-    /// A leader that cannot commit makes room for one that can.
+    /// Steps down if too many entries are uncommitted, so that a leader that can commit takes over.
     fn guard_overrun(&mut self) {
         let raft = &self.node.raft;
         let uncommitted = raft
@@ -175,7 +178,7 @@ impl Machine {
         }
     }
 
-    /// Raft lets a leader lead on that became a learner. It makes room instead.
+    /// Steps down if this leader has become a learner. Raft itself would let it keep leading.
     fn leave_if_demoted(&mut self) {
         if self.is_leader()
             && !self.node.raft.promotable()
@@ -185,7 +188,8 @@ impl Machine {
         }
     }
 
-    /// The network says nothing about a lost snapshot: after an election timeout it counts as lost.
+    /// Treats a snapshot as lost after an election timeout, because the network does not report
+    /// lost messages.
     fn resend_snapshots(&mut self) {
         let waiting: Vec<u64> = self.peers_in_snapshot().collect();
         self.snapshot_since.retain(|peer, _| waiting.contains(peer));
@@ -205,7 +209,7 @@ impl Machine {
             .map(|(id, _)| *id)
     }
 
-    /// Ticks after which a request counts as withdrawn.
+    /// Returns the number of ticks after which a snapshot request counts as withdrawn.
     pub(super) fn request_patience(&self) -> u64 {
         self.timing.election_ticks.start as u64
     }
@@ -219,18 +223,18 @@ impl Machine {
 
     // ---- what it is asked ----
 
-    /// A message of another server.
+    /// Processes a message from another server.
     pub(super) fn step(&mut self, message: Message) {
         self.heard.insert(message.from, self.n_ticks);
         let is_refused = match message.get_msg_type() {
-            // The state machine is too far behind to be given more.
+            // Refuse appends while the state machine is too far behind.
             MessageType::MsgAppend => {
                 let unapplied = self.delivered.saturating_sub(self.processed);
                 unapplied >= self.limits.unapplied || !is_contiguous(&message)
             }
             MessageType::MsgTimeoutNow => self.observer,
             MessageType::MsgSnapshot => self.is_not_what_it_asks_for(&message),
-            // Nothing is forwarded among ours.
+            // The engine's servers never forward these messages.
             MessageType::MsgPropose | MessageType::MsgTransferLeader => true,
             _ => false,
         };
@@ -243,7 +247,8 @@ impl Machine {
         self.refresh_timeout();
     }
 
-    /// Takes a proposal into the log, if it is of this term (O-38). It is neither durable nor committed yet.
+    /// Appends a proposal to the log if `term` is absent or current (O-38). The entry is neither
+    /// durable nor committed yet.
     pub(super) fn propose(
         &mut self,
         term: Option<u64>,
@@ -261,6 +266,7 @@ impl Machine {
         if data.len() > self.limits.entry_bytes {
             return Err(ProposeError::TooLarge);
         }
+
         let mut message = Message {
             from: self.node.raft.id,
             ..Message::default()
@@ -274,13 +280,14 @@ impl Machine {
             .raft
             .step(message)
             .map_err(|_dropped| ProposeError::Dropped)?;
+
         Ok(Proposed {
             index: self.node.raft.raft_log.last_index(),
             term: own_term,
         })
     }
 
-    /// Takes a change of members into the log.
+    /// Appends a membership change to the log.
     pub(super) fn change_members(&mut self, change: ConfChangeV2) -> Result<Proposed, ChangeError> {
         if !self.is_leader() {
             return Err(ChangeError::NotLeader {
@@ -294,7 +301,7 @@ impl Machine {
         self.node
             .propose_conf_change(Vec::new(), change)
             .map_err(|_dropped| ChangeError::Refused)?;
-        // Raft puts an empty entry where it refuses a change.
+        // Raft appends an empty entry instead when it rejects a change.
         let index = before + 1;
         if self.node.raft.pending_conf_index != index {
             return Err(ChangeError::Refused);
@@ -309,18 +316,20 @@ impl Machine {
         self.node.read_index(context.to_le_bytes().to_vec());
     }
 
-    /// Asks for votes now. An observer never does.
+    /// Starts an election now, unless this node is an observer.
     pub(super) fn campaign(&mut self) {
-        // Raft asserts that a candidate's log is durable; a lock's other holders may come while it is being written.
+        // Raft asserts that a candidate's log is durable. With a shared lock, another task may call
+        // this during a write.
         let is_durable = self.node.raft.raft_log.persisted == self.node.raft.raft_log.last_index();
-        // Raft fails where a node that does not vote wins: one that is about to join has nobody to be elected by.
+        // Raft fails if a non-voter wins an election, and a node that is about to join has no
+        // voters to elect it.
         if !self.observer && is_durable && self.node.raft.promotable() {
             self.ask_for_votes();
             self.refresh_timeout();
         }
     }
 
-    /// Hands leadership to a peer: whether it is on its way.
+    /// Starts a leadership transfer to a peer. Returns `true` if the transfer is in progress.
     pub(super) fn transfer(&mut self, to: ServerId) -> bool {
         if !self.is_leader() || to.0 == self.node.raft.id {
             return false;
@@ -329,8 +338,9 @@ impl Machine {
         self.node.raft.lead_transferee == Some(to.0)
     }
 
-    /// Gives leadership away: to the preferred peer if it is healthy, else to the most up to date that is, else to
-    /// nobody. It may take some turns: see [`Self::follow`].
+    /// Gives up leadership. Transfers it to the preferred peer if that is healthy, otherwise to the
+    /// most up-to-date healthy peer, otherwise just becomes a follower. A transfer may take several
+    /// turns; see [`Self::follow`].
     pub(super) fn step_down(&mut self, preferred: Option<ServerId>) {
         if self.is_leader()
             && !self
@@ -365,8 +375,9 @@ impl Machine {
             .map_or(0, |progress| progress.matched)
     }
 
-    /// A leader that is no member any more: raft would panic at its next commit. It follows at once, and asks the best
-    /// peer to take over. What it said as a leader comes out, since a follower's messages wait for the disk.
+    /// Steps down at once if this leader is no longer a member, because raft would panic at the
+    /// next commit. Asks the best peer to take over. Returns the messages queued as leader, since a
+    /// follower's messages would have to wait for the disk.
     pub(super) fn leave_if_gone(&mut self) -> Vec<Message> {
         if !self.is_leader() || self.node.raft.prs().get(self.node.raft.id).is_some() {
             return Vec::new();
@@ -382,14 +393,14 @@ impl Machine {
         said
     }
 
-    /// Follows in the same term, with nobody leading.
+    /// Becomes a follower in the same term, with no known leader.
     pub(super) fn follow(&mut self) {
         let term = self.node.raft.term;
         self.node.raft.become_follower(term, 0);
         self.refresh_timeout();
     }
 
-    /// An observer follows and votes, and never campaigns.
+    /// Sets observer mode. An observer follows and votes, but never campaigns.
     pub(super) fn set_observer(&mut self, observer: bool) {
         self.observer = observer;
         if matches!(
@@ -401,7 +412,7 @@ impl Machine {
         self.node.raft.election_elapsed = 0;
     }
 
-    /// The vote that could not be made durable is taken back.
+    /// Reverts a term and vote that could not be persisted, and drops the pending messages.
     pub(super) fn forget_vote(&mut self) {
         let hard_state = self.view.with(|state| state.hard_state.clone());
         self.node.raft.term = hard_state.term;
@@ -411,7 +422,7 @@ impl Machine {
 
     // ---- what it shows ----
 
-    /// Those who vote; in a joint membership the old ones and the new ones.
+    /// Returns the voters. In a joint configuration these are both the old and the new voters.
     pub(super) fn voters(&self) -> Vec<ServerId> {
         self.voters.clone()
     }
@@ -420,7 +431,7 @@ impl Machine {
         self.learners.clone()
     }
 
-    /// Raft's members have changed.
+    /// Reloads the cached voters and learners after raft's membership has changed.
     pub(super) fn refresh_members(&mut self) {
         let members = self.node.raft.prs().conf();
         self.voters = members.voters().ids().iter().map(ServerId).collect();
@@ -445,7 +456,7 @@ impl Machine {
         })
     }
 
-    /// The last entry that every peer which a leader hears has.
+    /// Returns the highest index that all responsive peers of this leader have.
     pub(super) fn slowest_heard(&self) -> Option<u64> {
         self.peers()
             .filter(|peer| peer.heard)
@@ -453,12 +464,13 @@ impl Machine {
             .min()
     }
 
-    /// Whether reads are answered: a leader must have committed in its term.
+    /// Returns `true` if this node can serve reads, which requires a leader that has committed in
+    /// its term.
     pub(super) fn answers_reads(&self) -> bool {
         self.is_leader() && self.node.raft.commit_to_current_term()
     }
 
-    /// Writes its state over the one that was shown before, but for what the state machine reports.
+    /// Writes the node's state into `status`, except for the fields that the state machine reports.
     pub(super) fn show(&self, status: &mut Status) {
         let raft = &self.node.raft;
         let hears_leader = self.leader().is_some_and(|leader| self.was_heard(leader.0));

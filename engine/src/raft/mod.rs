@@ -1,8 +1,10 @@
-//! Raft groups: one task owns each group's raft node; the handles send it messages and read what it publishes.
+//! Raft groups. One task owns each group's raft node. Handles send messages to that task and read
+//! the status it publishes.
 //!
-//! The driver's loop is `driver.rs`, the node's own rules (observer, elections, step-down) are `machine.rs`, the log is
-//! `log/`. What the state machine gets comes through an [`ApplyQueue`]; what it gives back are [`Node::applied`] and
-//! snapshots ([`Node::checkpoint`]).
+//! `driver.rs` has the driver's loop, `machine.rs` the node's own rules (observers, elections,
+//! stepping down), and `log/` the log. The state machine receives its input through an
+//! [`ApplyQueue`]. It reports progress with [`Node::applied`] and takes snapshots with
+//! [`Node::checkpoint`].
 
 mod appends;
 mod apply;

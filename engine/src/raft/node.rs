@@ -1,4 +1,4 @@
-//! The handle of a raft group's member.
+//! The handle to one member of a raft group.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
@@ -20,36 +20,36 @@ use super::status::{Role, Status};
 use crate::core::names::{GroupName, ServerId};
 use crate::core::write_error::WriteError;
 
-/// Where a proposal came to stand. It is settled by what is applied at this index: the proposal if the term is the
-/// same, something else if not.
+/// The log position of a proposal. The proposal succeeded if the entry applied at this index has
+/// the same term. Otherwise another entry replaced it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Proposed {
-    /// Its index in the log.
+    /// The proposal's index in the log.
     pub index: u64,
-    /// Its term.
+    /// The term in which the proposal was appended.
     pub term: u64,
 }
 
-/// What the handles and the driver share.
+/// The state shared between the handles and the driver.
 pub(super) struct Shared {
     pub(super) options: GroupOptions,
     pub(super) context: NodeContext,
     pub(super) view: LogView,
     pub(super) applies: Arc<ApplyChannel>,
     pub(super) status: watch::Sender<Status>,
-    /// What the state machine reported.
+    /// The applied and processed indexes that the state machine has reported.
     pub(super) applied: AtomicU64,
     pub(super) processed: AtomicU64,
-    /// Messages and proposals that wait in the inputs.
+    /// The numbers of messages and proposals in the driver's input queue.
     pub(super) n_messages: AtomicUsize,
     pub(super) n_proposals: AtomicUsize,
     pub(super) n_dropped: AtomicU64,
     pub(super) n_syncs: AtomicU64,
-    /// The first write error. A leaf lock.
+    /// The first write error. No other lock is acquired while this one is held.
     error: Mutex<Option<WriteError>>,
-    /// Closed at the first stop, delete or own failure.
+    /// Cancelled when the node is first stopped or deleted, or when it fails.
     pub(super) quit: Token,
-    /// Closed when the driver has ended.
+    /// Cancelled when the driver has exited.
     pub(super) ended: Token,
     pub(super) checkpoint: Mutex<CheckpointSlot>,
     pub(super) blocks_snapshots: AtomicBool,
@@ -60,7 +60,7 @@ impl Shared {
         self.error.lock().clone()
     }
 
-    /// Keeps the first error: whether this is it.
+    /// Stores `error` unless an error is already stored. Returns `true` if it is the first.
     pub(super) fn latch(&self, error: &WriteError) -> bool {
         let mut latched = self.error.lock();
         let is_first = latched.is_none();
@@ -68,8 +68,9 @@ impl Shared {
         is_first
     }
 
-    /// Latches an error and tells those who must react, before anything is closed (O-20, G-5): first the checkpoint in
-    /// flight ends, then the class handler begins, then the caller closes (W12).
+    /// Latches an error and notifies the error handler before anything is closed (O-20, G-5). The
+    /// order is: abort the checkpoint in progress, start the handler for the error's class, and
+    /// then the caller closes the node (W12).
     pub(super) fn fail(&self, error: &WriteError) {
         if !self.latch(error) {
             return;
@@ -88,7 +89,7 @@ impl Shared {
             .on_write_error(&self.options.name, error);
     }
 
-    /// Closes the node to the outside: no more is taken, the status says so.
+    /// Closes the node: it accepts no more requests, and its status becomes `Closed`.
     pub(super) fn close(&self) {
         self.quit.cancel();
         self.checkpoint.lock().abort();
@@ -112,7 +113,7 @@ impl Shared {
     }
 }
 
-/// Ends the node with its last handle.
+/// A guard that stops the node when the last handle is dropped.
 struct Life(Arc<Shared>);
 
 impl Drop for Life {
@@ -121,7 +122,8 @@ impl Drop for Life {
     }
 }
 
-/// A member of a raft group. All clones are the same node; with the last one it stops.
+/// A member of a raft group. All clones refer to the same node, which stops when the last clone is
+/// dropped.
 #[derive(Clone)]
 pub struct Node {
     pub(super) shared: Arc<Shared>,
@@ -135,7 +137,7 @@ impl Node {
     /// Opens the member's log and starts its task.
     ///
     /// # Errors
-    /// Where the log cannot be opened, or has lost what it acknowledged.
+    /// Fails if the log cannot be opened or has lost data that it had acknowledged.
     pub async fn start(
         options: GroupOptions,
         context: NodeContext,
@@ -151,54 +153,57 @@ impl Node {
         Ok((node, ApplyQueue::new(started.shared.applies.clone())))
     }
 
-    /// The group.
+    /// Returns the group's name.
     pub fn group(&self) -> &GroupName {
         &self.shared.options.name
     }
 
-    /// The server that this member runs on.
+    /// Returns the server that this member runs on.
     pub fn server(&self) -> ServerId {
         self.shared.options.server
     }
 
-    /// Hands over a message of another member. It is dropped where too many wait.
+    /// Queues a message from another member. The message is dropped if the queue is full.
     pub fn step(&self, message: Message) {
         if self.shared.n_messages.fetch_add(1, Ordering::Relaxed)
             >= self.shared.options.limits.inbound
         {
-            // Only a count: nothing is ordered by it.
+            // Relaxed ordering suffices, because this is only a counter.
             self.shared.n_messages.fetch_sub(1, Ordering::Relaxed);
             self.shared.n_dropped.fetch_add(1, Ordering::Relaxed);
             return;
         }
-        // A node that has ended takes no messages, as a network that loses them.
+        // A stopped node drops messages, as a lossy network would.
         let _ended = self.inputs.send(Input::Message(message));
     }
 
-    /// Messages that were dropped because too many waited.
+    /// Returns the number of messages dropped because the queue was full.
     pub fn n_dropped(&self) -> u64 {
         self.shared.n_dropped.load(Ordering::Relaxed)
     }
 
-    /// Batches that its log was asked to make durable.
+    /// Returns the number of batches that the log was asked to persist.
     pub fn n_syncs(&self) -> u64 {
         self.shared.n_syncs.load(Ordering::Relaxed)
     }
 
-    /// Proposes an entry, where this member leads in the given term, or in any: where it came to stand.
+    /// Proposes an entry and returns its log position. This member must be the leader, in `term` if
+    /// one is given.
     ///
     /// # Errors
-    /// See [`ProposeError`]. Nothing was proposed then, but for `Closed`: the entry may have been taken.
+    /// See [`ProposeError`]. Nothing was proposed on error, except that after `Closed` the entry
+    /// may have been accepted.
     pub async fn propose(&self, term: Option<u64>, data: Bytes) -> Result<Proposed, ProposeError> {
         self.admit_proposal()?;
         self.ask(|reply| Input::Propose { term, data, reply })
             .await?
     }
 
-    /// Proposes entries that stand in the log in a row, with nothing between them.
+    /// Proposes entries that are appended to the log consecutively, with no other entry between
+    /// them.
     ///
     /// # Errors
-    /// See [`ProposeError`]. The first entries of the row may have been taken then.
+    /// See [`ProposeError`]. On error, a prefix of the entries may have been accepted.
     pub async fn propose_all(
         &self,
         term: Option<u64>,
@@ -226,7 +231,8 @@ impl Node {
         Ok(())
     }
 
-    /// Proposes a change of members; with more than one change it goes through a joint membership and out of it again.
+    /// Proposes a membership change. With more than one change, the group enters a joint
+    /// configuration and then leaves it.
     ///
     /// # Errors
     /// See [`ChangeError`].
@@ -234,45 +240,47 @@ impl Node {
         self.ask(|reply| Input::Change { change, reply }).await?
     }
 
-    /// An index that everything committed before the call is at or below: a read that waits until it is applied sees
-    /// all of it. Waits for a leader that has committed in its term.
+    /// Returns an index that covers everything committed before this call. A read that waits until
+    /// the index is applied sees all of those entries. Waits for a leader that has committed in its
+    /// term.
     ///
     /// # Errors
-    /// Where the node closes meanwhile.
+    /// Fails if the node closes before the index is known.
     pub async fn read_index(&self) -> Result<u64, ReadIndexError> {
         Ok(self.ask(|reply| Input::Read { reply }).await?)
     }
 
-    /// Asks raft to hand leadership to a member: whether that is on its way. It is, at the latest, an election timeout
-    /// later, or has failed.
+    /// Starts a leadership transfer to a member, and returns `true` if it is in progress. The
+    /// transfer completes or fails within one election timeout.
     ///
     /// # Errors
-    /// Where the node is closed.
+    /// Fails if the node is closed.
     pub async fn transfer(&self, to: ServerId) -> Result<bool, Closed> {
         self.ask(|reply| Input::Transfer { to, reply }).await
     }
 
-    /// Asks for votes now. An observer does not.
+    /// Starts an election now, unless this member is an observer.
     ///
     /// # Errors
-    /// Where the node is closed.
+    /// Fails if the node is closed.
     pub async fn campaign(&self) -> Result<(), Closed> {
         self.ask(|reply| Input::Campaign { reply }).await
     }
 
-    /// Gives leadership away, if it is this member's, to the preferred or to the most up-to-date healthy peer; within
-    /// three heartbeats it follows in any case. Returns when it does not lead any more.
+    /// If this member leads, transfers leadership to the preferred peer or to the most up-to-date
+    /// healthy peer. The member becomes a follower within three heartbeats in any case. Returns
+    /// once it is no longer the leader.
     ///
     /// # Errors
-    /// Where the node is closed.
+    /// Fails if the node is closed.
     pub async fn step_down(&self, preferred: Option<ServerId>) -> Result<(), Closed> {
         self.ask(|reply| Input::StepDown { preferred, reply }).await
     }
 
-    /// An observer follows and votes, but never campaigns.
+    /// Sets observer mode. An observer follows and votes, but never campaigns.
     ///
     /// # Errors
-    /// Where the node is closed.
+    /// Fails if the node is closed.
     pub async fn set_observer(&self, observer: bool) -> Result<(), Closed> {
         self.ask(|reply| Input::Observer { observer, reply }).await
     }
@@ -285,59 +293,64 @@ impl Node {
         answer.await.map_err(|_ended| self.shared.closed())
     }
 
-    /// Its state, as last published. Never waits for the node.
+    /// Returns the last published status. Never waits for the node's task.
     pub fn status(&self) -> Status {
         let mut status = self.shared.status.borrow().clone();
         status.applied = self.shared.applied.load(Ordering::Acquire);
         status
     }
 
-    /// Changes of its state. Intermediate ones may be missed, the last one is not.
+    /// Subscribes to status changes. A receiver may miss intermediate values but always sees the
+    /// latest.
     pub fn watch(&self) -> watch::Receiver<Status> {
         self.shared.status.subscribe()
     }
 
-    /// The state machine has applied this entry and all before it. Snapshots may cover them from here on.
+    /// Reports that the state machine has applied all entries up to `index`. Snapshots may cover
+    /// them from now on.
     pub fn applied(&self, index: u64) {
         self.shared.applied.fetch_max(index, Ordering::AcqRel);
         self.processed(index);
     }
 
-    /// The state machine has taken in this entry and all before it, but keeps the effect back: a batch is still open.
+    /// Reports that the state machine has processed all entries up to `index`, but holds back their
+    /// effects because a batch is still open.
     pub fn processed(&self, index: u64) {
         self.shared.processed.fetch_max(index, Ordering::AcqRel);
     }
 
-    /// Another number is another node, also of the same group.
+    /// Returns a number that distinguishes this node from other nodes, including those of the same
+    /// group.
     pub fn incarnation(&self) -> u64 {
         Arc::as_ptr(&self.shared).addr() as u64
     }
 
-    /// The first write error, if there was one.
+    /// Returns the first write error, if any.
     pub fn write_error(&self) -> Option<WriteError> {
         self.shared.write_error()
     }
 
-    /// Closed once, at the first stop or delete or when the node fails.
+    /// Returns a cancellation token that is cancelled when the node is first stopped or deleted, or
+    /// when it fails.
     pub fn quit(&self) -> Token {
         self.shared.quit.clone()
     }
 
-    /// Whether it is closed.
+    /// Returns `true` if the node is closed.
     pub fn is_closed(&self) -> bool {
         self.shared.is_closed()
     }
 
-    /// Ends the node and waits for its task. What is on the disk stays.
+    /// Stops the node and waits for its task. The node's files stay on disk.
     pub async fn stop(&self) {
         self.shared.quit.cancel();
         self.shared.ended.cancelled().await;
     }
 
-    /// Ends the node, waits for its task and removes its folder.
+    /// Stops the node, waits for its task and removes its directory.
     ///
     /// # Errors
-    /// Where the folder cannot be removed.
+    /// Fails if the directory cannot be removed.
     pub async fn delete(&self) -> Result<(), WriteError> {
         self.stop().await;
         let folder = self.shared.options.folder.clone();
@@ -348,46 +361,47 @@ impl Node {
             .run(&folder.clone(), move |vfs| vfs.remove_folder(&folder))
             .await;
         match removed {
-            // Somebody else's delete came first.
+            // A concurrent delete has already removed the directory.
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(()),
             removed => removed
                 .map_err(|error| WriteError::io("remove", &self.shared.options.folder, &error)),
         }
     }
 
-    /// Keeps the state machine's queue from giving anything out.
+    /// Pauses delivery from the apply queue to the state machine.
     pub fn pause_apply(&self) {
         self.shared.applies.pause(true);
     }
 
-    /// Ends a pause.
+    /// Resumes delivery from the apply queue.
     pub fn resume_apply(&self) {
         self.shared.applies.pause(false);
     }
 
-    /// Length of the state machine's queue.
+    /// Returns the length of the apply queue.
     pub fn n_waiting(&self) -> usize {
         self.shared.applies.len()
     }
 
-    /// Asks the leader for a snapshot that covers all that this member has, and takes no entries until it comes: for a
-    /// state machine that cannot use the last one. Nothing happens where no leader is known, or this member leads: it is
-    /// asked again.
+    /// Requests a snapshot from the leader that covers this member's whole log, and accepts no
+    /// entries until it arrives. A state machine calls this when it cannot use the latest snapshot.
+    /// Does nothing if no leader is known or this member leads, so the caller repeats the request.
     pub fn request_snapshot(&self) {
-        // A node that has ended needs none.
+        // A stopped node needs no snapshot.
         let _ended = self.inputs.send(Input::RequestSnapshot);
     }
 
-    /// Begins a snapshot of the state machine at what it has applied. Flush after this and before the state is encoded.
+    /// Starts a snapshot of the state machine at its applied index. Flush the state machine after
+    /// this call and before encoding its state.
     ///
     /// # Errors
-    /// See [`CheckpointRefused`]; with `force`, a catch-up that is running does not count.
+    /// See [`CheckpointRefused`]. With `force`, a running catch-up does not prevent the snapshot.
     pub fn checkpoint(&self, force: bool) -> Result<Checkpoint, CheckpointRefused> {
         Checkpoint::begin(self, force)
     }
 
-    /// Installs a snapshot at what the state machine has applied, whatever else is under way: one that is being
-    /// installed is aborted. For a shutdown. `false` where a snapshot covers all of it already.
+    /// Installs a snapshot at the applied index, aborting any installation in progress. Used at
+    /// shutdown. Returns `false` if an existing snapshot already covers that index.
     ///
     /// # Errors
     /// See [`InstallError`].
@@ -399,12 +413,13 @@ impl Node {
         }
     }
 
-    /// Cuts the log behind an entry that a durable snapshot covers, and waits for it.
+    /// Compacts the log up to `index`, which a durable snapshot must cover, and waits for
+    /// completion.
     pub(super) async fn compact(&self, index: u64) -> Result<(), Closed> {
         self.ask(|reply| Input::Compact { index, reply }).await
     }
 
-    /// Makes [`Self::checkpoint`] answer that a catch-up is running, until it is unblocked.
+    /// Makes [`Self::checkpoint`] fail as if a catch-up were running, until it is unblocked.
     #[cfg(feature = "mutation")]
     pub fn block_snapshots(&self, blocked: bool) {
         self.shared
@@ -412,7 +427,7 @@ impl Node {
             .store(blocked, Ordering::Release);
     }
 
-    /// The raft node itself, where it is behind a lock.
+    /// Returns the shared raft node, if this node is hosted behind a lock.
     #[cfg(feature = "shared-lock")]
     pub fn shared(&self) -> Option<super::shared::SharedNode> {
         self.lock.clone()

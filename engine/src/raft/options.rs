@@ -1,4 +1,4 @@
-//! What a group is started with: its name and members, its timing, and the world around it.
+//! The options for starting a group member: its name, peers, timing and environment.
 
 use std::ops::Range;
 use std::path::PathBuf;
@@ -12,27 +12,28 @@ use crate::core::names::{GroupName, ServerId};
 use crate::core::write_error::WriteError;
 use crate::disk::Disk;
 
-/// Who owns the raft node.
+/// The ownership mode of the raft node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum NodeHost {
-    /// One task, alone.
+    /// One task owns the node exclusively.
     #[default]
     Actor,
-    /// One task, which shares it under a lock with whoever asks for [`super::Node::shared`].
+    /// One task drives the node and shares it, behind a lock, with callers of
+    /// [`super::Node::shared`].
     #[cfg(feature = "shared-lock")]
     SharedLock,
 }
 
-/// Lengths of time. Ticks are counted by the node's own task.
+/// The timing parameters of a node. The node's own task counts the ticks.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Timing {
-    /// Length of a tick.
+    /// The duration of a tick.
     pub tick: Duration,
-    /// Ticks between two heartbeats of a leader.
+    /// The number of ticks between a leader's heartbeats.
     pub heartbeat_ticks: usize,
-    /// Ticks without a leader after which a follower campaigns; drawn anew for each term.
+    /// The range of the election timeout, in ticks. A new random timeout is chosen for each term.
     pub election_ticks: Range<usize>,
-    /// How long a stop waits for a write that is under way. Then it is abandoned.
+    /// The time that a stop waits for a write in progress before abandoning it.
     pub stop_patience: Duration,
 }
 
@@ -47,28 +48,28 @@ impl Default for Timing {
     }
 }
 
-/// Sizes and counts at which something is refused, cut or ended.
+/// The size and count limits of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// Bytes at which a segment of the log is followed by the next one.
+    /// The size in bytes at which the log starts a new segment.
     pub segment_bytes: u64,
-    /// Bytes of the latest entries that stay in memory.
+    /// The total size in bytes of the recent entries that are cached in memory.
     pub recent_bytes: usize,
-    /// Entries that a compaction leaves for slow followers.
+    /// The number of entries that a compaction keeps for slow followers.
     pub kept_entries: u64,
-    /// Committed entries that the state machine has not processed, at which a follower refuses appends.
+    /// The number of committed but unprocessed entries at which a follower refuses appends.
     pub unapplied: u64,
-    /// Entries without a majority at which a leader steps down.
+    /// The number of uncommitted entries at which a leader steps down.
     pub uncommitted: u64,
-    /// Bytes of the same, at which proposals are dropped.
+    /// The total size in bytes of uncommitted entries at which proposals are dropped.
     pub uncommitted_bytes: u64,
-    /// Messages of other servers that wait to be stepped; more are dropped.
+    /// The maximum number of queued messages from other servers. Further messages are dropped.
     pub inbound: usize,
-    /// Proposals that wait to be taken; more are dropped.
+    /// The maximum number of queued proposals. Further proposals are dropped.
     pub proposals: usize,
-    /// Bytes of an entry at most.
+    /// The maximum size of an entry in bytes.
     pub entry_bytes: usize,
-    /// Bytes of committed entries that one turn hands over.
+    /// The maximum size in bytes of the committed entries that one turn delivers.
     pub committed_bytes_per_turn: u64,
 }
 
@@ -83,44 +84,46 @@ impl Default for Limits {
             uncommitted_bytes: 64 << 20,
             inbound: 4096,
             proposals: 16_384,
-            // A message, its id and what is expected of the last one.
+            // Room for a message, its id and its expectations about the previous message.
             entry_bytes: 9 << 20,
             committed_bytes_per_turn: 4 << 20,
         }
     }
 }
 
-/// A member of a group, about to be started.
+/// The options for starting one member of a group.
 #[derive(Clone, Debug)]
 pub struct GroupOptions {
-    /// The group.
+    /// The group's name.
     pub name: GroupName,
     /// The server that this member runs on.
     pub server: ServerId,
-    /// The first voters, the same on each of them. Empty for a server that joins a group which exists. Without effect
-    /// where the folder has a log.
+    /// The initial voters, which must be the same on each of them. Empty for a server that joins an
+    /// existing group. Ignored if the directory already has a log.
     pub voters: Vec<ServerId>,
-    /// The first learners, likewise.
+    /// The initial learners. The rules for `voters` apply here too.
     pub learners: Vec<ServerId>,
-    /// The member's own folder; made where it is missing.
+    /// The member's own directory. It is created if it is missing.
     pub folder: PathBuf,
-    /// Who owns the node.
+    /// The ownership mode of the raft node.
     pub host: NodeHost,
-    /// Lengths of time.
+    /// The timing parameters.
     pub timing: Timing,
-    /// Sizes and counts.
+    /// The size and count limits.
     pub limits: Limits,
-    /// Where its election timeouts come from. Members of a group may share it: each mixes in its server.
+    /// The random seed for election timeouts. Members of a group may share a seed, because each
+    /// mixes in its server id.
     pub seed: u64,
-    /// The last entry that the state machine has applied and made durable; it is not delivered again.
+    /// The index of the last entry that the state machine has applied and persisted. Entries up to
+    /// it are not delivered again.
     pub applied: u64,
-    /// The state machine that the group begins with: the index up to which it has applied, and its state. The first
-    /// voters have it. Without effect where the folder has a log.
+    /// The applied index and the state of the state machine that the group starts from. The initial
+    /// voters have this state. Ignored if the directory already has a log.
     pub snapshot: Option<(u64, Bytes)>,
 }
 
 impl GroupOptions {
-    /// Options with the defaults: an actor, real timing, an empty state machine.
+    /// Creates default options: an actor-owned node, production timing and an empty state machine.
     pub fn new(name: GroupName, server: ServerId, voters: Vec<ServerId>, folder: PathBuf) -> Self {
         Self {
             name,
@@ -138,26 +141,27 @@ impl GroupOptions {
     }
 }
 
-/// The way to the other servers.
+/// The transport for raft messages to other servers.
 pub trait Network: Send + Sync + 'static {
-    /// Hands a message over. Never blocks; the message may be lost.
+    /// Sends a message. Never blocks, and the message may be lost.
     fn send(&self, to: ServerId, group: &GroupName, message: Message);
 }
 
-/// What the rest of the engine does about a node's errors.
+/// The callbacks through which the rest of the engine handles a node's errors.
 pub trait Reactions: Send + Sync + 'static {
-    /// Called once, when the node's first write error is latched and before the node closes: permission and space take
-    /// the engine down. The implementation starts a task for what takes time; it never waits.
+    /// Called once, after the node's first write error is latched and before the node closes.
+    /// Permission and out-of-space errors shut the engine down. The implementation must not block,
+    /// and spawns a task for slow work.
     fn on_write_error(&self, group: &GroupName, error: &WriteError);
 }
 
-/// The world around a node.
+/// The environment that a node runs in.
 #[derive(Clone)]
 pub struct NodeContext {
-    /// Where its folder is.
+    /// The disk that holds the node's directory.
     pub disk: Disk,
-    /// The way to the other members.
+    /// The transport to the other members.
     pub network: Arc<dyn Network>,
-    /// Who hears of write errors.
+    /// The handler for write errors.
     pub reactions: Arc<dyn Reactions>,
 }

@@ -1,4 +1,5 @@
-//! The driver's side of the disk: batches, snapshots, compaction, and the commit index.
+//! The driver's disk operations: persisting batches, snapshots and the commit index, and compacting
+//! the log.
 
 use std::path::Path;
 use std::sync::atomic::Ordering;
@@ -14,12 +15,12 @@ use super::turn::{Outcome, Turn};
 use crate::core::write_error::WriteError;
 use crate::disk::{Vfs, sync_folder};
 
-/// How many times as many entries are kept for a peer that is heard as for nobody.
+/// The factor by which compaction may exceed `kept_entries` for a responsive peer that lags behind.
 const PATIENCE: u64 = 64;
 
 impl Driver {
-    /// Works on the disk and waits for it. When the node is closed meanwhile, the work is given some patience and then
-    /// abandoned: a disk that hangs keeps nobody from stopping.
+    /// Runs `work` on the disk and waits for it. If the node is closed in the meantime, the work is
+    /// abandoned after `stop_patience`, so that a hung disk cannot block a stop.
     async fn on_disk<T: Send + 'static>(
         &mut self,
         work: impl FnOnce(&dyn Vfs, &mut LogWriter) -> T + Send + 'static,
@@ -30,6 +31,7 @@ impl Driver {
             .take()
             .expect("put back when the work before it ended");
         let shared = self.shared.clone();
+
         let working = shared.context.disk.run(&shared.options.folder, move |vfs| {
             let result = work(vfs, &mut writer);
             (writer, result)
@@ -38,6 +40,7 @@ impl Driver {
             shared.quit.cancelled().await;
             sleep(shared.options.timing.stop_patience).await;
         };
+
         select! {
             biased;
             (returned, result) = working => {
@@ -48,18 +51,20 @@ impl Driver {
         }
     }
 
-    /// Makes a turn's batch and snapshot durable, the snapshot first (O-32). Where that fails the node ends: nothing is
-    /// passed over (G-10, G-12).
+    /// Persists a turn's snapshot and then its batch (O-32). A failure is never ignored: it stops
+    /// the node (G-10, G-12).
     pub(super) async fn persist(&mut self, turn: &mut Turn) -> Result<(), End> {
         if turn.batch.is_empty() {
             return Ok(());
         }
+
         let batch = std::mem::take(&mut turn.batch);
         let snapshot = turn.snapshot.clone();
         if snapshot.is_some() {
-            // A snapshot of this state machine's own is older than the one that takes its place.
+            // Abort any local snapshot in progress, because it is older than the received one.
             self.shared.checkpoint.lock().abort();
         }
+
         let (batch, written) = self
             .on_disk(move |vfs, writer| {
                 let written = write(vfs, writer, &batch, snapshot.as_ref());
@@ -67,6 +72,7 @@ impl Driver {
             })
             .await?;
         turn.batch = batch;
+
         match written {
             Ok(places) => turn.places = places,
             Err(error) if is_passed_over(&turn.batch, self.shared.options.server.0) => {
@@ -77,7 +83,8 @@ impl Driver {
         Ok(())
     }
 
-    /// Hands a turn's entries to the state machine, once the members that they left are durable (G-14).
+    /// Persists the membership that a turn's entries produced, and then delivers the entries to the
+    /// state machine (G-14).
     pub(super) async fn deliver(&mut self, outcome: Outcome) -> Result<(), End> {
         if outcome.members.is_some() {
             let batch = Batch {
@@ -96,7 +103,8 @@ impl Driver {
         Ok(())
     }
 
-    /// Writes the commit index, if it is not on the disk: it travels with entries, and alone when there are none.
+    /// Writes the commit index if the one on disk is out of date. It is normally written along with
+    /// entries, so this matters when there are none.
     async fn keep_commit(&mut self) -> Result<(), End> {
         let hard_state = self.shared.view.with(|state| state.hard_state.clone());
         if self
@@ -115,11 +123,12 @@ impl Driver {
         Ok(())
     }
 
-    /// Cuts the log behind the snapshots that were adopted, but for some entries that slow followers may want.
+    /// Compacts the log up to the adopted snapshots, keeping some entries for slow followers.
     pub(super) async fn compact(&mut self) -> Result<(), End> {
         for (index, reply) in std::mem::take(&mut self.compactions) {
             let kept = self.shared.options.limits.kept_entries;
-            // Entries that a living peer lacks are kept longer, but not for ever: then it takes the snapshot.
+            // Keep the entries that a responsive peer lacks, up to a limit. Beyond that limit the
+            // peer gets the snapshot.
             let wanted = self
                 .slowest
                 .unwrap_or(u64::MAX)
@@ -139,7 +148,7 @@ impl Driver {
         Ok(())
     }
 
-    /// The last act of a node that is stopped.
+    /// Persists the commit index as the last step of a stopping node.
     pub(super) async fn leave(&mut self) {
         if let Err(End::Failed(error)) = self.keep_commit().await {
             tracing::warn!(%error, "the commit index is not kept");
@@ -164,7 +173,8 @@ fn write(
     writer.append(vfs, batch)
 }
 
-/// A received snapshot: durable under its name before the log begins behind it.
+/// Stores a received snapshot durably under its final name. This must happen before the log is
+/// reset to it.
 fn install(vfs: &dyn Vfs, folder: &Path, snapshot: &StoredSnapshot) -> Result<(), WriteError> {
     let beside = folder.join("received.new");
     let adopted = adopted_path(folder, snapshot.position);
@@ -174,7 +184,8 @@ fn install(vfs: &dyn Vfs, folder: &Path, snapshot: &StoredSnapshot) -> Result<()
     removed.map_err(|error| WriteError::io("install", &adopted, &error))
 }
 
-/// Whether a failed write is passed over: in the shipped engine, never.
+/// Returns `true` if a failed write is ignored. This happens only under a mutation, never in the
+/// shipped engine.
 fn is_passed_over(batch: &Batch, own: u64) -> bool {
     let vote = batch
         .hard_state

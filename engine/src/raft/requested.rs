@@ -1,7 +1,9 @@
-//! Snapshots that a follower asks for: what its state machine needs for the last one is gone, a newer one will do.
+//! Snapshots that a follower requests. It does so when the data that its state machine needs for
+//! the latest snapshot is gone, so it needs a newer one.
 //!
-//! While it asks it takes no entries, so that nothing which it has acknowledged is lost with its log. The leader's state
-//! machine is told by [`super::Status::wanted_snapshot`].
+//! While the request is pending the follower accepts no entries, so that replacing its log loses
+//! nothing that it has acknowledged. The leader's state machine sees the request in
+//! [`super::Status::wanted_snapshot`].
 
 use raft::ProgressState;
 use raft::eraftpb::{Message, MessageType};
@@ -9,30 +11,36 @@ use raft::eraftpb::{Message, MessageType};
 use super::machine::Machine;
 
 impl Machine {
-    /// Asks the leader for a snapshot that covers everything which is here: whether it is asked.
+    /// Requests a snapshot from the leader that covers the whole local log. Returns `true` if the
+    /// request was made.
     pub(super) fn request_snapshot(&mut self) -> bool {
         let has_more = self.node.raft.raft_log.last_index()
             > self.view.with(|state| state.snapshot.position.index);
         self.asked = self.n_ticks();
-        // Without more in the log the leader would send the same again.
+        // If the log has no entries after the snapshot, the leader would send the same snapshot
+        // again.
         has_more && self.node.request_snapshot().is_ok()
     }
 
-    /// Takes entries again once the state machine does not ask any more.
+    /// Withdraws the request, and so accepts entries again, once the state machine has stopped
+    /// repeating it.
     pub(super) fn withdraw_request(&mut self) {
         if self.n_ticks() - self.asked > self.request_patience() {
             self.node.raft.pending_request_snapshot = 0;
         }
     }
 
-    /// Raft takes any snapshot above its commit index while it asks for one, and with it drops entries behind that it
-    /// has acknowledged: one that was sent before must not come through.
+    /// Returns `true` if the message's snapshot is older than the requested one and must be
+    /// refused. During a request, raft accepts any snapshot above its commit index and drops later
+    /// entries that it has already acknowledged.
     pub(super) fn is_not_what_it_asks_for(&self, message: &Message) -> bool {
         message.get_snapshot().get_metadata().index < self.node.raft.pending_request_snapshot
     }
 
-    /// Steps a message to a leader. A request also says what the follower has: it acknowledges nothing else while it
-    /// asks, and where its vote is needed the leader could never commit what the snapshot is to cover.
+    /// Steps a message and, on a leader, tracks snapshot requests. A request also counts as an
+    /// acknowledgement of the follower's log. The follower acknowledges nothing else meanwhile, so
+    /// a leader that needs it for a quorum could never commit the entries that the snapshot must
+    /// cover.
     pub(super) fn step_noting_requests(&mut self, message: Message) -> raft::Result<()> {
         if !self.is_leader() || message.get_msg_type() != MessageType::MsgAppendResponse {
             return self.node.step(message);
@@ -51,7 +59,8 @@ impl Machine {
         Ok(())
     }
 
-    /// What a request acknowledges: the end of the follower's log, where its last entry is of this leader's term.
+    /// Returns the acknowledgement that a snapshot request implies: the end of the follower's log,
+    /// if its last entry is from this leader's term.
     fn acknowledgement_in(&self, request: &Message) -> Option<Message> {
         let raft = &self.node.raft;
         let is_ours = request.log_term == raft.term
@@ -79,7 +88,8 @@ impl Machine {
             .is_some_and(|progress| progress.state == ProgressState::Snapshot)
     }
 
-    /// Raft keeps a request until its transport reports on the snapshot, and sends that peer nothing else.
+    /// Clears a peer's snapshot request. Raft would keep it until the transport reports on the
+    /// snapshot, and send that peer nothing else.
     fn forget_request(&mut self, peer: u64) {
         self.requests.remove(&peer);
         if let Some(progress) = self.node.raft.mut_prs().get_mut(peer) {
@@ -87,7 +97,8 @@ impl Machine {
         }
     }
 
-    /// A follower says with each heartbeat that it still asks. One that does not has found what it needs, or restarted.
+    /// Clears the requests that were not renewed. A follower repeats its request with each
+    /// heartbeat, so one that stops has found the data it needs or has restarted.
     pub(super) fn expire_requests(&mut self) {
         let patience = self.request_patience();
         let now = self.n_ticks();
@@ -101,7 +112,7 @@ impl Machine {
         }
     }
 
-    /// The last entry that the snapshot must cover which is asked for; 0 without one.
+    /// Returns the index that a requested snapshot must cover, or 0 if there is no request.
     pub(super) fn wanted_snapshot(&self) -> u64 {
         let progress = self.node.raft.prs().iter().filter(|_| self.is_leader());
         progress

@@ -1,5 +1,5 @@
-//! Reads what a group's last member has: the members are this server alone by the cluster's decision, so nobody can
-//! contradict its log any more.
+//! Reads the log of a group's last remaining member. The cluster has made this server the only
+//! member, so no peer can contradict its log.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -12,22 +12,24 @@ use super::options::Limits;
 use crate::core::write_error::WriteError;
 use crate::disk::{Disk, Vfs};
 
-/// Bytes of entries that are read at once.
+/// The number of bytes of entries to read at a time.
 const CHUNK_BYTES: u64 = 4 << 20;
 
-/// What a log held.
+/// The contents of a salvaged log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Salvage {
-    /// The index that the snapshot covers, and the state; `None` where there is none.
+    /// The snapshot's index and state, or `None` if there is no snapshot.
     pub snapshot: Option<(u64, Bytes)>,
-    /// The entries behind it, in order, with their indexes. Changes of members have no data.
+    /// The entries after the snapshot, in order, with their indexes. Membership changes have empty
+    /// data.
     pub entries: Vec<(u64, Bytes)>,
 }
 
-/// Reads a group's folder; `None` where there is none. Nothing is changed but what a torn end needs.
+/// Reads a group's directory, or returns `None` if it does not exist. Changes nothing except to
+/// recover from a torn write.
 ///
 /// # Errors
-/// The disk's, and damage.
+/// Fails on a disk error or a corrupt log.
 pub async fn salvage(disk: &Disk, folder: &Path) -> Result<Option<Salvage>, WriteError> {
     let (path, vfs) = (folder.to_owned(), disk.vfs().clone());
     disk.run(folder, move |_vfs| {
@@ -49,6 +51,7 @@ fn read(vfs: &Arc<dyn Vfs>, folder: &Path) -> Result<Salvage, WriteError> {
     let view = recover(vfs, folder, bytes)?.view;
     let (snapshot, base, last_index) =
         view.with(|state| (state.snapshot.clone(), state.base.index, state.last_index()));
+
     let mut entries = Vec::new();
     let mut next = base.max(snapshot.position.index) + 1;
     while next <= last_index {
@@ -66,6 +69,7 @@ fn read(vfs: &Arc<dyn Vfs>, folder: &Path) -> Result<Salvage, WriteError> {
             entries.push((entry.index, data));
         }
     }
+
     let covered = snapshot.position.index;
     Ok(Salvage {
         snapshot: (covered > 0).then_some((covered, snapshot.data)),

@@ -1,4 +1,4 @@
-//! A raft node behind a lock, for those who must reach it from outside its task.
+//! A raft node behind a lock, for code that must access it from outside its task.
 
 use std::sync::Arc;
 
@@ -9,7 +9,8 @@ use super::driver::Input;
 use super::machine::Machine;
 use crate::core::names::ServerId;
 
-/// The way to the lock. While it is held the node's task stands still: hold it shortly, and over nothing that waits.
+/// A handle to the raft node's lock. The node's task is blocked while the lock is held, so hold it
+/// briefly and never while waiting.
 #[derive(Clone)]
 pub struct SharedNode {
     pub(super) machine: Arc<AsyncMutex<Machine>>,
@@ -17,7 +18,7 @@ pub struct SharedNode {
 }
 
 impl SharedNode {
-    /// Takes the lock.
+    /// Acquires the lock.
     pub async fn lock(&self) -> SharedGuard<'_> {
         SharedGuard {
             machine: self.machine.lock().await,
@@ -26,38 +27,38 @@ impl SharedNode {
     }
 }
 
-/// The node, while the lock is held.
+/// A guard that gives access to the locked raft node.
 pub struct SharedGuard<'a> {
     machine: AsyncMutexGuard<'a, Machine>,
     inputs: &'a mpsc::UnboundedSender<Input>,
 }
 
 impl SharedGuard<'_> {
-    /// Asks for votes, unless the node observes or its log is still being written.
+    /// Starts an election, unless the node is an observer or its log is still being written.
     pub fn campaign(&mut self) {
         self.machine.campaign();
         self.wake();
     }
 
-    /// Hands leadership to a peer: whether it is on its way.
+    /// Starts a leadership transfer to a peer. Returns `true` if the transfer is in progress.
     pub fn transfer(&mut self, to: ServerId) -> bool {
         let is_on_its_way = self.machine.transfer(to);
         self.wake();
         is_on_its_way
     }
 
-    /// Whether it leads.
+    /// Returns `true` if the node is the leader.
     pub fn is_leader(&self) -> bool {
         self.machine.is_leader()
     }
 
-    /// Its term.
+    /// Returns the node's current term.
     pub fn term(&self) -> u64 {
         self.machine.term()
     }
 
     fn wake(&self) {
-        // A driver that has ended needs no waking.
+        // A driver that has exited does not need to be woken.
         let _ended = self.inputs.send(Input::Look);
     }
 }

@@ -1,4 +1,4 @@
-//! Starts a node: opens its log, makes the first one where there is none, and lets the driver run.
+//! Starts a node: opens or creates its log and spawns the driver.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -38,7 +38,7 @@ pub(super) async fn start(
 ) -> Result<Started, WriteError> {
     let Recovered { view, writer, .. } = open(&options, &context).await?;
     let (snapshot, last_index) = view.with(|state| {
-        // What the state machine has applied was committed, whether or not the log remembers it.
+        // Applied entries were committed, even if the log's commit index does not record that.
         state.hard_state.commit = state
             .hard_state
             .commit
@@ -51,11 +51,14 @@ pub(super) async fn start(
             "open {folder}: {applied} is applied, the log ends at {last_index}"
         )));
     }
-    // Also where the log still begins before it: what the state machine keeps besides is as the snapshot says.
+
+    // Restore the snapshot even if the log still has the entries before it, because the state
+    // machine's other stored data matches the snapshot.
     let restores = options.applied < snapshot.position.index;
     if restores {
         options.applied = snapshot.position.index;
     }
+
     let machine = Machine::new(&options, view.clone(), options.applied)?;
     let (inputs, receiver) = mpsc::unbounded_channel();
     let host = options.host;
@@ -64,6 +67,7 @@ pub(super) async fn start(
         shared.applies.push(vec![installed(&snapshot)]);
     }
     shared.status.send_modify(|status| machine.show(status));
+
     let driver = Driver::new(shared.clone(), receiver, writer);
     let host = match host {
         NodeHost::Actor => Host::Actor(Box::new(machine)),
@@ -78,7 +82,8 @@ pub(super) async fn start(
             inputs: inputs.clone(),
         }),
     };
-    // It ends by itself when the node is closed; `Shared::ended` says when.
+
+    // The task exits when the node is closed, and then cancels `Shared::ended`.
     drop(task::spawn(driver.run(host)));
     Ok(Started {
         shared,
@@ -111,10 +116,11 @@ async fn open(options: &GroupOptions, context: &NodeContext) -> Result<Recovered
     opening.await
 }
 
-/// Whether there is a log or a snapshot in a folder. What a founding that was cut off leaves beside them is neither.
+/// Returns `true` if the directory holds a log or a snapshot. Temporary files from an interrupted
+/// bootstrap do not count.
 ///
 /// # Errors
-/// The disk's.
+/// Fails on a disk error.
 pub(crate) fn has_begun(vfs: &dyn Vfs, folder: &Path) -> std::io::Result<bool> {
     let paths = if vfs.exists(folder) {
         vfs.list(folder)?
@@ -124,7 +130,7 @@ pub(crate) fn has_begun(vfs: &dyn Vfs, folder: &Path) -> std::io::Result<bool> {
     Ok(paths.iter().any(|path| !is_beside(path)))
 }
 
-/// Founds a group on what a state machine has already: the log begins behind it.
+/// Bootstraps a group from a state machine's existing state. The log starts after `index`.
 fn found_on(
     vfs: &dyn Vfs,
     folder: &Path,
@@ -144,8 +150,9 @@ fn found_on(
     plant(vfs, folder, &snapshot).map_err(|error| WriteError::io("found", folder, &error))
 }
 
-/// Founds a group: the log of each first member begins with the same changes, which make them its members. So a server
-/// that joins later learns of them as of all later ones.
+/// Bootstraps a group. The log of every initial member starts with the same entries, which add the
+/// initial members. A server that joins later thus learns of them as it does of any other
+/// membership change.
 fn found(
     vfs: &dyn Vfs,
     recovered: &mut Recovered,
@@ -154,6 +161,7 @@ fn found(
 ) -> Result<(), WriteError> {
     voters.sort_unstable();
     learners.sort_unstable();
+
     let changes = voters
         .iter()
         .map(|voter| (0, voter.0))
@@ -164,6 +172,7 @@ fn found(
         .collect();
     let commit = entries.len() as u64;
     let ids = |servers: &[ServerId]| servers.iter().map(|server| server.0).collect::<Vec<_>>();
+
     let batch = Batch {
         hard_state: Some(HardState {
             term: 1,
@@ -177,6 +186,7 @@ fn found(
         entries,
         reset: None,
     };
+
     let places = recovered.writer.append(vfs, &batch)?;
     recovered.view.with(|state| {
         state.append(&batch.entries);
@@ -187,7 +197,7 @@ fn found(
     Ok(())
 }
 
-/// An entry that adds one member, as raft encodes it.
+/// Builds an entry that adds one member, in raft's protobuf encoding.
 fn change(index: u64, kind: u8, server: u64) -> Entry {
     let mut single = vec![0x08, kind, 0x10];
     let mut rest = server;

@@ -1,69 +1,71 @@
-//! What a node shows to the outside: a copy that its task publishes, so that nobody waits for the task to look at it.
+//! The status of a node. The node's task publishes a copy, so readers never wait for that task.
 
 use crate::core::names::ServerId;
 
-/// What a node is in its group.
+/// The role of a node in its group.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Role {
-    /// It follows a leader, or waits for one.
+    /// The node follows a leader or waits for one.
     #[default]
     Follower,
-    /// It asks for votes.
+    /// The node is requesting votes.
     Candidate,
-    /// It leads.
+    /// The node is the leader.
     Leader,
-    /// It was stopped or deleted, or its write error ended it.
+    /// The node was stopped or deleted, or had a write error.
     Closed,
 }
 
-/// Another member, as a leader sees it.
+/// A leader's view of another member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Peer {
-    /// Who.
+    /// The peer's server id.
     pub server: ServerId,
-    /// The last entry that it is known to have.
+    /// The index of the last entry that the peer is known to have.
     pub matched: u64,
-    /// Whether it was heard within three heartbeats.
+    /// `true` if a message from the peer arrived within the last three heartbeats.
     pub heard: bool,
-    /// Whether it is being sent a snapshot.
+    /// `true` if a snapshot is being sent to the peer.
     pub needs_snapshot: bool,
 }
 
 /// A node's state.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Status {
-    /// What it is.
+    /// The node's role.
     pub role: Role,
-    /// Its term.
+    /// The node's current term.
     pub term: u64,
-    /// Who leads, as far as it knows.
+    /// The current leader, if the node knows one.
     pub leader: Option<ServerId>,
-    /// The last entry that it knows to be committed.
+    /// The highest index that the node knows to be committed.
     pub commit: u64,
-    /// The last entry that the state machine said to have applied.
+    /// The highest index that the state machine has reported as applied.
     pub applied: u64,
-    /// The last entry of its log.
+    /// The index of the last entry in the log.
     pub last_index: u64,
-    /// The last entry that its snapshot covers; 0 without one.
+    /// The index of the last entry that the snapshot covers, or 0 if there is no snapshot.
     pub snapshot_index: u64,
-    /// While it leads: the last entry that a snapshot must cover which a follower asks for; 0 without one.
+    /// On a leader, the index that a snapshot requested by a follower must cover. 0 if there is no
+    /// request.
     pub wanted_snapshot: u64,
-    /// Those who vote.
+    /// The voting members.
     pub voters: Vec<ServerId>,
-    /// Those who only follow.
+    /// The non-voting members.
     pub learners: Vec<ServerId>,
-    /// Whether a change of the members may be in the log and is not applied: they are about to be others.
+    /// `true` if the log may hold a membership change that is not applied yet.
     pub is_changing: bool,
-    /// The other members, while it leads.
+    /// The other members. Empty unless this node is the leader.
     pub peers: Vec<Peer>,
-    /// Whether it is an observer: it follows and votes, and never campaigns.
+    /// `true` if the node is an observer, which follows and votes but never campaigns.
     pub observer: bool,
-    /// Whether it is caught up: it leads, or it hears a leader and has applied what it knows to be committed.
+    /// `true` if the node is caught up: it leads, or it is in contact with a leader and has applied
+    /// all entries it knows to be committed.
     pub current: bool,
 }
 
 impl Status {
-    /// Whether it leads.
+    /// Returns `true` if the node is the leader.
     pub fn is_leader(&self) -> bool {
         self.role == Role::Leader
     }

@@ -1,4 +1,4 @@
-//! A turn of the node: a ready is taken, made durable by the driver, and finished.
+//! One turn of the raft node: take a `Ready`, let the driver persist it, and finish it.
 
 use raft::eraftpb::{Entry, EntryType, Message};
 use raft::{ReadState, Ready};
@@ -10,16 +10,16 @@ use super::log::{Batch, Members, Place, Position, StoredSnapshot};
 use super::machine::Machine;
 use crate::core::write_error::WriteError;
 
-/// A ready that was taken and is not yet done.
+/// A `Ready` that has been taken but not yet finished.
 #[derive(Default)]
 pub(super) struct Turn {
     number: u64,
-    /// None once raft was told that it may go on.
+    /// `None` once raft has been advanced.
     ready: Option<Ready>,
-    /// What is to be durable before anything of the following is said or done.
+    /// The changes to persist before `persisted_messages` are sent or entries are applied.
     pub(super) batch: Batch,
     pub(super) snapshot: Option<StoredSnapshot>,
-    /// Where the batch's entries were written.
+    /// The disk locations of the batch's entries.
     pub(super) places: Vec<Place>,
     pub(super) messages: Vec<Message>,
     pub(super) persisted_messages: Vec<Message>,
@@ -27,18 +27,18 @@ pub(super) struct Turn {
     pub(super) reads: Vec<ReadState>,
 }
 
-/// What a turn left to be done.
+/// The work that remains after a turn has finished.
 #[derive(Default)]
 pub(super) struct Outcome {
     pub(super) applies: Vec<Apply>,
     pub(super) messages: Vec<Message>,
-    /// To be durable before the applies are delivered.
+    /// The new membership, which must be persisted before `applies` are delivered.
     pub(super) members: Option<Members>,
-    /// The next turn is not due before an input or a tick.
+    /// `true` if the next turn must wait for an input or a tick.
     pub(super) waits: bool,
 }
 
-/// What the state machine is told of a snapshot that was received or found.
+/// Builds the apply queue item for a snapshot that was received or loaded from disk.
 pub(super) fn installed(snapshot: &StoredSnapshot) -> Apply {
     let Position { index, term } = snapshot.position;
     Apply::Snapshot {
@@ -53,27 +53,31 @@ impl Machine {
         self.node.has_ready()
     }
 
-    /// Takes a ready. Until [`Self::finish`] nothing else may be asked of the node (O-30).
+    /// Takes a `Ready`. No other call may be made to the node until [`Self::finish`] (O-30).
     pub(super) fn begin(&mut self) -> Result<Turn, WriteError> {
         let mut ready = self.node.ready();
         let mut batch = Batch::default();
         let mut snapshot = None;
+
         if !ready.snapshot().is_empty() {
             let stored = StoredSnapshot::from_wire(ready.snapshot())?;
             batch.reset = Some(stored.position);
             batch.members = Some(stored.members.clone());
             snapshot = Some(stored);
         }
+
         if ready.must_sync() {
-            // With the commit index, though it need not be durable: it costs nothing here.
+            // This includes the commit index, which need not be durable but is free to write here.
             batch.hard_state = Some(self.node.raft.hard_state());
         }
         batch.entries = ready.take_entries();
+
         let mut messages = ready.take_messages();
         self.mend(&mut messages);
         if let Some(error) = self.view.read_error() {
             return Err(error);
         }
+
         Ok(Turn {
             number: ready.number(),
             batch,
@@ -88,7 +92,7 @@ impl Machine {
     }
 
     fn mend(&self, messages: &mut Vec<Message>) {
-        // Term 0 is that of no entry, but for the place before the first one.
+        // No entry has term 0. That term is valid only for index 0, before the first entry.
         mend(messages, |index| {
             self.node
                 .raft
@@ -99,7 +103,7 @@ impl Machine {
         });
     }
 
-    /// The turn's batch is durable.
+    /// Records that the turn's batch is durable.
     pub(super) fn persisted(&mut self, turn: &Turn, is_stored: bool) {
         if !is_stored {
             self.store(turn);
@@ -110,7 +114,8 @@ impl Machine {
         }
     }
 
-    /// Puts what is durable, or is about to be, into the log's picture in memory. Raft reads it there.
+    /// Adds the turn's changes, which are durable or about to be, to the in-memory log that raft
+    /// reads.
     fn store(&mut self, turn: &Turn) {
         if turn.snapshot.is_some() {
             self.refresh_members();
@@ -128,7 +133,8 @@ impl Machine {
         });
     }
 
-    /// Lets raft go on although the turn's batch is not durable yet. The turn's messages still wait for that.
+    /// Advances raft before the turn's batch is durable. The turn's messages still wait for the
+    /// write.
     pub(super) fn advance_early(&mut self, turn: &mut Turn) {
         self.store(turn);
         if let Some(ready) = turn.ready.take() {
@@ -136,8 +142,8 @@ impl Machine {
         }
     }
 
-    /// Ends a turn whose batch is durable: applies what is committed, and lets raft go on. What the light ready has is
-    /// used at once: raft gives it out only here (O-31, G-13).
+    /// Finishes a turn whose batch is durable: applies the committed entries and advances raft. The
+    /// `LightReady` is handled at once, because raft returns its contents only here (O-31, G-13).
     pub(super) fn finish(&mut self, turn: Turn) -> Result<Outcome, WriteError> {
         let mut outcome = Outcome::default();
         if let Some(snapshot) = turn.snapshot {
@@ -145,6 +151,7 @@ impl Machine {
             outcome.applies.push(installed(&snapshot));
         }
         self.apply(turn.committed, &mut outcome)?;
+
         match turn.ready {
             Some(ready) => {
                 let mut light = self.node.advance_append(ready);
@@ -156,9 +163,11 @@ impl Machine {
             }
             None => self.node.on_persist_ready(turn.number),
         }
+
         let commit = self.node.raft.raft_log.committed;
         self.view.with(|state| state.hard_state.commit = commit);
         self.node.advance_apply_to(self.delivered);
+
         if self
             .recovers_until
             .is_some_and(|until| until <= self.delivered)
@@ -195,8 +204,9 @@ impl Machine {
         Ok(())
     }
 
-    /// Applies a change of members, unless the members that were stored or received contain it already. One that cannot
-    /// be decoded ends the node: a member that skipped it would count other votes (G-14).
+    /// Applies a membership change, unless the stored or received membership already includes it.
+    /// An undecodable change stops the node, because a member that skipped it would count different
+    /// votes (G-14).
     fn apply_change(&mut self, entry: &Entry, outcome: &mut Outcome) -> Result<Apply, WriteError> {
         if entry.index > self.view.with(|state| state.members.index) {
             let change = conf_change::decode(&entry.data)
@@ -218,12 +228,13 @@ impl Machine {
                     outcome.messages.append(&mut self.leave_if_gone());
                     outcome.members = Some(members);
                 }
-                // Every member refuses it alike.
+                // Every member rejects the change in the same way.
                 Err(error) => {
                     tracing::warn!(index = entry.index, %error, "a change of members is refused")
                 }
             }
         }
+
         let (voters, learners) = (self.voters(), self.learners());
         Ok(Apply::Members {
             index: entry.index,

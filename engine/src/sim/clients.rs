@@ -1,4 +1,5 @@
-//! Clients that publish and read while a cluster has its troubles. They remember what they were told.
+//! Simulated clients that publish and read while faults are injected. They record the responses
+//! that they receive.
 
 use std::sync::Arc;
 
@@ -15,27 +16,27 @@ use crate::api::{Expectations, Publish, Request, Response};
 use crate::core::api_error::ApiError;
 use crate::core::entry::BatchPart;
 
-/// How long a client waits for an answer.
+/// The time that a client waits for a response.
 const PATIENCE: Duration = Duration::from_secs(5);
-/// Clients that publish one message at a time.
+/// The number of clients that publish one message at a time.
 const N_PUBLISHERS: u64 = 3;
-/// How often a message with an id is sent at most.
+/// The maximum number of attempts for a message with an id.
 const MAX_TRIES: usize = 4;
 
-/// What the clients of a run share.
+/// The state shared by the clients of a run.
 pub(super) struct Clients {
-    /// Who can be asked.
+    /// The servers that clients can send requests to.
     pub servers: Servers,
-    /// What they were told.
+    /// The requests and responses observed so far.
     pub history: Mutex<History>,
-    /// When they began.
+    /// The time at which the clients started.
     pub started: Instant,
     parts: Vec<Part>,
     is_over: Mutex<bool>,
 }
 
 impl Clients {
-    /// The clients of a run, which begin now.
+    /// Creates the shared state for a run that starts now.
     pub(super) fn new(servers: Servers, parts: &[Part]) -> Arc<Self> {
         Arc::new(Self {
             servers,
@@ -46,22 +47,22 @@ impl Clients {
         })
     }
 
-    /// The time of the run.
+    /// Returns the time since the run started, in nanoseconds.
     pub(super) fn now(&self) -> u64 {
         u64::try_from(self.started.elapsed().as_nanos()).unwrap_or(u64::MAX)
     }
 
-    /// Whether they are to leave.
+    /// Returns `true` if the clients should stop.
     pub(super) fn is_over(&self) -> bool {
         *self.is_over.lock()
     }
 
-    /// Has them leave.
+    /// Signals the clients to stop.
     pub(super) fn end(&self) {
         *self.is_over.lock() = true;
     }
 
-    /// Asks some server that runs.
+    /// Sends a request to a random running server.
     pub(super) async fn ask(&self, random: &mut Random, request: Request) -> Response {
         let server = self.servers.draw(random);
         let Some(server) = server else {
@@ -70,7 +71,7 @@ impl Clients {
         let response = timeout(PATIENCE, server.handle(request))
             .await
             .unwrap_or(Response::Silence);
-        // What a server says after its power is gone, nobody hears.
+        // A response from a server that has lost power never reaches the client.
         if self.servers.is_running(&server) {
             response
         } else {
@@ -78,7 +79,7 @@ impl Clients {
         }
     }
 
-    /// Notes an answer that cannot have been.
+    /// Records a response that a correct engine could not have given.
     pub(super) fn accuse(&self, what: String) {
         self.history.lock().impossible.push(what);
     }
@@ -88,9 +89,10 @@ impl Clients {
         self.parts[usize::try_from(random.below(n_parts)).unwrap_or(0)].name()
     }
 
-    /// Begins all of them.
+    /// Spawns all client tasks.
     pub(super) fn begin(self: &Arc<Self>, seed: u64, swarm: &Swarm) -> Vec<task::JoinHandle<()>> {
         let random = |name: &str| Random::split(seed, name);
+
         let mut tasks: Vec<_> = (0..N_PUBLISHERS)
             .map(|number| {
                 task::spawn(publish_for_ever(
@@ -106,6 +108,7 @@ impl Clients {
             self.clone(),
             random("consumer"),
         )));
+
         if swarm.parts.contains(&Part::W) {
             tasks.push(task::spawn(users::work(self.clone(), random("worker"))));
         }
@@ -130,13 +133,13 @@ impl Clients {
     }
 }
 
-/// How a message is published.
+/// The mode in which a message is published.
 enum Manner {
-    /// Once.
+    /// A single attempt.
     Plain,
-    /// With an id, again until the answer comes.
+    /// With a message id, retried until it is acknowledged.
     WithId,
-    /// Only where the stream's last sequence is as it was read.
+    /// On condition that the stream's last sequence has not changed since it was read.
     Expecting,
 }
 
@@ -151,6 +154,7 @@ async fn publish_for_ever(clients: Arc<Clients>, mut random: Random, number: u64
             2 => Manner::Expecting,
             _ => Manner::Plain,
         };
+
         let payload = format!("{number}/{count}").into_bytes();
         publish(
             &clients,
@@ -187,6 +191,7 @@ async fn publish(clients: &Arc<Clients>, random: &mut Random, sending: Sending) 
         ..Publish::default()
     };
     let mut tries = 1;
+
     match manner {
         Manner::Plain => {}
         Manner::WithId => {
@@ -206,6 +211,7 @@ async fn publish(clients: &Arc<Clients>, random: &mut Random, sending: Sending) 
             };
         }
     }
+
     let expected = message.expect.last_seq;
     let sent = clients.now();
     let mut attempt = Attempt {
@@ -216,6 +222,7 @@ async fn publish(clients: &Arc<Clients>, random: &mut Random, sending: Sending) 
         acknowledged: None,
         is_refused: false,
     };
+
     for _ in 0..tries {
         let response = clients.ask(random, Request::Publish(message.clone())).await;
         tracing::debug!(
@@ -237,6 +244,7 @@ async fn publish(clients: &Arc<Clients>, random: &mut Random, sending: Sending) 
         }
         attempt.is_refused = expected.is_some_and(|_| is_wrong_sequence(&response));
     }
+
     clients.history.lock().attempts.push(attempt);
 }
 
@@ -263,12 +271,14 @@ async fn send_batch(clients: &Arc<Clients>, random: &mut Random, id: &str, paylo
     let n_messages = payloads.len();
     let mut last_seq = None;
     let subject = format!("{stream}.batch");
-    // Now and then the end comes when it is too late, or almost.
+
+    // Sometimes delay the commit until just before or after the batch's timeout.
     let pause = if random.chance(10) {
         Duration::from_millis(8_500 + random.below(3_000))
     } else {
         Duration::ZERO
     };
+
     for (seq, payload) in (1_u32..).zip(&payloads) {
         let commit = usize::try_from(seq).is_ok_and(|seq| seq == n_messages);
         if commit {
@@ -288,10 +298,11 @@ async fn send_batch(clients: &Arc<Clients>, random: &mut Random, id: &str, paylo
         match clients.ask(random, Request::Publish(message)).await {
             Response::Published(ack) if commit => last_seq = Some((ack.seq, clients.now())),
             Response::Done if !commit => {}
-            // The rest would make it no better.
+            // The batch has failed, so sending the rest is pointless.
             _ => break,
         }
     }
+
     let mut history = clients.history.lock();
     for (behind, payload) in (0_u64..).zip(payloads.iter().rev()) {
         let acknowledged = last_seq.map(|(seq, at)| (seq.saturating_sub(behind), at));
@@ -336,7 +347,8 @@ async fn read_for_ever(clients: Arc<Clients>, mut random: Random) {
     }
 }
 
-/// Deletes acknowledged messages of streams that are scaled and moved, and now and then all of them.
+/// Deletes acknowledged messages from the streams that are scaled and moved, and occasionally
+/// purges a stream.
 async fn delete_for_ever(clients: Arc<Clients>, mut random: Random) {
     while !clients.is_over() {
         sleep(Duration::from_millis(random.below(3_000))).await;
@@ -345,6 +357,7 @@ async fn delete_for_ever(clients: Arc<Clients>, mut random: Random) {
             purge(&clients, &mut random, stream).await;
             continue;
         }
+
         let known: Vec<u64> = {
             let history = clients.history.lock();
             let of_stream = history
@@ -360,6 +373,7 @@ async fn delete_for_ever(clients: Arc<Clients>, mut random: Random) {
         else {
             continue;
         };
+
         let request = Request::MessageDelete {
             stream: stream.to_owned(),
             seq: *seq,

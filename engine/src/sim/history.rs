@@ -1,34 +1,35 @@
-//! What clients saw, and whether it can have been: nothing acknowledged is lost, nothing is there that nobody sent,
-//! appends are linearizable.
+//! The history that clients observed, and its checks: no acknowledged message is lost, no unsent
+//! message is stored, and appends are linearizable.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-/// The contents of a stream, by sequence.
+/// The payloads in a stream, keyed by sequence.
 pub type Contents = BTreeMap<u64, Vec<u8>>;
 
-/// A time of the run, in nanoseconds of its clock.
+/// A point in a run, in nanoseconds of virtual time.
 pub type Moment = u64;
 
-/// An attempt to store a message. Each has a payload of its own.
+/// An attempt to publish a message. Each attempt has a unique payload.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Attempt {
-    /// The stream.
+    /// The stream's name.
     pub stream: String,
-    /// Its subject.
+    /// The message's subject.
     pub subject: String,
-    /// What tells it from all others.
+    /// The payload, which identifies the attempt.
     pub payload: Vec<u8>,
-    /// When it was sent.
+    /// The time at which the message was sent.
     pub sent: Moment,
-    /// Its sequence and when that was learnt; `None` where the outcome is not known.
+    /// The acknowledged sequence and the time of the acknowledgement, or `None` if the outcome is
+    /// unknown.
     pub acknowledged: Option<(u64, Moment)>,
-    /// Whether it was refused: then it must not be there.
+    /// `true` if the message was rejected, in which case it must not be stored.
     pub is_refused: bool,
 }
 
 impl Attempt {
-    /// Its payload, readable.
+    /// Returns the payload as text.
     pub fn text(&self) -> String {
         String::from_utf8_lossy(&self.payload).into_owned()
     }
@@ -37,103 +38,104 @@ impl Attempt {
 /// A read of a stream's last sequence.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LastSeqRead {
-    /// The stream.
+    /// The stream's name.
     pub stream: String,
-    /// When it was asked.
+    /// The time of the request.
     pub sent: Moment,
-    /// When it was answered.
+    /// The time of the response.
     pub answered: Moment,
-    /// The answer.
+    /// The last sequence that the response reported.
     pub last_seq: u64,
 }
 
 /// A delivery to a consumer's client, and its acknowledgement.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DeliveryEvent {
-    /// The message.
+    /// The message's sequence.
     pub seq: u64,
-    /// When the client asked for it.
+    /// The time of the client's fetch request.
     pub asked: Moment,
-    /// Whether an acknowledgement was sent.
+    /// `true` if the client sent an acknowledgement.
     pub is_acknowledged: bool,
-    /// When the acknowledgement was confirmed.
+    /// The time at which the server confirmed the acknowledgement.
     pub confirmed: Option<Moment>,
 }
 
-/// A message that a client had removed: by a deletion, or by an acknowledgement in a work queue.
+/// A client's request to remove a message, by deleting it or by acknowledging it in a work queue.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Removal {
-    /// The stream.
+    /// The stream's name.
     pub stream: String,
-    /// The message.
+    /// The message's sequence.
     pub seq: u64,
-    /// Whether that was confirmed: then it must be gone.
+    /// `true` if the removal was confirmed, in which case the message must be gone.
     pub is_confirmed: bool,
 }
 
 /// A request to remove all messages of a stream.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Purge {
-    /// The stream.
+    /// The stream's name.
     pub stream: String,
-    /// When it was asked for.
+    /// The time of the request.
     pub sent: Moment,
-    /// When it was confirmed; `None` where its outcome is not known: it may come about at any time.
+    /// The time of the confirmation. `None` if the outcome is unknown, in which case the purge may
+    /// take effect at any time.
     pub confirmed: Option<Moment>,
 }
 
 /// An atomic batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Batch {
-    /// The stream.
+    /// The stream's name.
     pub stream: String,
-    /// Its messages, in order.
+    /// The payloads of the batch's messages, in order.
     pub payloads: Vec<Vec<u8>>,
 }
 
-/// What clients saw of a run.
+/// Everything that the clients observed in a run.
 #[derive(Clone, Debug, Default)]
 pub struct History {
-    /// Attempts, in the order in which they were sent.
+    /// The publish attempts, in the order in which they were sent.
     pub attempts: Vec<Attempt>,
-    /// Reads.
+    /// The reads of a stream's last sequence.
     pub reads: Vec<LastSeqRead>,
-    /// Deliveries of the durable consumer, in the order in which they were asked for.
+    /// The deliveries of the durable consumer, in the order in which they were requested.
     pub deliveries: Vec<DeliveryEvent>,
-    /// Removals that were asked for.
+    /// The requests to remove a single message.
     pub removals: Vec<Removal>,
     /// Requests to remove all messages.
     pub purges: Vec<Purge>,
     /// Batches that were sent.
     pub batches: Vec<Batch>,
-    /// Streams that keep the last so many messages only.
+    /// The message limit of each stream that keeps only its latest messages.
     pub limits: BTreeMap<String, u64>,
-    /// The same of each subject.
+    /// The per-subject message limit of each stream that has one.
     pub limits_of_subjects: BTreeMap<String, u64>,
-    /// Answers that cannot have been.
+    /// Descriptions of responses that a correct engine could not have given.
     pub impossible: Vec<String>,
 }
 
-/// Something that cannot have been.
+/// A violation of the engine's guarantees.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Violation {
-    /// An acknowledged message is not where it was said to be.
+    /// An acknowledged message is not stored at its acknowledged sequence.
     Lost(Box<Attempt>),
-    /// A message is there more often than it was sent.
+    /// A message is stored more often than it was sent.
     Duplicate(Vec<u8>),
-    /// A message is there that was refused, or that nobody sent.
+    /// A stored message was rejected or never sent.
     Unsent(Vec<u8>),
-    /// A message was acknowledged before another one was sent, and stands behind it.
+    /// A message was acknowledged before another was sent, but has the higher sequence.
     Order(Box<Attempt>, Box<Attempt>),
-    /// A read that was asked after an acknowledgement does not know of it.
+    /// A read that started after an acknowledgement does not reflect that message.
     StaleRead(Box<LastSeqRead>, u64),
     /// A message was delivered again although its acknowledgement was confirmed.
     Redelivered(DeliveryEvent),
-    /// A message whose removal was confirmed is there.
+    /// A message is still stored although its removal was confirmed.
     Undead(Removal),
-    /// A part of a batch is there, or the batch is torn apart.
+    /// A batch is only partly stored, or its messages are not consecutive.
     Torn(Batch),
-    /// Something else that must hold does not.
+    /// Another invariant is violated.
     Broken(String),
 }
 
@@ -199,7 +201,7 @@ impl fmt::Display for Violation {
 }
 
 impl History {
-    /// Checks what was seen of a stream against what it holds at the end: payloads by sequence.
+    /// Checks a stream's history against its final contents.
     pub fn check(&self, stream: &str, held: &Contents) -> Result<(), Violation> {
         let attempts: Vec<&Attempt> = self
             .attempts
@@ -232,6 +234,7 @@ impl History {
             .get(stream)
             .zip(held.keys().last())
             .map_or(0, |(limit, last)| (last + 1).saturating_sub(*limit));
+
         let purges: Vec<&Purge> = self
             .purges
             .iter()
@@ -244,6 +247,7 @@ impl History {
                     .is_none_or(|confirmed| attempt.sent <= confirmed)
             })
         };
+
         let of_subject = self
             .limits_of_subjects
             .get(stream)
@@ -263,6 +267,7 @@ impl History {
                 || is_purged(attempt)
                 || is_pushed_out(attempt, seq)
         };
+
         for attempt in attempts {
             let Some((seq, _)) = attempt.acknowledged else {
                 continue;
@@ -288,7 +293,7 @@ impl History {
         undead.map_or(Ok(()), |removal| Err(Violation::Undead(removal.clone())))
     }
 
-    /// What was acknowledged before a purge that was confirmed is gone.
+    /// Checks that the messages acknowledged before a confirmed purge are gone.
     fn check_purges(
         &self,
         stream: &str,
@@ -302,6 +307,7 @@ impl History {
         let Some(last) = asked.map(|purge| purge.sent).max() else {
             return Ok(());
         };
+
         let before = attempts
             .iter()
             .filter_map(|attempt| attempt.acknowledged)
@@ -317,7 +323,7 @@ impl History {
         undead.map_or(Ok(()), |seq| Err(Violation::Undead(removal(seq))))
     }
 
-    /// Of no subject are more messages there than are kept.
+    /// Checks that no subject has more messages than its limit.
     fn check_subjects(
         &self,
         stream: &str,
@@ -339,7 +345,7 @@ impl History {
         }
     }
 
-    /// All of a batch is there or nothing, and nothing comes between.
+    /// Checks that each batch is stored completely and consecutively, or not at all.
     fn check_batches(&self, stream: &str, held: &Contents) -> Result<(), Violation> {
         let seqs: BTreeMap<&[u8], u64> = held
             .iter()
@@ -350,6 +356,7 @@ impl History {
             .iter()
             .filter(|removal| removal.stream == stream)
             .count();
+
         let is_torn = |batch: &&Batch| {
             let found: Vec<u64> = batch
                 .payloads
@@ -358,9 +365,10 @@ impl History {
                 .collect();
             let is_whole = found.len() == batch.payloads.len()
                 && found.windows(2).all(|pair| pair[1] == pair[0] + 1);
-            // Where messages are deleted one by one, holes prove nothing.
+            // If single messages were deleted, a gap in a batch proves nothing.
             !found.is_empty() && !is_whole && removed == 0
         };
+
         let mut batches = self.batches.iter().filter(|batch| batch.stream == stream);
         batches
             .find(is_torn)
@@ -382,7 +390,8 @@ impl History {
         Ok(())
     }
 
-    /// Checks the deliveries: what is confirmed is not delivered to who asks later.
+    /// Checks that no fetch receives a message whose acknowledgement was confirmed before the fetch
+    /// started.
     pub fn check_deliveries(&self) -> Result<(), Violation> {
         let mut confirmed: BTreeMap<u64, Moment> = BTreeMap::new();
         for delivery in &self.deliveries {
@@ -405,7 +414,7 @@ impl History {
     }
 }
 
-/// What is there of each subject, as far as it is known who sent it.
+/// Groups the stored sequences by subject, for the messages that match a known attempt.
 fn by_subject<'a>(attempts: &[&'a Attempt], held: &Contents) -> BTreeMap<&'a str, BTreeSet<u64>> {
     let subjects: BTreeMap<&[u8], &str> = attempts
         .iter()
@@ -439,7 +448,8 @@ fn check_nothing_made_up(attempts: &[&Attempt], held: &Contents) -> Result<(), V
     Ok(())
 }
 
-/// Real-time order: of two acknowledged messages, the one that was acknowledged before the other was sent is first.
+/// Checks real-time order: a message that was acknowledged before another was sent must have the
+/// lower sequence.
 fn check_order(attempts: &[&Attempt]) -> Result<(), Violation> {
     let mut by_ack: Vec<(&Attempt, u64, Moment)> = attempts
         .iter()
@@ -448,11 +458,13 @@ fn check_order(attempts: &[&Attempt]) -> Result<(), Violation> {
     by_ack.sort_by_key(|(_, _, at)| *at);
     let mut by_sent = by_ack.clone();
     by_sent.sort_by_key(|(attempt, _, _)| attempt.sent);
+
     let mut next = 0;
     let mut highest: Option<(&Attempt, u64)> = None;
     for (attempt, seq, _) in by_sent {
         while let Some((earlier, earlier_seq, at)) = by_ack.get(next) {
-            // Timers have a grain: of two things at one moment neither is the earlier one.
+            // The clock has limited resolution, so events with the same timestamp count as
+            // concurrent.
             if *at >= attempt.sent {
                 break;
             }
@@ -596,6 +608,7 @@ mod tests {
         ]);
         let rest = BTreeMap::from([(2, b"b".to_vec())]);
         assert!(matches!(history.check("T", &rest), Err(Violation::Lost(_))));
+
         history.purges = vec![purge(6, Some(10))];
         assert_eq!(history.check("T", &rest), Ok(()));
         assert!(matches!(
@@ -605,6 +618,7 @@ mod tests {
         assert!(
             matches!(history.check("T", &held(&[])), Err(Violation::Lost(lost)) if lost.payload == b"b")
         );
+
         history.purges = vec![purge(6, None)];
         assert_eq!(history.check("T", &held(&["a", "b"])), Ok(()));
         assert_eq!(history.check("T", &held(&[])), Ok(()));
@@ -660,7 +674,7 @@ mod tests {
             history.check("T", &held(&["b", "a"])),
             Err(Violation::Order(Box::new(first), Box::new(second)))
         );
-        // Concurrent ones may stand either way.
+        // Concurrent messages may be stored in either order.
         let history = of(vec![
             attempt("a", 0, Some((2, 7))),
             attempt("b", 6, Some((1, 9))),

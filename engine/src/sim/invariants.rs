@@ -1,4 +1,4 @@
-//! What must hold of a cluster at rest (`docs/engine/invariants.md`).
+//! Checks of a simulated cluster's invariants (`docs/engine/invariants.md`).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -20,7 +20,7 @@ fn broken<T>(what: String) -> Result<T, Violation> {
     Err(Violation::Broken(what))
 }
 
-/// What keeps servers from being healthy.
+/// Returns the health problems of all servers.
 pub(super) fn unhealthy(world: &World) -> Vec<String> {
     let problems = |id: ServerId| {
         let report = world
@@ -39,13 +39,14 @@ pub(super) fn unhealthy(world: &World) -> Vec<String> {
     world.ids().iter().flat_map(|id| problems(*id)).collect()
 }
 
-/// The contents of a stream, which are the same on each of its servers (I-S12).
+/// Returns a stream's contents, after checking that they are the same on all its servers (I-S12).
 pub(super) fn agreed_contents(world: &World, name: &str) -> Result<Contents, Violation> {
     let mut agreed: Option<(ServerId, Contents, (u64, u32))> = None;
     for id in world.running() {
         let Some(stream) = world.stream(id, name) else {
             continue;
         };
+
         let mut contents = Contents::new();
         let mut from = 0;
         loop {
@@ -58,6 +59,7 @@ pub(super) fn agreed_contents(world: &World, name: &str) -> Result<Contents, Vio
                 Err(error) => return broken(format!("{id} cannot read {name}: {error}")),
             }
         }
+
         let digest = stream.digest();
         match &agreed {
             None => agreed = Some((id, contents, digest)),
@@ -80,13 +82,14 @@ pub(super) fn agreed_contents(world: &World, name: &str) -> Result<Contents, Vio
             }
         }
     }
+
     match agreed {
         Some((_, contents, _)) => Ok(contents),
         None => broken(format!("{name} runs nowhere")),
     }
 }
 
-/// Contents, readable.
+/// Formats a stream's contents for logging.
 pub(super) fn shown(contents: &Contents) -> Vec<String> {
     contents
         .iter()
@@ -94,13 +97,13 @@ pub(super) fn shown(contents: &Contents) -> Vec<String> {
         .collect()
 }
 
-/// Shuts a server down: no task of it is left (I-L1, I-L6, I-L9).
+/// Shuts a server down and checks that none of its tasks remains (I-L1, I-L6, I-L9).
 pub(super) async fn stop_in_order(world: &mut World, id: ServerId) -> Result<(), Violation> {
     let server = world.server(id);
     match world.stop(id).await {
         0 => Ok(()),
         n_left => {
-            // What the engine still has is what it waits for.
+            // The engine's remaining members show what the shutdown is waiting for.
             let left = server
                 .and_then(|server| server.engine())
                 .map(|engine| members(&engine))
@@ -114,8 +117,8 @@ pub(super) async fn stop_in_order(world: &mut World, id: ServerId) -> Result<(),
     }
 }
 
-/// Shuts a server down on which nothing is under way: each replicated stream has a snapshot of all that it has applied, and
-/// the next start replays nothing.
+/// Shuts an idle server down and checks that each replicated stream has a snapshot of all applied
+/// entries, so that the next start replays nothing.
 pub(super) async fn stop_at_rest(world: &mut World, id: ServerId) -> Result<(), Violation> {
     let streams = world
         .engine(id)
@@ -139,7 +142,7 @@ pub(super) async fn stop_at_rest(world: &mut World, id: ServerId) -> Result<(), 
     replicated.iter().find_map(behind).map_or(Ok(()), broken)
 }
 
-/// What runs on a server, and its part in its group.
+/// Returns the streams and consumers on a server, each with its raft group and member state.
 fn members(engine: &Engine) -> Vec<(AssetKey, RaftGroup, Latched)> {
     let mut members = Vec::new();
     for stream in engine.streams() {
@@ -157,10 +160,11 @@ fn members(engine: &Engine) -> Vec<(AssetKey, RaftGroup, Latched)> {
     members
 }
 
-/// What a member is, and its first error.
+/// The state of a group member, including its first write error.
 struct Latched {
     error: Option<WriteError>,
-    /// Whether it is one that concerns the whole server. A full volume does not where it is a single replica's own error.
+    /// `true` if the error affects the whole server. Out of space does not if it is only a single
+    /// replica's own error.
     concerns_all: bool,
     leads: bool,
     n_drivers: usize,
@@ -184,9 +188,9 @@ impl Latched {
     }
 }
 
-/// The first errors of a server, of whatever level.
+/// Returns the latched errors of a server's streams, consumers and meta layer.
 fn errors(engine: &Engine) -> Vec<(String, WriteError)> {
-    // What has moved away or was deleted, and could not be removed, is nobody's any more.
+    // Ignore assets that were moved away or deleted but whose files could not be removed.
     let is_assigned = |key: &AssetKey| {
         let group = match key {
             AssetKey::Stream(name) => engine
@@ -209,10 +213,12 @@ fn errors(engine: &Engine) -> Vec<(String, WriteError)> {
         .collect()
 }
 
-/// What holds at each moment: no second leader, no error out of nothing, health that does not lie, no panic.
+/// Checks the invariants that always hold: one leader per term, no error without a fault, accurate
+/// health reports, and no panics.
 pub(super) fn check_while_running(world: &World) -> Result<(), Violation> {
     check_leaders(world)?;
     check_handlers(world)?;
+
     for id in world.running() {
         let Some(server) = world.server(id) else {
             continue;
@@ -221,6 +227,7 @@ pub(super) fn check_while_running(world: &World) -> Result<(), Violation> {
         if n_panicked > 0 {
             return broken(format!("{id}: {n_panicked} tasks panicked"));
         }
+
         let Some(engine) = server.engine() else {
             continue;
         };
@@ -242,7 +249,8 @@ pub(super) fn check_while_running(world: &World) -> Result<(), Violation> {
     Ok(())
 }
 
-/// What holds once elections and hand-overs are over, also where errors have latched.
+/// Checks the invariants that hold once elections and leadership transfers are over, even if errors
+/// have latched.
 pub(super) fn check_settled(world: &World) -> Result<(), Violation> {
     for id in world.running() {
         let Some(engine) = world.engine(id) else {
@@ -264,16 +272,18 @@ pub(super) fn check_settled(world: &World) -> Result<(), Violation> {
                 _ => {}
             }
         }
+
         check_assigned(id, &engine)?;
     }
     Ok(())
 }
 
-/// What runs on a server is what the meta layer has assigned to it (I-S5).
+/// Checks that a server runs exactly the assets that the meta layer has assigned to it (I-S5).
 fn check_assigned(id: ServerId, engine: &Engine) -> Result<(), Violation> {
     if engine.is_recovering() || engine.meta_error().is_some() {
         return Ok(());
     }
+
     let mut assigned = BTreeMap::new();
     for stream in engine.assignments().streams() {
         let assignment = &stream.assignment;
@@ -291,12 +301,14 @@ fn check_assigned(id: ServerId, engine: &Engine) -> Result<(), Violation> {
             assigned.insert(AssetKey::Consumer(consumer.key()), consumer.created_ns);
         }
     }
+
     let running: BTreeMap<AssetKey, u64> = members(engine)
         .into_iter()
         .filter_map(|(key, ..)| Some((key.clone(), created_ns(engine, &key)?)))
         .collect();
     for (key, created) in &assigned {
-        // Where it cannot run, that is noted; and with it go its consumers.
+        // An asset with a recorded assignment error need not run, and neither do the consumers of
+        // such a stream.
         let stream = AssetKey::Stream(stream_of(key).to_owned());
         let is_excused = [key, &stream]
             .iter()
@@ -308,6 +320,7 @@ fn check_assigned(id: ServerId, engine: &Engine) -> Result<(), Violation> {
             ));
         }
     }
+
     match running.keys().find(|key| !assigned.contains_key(key)) {
         Some(key) => broken(format!("{id}: {key} runs and is not assigned")),
         None => Ok(()),
@@ -328,10 +341,11 @@ fn stream_of(key: &AssetKey) -> &str {
     }
 }
 
-/// Replicated streams that must come to a leader: most of the voters run without an error, as each of them sees it
-/// (I-L5).
+/// Returns the replicated streams that must elect a leader, because in each member's view a
+/// majority of the voters runs without an error (I-L5).
 pub(super) fn able_streams(world: &World) -> Vec<String> {
-    // Who was left behind under an earlier name of the group is of no use to it.
+    // Key by group name, because a member left behind under an earlier name does not count towards
+    // the quorum.
     let mut able: BTreeMap<(String, GroupName), Vec<(ServerId, Status)>> = BTreeMap::new();
     for id in world.running() {
         let Some(engine) = world.engine(id) else {
@@ -348,6 +362,7 @@ pub(super) fn able_streams(world: &World) -> Vec<String> {
             }
         }
     }
+
     let is_able = |(_, members): &((String, GroupName), Vec<(ServerId, Status)>)| {
         let is_up = |voter: &&ServerId| members.iter().any(|(id, _)| id == *voter);
         let has_most = |voters: &[ServerId]| 2 * voters.iter().filter(is_up).count() > voters.len();
@@ -364,7 +379,7 @@ pub(super) fn able_streams(world: &World) -> Vec<String> {
         .collect()
 }
 
-/// What holds at the end, when everybody is healthy and nothing is under way.
+/// Checks the invariants that hold at the end, when all servers are healthy and idle.
 pub(super) fn check_at_rest(world: &World) -> Result<(), Violation> {
     check_while_running(world)?;
     check_settled(world)?;
@@ -373,7 +388,7 @@ pub(super) fn check_at_rest(world: &World) -> Result<(), Violation> {
     check_folders(world)
 }
 
-/// At most one leader in a term of a group (I-S15).
+/// Checks that each group has at most one leader per term (I-S15).
 fn check_leaders(world: &World) -> Result<(), Violation> {
     match world.network.two_leaders() {
         Some(what) => broken(what),
@@ -381,7 +396,8 @@ fn check_leaders(world: &World) -> Result<(), Violation> {
     }
 }
 
-/// Whatever is assigned here is driven by one task, on the node of its group (I-S1).
+/// Checks that each assigned stream and consumer is driven by exactly one task, on its group's node
+/// (I-S1).
 fn check_monitors(world: &World) -> Result<(), Violation> {
     for id in world.running() {
         let Some(engine) = world.engine(id) else {
@@ -396,6 +412,7 @@ fn check_monitors(world: &World) -> Result<(), Violation> {
                     status.count
                 ));
             }
+
             for consumer in stream.consumers() {
                 let of_consumer = consumer.member().slot.status();
                 if !of_consumer.running || of_consumer.count != 1 {
@@ -411,7 +428,8 @@ fn check_monitors(world: &World) -> Result<(), Violation> {
     Ok(())
 }
 
-/// Whoever is a member has a vote: a majority of the replicas has what is acknowledged.
+/// Checks that every member is a voter, so that a majority of the replicas has each acknowledged
+/// message.
 fn check_voters(world: &World) -> Result<(), Violation> {
     for id in world.running() {
         for (key, group, _) in world
@@ -435,7 +453,8 @@ fn check_voters(world: &World) -> Result<(), Violation> {
     Ok(())
 }
 
-/// No folder of a group, stream or consumer that does not run here (I-S3).
+/// Checks that no directory remains for a group, stream or consumer that does not run on the server
+/// (I-S3).
 fn check_folders(world: &World) -> Result<(), Violation> {
     for id in world.running() {
         let Some(engine) = world.engine(id) else {
@@ -456,6 +475,7 @@ fn check_folders(world: &World) -> Result<(), Violation> {
                     .map(|consumer| consumer.folder().clone()),
             );
         }
+
         for parent in ["groups", "streams", "consumers"].map(|name| home.join(name)) {
             let files = world.disk(id).files();
             let folder_of = |path: &PathBuf| {
@@ -477,7 +497,7 @@ fn check_folders(world: &World) -> Result<(), Violation> {
     Ok(())
 }
 
-/// Each class handler runs once in the life of a process (I-S17).
+/// Checks that the handler for each error class runs at most once per process (I-S17).
 fn check_handlers(world: &World) -> Result<(), Violation> {
     for id in world.running() {
         let Some(server) = world.server(id) else {

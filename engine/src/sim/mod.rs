@@ -1,4 +1,5 @@
-//! A cluster in one thread, with virtual time, a network and disks that a seed determines.
+//! A simulated cluster on one thread, with virtual time and a network and disks that are driven by
+//! a random seed.
 
 mod clients;
 pub mod history;

@@ -1,4 +1,5 @@
-//! A network between servers of one thread: frames are lost, delayed, repeated and reordered as a seed has it.
+//! A simulated network between servers on one thread. A random seed decides which frames are lost,
+//! delayed, duplicated and reordered.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
@@ -15,16 +16,16 @@ use crate::peer::{PeerFrame, PeerNetwork};
 use crate::raft::eraftpb::MessageType;
 use crate::server::Server;
 
-/// How a way between two servers is.
+/// The quality of the link between two servers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Link {
-    /// The shortest delay.
+    /// The minimum delay.
     pub delay: Duration,
-    /// What is added at random.
+    /// The maximum random delay that is added to `delay`.
     pub jitter: Duration,
-    /// Percent of frames that are lost.
+    /// The percentage of frames that are lost.
     pub loss: u64,
-    /// Percent of frames that arrive twice.
+    /// The percentage of frames that arrive twice.
     pub duplicates: u64,
 }
 
@@ -49,33 +50,33 @@ struct State {
     random: Random,
     link: Link,
     servers: BTreeMap<ServerId, Weak<Server>>,
-    /// The incarnations whose power is on: of others nothing is heard any more.
+    /// The running incarnation of each server. Frames from other incarnations are dropped.
     powered: BTreeMap<ServerId, u64>,
-    /// Ways that are cut.
+    /// The directed links that are cut.
     cut: BTreeSet<(ServerId, ServerId)>,
-    /// Groups whose messages are lost on a way.
+    /// The groups whose messages are dropped on a directed link.
     cut_groups: BTreeSet<(ServerId, ServerId, String)>,
-    /// Proposals to be lost.
+    /// The number of forwarded proposals still to drop.
     n_proposals_to_lose: u64,
-    /// Messages of catch-ups to be damaged.
+    /// The number of catch-up responses still to corrupt.
     n_catchups_to_damage: u64,
     n_catchup_requests: u64,
     n_proposals: u64,
     n_sent: u64,
-    /// Who led which group in which term, as its messages say.
+    /// The leader of each group in each term, as observed in its messages.
     leaders: BTreeMap<(String, u64), ServerId>,
     two_leaders: Option<String>,
     queue: BinaryHeap<Reverse<(Instant, u64)>>,
     parcels: BTreeMap<u64, Parcel>,
 }
 
-/// The network. Clones are the same network.
+/// The simulated network. Clones share the same network.
 #[derive(Clone)]
 pub struct SimulatedNetwork {
     shared: Arc<(Mutex<State>, Notify)>,
 }
 
-/// One server's end of it.
+/// One server's endpoint on the network.
 struct Endpoint {
     network: SimulatedNetwork,
     id: ServerId,
@@ -83,7 +84,8 @@ struct Endpoint {
 }
 
 impl SimulatedNetwork {
-    /// A network whose draws come from a seed. Delivers from a task of its own.
+    /// Creates a network whose randomness comes from `seed`, and spawns the task that delivers its
+    /// frames.
     pub fn new(seed: u64) -> Self {
         let state = State {
             random: Random::split(seed, "network"),
@@ -105,7 +107,8 @@ impl SimulatedNetwork {
         let network = Self {
             shared: Arc::new((Mutex::new(state), Notify::new())),
         };
-        // It ends with the runtime of the test.
+
+        // This task runs until the test's runtime shuts down.
         drop(task::spawn(network.clone().deliver()));
         network
     }
@@ -114,7 +117,7 @@ impl SimulatedNetwork {
         act(&mut self.shared.0.lock())
     }
 
-    /// The end that a server is started with.
+    /// Creates the endpoint with which a server is started.
     pub fn endpoint(&self, id: ServerId, incarnation: u64) -> Arc<dyn PeerNetwork> {
         self.with(|state| {
             state.servers.remove(&id);
@@ -132,7 +135,7 @@ impl SimulatedNetwork {
         self.with(|state| state.servers.insert(id, Arc::downgrade(server)));
     }
 
-    /// Disconnects a server for good; its later frames are lost too.
+    /// Disconnects a server permanently. Frames that it sends later are dropped too.
     pub fn disconnect(&self, id: ServerId) {
         self.with(|state| {
             state.servers.remove(&id);
@@ -140,17 +143,17 @@ impl SimulatedNetwork {
         });
     }
 
-    /// How all ways are from here on.
+    /// Sets the quality of all links from now on.
     pub fn set_link(&self, link: Link) {
         self.with(|state| state.link = link);
     }
 
-    /// Cuts a way in one direction.
+    /// Cuts the link in one direction.
     pub fn cut(&self, from: ServerId, to: ServerId) {
         self.with(|state| state.cut.insert((from, to)));
     }
 
-    /// Cuts a server off from these others.
+    /// Cuts the links between a server and `others` in both directions.
     pub fn isolate(&self, id: ServerId, others: &[ServerId]) {
         for other in others.iter().filter(|other| **other != id) {
             self.cut(id, *other);
@@ -158,12 +161,12 @@ impl SimulatedNetwork {
         }
     }
 
-    /// Loses the messages of one group on one way.
+    /// Drops one group's messages on the link in one direction.
     pub fn cut_group(&self, from: ServerId, to: ServerId, group: &str) {
         self.with(|state| state.cut_groups.insert((from, to, group.to_owned())));
     }
 
-    /// Ends all cuts.
+    /// Restores all links to their default state.
     pub fn heal(&self) {
         self.with(|state| {
             state.cut.clear();
@@ -172,27 +175,27 @@ impl SimulatedNetwork {
         });
     }
 
-    /// Loses the next proposals that are passed on.
+    /// Drops the next `n` forwarded proposals.
     pub fn lose_proposals(&self, n: u64) {
         self.with(|state| state.n_proposals_to_lose = n);
     }
 
-    /// Damages a message in each of the next answers to catch-ups.
+    /// Corrupts one message in each of the next `n` catch-up responses.
     pub fn damage_catchups(&self, n: u64) {
         self.with(|state| state.n_catchups_to_damage = n);
     }
 
-    /// Requests for catch-ups so far.
+    /// Returns the number of catch-up requests so far.
     pub fn n_catchup_requests(&self) -> u64 {
         self.with(|state| state.n_catchup_requests)
     }
 
-    /// Proposals that were passed on so far, lost ones included.
+    /// Returns the number of proposals forwarded so far, including dropped ones.
     pub fn n_proposals(&self) -> u64 {
         self.with(|state| state.n_proposals)
     }
 
-    /// A group that had two leaders in one term, in words.
+    /// Returns a description of a group that had two leaders in one term, if any did.
     pub fn two_leaders(&self) -> Option<String> {
         self.with(|state| state.two_leaders.clone())
     }
@@ -314,7 +317,7 @@ impl PeerNetwork for Endpoint {
             state.post(self.id, to, frame);
         });
         self.network.shared.1.notify_one();
-        // What is lost here is lost on the way.
+        // Always report success, because the sender cannot know that a frame was lost in transit.
         true
     }
 }

@@ -1,4 +1,5 @@
-//! A run of a cluster under a seed: clients, an operator, faults; then quiet, and every invariant is looked at.
+//! One seeded simulation run. Clients, an operator and faults act on a cluster. The cluster then
+//! settles, and every invariant is checked.
 
 use std::sync::Arc;
 
@@ -12,26 +13,27 @@ use super::users::{DURABLE, WORKER, durable};
 use super::world::World;
 use super::{invariants, rest};
 
-/// Servers of a run.
+/// The number of servers in a run.
 const N_SERVERS: u64 = 3;
-/// Bytes of a message block: small ones are filled, compacted and removed within a run.
+/// The size of a message block. It is small so that blocks are filled, compacted and removed within
+/// a run.
 const BLOCK_BYTES: u64 = 2_048;
 
-/// What a run did.
+/// The statistics of a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Figures {
-    /// Messages that were sent.
+    /// The number of messages sent.
     pub n_sent: usize,
-    /// Messages that were acknowledged.
+    /// The number of messages acknowledged.
     pub n_acknowledged: usize,
-    /// Faults that were made, and requests of the operator.
+    /// The number of injected faults and operator requests.
     pub n_faults: usize,
-    /// Deliveries.
+    /// The number of deliveries.
     pub n_deliveries: usize,
 }
 
 impl Figures {
-    /// Adds those of another run.
+    /// Adds the statistics of another run.
     pub fn add(&mut self, other: Self) {
         self.n_sent += other.n_sent;
         self.n_acknowledged += other.n_acknowledged;
@@ -40,19 +42,19 @@ impl Figures {
     }
 }
 
-/// A violation, and what the run had done.
+/// A failed run: the violation and the run's log.
 #[derive(Clone, Debug)]
 pub struct Failure {
-    /// What cannot have been.
+    /// The violation that was found.
     pub violation: Violation,
-    /// What the operator and the faults did, with their times.
+    /// The operator requests and faults of the run, with their times.
     pub log: Vec<String>,
 }
 
-/// Runs a seed. Call it on a runtime of one thread with a paused clock.
+/// Runs the simulation for one seed. Requires a single-threaded runtime with a paused clock.
 ///
 /// # Errors
-/// The first violation.
+/// Returns the first violation.
 pub async fn run(seed: u64) -> Result<Figures, Failure> {
     let mut log = Vec::new();
     let outcome = run_logged(seed, &mut log).await;
@@ -64,6 +66,7 @@ async fn run_logged(seed: u64, log: &mut Vec<String>) -> Result<Figures, Violati
     let mut world = begin(seed, &swarm).await?;
     let clients = Clients::new(world.servers(), &swarm.parts);
     let tasks = clients.begin(seed, &swarm);
+
     let random = Random::split(seed, "storm");
     let storm = Storm {
         world: &mut world,
@@ -73,20 +76,23 @@ async fn run_logged(seed: u64, log: &mut Vec<String>) -> Result<Figures, Violati
         swarm: &swarm,
     };
     let n_faults = storm.rage().await?;
+
     clients.end();
     for task in tasks {
         task.await
             .map_err(|error| Violation::Broken(format!("a client ended: {error}")))?;
     }
+
     log.push("the faults end".to_owned());
     rest::settle(&world).await?;
     log.push("all are started again".to_owned());
     rest::restart(&mut world).await?;
+
     let history = std::mem::take(&mut *clients.history.lock());
     check(&mut world, &swarm, history, n_faults).await
 }
 
-/// The cluster of a run, with its streams and consumers.
+/// Starts the cluster of a run and creates its streams and consumers.
 async fn begin(seed: u64, swarm: &Swarm) -> Result<World, Violation> {
     let mut world = World::machines(N_SERVERS, seed);
     world.host = swarm.host;
@@ -96,6 +102,7 @@ async fn begin(seed: u64, swarm: &Swarm) -> Result<World, Violation> {
         settings.snapshot_every = snapshot_every;
         settings.sync_every = sync_every;
     });
+
     for id in world.ids().to_vec() {
         if !swarm.has_folder_syncs {
             world.disk(id).lack_folder_syncs();
@@ -106,6 +113,7 @@ async fn begin(seed: u64, swarm: &Swarm) -> Result<World, Violation> {
         world.meta_leader().is_some()
     })
     .await?;
+
     for part in &swarm.parts {
         world
             .create(part.config())
@@ -134,6 +142,7 @@ async fn check(
     if let Some(what) = history.impossible.first() {
         return Err(Violation::Broken(what.clone()));
     }
+
     history.limits.insert(Part::P.name().to_owned(), KEPT);
     history
         .limits_of_subjects
@@ -143,12 +152,15 @@ async fn check(
         tracing::debug!("{} holds {:?}", part.name(), invariants::shown(&held));
         history.check(part.name(), &held)?;
     }
+
     history.check_deliveries()?;
     invariants::check_at_rest(world)?;
     rest::check_use(world, swarm, &history).await?;
+
     for id in world.ids().to_vec() {
         invariants::stop_at_rest(world, id).await?;
     }
+
     let n_acknowledged = history
         .attempts
         .iter()

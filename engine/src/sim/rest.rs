@@ -1,4 +1,4 @@
-//! What a cluster must come to once the faults have ended.
+//! Checks that a cluster recovers once the faults have ended.
 
 use std::collections::BTreeSet;
 
@@ -12,18 +12,19 @@ use super::world::World;
 use crate::api::{ConsumerInfo, Request, Response};
 use crate::core::names::ServerId;
 
-/// How long after the faults elections, catch-ups and hand-overs may take where nothing is started again.
+/// The time after the last fault for elections, catch-ups and leadership transfers to finish,
+/// without any restart.
 const SETTLED_AFTER: Duration = Duration::from_secs(15);
-/// How long the cluster has to become healthy after everybody was started again.
+/// The time within which the cluster must become healthy after all servers are restarted.
 const HEALTHY_WITHIN: Duration = Duration::from_secs(180);
-/// Time for orphans to be looked for, and for replicas to come to the same index.
+/// The time allowed for orphan cleanup and for replicas to reach the same index.
 const QUIET: Duration = Duration::from_secs(45);
-/// How long anything may take in a cluster at rest.
+/// The timeout for any operation in a cluster without faults.
 const PATIENCE: Duration = Duration::from_secs(60);
-/// The pause between two looks.
+/// The polling interval.
 const LOOK: Duration = Duration::from_millis(200);
 
-/// Waits until something holds; a violation where it does not come to that.
+/// Waits until `holds` returns `true`. A timeout is a violation.
 pub(super) async fn until(
     world: &World,
     what: &str,
@@ -35,7 +36,8 @@ pub(super) async fn until(
     Err(Violation::Broken(format!("there is never {what}")))
 }
 
-/// The faults end; nothing is started again: what went wrong shows, and what did not goes on.
+/// Ends all faults without restarting any server, and checks that failures are reported and
+/// unaffected streams keep working.
 pub(super) async fn settle(world: &World) -> Result<(), Violation> {
     world.network.heal();
     for id in world.ids() {
@@ -54,7 +56,7 @@ pub(super) async fn settle(world: &World) -> Result<(), Violation> {
     Ok(())
 }
 
-/// Starts everybody again, and waits until all are healthy.
+/// Restarts all servers and waits until they are healthy.
 pub(super) async fn restart(world: &mut World) -> Result<(), Violation> {
     for id in world.ids().to_vec() {
         invariants::stop_in_order(world, id).await?;
@@ -64,6 +66,7 @@ pub(super) async fn restart(world: &mut World) -> Result<(), Violation> {
             )));
         }
     }
+
     let deadline = Instant::now() + HEALTHY_WITHIN;
     loop {
         let unhealthy = invariants::unhealthy(world);
@@ -78,11 +81,13 @@ pub(super) async fn restart(world: &mut World) -> Result<(), Violation> {
         }
         sleep(LOOK).await;
     }
+
     sleep(QUIET).await;
     Ok(())
 }
 
-/// Uses a cluster at rest: everything answers, and everything that was there is delivered.
+/// Checks that a recovered cluster is usable: every server responds, and every stored message is
+/// delivered.
 pub(super) async fn check_use(
     world: &World,
     swarm: &Swarm,
@@ -107,7 +112,7 @@ pub(super) async fn check_use(
     Ok(())
 }
 
-/// Who was not used is gone, and nobody else.
+/// Checks that the inactive consumers, and only those, have been removed.
 async fn check_consumers(world: &World, part: Part) -> Result<(), Violation> {
     let kept = if part == Part::A {
         vec![DURABLE.to_owned()]
@@ -132,7 +137,7 @@ async fn check_consumers(world: &World, part: Part) -> Result<(), Violation> {
     }
 }
 
-/// Every message that is there was acknowledged, or is delivered now.
+/// Checks that every stored message was acknowledged earlier or is delivered now.
 async fn check_deliveries(world: &World, history: &History) -> Result<(), Violation> {
     let stream = Part::A.name();
     let held = invariants::agreed_contents(world, stream)?;
@@ -150,7 +155,7 @@ async fn check_deliveries(world: &World, history: &History) -> Result<(), Violat
     }
 }
 
-/// What is worked off leaves the queue.
+/// Drains the work queue and checks that it becomes empty.
 async fn work_off(world: &World) -> Result<(), Violation> {
     let stream = Part::W.name();
     drain(world, stream, WORKER).await?;
@@ -164,7 +169,7 @@ async fn work_off(world: &World) -> Result<(), Violation> {
     until(world, "an end of the work queue", is_empty).await
 }
 
-/// Fetches and acknowledges until nothing is left: what came.
+/// Fetches and acknowledges messages until none are left. Returns the sequences received.
 async fn drain(world: &World, stream: &str, consumer: &str) -> Result<BTreeSet<u64>, Violation> {
     let mut seen = BTreeSet::new();
     let deadline = Instant::now() + PATIENCE;
@@ -179,6 +184,7 @@ async fn drain(world: &World, stream: &str, consumer: &str) -> Result<BTreeSet<u
                 seen.insert(seq);
             }
         }
+
         let left = info(world, stream, consumer).await;
         if left
             .as_ref()

@@ -1,4 +1,4 @@
-//! The operator and the weather: what befalls a cluster while its clients work.
+//! Injects faults and operator requests into a cluster while its clients work.
 
 use std::sync::Arc;
 
@@ -18,20 +18,20 @@ use crate::core::names::ServerId;
 use crate::disk::{Fault, Operation};
 use crate::failpoint;
 
-/// How long it lasts.
+/// The duration of the fault phase.
 const LENGTH: Duration = Duration::from_secs(40);
-/// The longest pause between two strokes, in milliseconds.
+/// The longest pause between two actions, in milliseconds.
 const PAUSE_MS: u64 = 2_000;
-/// How long a named point holds a task at most, in milliseconds.
+/// The longest time for which a failpoint delays a task, in milliseconds.
 const LINGER_MS: u64 = 400;
-/// How long a fault that a power loss follows has to strike.
+/// The longest wait for a disk fault to trigger before the power loss that follows it.
 const STRIKES_WITHIN: Duration = Duration::from_secs(3);
-/// How long after it the server keeps its power at most, in milliseconds.
+/// The longest delay between a disk fault and the power loss, in milliseconds.
 const CRASH_WITHIN_MS: u64 = 600;
-/// Paths that a disk stalls at.
+/// The paths at which a disk can be stalled.
 const STALLED: [&str; 3] = ["streams", "groups", "consumers"];
 
-/// A storm.
+/// The fault injector of a run.
 pub(super) struct Storm<'a> {
     pub world: &'a mut World,
     pub random: Random,
@@ -41,7 +41,7 @@ pub(super) struct Storm<'a> {
 }
 
 impl Storm<'_> {
-    /// Rages, and then is over: how often it struck.
+    /// Injects faults and operator requests until the fault phase ends. Returns their number.
     pub(super) async fn rage(mut self) -> Result<usize, Violation> {
         let mut n_strokes = 0;
         while self.clients.started.elapsed() < LENGTH {
@@ -86,7 +86,8 @@ impl Storm<'_> {
             Stroke::BreakAndCrash => {
                 let n_before = self.world.n_write_faults(id);
                 let broken = self.break_disk(id);
-                // What the fault has left unsaid is then all that there is.
+                // Crash soon after the fault, so that any data that it silently left unsynced is
+                // lost.
                 self.world
                     .until(STRIKES_WITHIN, |world| world.n_write_faults(id) > n_before)
                     .await;
@@ -135,7 +136,8 @@ impl Storm<'_> {
         })
     }
 
-    /// Cuts the power. The others learn that at once from their connections, or by and by from its silence.
+    /// Cuts a server's power. The other servers notice either at once from their connections or
+    /// later from its silence.
     fn crash(&mut self, id: ServerId) {
         self.world.crash(id);
         if self.random.chance(50) {
@@ -148,9 +150,10 @@ impl Storm<'_> {
         }
     }
 
-    /// What an operator asks for.
+    /// Builds the operator request for an action.
     fn operation(&mut self, stroke: Stroke, id: ServerId) -> Request {
         let replicated = *self.pick(&[Part::A, Part::B]);
+
         match stroke {
             Stroke::StepDown => Request::StreamStepDown {
                 stream: replicated.name().to_owned(),
@@ -200,7 +203,7 @@ impl Storm<'_> {
         }
     }
 
-    /// One that always is, or one that comes and goes: it need not be there.
+    /// Picks a permanent or a short-lived consumer, which may not exist.
     fn some_consumer(&mut self) -> (String, String) {
         const NAMES: [&str; 6] = [DURABLE, DURABLE, KEPT_ALIVE, WAITED_FOR, "E0", "E1"];
         let mut name = (*self.pick(&NAMES)).to_owned();
@@ -225,13 +228,14 @@ impl Storm<'_> {
             ),
             other => format!("{other:?}"),
         };
-        // It goes on while the next stroke comes.
+        // The request runs concurrently with the next action.
         drop(task::spawn(async move { server.handle(request).await }));
         text
     }
 
     async fn restart(&mut self, id: ServerId) -> Result<String, Violation> {
-        // A shutdown on a disk that hangs leaves tasks behind: that is another story.
+        // Release stalls first. A shutdown on a hung disk leaves tasks behind, which is not what
+        // this action tests.
         STALLED
             .iter()
             .for_each(|path| self.world.disk(id).release(path));

@@ -1,5 +1,6 @@
-//! What a run has, drawn from its seed: each has some of the streams, faults and operations, so that what never meets in
-//! the middle of everything meets somewhere (swarm testing: Groce and others, ISSTA 2012).
+//! The features of a run, chosen from its seed. Each run has only a subset of the streams, faults
+//! and operations, so that it reaches interactions that are unlikely when everything is enabled
+//! (swarm testing: Groce and others, ISSTA 2012).
 
 use interlock_sync::random::Random;
 use interlock_sync::time::Duration;
@@ -7,30 +8,30 @@ use interlock_sync::time::Duration;
 use crate::core::config::{Retention, StreamConfig};
 use crate::raft::NodeHost;
 
-/// A stream of a run.
+/// One of the streams that a run can have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Part {
-    /// Three replicas, atomic batches, a durable consumer.
+    /// A stream with three replicas, atomic batches and a durable consumer.
     A,
-    /// Scaled down and up, moved.
+    /// A stream that is scaled down and up, and moved.
     B,
-    /// One replica, which moves.
+    /// A stream with one replica, which is moved between servers.
     C,
     /// A work queue.
     W,
-    /// The last messages only.
+    /// A stream that keeps only its latest messages.
     P,
-    /// The last messages of each subject.
+    /// A stream that keeps only the latest messages of each subject.
     S,
 }
 
-/// Messages that the stream of the last ones keeps.
+/// The message limit of stream `P`.
 pub(super) const KEPT: u64 = 20;
-/// Messages that the stream of the last ones of each subject keeps of each.
+/// The per-subject message limit of stream `S`.
 pub(super) const KEPT_OF_SUBJECT: u64 = 4;
 
 impl Part {
-    /// The stream's name.
+    /// Returns the stream's name.
     pub(super) fn name(self) -> &'static str {
         match self {
             Self::A => "A",
@@ -42,7 +43,7 @@ impl Part {
         }
     }
 
-    /// The stream's configuration at the beginning.
+    /// Returns the stream's initial configuration.
     pub(super) fn config(self) -> StreamConfig {
         let name = self.name();
         let config = StreamConfig {
@@ -51,6 +52,7 @@ impl Part {
             replicas: 3,
             ..StreamConfig::default()
         };
+
         match self {
             Self::A => StreamConfig {
                 allow_atomic: true,
@@ -78,7 +80,7 @@ impl Part {
     }
 }
 
-/// Something that befalls a cluster.
+/// A fault or an operator request that is applied to a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Stroke {
     Crash,
@@ -102,7 +104,7 @@ pub(super) enum Stroke {
 }
 
 impl Stroke {
-    /// Whether it is the operator's.
+    /// Returns `true` for an operator request and `false` for a fault.
     fn is_request(self) -> bool {
         use Stroke::{
             ConsumerRemap, ConsumerStepDown, Lifecycle, MetaStepDown, Move, Remap, Scale, StepDown,
@@ -121,7 +123,7 @@ impl Stroke {
     }
 }
 
-/// Strokes, how often each comes compared with the others, and in how many of a hundred runs there are any.
+/// Each action with its relative weight and the percentage of runs in which it is enabled.
 const STROKES: [(Stroke, u64, u64); 18] = [
     (Stroke::Crash, 4, 80),
     (Stroke::Restart, 3, 80),
@@ -143,27 +145,27 @@ const STROKES: [(Stroke, u64, u64); 18] = [
     (Stroke::Lifecycle, 3, 50),
 ];
 
-/// What a run has.
+/// The features that are enabled in a run.
 pub(super) struct Swarm {
-    /// What hosts the raft nodes.
+    /// The ownership mode of the raft nodes.
     pub host: NodeHost,
-    /// The streams.
+    /// The streams of the run.
     pub parts: Vec<Part>,
-    /// Whether there are consumers that expire.
+    /// `true` if the run has consumers that expire.
     pub has_ephemerals: bool,
-    /// Whether single messages are deleted, and now and then all.
+    /// `true` if the run deletes single messages and occasionally purges streams.
     pub has_deletions: bool,
-    /// How often snapshots are taken, where that is often.
+    /// The snapshot interval, if the run takes frequent snapshots.
     pub snapshot_every: Option<Duration>,
-    /// How often stores are synced and give space back, where that is often.
+    /// The interval of the stores' sync pass, if the run syncs and reclaims space frequently.
     pub sync_every: Option<Duration>,
-    /// Whether the disks know syncs of folders.
+    /// `true` if the disks support directory syncs.
     pub has_folder_syncs: bool,
     strokes: Vec<(Stroke, u64)>,
 }
 
 impl Swarm {
-    /// What the run of a seed has.
+    /// Chooses the features of the run for `seed`.
     pub(super) fn of(seed: u64) -> Self {
         let mut random = Random::split(seed, "swarm");
         let mut parts = vec![Part::A, Part::B, Part::C];
@@ -172,7 +174,8 @@ impl Swarm {
                 parts.push(part);
             }
         }
-        // Where the operator is busy, one change meets the next.
+
+        // In some runs the operator is busier, so that changes overlap.
         let haste = if random.chance(25) { 4 } else { 1 };
         let strokes = STROKES
             .into_iter()
@@ -181,6 +184,7 @@ impl Swarm {
         let strokes = strokes
             .map(|(stroke, weight, _)| (stroke, weight * pressed(stroke)))
             .collect();
+
         Self {
             host: host(&mut random),
             parts,
@@ -197,7 +201,7 @@ impl Swarm {
         }
     }
 
-    /// What comes next.
+    /// Picks the next action at random, by weight.
     pub(super) fn draw(&self, random: &mut Random) -> Stroke {
         let total: u64 = self.strokes.iter().map(|(_, weight)| weight).sum();
         let mut left = random.below(total);

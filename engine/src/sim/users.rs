@@ -1,4 +1,4 @@
-//! Clients of consumers.
+//! The simulated clients that use consumers.
 
 use std::sync::Arc;
 
@@ -13,23 +13,23 @@ use crate::core::api_error::ApiError;
 use crate::core::config::{AckPolicy, ConsumerConfig, DeliverPolicy};
 use crate::core::names::ConsumerKey;
 
-/// The consumer of the stream with batches.
+/// The name of the consumer of stream `A`, which has the atomic batches.
 pub(super) const DURABLE: &str = "D";
-/// The consumer of the work queue.
+/// The name of the work queue's consumer.
 pub(super) const WORKER: &str = "W";
-/// Durable consumers that expire, and are kept from it; a number follows.
+/// The name prefix of durable consumers that would expire but are kept active. A number follows it.
 pub(super) const KEPT_ALIVE: &str = "K";
 
-/// Consumers whose client takes its time over a message; a number follows.
+/// The name prefix of consumers whose client processes a message slowly. A number follows it.
 pub(super) const WAITED_FOR: &str = "L";
 
-/// After how long without activity that consumer goes.
+/// The inactivity after which a kept-alive consumer is removed.
 const THRESHOLD: Duration = Duration::from_secs(6);
-/// How much earlier a client may find it gone. A leader that has just been deposed may still answer, and what it noted of
-/// activity is gone with it.
+/// The margin by which a client may find its consumer removed early. A leader that was just deposed
+/// may still respond, and the activity that it recorded is lost.
 const SLACK: Duration = Duration::from_secs(3);
 
-/// The configuration of a consumer that never expires.
+/// Returns the configuration of a consumer that never expires.
 pub(super) fn durable(name: &str) -> ConsumerConfig {
     ConsumerConfig {
         name: name.to_owned(),
@@ -39,7 +39,7 @@ pub(super) fn durable(name: &str) -> ConsumerConfig {
     }
 }
 
-/// A request of a consumer for so many messages.
+/// Builds a request to fetch up to `batch` messages from a consumer.
 pub(super) fn fetch(stream: &str, consumer: &str, batch: u32, expires: Duration) -> Request {
     let fetch = Fetch { batch, expires };
     Request::Fetch {
@@ -49,7 +49,7 @@ pub(super) fn fetch(stream: &str, consumer: &str, batch: u32, expires: Duration)
     }
 }
 
-/// An acknowledgement.
+/// Builds an acknowledgement request.
 pub(super) fn ack(stream: &str, consumer: &str, seq: u64) -> Request {
     let (stream, consumer) = (stream.to_owned(), consumer.to_owned());
     Request::Ack {
@@ -79,7 +79,7 @@ async fn some_deliveries(
     }
 }
 
-/// Reads the stream with batches.
+/// Consumes stream `A` and acknowledges most of its messages.
 pub(super) async fn consume(clients: Arc<Clients>, mut random: Random) {
     let stream = Part::A.name();
     while !clients.is_over() {
@@ -100,7 +100,7 @@ pub(super) async fn consume(clients: Arc<Clients>, mut random: Random) {
     }
 }
 
-/// Works the queue off: what is acknowledged leaves it.
+/// Consumes the work queue, from which acknowledged messages are removed.
 pub(super) async fn work(clients: Arc<Clients>, mut random: Random) {
     let stream = Part::W.name();
     while !clients.is_over() {
@@ -119,7 +119,8 @@ pub(super) async fn work(clients: Arc<Clients>, mut random: Random) {
     }
 }
 
-/// Makes consumers, uses them for a while, deletes or leaves them, and makes them again under the same names.
+/// Creates consumers, uses them briefly, deletes or abandons them, and recreates them under the
+/// same names.
 pub(super) async fn come_and_go(clients: Arc<Clients>, mut random: Random) {
     while !clients.is_over() {
         let stream = if random.chance(50) { Part::A } else { Part::B }.name();
@@ -140,13 +141,14 @@ pub(super) async fn come_and_go(clients: Arc<Clients>, mut random: Random) {
                 },
             )
             .await;
+
         if matches!(created, Response::Consumer(_)) {
             for _ in 0..random.below(4) {
                 let _messages = some_deliveries(&clients, &mut random, stream, &name).await;
                 sleep(Duration::from_millis(random.below(500))).await;
             }
             if random.chance(20) {
-                // At the very moment at which it is found inactive, more or less.
+                // Remap the consumer at about the moment when it is found inactive.
                 let until = threshold + Duration::from_millis(random.below(600));
                 sleep(until.saturating_sub(Duration::from_millis(300))).await;
                 let remap = Request::ConsumerRemap {
@@ -162,20 +164,23 @@ pub(super) async fn come_and_go(clients: Arc<Clients>, mut random: Random) {
                 let _outcome = clients.ask(&mut random, deletion).await;
             }
         }
+
         sleep(Duration::from_millis(random.below(3_000))).await;
     }
 }
 
-/// Keeps a consumer from being inactive, by requests that do not wait, and knows when it cannot have been.
+/// Keeps a consumer active with non-waiting fetches, and reports a violation if it expires anyway.
 pub(super) async fn keep_alive(clients: Arc<Clients>, mut random: Random) {
     let stream = Part::A.name();
-    // Nothing is pending: what keeps it is that it is asked.
+    // No acknowledgements are pending, so only the fetches keep the consumer alive.
     let config = |name: &str| ConsumerConfig {
         inactive_threshold: THRESHOLD,
         ack: AckPolicy::None,
         ..durable(name)
     };
-    // Each time another one: a removal that was proposed of an earlier one has nothing to do with it.
+
+    // Use a new name each time, so that a removal proposed for an earlier consumer cannot affect
+    // this one.
     let mut count = 0_u64;
     while !clients.is_over() {
         count += 1;
@@ -187,6 +192,7 @@ pub(super) async fn keep_alive(clients: Arc<Clients>, mut random: Random) {
             stream: stream.to_owned(),
             config: config(&key.name),
         };
+
         let Response::Consumer(_) = clients.ask(&mut random, creation).await else {
             sleep(Duration::from_secs(1)).await;
             continue;
@@ -197,13 +203,15 @@ pub(super) async fn keep_alive(clients: Arc<Clients>, mut random: Random) {
     }
 }
 
-/// Uses it until it is gone: how long it had been unused, where that was not long enough.
+/// Uses a consumer until it is removed. Returns how long it had been idle if it was removed too
+/// early.
 async fn keep_one_alive(
     clients: &Clients,
     random: &mut Random,
     key: &ConsumerKey,
 ) -> Option<Duration> {
-    // A single use does not count: the timer may have found it inactive just before.
+    // A single use does not count, because the timer may have found the consumer inactive just
+    // before.
     let (mut n_uses, mut last_used) = (0, 0);
     while !clients.is_over() {
         sleep(Duration::from_secs(1)).await;
@@ -212,13 +220,14 @@ async fn keep_one_alive(
             .ask(random, fetch(&key.stream, &key.name, 1, Duration::ZERO))
             .await;
         tracing::debug!("{key} of {asked}: {response:?} at {}", clients.now());
+
         match response {
             Response::Error(error) if error != ApiError::CONSUMER_NOT_FOUND => n_uses = 0,
             Response::Fetched(_, FetchEnd::ConsumerDeleted) | Response::Error(_) => {
                 let unused = Duration::from_nanos(clients.now().saturating_sub(last_used));
                 return (n_uses > 1 && unused + SLACK < THRESHOLD).then_some(unused);
             }
-            // A removal that was proposed before this use may be committed behind it.
+            // A removal that was proposed before this use may be committed after it.
             Response::Fetched(..) if clients.servers.n_removals(key) == 0 => {
                 n_uses += 1;
                 last_used = asked;
@@ -229,21 +238,26 @@ async fn keep_one_alive(
     None
 }
 
-/// Works for long on one message that was delivered twice: as long as it is pending its consumer stays.
+/// Holds a redelivered message for a long time, and checks that its consumer is not removed while
+/// the message is pending.
 pub(super) async fn take_long(clients: Arc<Clients>, mut random: Random) {
-    // The second delivery has more time than the first one.
+    // The second delivery has a longer acknowledgement timeout than the first.
     const WAITS: [Duration; 2] = [Duration::from_secs(2), Duration::from_secs(10)];
     const WORK: Duration = Duration::from_secs(8);
-    // Each time another one: a removal that was proposed of an earlier one has nothing to do with it.
+
+    // Use a new name each time, so that a removal proposed for an earlier consumer cannot affect
+    // this one.
     let mut count = 0_u64;
     let config = |name: &str| ConsumerConfig {
         inactive_threshold: Duration::from_secs(3),
         backoff: WAITS.to_vec(),
         max_ack_pending: 1,
-        // Somewhere in the stream, so that its own numbers are others than the stream's.
+        // Start in the middle of the stream, so that consumer sequences differ from stream
+        // sequences.
         deliver: DeliverPolicy::Last,
         ..durable(name)
     };
+
     while !clients.is_over() {
         sleep(Duration::from_millis(random.below(2_000))).await;
         count += 1;
@@ -256,6 +270,7 @@ pub(super) async fn take_long(clients: Arc<Clients>, mut random: Random) {
             config: config(&key.name),
         };
         let _there_or_not = clients.ask(&mut random, creation).await;
+
         let first = take(&clients, &mut random, &key).await;
         sleep(WAITS[0] + Duration::from_millis(100)).await;
         let second = take(&clients, &mut random, &key).await;
@@ -265,7 +280,8 @@ pub(super) async fn take_long(clients: Arc<Clients>, mut random: Random) {
         let (Some(_), Some(delivery), true) = (first, second, is_again) else {
             continue;
         };
-        // A removal that was proposed before may be committed behind it.
+
+        // A removal that was proposed before this delivery may be committed after it.
         let is_kept = clients.servers.n_removals(&key) == 0;
         sleep(WORK).await;
         let seq = delivery.message.seq;

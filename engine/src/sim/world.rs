@@ -1,4 +1,4 @@
-//! A cluster to test: servers that start, stop, crash and answer.
+//! A cluster for tests, whose servers can be started, stopped, crashed and sent requests.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -22,32 +22,34 @@ use crate::server::Server;
 use crate::settings::Settings;
 use crate::stream::Stream;
 
-/// When the clock of a world begins: nanoseconds since 1970.
+/// The start time of a world's clock, in nanoseconds since the Unix epoch.
 const EPOCH_NS: u64 = 1_700_000_000_000_000_000;
-/// The pause between two looks of [`World::until`].
+/// The polling interval of [`World::until`].
 const LOOK: Duration = Duration::from_millis(10);
 
 thread_local! {
-    /// What hosts the raft nodes of the worlds that this thread makes, and how many it has made.
+    /// The raft node ownership mode for worlds created on this thread, and the number of worlds
+    /// created.
     static HOST: Cell<(NodeHost, u64)> = const { Cell::new((NodeHost::Actor, 0)) };
 }
 
-/// A change of what servers are told at their start.
+/// A callback that adjusts a server's settings before it starts.
 pub type Adjust = Arc<dyn Fn(&mut Settings) + Send + Sync>;
 
 struct Machine {
     disk: SimulatedDisk,
-    /// Writes that had failed on the disk when the server was started.
+    /// The number of write faults on the disk when the server was started.
     n_write_faults: u64,
     incarnation: u64,
     server: Option<Arc<Server>>,
 }
 
-/// The servers that run, for clients that live beside the world. Clones see the same.
+/// The running servers, for clients that run concurrently with the world. Clones share the same
+/// set.
 #[derive(Clone, Default)]
 pub struct Servers {
     running: Arc<Mutex<BTreeMap<ServerId, Arc<Server>>>>,
-    /// What those that have ended had proposed.
+    /// The consumer removals proposed by servers that have since stopped.
     removals_of_the_past: Arc<Mutex<Vec<ConsumerKey>>>,
 }
 
@@ -64,7 +66,7 @@ fn removals_of(server: &Server) -> Vec<ConsumerKey> {
 }
 
 impl Servers {
-    /// One of them, at random.
+    /// Picks a running server at random.
     pub fn draw(&self, random: &mut Random) -> Option<Arc<Server>> {
         let running = self.running.lock();
         let n_servers = running.len() as u64;
@@ -74,7 +76,7 @@ impl Servers {
             .cloned()
     }
 
-    /// Whether this is one of them.
+    /// Returns `true` if `server` is still running.
     pub(super) fn is_running(&self, server: &Arc<Server>) -> bool {
         self.running
             .lock()
@@ -82,7 +84,7 @@ impl Servers {
             .any(|running| Arc::ptr_eq(running, server))
     }
 
-    /// How often the removal of a consumer was proposed, by any of them.
+    /// Returns the number of times that any server has proposed removing the consumer.
     pub(super) fn n_removals(&self, key: &ConsumerKey) -> usize {
         let running: Vec<Arc<Server>> = self.running.lock().values().cloned().collect();
         let mut all = self.removals_of_the_past.lock().clone();
@@ -100,35 +102,36 @@ impl Servers {
     }
 }
 
-/// A cluster.
+/// A simulated cluster.
 pub struct World {
-    /// Its network.
+    /// The cluster's network.
     pub network: SimulatedNetwork,
-    /// What its draws come from.
+    /// The world's random number generator.
     pub random: Random,
     seed: u64,
     clock: WallClock,
     ids: Vec<ServerId>,
     machines: BTreeMap<ServerId, Machine>,
     servers: Servers,
-    /// What hosts the raft nodes.
+    /// The ownership mode of the raft nodes.
     pub host: NodeHost,
-    /// Changes what servers are told at their start.
+    /// The callback that adjusts each server's settings before it starts.
     pub adjust: Adjust,
 }
 
 impl World {
-    /// Has worlds that this thread makes from here on host their raft nodes so.
+    /// Sets the raft node ownership mode for the worlds that this thread creates from now on.
     pub fn host_by(host: NodeHost) {
         HOST.set((host, 0));
     }
 
-    /// How many worlds this thread has made since then.
+    /// Returns the number of worlds that this thread has created since the ownership mode was last
+    /// set.
     pub fn n_made() -> u64 {
         HOST.get().1
     }
 
-    /// A cluster of so many servers, started, with a leader of the meta layer.
+    /// Starts a cluster of `n_servers` servers and waits for a leader of the meta layer.
     pub async fn start(n_servers: u64, seed: u64) -> Self {
         let mut world = Self::machines(n_servers, seed);
         for id in world.ids.clone() {
@@ -144,11 +147,12 @@ impl World {
         world
     }
 
-    /// The same, with no server started.
+    /// Creates a cluster of `n_servers` machines without starting any server.
     pub fn machines(n_servers: u64, seed: u64) -> Self {
         crate::failpoint::clear();
         let (host, n_made) = HOST.get();
         HOST.set((host, n_made + 1));
+
         let ids: Vec<ServerId> = (1..=n_servers).map(ServerId).collect();
         let machine = |id: &ServerId| {
             (
@@ -161,6 +165,7 @@ impl World {
                 },
             )
         };
+
         Self {
             network: SimulatedNetwork::new(seed),
             random: Random::split(seed, "world"),
@@ -174,12 +179,12 @@ impl World {
         }
     }
 
-    /// The servers that run, for clients.
+    /// Returns a handle to the running servers, for clients.
     pub fn servers(&self) -> Servers {
         self.servers.clone()
     }
 
-    /// The servers.
+    /// Returns the ids of all servers.
     pub fn ids(&self) -> &[ServerId] {
         &self.ids
     }
@@ -188,12 +193,12 @@ impl World {
         self.machines.get(&id).expect("the world has this server")
     }
 
-    /// A server's disk.
+    /// Returns a server's disk.
     pub fn disk(&self, id: ServerId) -> SimulatedDisk {
         self.machine(id).disk.clone()
     }
 
-    /// Writes that have failed since a server was started.
+    /// Returns the number of writes that have failed since the server was started.
     pub fn n_write_faults(&self, id: ServerId) -> u64 {
         let machine = self.machine(id);
         machine
@@ -202,7 +207,7 @@ impl World {
             .saturating_sub(machine.n_write_faults)
     }
 
-    /// Where a server keeps everything.
+    /// Returns a server's data directory.
     pub fn folder(id: ServerId) -> PathBuf {
         PathBuf::from(format!("/{id}"))
     }
@@ -210,12 +215,12 @@ impl World {
     /// Starts a server on its disk.
     ///
     /// # Panics
-    /// Where the disk does not let it.
+    /// Panics if the server cannot start on its disk.
     pub async fn boot(&mut self, id: ServerId) {
         assert!(self.try_boot(id).await, "{id} does not start");
     }
 
-    /// The same, and whether it started.
+    /// Starts a server on its disk. Returns `true` if it started.
     pub async fn try_boot(&mut self, id: ServerId) -> bool {
         let machine = self
             .machines
@@ -227,10 +232,12 @@ impl World {
             machine.incarnation,
             Disk::in_place(Arc::new(machine.disk.clone())),
         );
+
         let mut settings = Settings::new(id, self.ids.clone(), Self::folder(id));
         settings.seed = self.seed.wrapping_mul(31).wrapping_add(incarnation);
         settings.host = self.host;
         (self.adjust)(&mut settings);
+
         let endpoint = self.network.endpoint(id, incarnation);
         match Server::start_at(settings, disk, endpoint, self.clock).await {
             Ok(server) => {
@@ -246,7 +253,8 @@ impl World {
         }
     }
 
-    /// Shuts a server down in order: how many of its tasks outlive that.
+    /// Shuts a server down gracefully. Returns the number of its tasks that are still running
+    /// afterwards.
     pub async fn stop(&mut self, id: ServerId) -> usize {
         self.servers.remove(id);
         let server = self
@@ -262,7 +270,7 @@ impl World {
         n_left
     }
 
-    /// Cuts a server's power: what was not synced may be gone.
+    /// Cuts a server's power. Data that was not synced may be lost.
     pub fn crash(&mut self, id: ServerId) {
         self.servers.remove(id);
         self.network.disconnect(id);
@@ -271,11 +279,12 @@ impl World {
             .get_mut(&id)
             .expect("the world has this server");
         machine.disk = machine.disk.after_power_loss(&mut self.random);
+
         let Some(server) = machine.server.take() else {
             return;
         };
         server.context().quit.cancel();
-        // Its raft nodes end as well: nothing of it goes on to tick.
+        // Stop the server's raft nodes too, so that none of them keeps ticking.
         if let Some(engine) = server.engine() {
             let nodes = engine
                 .groups()
@@ -289,12 +298,12 @@ impl World {
         }
     }
 
-    /// A server that runs.
+    /// Returns the server with this id, if it is running.
     pub fn server(&self, id: ServerId) -> Option<Arc<Server>> {
         self.machine(id).server.clone()
     }
 
-    /// The servers that run.
+    /// Returns the ids of the running servers.
     pub fn running(&self) -> Vec<ServerId> {
         self.ids
             .iter()
@@ -303,17 +312,17 @@ impl World {
             .collect()
     }
 
-    /// A server's engine.
+    /// Returns a server's engine.
     pub fn engine(&self, id: ServerId) -> Option<Arc<Engine>> {
         self.server(id)?.engine()
     }
 
-    /// A stream on a server.
+    /// Returns a server's replica of a stream.
     pub fn stream(&self, id: ServerId, name: &str) -> Option<Arc<Stream>> {
         self.engine(id)?.stream(name)
     }
 
-    /// A consumer on a server.
+    /// Returns a server's replica of a consumer.
     pub fn consumer(&self, id: ServerId, stream: &str, name: &str) -> Option<Arc<Consumer>> {
         self.engine(id)?.consumer(&ConsumerKey {
             stream: stream.to_owned(),
@@ -321,7 +330,7 @@ impl World {
         })
     }
 
-    /// Who leads the meta layer, by its own account.
+    /// Returns a server that considers itself the leader of the meta layer.
     pub fn meta_leader(&self) -> Option<ServerId> {
         let leads = |id: &ServerId| {
             let meta = self.engine(*id).and_then(|engine| engine.meta());
@@ -330,7 +339,7 @@ impl World {
         self.running().into_iter().find(leads)
     }
 
-    /// Who leads a stream, by its own account.
+    /// Returns a server that considers itself the stream's leader.
     pub fn stream_leader(&self, name: &str) -> Option<ServerId> {
         let leads = |id: &ServerId| {
             self.stream(*id, name)
@@ -339,7 +348,7 @@ impl World {
         self.running().into_iter().find(leads)
     }
 
-    /// Who leads a consumer, by its own account.
+    /// Returns a server that considers itself the consumer's leader.
     pub fn consumer_leader(&self, stream: &str, name: &str) -> Option<ServerId> {
         let leads = |id: &ServerId| {
             self.consumer(*id, stream, name)
@@ -348,7 +357,7 @@ impl World {
         self.running().into_iter().find(leads)
     }
 
-    /// Waits until something holds, for so long at most: whether it does.
+    /// Waits up to `limit` until `holds` returns `true`. Returns `false` on timeout.
     pub async fn until(&self, limit: Duration, holds: impl Fn(&Self) -> bool) -> bool {
         let deadline = Instant::now() + limit;
         while !holds(self) {
@@ -360,7 +369,7 @@ impl World {
         true
     }
 
-    /// A client's request to a server.
+    /// Sends a client request to the server `via`.
     pub async fn request(&self, via: ServerId, request: Request) -> Response {
         match self.server(via) {
             Some(server) => server.handle(request).await,
@@ -368,7 +377,7 @@ impl World {
         }
     }
 
-    /// A client's request to some server that runs.
+    /// Sends a client request to the first running server.
     pub async fn ask(&self, request: Request) -> Response {
         match self.running().first() {
             Some(via) => self.request(*via, request).await,
@@ -376,10 +385,10 @@ impl World {
         }
     }
 
-    /// Creates a stream that takes `<name>.>`, and waits until it is led.
+    /// Creates a stream for the subjects `<name>.>` and waits until it has a leader.
     ///
     /// # Errors
-    /// The answer, where it is not the stream's state.
+    /// Returns a description of the response if the stream was not created.
     pub async fn create_stream(&self, name: &str, replicas: u8) -> Result<(), String> {
         self.create(StreamConfig {
             name: name.to_owned(),
@@ -393,7 +402,7 @@ impl World {
     /// Creates a stream.
     ///
     /// # Errors
-    /// The answer, where it is not the stream's state.
+    /// Returns a description of the response if the stream was not created.
     pub async fn create(&self, config: StreamConfig) -> Result<(), String> {
         match self.ask(Request::StreamCreate(config)).await {
             Response::Stream(_) => Ok(()),
@@ -404,7 +413,7 @@ impl World {
     /// Creates a consumer.
     ///
     /// # Errors
-    /// The answer, where it is not the consumer's state.
+    /// Returns a description of the response if the consumer was not created.
     pub async fn create_consumer(
         &self,
         stream: &str,
@@ -422,10 +431,10 @@ impl World {
         }
     }
 
-    /// Publishes a message: its acknowledgement.
+    /// Publishes a message and returns its acknowledgement.
     ///
     /// # Errors
-    /// The answer, where it is no acknowledgement.
+    /// Returns a description of the response if it is not an acknowledgement.
     pub async fn publish(
         &self,
         via: ServerId,
@@ -443,10 +452,10 @@ impl World {
         }
     }
 
-    /// Fetches messages: their payloads, and why there are no more.
+    /// Fetches messages. Returns their sequences and the reason why the fetch ended.
     ///
     /// # Errors
-    /// The answer, where it is another.
+    /// Returns a description of the response if it is not a fetch result.
     pub async fn fetch(
         &self,
         via: ServerId,
@@ -477,7 +486,7 @@ impl World {
         }
     }
 
-    /// The payloads of a stream on a server's own disk, in order.
+    /// Returns the payloads in a server's own replica of a stream, in order.
     pub fn payloads(&self, id: ServerId, name: &str) -> Vec<Vec<u8>> {
         let Some(stream) = self.stream(id, name) else {
             return Vec::new();

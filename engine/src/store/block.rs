@@ -1,4 +1,5 @@
-//! A block: one file of records, what is not yet written to it, and the index of its messages.
+//! A block: one file of records, the buffer of its unwritten records, and the index of its
+//! messages.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -22,43 +23,48 @@ use crate::sticky::Sticky;
 pub(super) struct Block {
     pub(super) number: u64,
     pub(super) path: PathBuf,
-    /// The first write error. Set under the lock of `inner`, so that who sees it also sees what was lost.
+    /// The first write error. It is set under the lock of `inner`, so a reader that sees the error
+    /// also sees the lost range.
     pub(super) write_error: Sticky<WriteError>,
-    /// Guards all of the block; held for reads and writes of its file, never for a sync but where each call syncs.
-    /// Taken after the store's lock. Two blocks are never locked at once.
+    /// Protects all of the block's state. It is held during file reads and writes, but during a
+    /// sync only where every call syncs. It is acquired after the store's lock. Two blocks are
+    /// never locked at once.
     inner: Mutex<Inner>,
 }
 
-/// What a block's lock guards.
+/// The mutable state of a block, protected by the block's lock.
 pub(super) struct Inner {
     pub(super) header: Header,
-    /// Its file is removed, and the store's list does not have it any more.
+    /// `true` if the block's file has been removed and the store no longer lists the block.
     pub(super) is_removed: bool,
-    /// The open file, and what it was opened for.
+    /// The open file and the mode in which it was opened.
     file: Option<(Arc<dyn VfsFile>, Open)>,
     used: Instant,
-    /// Bytes of whole records in the file, header included.
+    /// The number of bytes of complete records in the file, including the header.
     pub(super) written: u64,
-    /// Bytes that a sync made durable.
+    /// The number of bytes that have been synced.
     pub(super) synced: u64,
-    /// Something was written since the last sync began.
+    /// `true` if data was written since the last sync started.
     pub(super) need_sync: bool,
-    /// Records behind `written`.
+    /// The encoded records that follow `written` and are not in the file yet.
     pub(super) pending: Vec<u8>,
     pub(super) entries: Entries,
-    /// The highest raft index of its records.
+    /// The highest raft index among the block's records.
     pub(super) last_index: u64,
-    /// Records that remove messages which may stand in blocks before this one.
+    /// The number of removal records, which may refer to messages in earlier blocks.
     pub(super) n_removals: u64,
-    /// First and last sequence that a failed write lost. Whoever sees the error takes them out of the totals.
+    /// The first and last sequence lost by a failed write. The call that sees the error subtracts
+    /// them from the totals.
     pub(super) lost: Option<(u64, u64)>,
-    /// Its file has records of messages that a cut took away.
+    /// `true` if the file still has records of messages that were truncated.
     pub(super) must_rewrite: bool,
-    /// How many blocks were reclaimed when this one was last looked through for removals to drop.
+    /// The store's count of reclaimed blocks when this block was last searched for droppable
+    /// removal records.
     pub(super) last_attempt: Option<u64>,
 }
 
-/// A write error that stays: also a missing file, which a live block cannot miss.
+/// Converts an I/O error into a sticky write error. A missing file is sticky too, because a live
+/// block must have its file.
 pub(super) fn latching(operation: &str, path: &Path, error: &io::Error) -> WriteError {
     let error = WriteError::io(operation, path, error);
     if error.class() == ErrorClass::NotFound {
@@ -68,7 +74,8 @@ pub(super) fn latching(operation: &str, path: &Path, error: &io::Error) -> Write
     }
 }
 
-/// Syncs a file. A failed sync may have dropped the pages: asking again proves nothing (W7).
+/// Syncs a file without retrying. A failed sync may have dropped the dirty pages, so a successful
+/// retry proves nothing (W7).
 fn sync_file(file: &dyn VfsFile) -> io::Result<()> {
     match file.sync() {
         Err(_) if mutant!(M66) => file.sync(),
@@ -76,14 +83,14 @@ fn sync_file(file: &dyn VfsFile) -> io::Result<()> {
     }
 }
 
-/// A sync that is owed: the file, and how much of it is written.
+/// A sync that is still to be done: the file and the number of bytes written to it.
 pub(super) struct OwedSync {
     file: Arc<dyn VfsFile>,
     written: u64,
 }
 
 impl OwedSync {
-    /// Does it.
+    /// Performs the sync.
     pub(super) fn pay(&self) -> io::Result<()> {
         sync_file(self.file.as_ref())
     }
@@ -119,8 +126,8 @@ impl Block {
         self.inner.lock()
     }
 
-    /// Fails with the error that the block has, and gives its lock back (W4). The lock makes sure that a write that fails
-    /// right then is seen whole.
+    /// Returns the block's write error, if any, and releases the lock on every path (W4). Locking
+    /// ensures that a concurrently failing write is observed in full.
     pub(super) fn look_for_error(&self) -> Result<(), WriteError> {
         let inner = self.lock();
         let Some(error) = self.write_error.get() else {
@@ -132,12 +139,12 @@ impl Block {
         Err(error)
     }
 
-    /// Keeps the first error of the block.
+    /// Stores `error` unless the block already has one, and returns the first error.
     pub(super) fn keep(&self, error: WriteError) -> WriteError {
         self.write_error.set(error).0
     }
 
-    /// Writes what is pending; an error stays with the block.
+    /// Writes the pending records. An error is stored in the block.
     pub(super) fn write(&self, inner: &mut Inner, vfs: &dyn Vfs) -> Result<(), WriteError> {
         if let Some(error) = self.write_error.get() {
             return Err(error);
@@ -145,7 +152,7 @@ impl Block {
         self.try_write(inner, vfs).map_err(|error| self.keep(error))
     }
 
-    /// Writes what is pending. After an error the block is what the file has.
+    /// Writes the pending records. After an error, the block's state is rebuilt to match the file.
     pub(super) fn try_write(&self, inner: &mut Inner, vfs: &dyn Vfs) -> Result<(), WriteError> {
         if inner.pending.is_empty() {
             return Ok(());
@@ -166,7 +173,7 @@ impl Block {
         }
     }
 
-    /// Learns from the file which records of a failed write survived (W6).
+    /// Reads the file to find out which records of a failed write survived (W6).
     fn rebuild(&self, inner: &mut Inner, vfs: &dyn Vfs, n_pending: usize) {
         inner.file = None;
         match self.read_whole(vfs) {
@@ -194,8 +201,8 @@ impl Block {
         vfs.open(&self.path, Open::Read)?.read_from(0)
     }
 
-    /// Writes the same bytes again: a sync that failed before a restart may have left them in the page cache only, where
-    /// no later sync would look at them.
+    /// Rewrites the file's contents and syncs them. A sync that failed before a restart may have
+    /// left them only in the page cache, where a later sync would skip them.
     pub(super) fn write_again(&self, inner: &mut Inner, vfs: &dyn Vfs) -> Result<(), StoreError> {
         let mut bytes = self
             .read_whole(vfs)
@@ -209,7 +216,8 @@ impl Block {
         Ok(self.sync(inner, vfs)?)
     }
 
-    /// Syncs what is written, with the lock held: where each call syncs, and before the next block begins.
+    /// Syncs the written data with the lock held. Used where every call syncs, and before the next
+    /// block is started.
     pub(super) fn sync(&self, inner: &mut Inner, vfs: &dyn Vfs) -> Result<(), WriteError> {
         let Some(owed) = self.owe_sync(inner, vfs)? else {
             return Ok(());
@@ -218,7 +226,7 @@ impl Block {
         self.settle_sync(inner, &owed, result)
     }
 
-    /// Takes over the duty to sync. Writes from here on need another sync (O-25).
+    /// Takes over the block's pending sync, if any. Later writes need another sync (O-25).
     pub(super) fn owe_sync(
         &self,
         inner: &mut Inner,
@@ -239,7 +247,7 @@ impl Block {
         }))
     }
 
-    /// Ends an owed sync that was done without the lock.
+    /// Records the result of a sync that was performed without the lock.
     pub(super) fn settle_owed(
         &self,
         owed: &OwedSync,
@@ -255,11 +263,12 @@ impl Block {
         result: io::Result<()>,
     ) -> Result<(), WriteError> {
         result.map_err(|error| self.keep(latching("sync", &self.path, &error)))?;
-        // Another call's sync of the file may have failed meanwhile: then this one proves nothing (W7).
+        // A concurrent sync of the same file may have failed, in which case this success proves
+        // nothing (W7).
         if let Some(error) = self.write_error.get() {
             return Err(error);
         }
-        // What was written since the sync began is not in it.
+        // The sync does not cover data that was written after it started.
         inner.synced = inner.synced.max(if mutant!(M96) {
             inner.written
         } else {
@@ -280,6 +289,7 @@ impl Block {
     ) -> Result<StoredMessage, StoreError> {
         let damaged =
             |what: &str| StoreError::read(&self.path, format!("offset {}: {what}", place.offset));
+
         let offset = u64::from(place.offset);
         let mut bytes = vec![0; place.length as usize];
         if let Some(begin) = offset.checked_sub(inner.written) {
@@ -296,6 +306,7 @@ impl Block {
             read_exactly(file.as_ref(), &mut bytes, offset)
                 .map_err(|error| StoreError::read(&self.path, error))?;
         }
+
         let at = Position {
             block: self.number,
             offset,
@@ -305,6 +316,7 @@ impl Block {
         if record.kind != Kind::Message || record.seq != place.seq {
             return Err(damaged("this is another record"));
         }
+
         let (subject, n_headers, n_payload) = (
             record.subject.to_owned(),
             record.headers.len(),
@@ -321,7 +333,8 @@ impl Block {
         })
     }
 
-    /// Reads the subjects of all messages, unless they are there. A half-read column is dropped.
+    /// Loads the subject ids of all messages, unless they are already in memory. On error, a
+    /// partial result is discarded.
     pub(super) fn load_subjects(
         &self,
         inner: &mut Inner,
@@ -331,6 +344,7 @@ impl Block {
         if inner.entries.has_subjects() {
             return Ok(());
         }
+
         let mut bytes = self
             .read_whole(vfs)
             .map_err(|error| StoreError::read(&self.path, error))?;
@@ -341,6 +355,7 @@ impl Block {
             bytes: &bytes,
             offset: HEADER_BYTES,
         };
+
         let mut column: Vec<SubjectId> = Vec::new();
         for (seq, offset, is_live) in inner.entries.all() {
             let found = records
@@ -354,7 +369,7 @@ impl Block {
                 StoreError::read(&self.path, format!("the record of {seq} is damaged"))
             })?;
             let id = subjects.id(record.subject);
-            // The subject of a removed message may be gone; nobody asks for its number.
+            // A removed message's subject may no longer exist. Its id is never looked up.
             match id {
                 None if is_live => {
                     return Err(StoreError::read(
@@ -365,12 +380,14 @@ impl Block {
                 id => column.push(id.unwrap_or(SubjectId::MAX)),
             }
         }
+
         inner.entries.set_subjects(column);
         inner.used = Instant::now();
         Ok(())
     }
 
-    /// Closes the file of a block that nobody used for a while. Whether nobody did.
+    /// Closes the block's file if it has been unused for `idle_after`. Returns `true` if the block
+    /// is idle.
     pub(super) fn rest(&self, inner: &mut Inner, idle_after: Duration) -> bool {
         let is_idle =
             inner.used.elapsed() >= idle_after && inner.pending.is_empty() && !inner.need_sync;
@@ -382,7 +399,7 @@ impl Block {
     }
 }
 
-/// Fills the buffer.
+/// Reads exactly enough bytes at `position` to fill `buffer`.
 fn read_exactly(file: &dyn VfsFile, buffer: &mut [u8], position: u64) -> io::Result<()> {
     let mut filled = 0;
     while filled < buffer.len() {
@@ -395,11 +412,12 @@ fn read_exactly(file: &dyn VfsFile, buffer: &mut [u8], position: u64) -> io::Res
 }
 
 impl Inner {
-    /// The open file; opened where it is not. A file opened for reading is opened again before it is written.
+    /// Returns the block's file, opening it if necessary. A read-only file is reopened for writing.
     fn open(&mut self, path: &Path, vfs: &dyn Vfs, how: Open) -> io::Result<Arc<dyn VfsFile>> {
         self.used = Instant::now();
         match &self.file {
-            // Who may write may read. A file is not opened for writing to be read: the disk may not let us any more.
+            // A writable handle also serves reads. A read never opens the file for writing, because
+            // the disk may have become read-only.
             Some((file, opened)) if *opened == Open::Write || how == Open::Read => {
                 return Ok(file.clone());
             }
@@ -410,22 +428,22 @@ impl Inner {
         Ok(file)
     }
 
-    /// Takes over the handle of the file that now has the block's name, or none.
+    /// Replaces the handle with that of the file now at the block's path, or clears it.
     pub(super) fn set_file(&mut self, file: Option<Arc<dyn VfsFile>>) {
         self.file = file.map(|file| (file, Open::Write));
     }
 
-    /// Whether its file is open.
+    /// Returns `true` if the block's file is open.
     pub(super) fn is_open(&self) -> bool {
         self.file.is_some()
     }
 
-    /// Where the next record will stand.
+    /// Returns the offset of the next record.
     pub(super) fn end(&self) -> u64 {
         self.written + self.pending.len() as u64
     }
 
-    /// Puts a record behind the others: its offset.
+    /// Appends a record to the pending buffer and returns its offset.
     pub(super) fn push(&mut self, record: &Record<'_>) -> u32 {
         let offset = self.end();
         let is_after_durable = self.pending.is_empty() && self.synced == self.written;
@@ -440,7 +458,8 @@ impl Inner {
         u32::try_from(offset).expect("blocks end long before offsets do")
     }
 
-    /// Takes back what was pushed from this offset on, unless a failed write took it along.
+    /// Discards the pending records from `offset` on, unless a failed write has already consumed
+    /// them.
     pub(super) fn take_back(&mut self, offset: u32) {
         if let Some(length) = u64::from(offset).checked_sub(self.written) {
             self.pending.truncate(length as usize);

@@ -1,7 +1,7 @@
-//! Giving space back: blocks are written anew without what was removed, and removed where nothing is left.
+//! Reclaims disk space: rewrites blocks without their removed messages, and deletes empty blocks.
 //!
-//! A removal must be durable before the message that it removes leaves its file, and the message must have left durably
-//! before the removal leaves its own.
+//! A removal record must be durable before its message is dropped from a file. The message must be
+//! durably gone before the removal record is dropped.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -19,24 +19,26 @@ use crate::core::write_error::WriteError;
 use crate::disk::{self, Open, VfsFile};
 use crate::mutant;
 
-/// Who writes a block anew.
+/// The context in which a block is rewritten.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Occasion {
-    /// A call that changes the store, with its lock held.
+    /// A mutating call, which holds the store's lock.
     Inline,
     /// The sync pass.
     Pass,
 }
 
-/// What stays besides messages.
+/// The records other than messages that a rewrite keeps.
 enum Keep {
-    /// Removals at these offsets; no marks: the next block's header says what they say.
+    /// Keeps the removal records at these offsets. Drops the `Compact` and `Skip` records, because
+    /// the next block's header has the same information.
     Removals(BTreeSet<u32>),
-    /// All removals, and marks as far as they tell of sequences up to this one.
+    /// Keeps all removal records, and clamps the `Compact` and `Skip` records to this last
+    /// sequence.
     UpTo(u64),
 }
 
-/// What becomes of a block.
+/// The action that compaction takes for a block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Fate {
     Stays,
@@ -44,13 +46,13 @@ enum Fate {
     IsRemoved,
 }
 
-/// A block that was written anew.
+/// A rewritten block: its new file and contents.
 struct Fresh {
     file: Arc<dyn VfsFile>,
     image: Image,
 }
 
-/// The bytes of a block to be, and where its messages stand.
+/// The new contents of a block and the locations of its messages.
 struct Image {
     header: Header,
     bytes: Vec<u8>,
@@ -70,7 +72,7 @@ impl Image {
 
     fn push(&mut self, record: &Record<'_>, length: u32, needed: Option<Needed>) {
         let offset = self.bytes.len() as u64;
-        // Everything in a block that is written anew was durable, and whole.
+        // Every record of a rewritten block was already durable, and every batch was complete.
         let whole = Record {
             continues: false,
             ..*record
@@ -83,6 +85,7 @@ impl Image {
             true,
             &mut self.bytes,
         );
+
         self.n_removals += u64::from(record.kind == Kind::Remove);
         if let Some(needed) = needed {
             let Record { seq, time_ns, .. } = *record;
@@ -104,7 +107,8 @@ impl Image {
 }
 
 impl Store {
-    /// Gives back the space of a run that was removed, where each call syncs; else the sync pass does.
+    /// Reclaims the space of a removed range if every call syncs. Otherwise the sync pass reclaims
+    /// it.
     pub(super) fn reclaim(&self, state: &mut State, from: u64, to: u64) -> Result<(), StoreError> {
         if state.sync != super::SyncPolicy::Always {
             return Ok(());
@@ -119,6 +123,7 @@ impl Store {
             .map(|slot| slot.block.clone())
             .collect();
         let before = state.folder_changes;
+
         for block in blocks {
             match self.fate(state, &block) {
                 Fate::Stays => {}
@@ -132,6 +137,7 @@ impl Store {
                 }
             }
         }
+
         if state.folder_changes != before {
             self.sync_folder_locked(state)?;
         }
@@ -145,8 +151,8 @@ impl Store {
         Ok(())
     }
 
-    /// The pass's part of it. Blocks may have been removed since the pass began. What is written anew is synced here
-    /// (O-27); the folder at the end of the pass.
+    /// Compacts blocks as part of the sync pass. Some may have been removed since the pass started.
+    /// Rewritten blocks are synced here (O-27), and the directory at the end of the pass.
     pub(super) fn compact_in_pass(&self, blocks: &[Arc<Block>]) -> Result<(), StoreError> {
         for block in blocks {
             if self.fate(&self.state.read(), block) == Fate::Stays {
@@ -154,7 +160,8 @@ impl Store {
             }
             crate::reach!(self, "sync_before_compact_recheck");
             match self.compact_block(block) {
-                // Nothing was changed, and what cannot be read shows where it is asked for.
+                // Nothing was changed. The read error is returned to any caller that reads the
+                // data.
                 Err(error @ StoreError::Read { .. }) => self.warn_of(&error),
                 result => result?,
             }
@@ -162,7 +169,8 @@ impl Store {
         Ok(())
     }
 
-    /// Looks again with the lock held: a block that a call removed meanwhile is no error (O-26).
+    /// Compacts a block after checking it again under the lock. It is not an error if a concurrent
+    /// call has removed the block (O-26).
     fn compact_block(&self, block: &Block) -> Result<(), StoreError> {
         let fate = {
             let state = self.state.read();
@@ -179,6 +187,7 @@ impl Store {
                 fate => fate,
             }
         };
+
         let mut state = self.state.write();
         match fate {
             Fate::Stays => Ok(()),
@@ -193,7 +202,8 @@ impl Store {
         }
     }
 
-    /// Makes the removals durable that came after the pass synced the last block. No call changes the state meanwhile.
+    /// Persists the removals made since the pass synced the last block. The caller's lock keeps the
+    /// state unchanged meanwhile.
     fn sync_last(&self, state: &State) -> Result<(), StoreError> {
         let Some(block) = state.last_block() else {
             return Ok(());
@@ -203,7 +213,8 @@ impl Store {
         Ok(block.sync(&mut inner, self.vfs())?)
     }
 
-    /// What is to become of a block. The last one grows, and what a replay may undo stays.
+    /// Decides how to compact a block. The last block is still growing and is kept, as is any block
+    /// with records that a replay may undo.
     fn fate(&self, state: &State, block: &Block) -> Fate {
         let is_last = state
             .last_block()
@@ -212,15 +223,18 @@ impl Store {
         if is_last || inner.is_removed || inner.last_index > state.reclaim_floor {
             return Fate::Stays;
         }
+
         let held_bytes = inner.entries.held_bytes(state.reclaim_floor);
         let has_messages = inner.entries.live() > 0 || held_bytes > 0;
         if !has_messages && inner.n_removals == 0 {
             return Fate::IsRemoved;
         }
+
         let all = inner.written - HEADER_BYTES as u64;
         let removals = inner.n_removals * RECORD_BYTES as u64;
         let garbage = all.saturating_sub(inner.entries.live_bytes() + held_bytes + removals);
-        // Removals can go once other blocks gave up what they remove: tried again only after that may have happened.
+        // A removal record can be dropped once earlier blocks have dropped its messages, so retry
+        // only after some block was reclaimed.
         let may_drop_removals = inner.last_attempt != Some(state.n_reclaimed);
         let is_sparse =
             garbage * 2 >= all || (may_drop_removals && (garbage + removals) * 2 >= all);
@@ -231,7 +245,7 @@ impl Store {
         }
     }
 
-    /// Writes a sparse block anew, or says that nothing of it would be left.
+    /// Rewrites a sparse block, or returns `Fate::IsRemoved` if it would be empty.
     fn write_sparse(
         &self,
         state: &State,
@@ -253,11 +267,13 @@ impl Store {
         Ok(Fate::IsWrittenAnew)
     }
 
-    /// Offsets of the removals whose messages still stand in blocks before: without them these would return.
+    /// Returns the offsets of the removal records whose messages are still in earlier blocks.
+    /// Without these records the messages would reappear.
     fn needed_removals(&self, state: &State, block: &Block) -> Result<BTreeSet<u32>, StoreError> {
         if block.lock().n_removals == 0 {
             return Ok(BTreeSet::new());
         }
+
         let bytes = block
             .read_whole(self.vfs())
             .map_err(|error| StoreError::read(&block.path, error))?;
@@ -266,7 +282,9 @@ impl Store {
             bytes: &bytes,
             offset: HEADER_BYTES,
         };
-        // A block before may have been written anew or removed, but not durably: the old one may return.
+
+        // If the directory is not synced, a crash may bring back an earlier block that was
+        // rewritten or removed.
         let is_unsure = state.folder_changes != state.folder_synced;
         let is_needed = |record: &Record<'_>| {
             let slots = state.slots_of(record.seq, record.time_ns).iter();
@@ -279,6 +297,7 @@ impl Store {
                         .has_removed_in(record.seq, record.time_ns)
                 })
         };
+
         let removals = records.filter(|(_, _, record)| record.kind == Kind::Remove);
         Ok(removals
             .filter(|(_, _, record)| is_needed(record))
@@ -286,16 +305,18 @@ impl Store {
             .collect())
     }
 
-    /// The block as it should be. Fails where a record of it cannot be read.
+    /// Builds the new contents of a block. Fails if one of its records cannot be read.
     fn image(&self, block: &Block, inner: &Inner, keep: &Keep) -> Result<Image, StoreError> {
         let bytes = block
             .read_whole(self.vfs())
             .map_err(|error| StoreError::read(&block.path, error))?;
+
         let mut header = inner.header;
         if let Keep::UpTo(last_seq) = keep {
             header.last_seq = header.last_seq.min(*last_seq);
             header.first_seq = header.first_seq.min(last_seq + 1);
         }
+
         let mut image = Image::new(header);
         let mut records = Records {
             block: block.number,
@@ -323,6 +344,7 @@ impl Store {
                 }
             }
         }
+
         if records.offset as u64 != inner.written {
             return Err(StoreError::read(
                 &block.path,
@@ -332,7 +354,8 @@ impl Store {
         Ok(image)
     }
 
-    /// Writes the block beside the old one, durably, and puts it in its place. The folder is the caller's to sync.
+    /// Writes the block to a temporary file, syncs it and renames it over the old file. The caller
+    /// must sync the directory.
     fn write_anew(
         &self,
         block: &Block,
@@ -344,6 +367,7 @@ impl Store {
             Occasion::Inline => !mutant!(M83),
             Occasion::Pass => !mutant!(M82),
         };
+
         let written = self.vfs().open(&beside, Open::Truncate).and_then(|file| {
             file.write_all_at(&image.bytes, 0)?;
             if is_synced {
@@ -352,10 +376,11 @@ impl Store {
             self.vfs().rename(&beside, &block.path)?;
             Ok(file)
         });
+
         match written {
             Ok(file) => Ok(Fresh { file, image }),
             Err(error) => {
-                // The disk is failing already; what matters is the first error.
+                // The disk is already failing, and only the first error matters.
                 let _removed = self.vfs().remove_file(&beside);
                 Err(block.keep(latching("compact", &block.path, &error)).into())
             }
@@ -374,31 +399,38 @@ impl Store {
         Ok(())
     }
 
-    /// Cuts everything behind a sequence. The last block goes first: its header ends what blocks before still say.
+    /// Removes everything after `last_seq`. The last block is rewritten first, because its header
+    /// invalidates the truncated records in earlier blocks.
     pub(super) fn truncate_to(&self, state: &mut State, last_seq: u64) -> Result<(), StoreError> {
         self.settle(state)?;
         if last_seq >= state.last_seq {
             return self.sync_last(state);
         }
+
         state.load_subjects(self.vfs(), last_seq + 1, u64::MAX)?;
         self.sync_last(state)?;
+
         if let Some(block) = state.last_block().cloned() {
             let mut image = self.image(&block, &block.lock(), &Keep::UpTo(last_seq))?;
-            // The messages that told of the last sequence may be removed, and stay out of the new file.
+            // Record the last sequence explicitly, because the messages that implied it may be
+            // removed and missing from the new file.
             let skip = Record::mark(Kind::Skip, last_seq, state.last_index);
             image.push(&skip, RECORD_BYTES as u32, None);
             let fresh = self.write_anew(&block, image, Occasion::Inline)?;
             state.forget_behind(last_seq);
             adopt(&mut block.lock(), fresh);
-            // Durable before blocks before it lose what it ends: else these could lose it and the end return.
+            // The truncation must be durable before earlier blocks are rewritten. Otherwise a crash
+            // could drop their records but restore the old end of the stream.
             state.note_reclaimed();
             self.sync_folder_locked(state)?;
         }
+
         for slot in state.slots.clone().iter().rev() {
             if slot.block.lock().must_rewrite {
                 self.cut_block(&slot.block, last_seq)?;
             }
         }
+
         state.note_reclaimed();
         self.sync_folder_locked(state)
     }
@@ -411,7 +443,8 @@ impl Store {
         Ok(())
     }
 
-    /// Writes blocks anew that have records behind a cut which a later block's header declares: a crash came between.
+    /// Completes a truncation that a crash interrupted, by rewriting the blocks with records beyond
+    /// the end that a later block's header declares.
     pub(super) fn rewrite_cut_blocks(&self) -> Result<(), StoreError> {
         let mut state = self.state.write();
         let cut: Vec<_> = state.slots.iter().map(|slot| slot.block.clone()).collect();
@@ -422,10 +455,11 @@ impl Store {
         if cut.is_empty() {
             return Ok(());
         }
-        // The later block must be durable before blocks before it lose what it ends.
+        // The later block must be durable before the earlier blocks drop the records that it
+        // invalidates.
         self.sync_folder_locked(&mut state)?;
         for block in &cut {
-            // The index does not have what was cut; nothing else is to go.
+            // The index already lacks the truncated messages, and nothing else is to be dropped.
             self.cut_block(block, u64::MAX - 1)?;
         }
         state.note_reclaimed();
@@ -433,7 +467,7 @@ impl Store {
     }
 }
 
-/// The block is what was written.
+/// Updates a block's state to match its rewritten file.
 fn adopt(inner: &mut Inner, fresh: Fresh) {
     let Fresh { file, image } = fresh;
     inner.header = image.header;

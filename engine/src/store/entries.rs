@@ -1,22 +1,24 @@
-//! The index of one block in memory: 24 bytes a message, of which 4 are dropped while the block is idle.
+//! The in-memory index of one block. It takes 24 bytes per message, 4 of which are freed while the
+//! block is idle.
 
 use super::record::RECORD_BYTES;
 use super::subjects::SubjectId;
 
-/// Highest bit of a length: the message is removed, its record is still in the file.
+/// The top bit of a length. It marks a removed message whose record is still in the file.
 const REMOVED: u32 = 1 << 31;
 
-/// A message of the block. Twenty bytes: times are split, so that nothing is aligned to eight.
+/// The index entry of one message. It takes 20 bytes, because the time is split in two to avoid
+/// 8-byte alignment.
 #[derive(Clone, Copy)]
 struct Entry {
-    /// Sequence, from the block's base on.
+    /// The sequence, relative to the block's base sequence.
     delta: u32,
     offset: u32,
     length: u32,
     time_ns: [u32; 2],
 }
 
-/// Where a message stands in its block.
+/// The location of a message in its block, with its sequence and time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Place {
     pub(super) seq: u64,
@@ -26,13 +28,14 @@ pub(super) struct Place {
 }
 
 impl Place {
-    /// Bytes of the message as totals count them.
+    /// Returns the message's size as counted in the totals.
     pub(super) fn message_bytes(&self) -> u64 {
         u64::from(self.length) - RECORD_BYTES as u64
     }
 }
 
-/// A run of messages whose removal may still be undone: the log may be replayed from before it.
+/// A range of removed messages that must be retained, because a replay of the raft log from an
+/// earlier index may undo the removal.
 #[derive(Clone, Copy, Debug)]
 struct Held {
     from: u64,
@@ -40,16 +43,16 @@ struct Held {
     index: u64,
 }
 
-/// The messages of a block whose records are in its file, in order.
+/// The messages whose records are in a block's file, in sequence order.
 #[derive(Default)]
 pub(super) struct Entries {
     base: u64,
     list: Vec<Entry>,
-    /// Number of the subject of each entry; missing while nobody needed it. Never a part of it.
+    /// The subject id of each entry, loaded on demand. Either complete or `None`.
     subjects: Option<Vec<SubjectId>>,
-    /// All entries before this are removed.
+    /// All entries before this position are removed.
     head: usize,
-    /// All entries from this on are removed.
+    /// All entries from this position on are removed.
     tail: usize,
     live: u64,
     live_bytes: u64,
@@ -57,7 +60,7 @@ pub(super) struct Entries {
 }
 
 impl Entries {
-    /// The index of a block without messages; its column of subjects is complete.
+    /// Creates the index of an empty block. Its subject column counts as loaded.
     pub(super) fn new() -> Self {
         Self {
             subjects: Some(Vec::new()),
@@ -75,7 +78,7 @@ impl Entries {
         }
     }
 
-    /// First entry of this sequence or above.
+    /// Returns the position of the first entry with sequence `seq` or higher.
     fn position(&self, seq: u64) -> usize {
         let Some(delta) = seq.checked_sub(self.base) else {
             return 0;
@@ -84,7 +87,7 @@ impl Entries {
             .partition_point(|entry| u64::from(entry.delta) < delta)
     }
 
-    /// Whether a message of this sequence can be added.
+    /// Returns `true` if `seq` is close enough to the block's base sequence to be added.
     pub(super) fn reaches(&self, seq: u64) -> bool {
         self.list.is_empty() || seq - self.base <= u64::from(u32::MAX)
     }
@@ -114,37 +117,39 @@ impl Entries {
         self.live
     }
 
-    /// Bytes of the records of the messages that are there.
+    /// Returns the total size of the records of the live messages.
     pub(super) fn live_bytes(&self) -> u64 {
         self.live_bytes
     }
 
-    /// The message of this sequence.
+    /// Returns the location of the live message with sequence `seq`.
     pub(super) fn get(&self, seq: u64) -> Option<Place> {
         let entry = self.list.get(self.position(seq))?;
         let place = self.place(entry);
         (place.seq == seq && entry.length & REMOVED == 0).then_some(place)
     }
 
-    /// Messages from a sequence on, upwards; with the subject's number where the column is there.
+    /// Iterates over the live messages from `seq` upwards, with their subject ids if those are
+    /// loaded.
     pub(super) fn from(&self, seq: u64) -> impl Iterator<Item = (Place, Option<SubjectId>)> {
         let begin = self.position(seq).max(self.head);
         (begin..self.tail).filter_map(|at| self.live_at(at))
     }
 
-    /// The message of this sequence whose record is in the file, also where it is removed.
+    /// Returns the location of message `seq` if its record is still in the file, even if the
+    /// message is removed.
     pub(super) fn kept(&self, seq: u64) -> Option<Place> {
         let place = self.place(self.list.get(self.position(seq))?);
         (place.seq == seq).then_some(place)
     }
 
-    /// Sequences of a run whose messages were there at an index, as far as their records are held: those that are there,
-    /// and those that were removed later. `limit` at most.
+    /// Returns up to `limit` sequences in a range whose messages existed at raft index `index`:
+    /// live messages, and messages removed later whose records are still retained.
     pub(super) fn as_of(&self, (from, to): (u64, u64), index: u64, limit: usize) -> Vec<u64> {
         let mut later: Vec<&Held> = self.held.iter().filter(|held| held.index > index).collect();
         later.sort_unstable_by_key(|held| held.from);
         let was_there = |seq: u64| {
-            // A message is removed once: runs do not overlap.
+            // A message is removed only once, so the ranges do not overlap.
             let at = later.partition_point(|held| held.from <= seq);
             at.checked_sub(1)
                 .is_some_and(|before| seq <= later[before].to)
@@ -162,7 +167,7 @@ impl Entries {
         seqs.map(|(seq, _)| seq).take(limit).collect()
     }
 
-    /// Messages up to a sequence, downwards.
+    /// Iterates over the live messages from `seq` downwards.
     pub(super) fn down_from(&self, seq: u64) -> impl Iterator<Item = (Place, Option<SubjectId>)> {
         let end = seq
             .checked_add(1)
@@ -183,7 +188,8 @@ impl Entries {
         })
     }
 
-    /// Removes the messages of a run and tells of each. Records above the floor are held.
+    /// Removes the messages in a range and calls `tell` for each. Their records are retained if
+    /// `index` is above `floor`.
     pub(super) fn remove(
         &mut self,
         (from, to): (u64, u64),
@@ -195,9 +201,10 @@ impl Entries {
             .checked_add(1)
             .map_or(self.list.len(), |next| self.position(next));
         let mut extends = false;
+
         for at in begin..end {
             let Some((place, subject)) = self.live_at(at) else {
-                // What was removed before is not held again.
+                // A message that was removed earlier is not retained again.
                 extends = false;
                 continue;
             };
@@ -216,10 +223,11 @@ impl Entries {
             }
             extends = true;
         }
+
         self.trim();
     }
 
-    /// Moves the ends over what is removed, so that nobody walks over it.
+    /// Moves `head` and `tail` past removed entries, so that iteration skips them.
     fn trim(&mut self) {
         let is_removed = |entry: &Entry| entry.length & REMOVED != 0;
         while self.head < self.tail && is_removed(&self.list[self.head]) {
@@ -230,7 +238,8 @@ impl Entries {
         }
     }
 
-    /// Forgets the messages behind a sequence, whose records are gone from the file, and tells of those that were there.
+    /// Drops the entries after `last_seq`, whose records are gone from the file, and calls `tell`
+    /// for each live one.
     pub(super) fn forget_behind(
         &mut self,
         last_seq: u64,
@@ -246,11 +255,13 @@ impl Entries {
                 self.live_bytes -= u64::from(place.length);
             }
         }
-        // The sequences are given out anew, and then these are other messages.
+
+        // These sequences will be reused for different messages.
         self.held.retain(|held| held.from <= last_seq);
         for held in &mut self.held {
             held.to = held.to.min(last_seq);
         }
+
         let forgets = end < self.list.len();
         self.list.truncate(end);
         if let Some(subjects) = &mut self.subjects {
@@ -261,7 +272,7 @@ impl Entries {
         forgets
     }
 
-    /// Whether a removed message of this run still has its record in the file.
+    /// Returns `true` if a removed message in the range still has its record in the file.
     pub(super) fn has_removed_in(&self, from: u64, to: u64) -> bool {
         let end = to
             .checked_add(1)
@@ -272,7 +283,8 @@ impl Entries {
             .any(|entry| entry.length & REMOVED != 0)
     }
 
-    /// Bytes of the records of messages whose removal a replay may undo; lets go of the removals that none can.
+    /// Returns the total size of the records whose removal a replay may undo. Stops retaining those
+    /// removed at or below `floor`.
     pub(super) fn held_bytes(&mut self, floor: u64) -> u64 {
         self.held.retain(|held| held.index > floor);
         let of = |held: &Held| {
@@ -289,7 +301,8 @@ impl Entries {
         self.held.iter().map(of).sum()
     }
 
-    /// Whether the record of this message must stay in the file: it is there, or its removal may be undone.
+    /// Returns the reason why a message's record must stay in the file, if any: the message is
+    /// live, or its removal may be undone.
     pub(super) fn is_needed(&self, seq: u64, offset: u32) -> Option<Needed> {
         let entry = self.list.get(self.position(seq))?;
         let place = self.place(entry);
@@ -305,17 +318,18 @@ impl Entries {
             .then_some(Needed::Held)
     }
 
-    /// The index of the same block after it was written anew: these places, in order.
+    /// Builds the block's index after a rewrite, from the new locations in sequence order.
     pub(super) fn rewritten(&self, places: &[(Place, Needed)]) -> Self {
         let mut entries = Self {
             held: self.held.clone(),
             ..Self::default()
         };
-        // The column goes: the numbers of held messages are not known any more.
+        // Carry the subject ids over from the old column, if it is loaded.
         let mut subjects = self
             .subjects
             .as_ref()
             .map(|_| Vec::with_capacity(places.len()));
+
         for (place, needed) in places {
             let known = self
                 .subjects
@@ -332,6 +346,7 @@ impl Entries {
                 entries.live_bytes -= u64::from(place.length);
             }
         }
+
         entries.subjects = subjects;
         entries.trim();
         entries
@@ -341,7 +356,7 @@ impl Entries {
         self.subjects.is_some()
     }
 
-    /// All entries, removed ones too: sequence, offset, whether it is there.
+    /// Iterates over all entries, including removed ones, as `(sequence, offset, is_live)`.
     pub(super) fn all(&self) -> impl Iterator<Item = (u64, u32, bool)> {
         let of = |entry: &Entry| {
             (
@@ -353,7 +368,7 @@ impl Entries {
         self.list.iter().map(of)
     }
 
-    /// Puts the whole column of subjects in.
+    /// Sets the subject ids of all entries.
     pub(super) fn set_subjects(&mut self, subjects: Vec<SubjectId>) {
         assert_eq!(
             subjects.len(),
@@ -363,13 +378,13 @@ impl Entries {
         self.subjects = Some(subjects);
     }
 
-    /// Gives memory back that an idle block does not need.
+    /// Frees the memory that an idle block does not need.
     pub(super) fn rest(&mut self) {
         self.subjects = None;
         self.shrink();
     }
 
-    /// Gives back what was reserved for more entries.
+    /// Frees unused capacity.
     pub(super) fn shrink(&mut self) {
         self.list.shrink_to_fit();
         self.held.shrink_to_fit();
@@ -378,7 +393,7 @@ impl Entries {
         }
     }
 
-    /// Bytes of memory.
+    /// Returns the memory usage in bytes.
     pub(super) fn memory_bytes(&self) -> usize {
         let subjects = self.subjects.as_ref().map_or(0, Vec::capacity) * size_of::<SubjectId>();
         self.list.capacity() * size_of::<Entry>()
@@ -387,12 +402,12 @@ impl Entries {
     }
 }
 
-/// Why a record stays in its file.
+/// The reason why a record must stay in its file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Needed {
-    /// The message is there.
+    /// The message is live.
     Live,
-    /// Its removal may be undone.
+    /// The message's removal may still be undone.
     Held,
 }
 
@@ -483,6 +498,7 @@ mod tests {
     fn an_index_that_was_written_anew_has_the_same_messages() {
         let mut entries = filled(4);
         entries.remove((12, 14), (9, 8), |_, _| {});
+
         let places = [
             (10, 0, Needed::Live),
             (12, 100, Needed::Held),
@@ -500,6 +516,7 @@ mod tests {
             )
         };
         let anew = entries.rewritten(&places.map(at));
+
         assert_eq!((seqs(&anew), anew.live_bytes()), (vec![10, 16], 200));
         assert!(anew.has_removed_in(11, 13) && !anew.has_removed_in(14, 14));
         assert_eq!(

@@ -1,41 +1,42 @@
-//! Errors of a store: of these only write errors stay.
+//! The errors of a store. Only write errors are sticky.
 
 use std::path::{Path, PathBuf};
 
 use crate::core::write_error::{ErrorClass, WriteError};
 
-/// Why an operation of a store failed. A fragment that completes "failed to ...".
+/// The reason why a store operation failed. Its message completes the phrase "failed to ...".
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
 pub enum StoreError {
     /// The store was closed.
     #[error("the store is closed")]
     Closed,
-    /// There is no message of this sequence.
+    /// No message has this sequence.
     #[error("no message has sequence {0}")]
     NotFound(u64),
-    /// A message or a gap came out of order.
+    /// A message or a gap arrived out of order.
     #[error("the next sequence is {expected}, not {given}")]
     Sequence {
-        /// What the store expected.
+        /// The sequence that the store expected.
         expected: u64,
-        /// What it was given.
+        /// The sequence that the caller passed.
         given: u64,
     },
     /// A message does not fit into a record.
     #[error("a record of {bytes} bytes is too large")]
     TooLarge {
-        /// The record's length.
+        /// The record's length in bytes.
         bytes: u64,
     },
-    /// Something was read that is not what was written, or could not be read at all. Nothing was changed.
+    /// Data could not be read or is corrupt. The store is unchanged.
     #[error("cannot read {}: {what}", path.display())]
     Read {
-        /// The file.
+        /// The affected file.
         path: PathBuf,
-        /// What is wrong with it.
+        /// A description of the problem.
         what: String,
     },
-    /// A write, sync, rename or removal failed, in this call or before: it is the first error that the store had.
+    /// A write, sync, rename or removal failed in this or an earlier call. Holds the store's first
+    /// error.
     #[error(transparent)]
     Write(#[from] WriteError),
 }
@@ -48,7 +49,7 @@ impl StoreError {
         }
     }
 
-    /// Its class. Limits are not the store's business: it has no error for them.
+    /// Returns the error's class. The store does not enforce limits, so it has no limit errors.
     pub fn class(&self) -> ErrorClass {
         match self {
             Self::Closed => ErrorClass::Ignored,
@@ -58,7 +59,7 @@ impl StoreError {
         }
     }
 
-    /// The write error, if it is one.
+    /// Returns the inner write error, if this is one.
     pub fn write_error(&self) -> Option<&WriteError> {
         match self {
             Self::Write(error) => Some(error),

@@ -1,4 +1,4 @@
-//! The task that writes what is pending where nobody waits for it.
+//! The background task that writes pending records when no caller flushes them.
 
 use std::sync::Arc;
 
@@ -8,14 +8,15 @@ use interlock_sync::token::Token;
 
 use super::Store;
 
-/// Pending bytes that are worth a write.
+/// The number of pending bytes that triggers an immediate write.
 const COALESCE_BYTES: usize = 16 << 10;
-/// Waits for more of them, in milliseconds: 7 at most.
+/// The successive waits for more pending bytes, in milliseconds (7 in total).
 const COALESCE_MS: [u64; 3] = [1, 2, 4];
 
-/// Writes what is pending, in batches, until the token is cancelled or the store is closed. It does not sync.
+/// Writes pending records in batches until `quit` is cancelled or the store is closed. Does not
+/// sync.
 ///
-/// An error stays with the block; the next call that changes the store, or the next sync pass, brings it up (W5).
+/// An error is stored in the block. The next mutating call or sync pass reports it (W5).
 pub async fn flusher(store: Arc<Store>, quit: Token) {
     loop {
         select! {
@@ -24,6 +25,7 @@ pub async fn flusher(store: Arc<Store>, quit: Token) {
             () = store.closed.cancelled() => return,
             () = store.pending.notified() => {}
         }
+
         let mut seen = 0;
         for wait_ms in COALESCE_MS {
             let pending = store.pending_bytes();
@@ -34,10 +36,12 @@ pub async fn flusher(store: Arc<Store>, quit: Token) {
             }
             sleep(Duration::from_millis(wait_ms)).await;
         }
+
         if seen == 0 {
-            // Whoever accepted it has flushed it.
+            // The caller that added the records has already flushed them.
             continue;
         }
+
         let folder = store.folder().to_owned();
         let (disk, writer) = (store.options.disk.clone(), store.clone());
         disk.run(&folder, move |_| writer.write_pending()).await;

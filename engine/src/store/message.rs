@@ -1,4 +1,4 @@
-//! What goes into a store and comes out of it.
+//! The types that a store accepts and returns.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -7,32 +7,33 @@ use bytes::Bytes;
 
 use crate::disk::Disk;
 
-/// When what was written becomes durable.
+/// The policy for making writes durable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SyncPolicy {
-    /// Before each mutating call returns.
+    /// Sync before each mutating call returns.
     Always,
-    /// When somebody flushes: before a snapshot, before acknowledgements of a batch, in each sync pass.
+    /// Sync on each flush: before a snapshot, before a batch is acknowledged, and in each sync
+    /// pass.
     OnFlush,
 }
 
-/// Where and how a store keeps its messages.
+/// The configuration of a store.
 #[derive(Clone)]
 pub struct StoreOptions {
-    /// Its folder; nobody else's files are in there.
+    /// The store's directory, which must contain no other files.
     pub folder: PathBuf,
-    /// The disk.
+    /// The disk that holds the directory.
     pub disk: Disk,
-    /// Bytes of a block file after which the next one begins.
+    /// The size of a block file, in bytes, after which a new block is started.
     pub block_bytes: u64,
-    /// When writes become durable.
+    /// The policy for making writes durable.
     pub sync: SyncPolicy,
-    /// How long a block's file stays open without use.
+    /// The time after which an unused block's file is closed.
     pub idle_after: Duration,
 }
 
 impl StoreOptions {
-    /// Medium blocks, durable when flushed.
+    /// Creates default options: medium-sized blocks that are synced on flush.
     pub fn new(folder: impl AsRef<Path>, disk: Disk) -> Self {
         Self {
             folder: folder.as_ref().to_owned(),
@@ -44,62 +45,62 @@ impl StoreOptions {
     }
 }
 
-/// A message on its way into a store.
+/// A message to append to a store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NewMessage<'a> {
-    /// One more than the last one.
+    /// The sequence, which must be one more than the store's last sequence.
     pub seq: u64,
-    /// Raft index of the entry that carries it; 0 in a stream without a group.
+    /// The raft index of the entry that carries the message, or 0 in an unreplicated stream.
     pub index: u64,
-    /// When it was published, in nanoseconds since 1970.
+    /// The publish time, in nanoseconds since the Unix epoch.
     pub time_ns: u64,
-    /// Its subject, at most 65,535 bytes.
+    /// The subject, at most 65,535 bytes long.
     pub subject: &'a str,
-    /// Its headers, encoded.
+    /// The encoded headers.
     pub headers: &'a [u8],
-    /// Its payload.
+    /// The payload.
     pub payload: &'a [u8],
 }
 
-/// A message as it was stored.
+/// A message that was read from a store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StoredMessage {
-    /// Its sequence.
+    /// The message's sequence.
     pub seq: u64,
-    /// When it was published, in nanoseconds since 1970.
+    /// The publish time, in nanoseconds since the Unix epoch.
     pub time_ns: u64,
-    /// Its subject.
+    /// The message's subject.
     pub subject: String,
-    /// Its headers, encoded.
+    /// The encoded headers.
     pub headers: Bytes,
-    /// Its payload.
+    /// The payload.
     pub payload: Bytes,
 }
 
-/// What a store holds.
+/// A summary of a store's contents.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Totals {
-    /// Messages.
+    /// The number of messages.
     pub messages: u64,
-    /// Bytes of their subjects, headers and payloads.
+    /// The total size of all subjects, headers and payloads, in bytes.
     pub bytes: u64,
-    /// Sequence of the first message; without messages one more than the last sequence.
+    /// The sequence of the first message, or the last sequence plus one if the store is empty.
     pub first_seq: u64,
-    /// The last sequence that was given out, also where its message is gone.
+    /// The last assigned sequence, even if that message has been removed.
     pub last_seq: u64,
-    /// Time of the first message; 0 without messages.
+    /// The time of the first message, or 0 if the store is empty.
     pub first_time_ns: u64,
-    /// Time of the last message that is there; 0 without messages.
+    /// The time of the last remaining message, or 0 if the store is empty.
     pub last_time_ns: u64,
 }
 
-/// What a store holds of one subject.
+/// A summary of a store's messages on one subject.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct SubjectTotals {
-    /// Messages.
+    /// The number of messages.
     pub messages: u64,
-    /// Sequence of the first one; 0 without messages.
+    /// The sequence of the first message, or 0 if there are none.
     pub first_seq: u64,
-    /// Sequence of the last one; 0 without messages.
+    /// The sequence of the last message, or 0 if there are none.
     pub last_seq: u64,
 }

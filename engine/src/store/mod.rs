@@ -1,9 +1,11 @@
-//! The message store of a stream: block files, the index in memory, and write errors that stay.
+//! The message store of a stream: block files, an in-memory index, and sticky write errors.
 //!
-//! `docs/engine/store-format.md` has the format and the rules. The log of a raft group is kept elsewhere.
+//! `docs/engine/store-format.md` describes the format and the rules. A raft group's log is stored
+//! separately.
 //!
-//! Methods are synchronous and may wait for the disk; `flush`, `sync_pass`, `open`, `truncate` and `close` do so for
-//! long, and belong into `Disk::run`. Locks: sync → store → block, and nothing below a block.
+//! Methods are synchronous and may block on the disk. `flush`, `sync_pass`, `open`, `truncate` and
+//! `close` can block for a long time and belong in `Disk::run`. The lock order is sync → store →
+//! block, and no lock is acquired under a block's lock.
 
 mod block;
 mod compaction;
@@ -38,38 +40,41 @@ use crate::sticky::Sticky;
 use crate::throttle::Throttle;
 use state::State;
 
-/// What a test does at a named point of a store.
+/// A callback that a test runs at named points in the store's code.
 #[cfg(feature = "mutation")]
 pub type Hook = Arc<dyn Fn(&'static str) + Send + Sync>;
 
 /// The messages of one stream on one server.
 pub struct Store {
     options: StoreOptions,
-    /// Guards the blocks' order, the totals and the subjects. Held for one call; over syncs only where each call syncs.
+    /// Protects the block list, the totals and the subjects. It is held for one call, and during a
+    /// sync only where every call syncs.
     state: RwLock<State>,
-    /// One flush or sync pass at a time. Taken before the store's lock.
+    /// Allows only one flush or sync pass at a time. Acquired before the store's lock.
     sync: Mutex<()>,
     /// The first write error. Set under the store's lock (W3).
     write_error: Sticky<WriteError>,
-    /// What failed writes lost, first and last sequence.
+    /// The first and last sequence lost by failed writes.
     lost: Sticky<(u64, u64)>,
-    /// Told when there is something to write.
+    /// Notified when there are pending records to write.
     pending: Notify,
-    /// Cancelled when it is closed.
+    /// Cancelled when the store is closed.
     closed: Token,
-    /// What cannot be read is asked for again and again.
+    /// Rate-limits warnings about read errors, since unreadable data is requested repeatedly.
     unreadable: Throttle,
     #[cfg(feature = "mutation")]
     hook: Mutex<Option<Hook>>,
 }
 
 impl Store {
-    /// Opens a store, or makes it: whatever a crash left behind is a store again.
+    /// Opens or creates a store, recovering from any crash.
     ///
-    /// With `replay_from`, everything that was recorded at a higher raft index is undone: the group's log says it again.
+    /// With `replay_from`, all changes recorded at a higher raft index are undone, because the
+    /// group's log will replay them.
     ///
     /// # Errors
-    /// A write error of the repair; a read error where something is damaged that was durable. Then nothing was changed.
+    /// Returns a write error if the repair fails. Returns a read error, and changes nothing, if
+    /// durable data is corrupt.
     pub fn open(options: StoreOptions, replay_from: Option<u64>) -> Result<Arc<Self>, StoreError> {
         let state = recovery::recover(&options, replay_from)?;
         let store = Self {
@@ -86,65 +91,67 @@ impl Store {
         };
         store.rewrite_cut_blocks()?;
         if store.options.sync == SyncPolicy::Always {
-            // A crashed process may have left the last block, and its name, in the page cache only.
+            // After a process crash, the last block and its directory entry may exist only in the
+            // page cache.
             store.flush()?;
         }
         Ok(Arc::new(store))
     }
 
-    /// The first write error that the store had.
+    /// Returns the store's first write error, if any.
     pub fn write_error(&self) -> Option<WriteError> {
         self.write_error.get()
     }
 
-    /// First and last sequence of messages that were accepted and then lost by a failed write.
+    /// Returns the first and last sequence of the messages that were accepted and then lost by a
+    /// failed write.
     pub fn lost_range(&self) -> Option<(u64, u64)> {
         self.lost.get()
     }
 
-    /// Brings up what the flusher has left with its block, as a call that changes something does (W5).
+    /// Reports an error that the flusher left in its block, as any mutating call would (W5).
     ///
     /// # Errors
-    /// A write error from before.
+    /// Returns an earlier write error.
     pub fn look_for_error(&self) -> Result<(), StoreError> {
         self.mutate(|_| Ok(()))
     }
 
-    /// Warns of what could not be read, where nobody else tells of it; not each time.
+    /// Logs a rate-limited warning for a read error that is not reported elsewhere.
     pub(crate) fn warn_of(&self, error: &StoreError) {
         if let Some(n_unsaid) = self.unreadable.admit() {
             tracing::warn!(%error, n_unsaid, folder = %self.options.folder.display(), "the store cannot read");
         }
     }
 
-    /// Its folder.
+    /// Returns the store's directory.
     pub fn folder(&self) -> &Path {
         &self.options.folder
     }
 
-    /// Has records become durable from here on as told.
+    /// Sets the sync policy for subsequent writes.
     pub fn set_sync(&self, sync: SyncPolicy) {
         self.state.write().sync = sync;
     }
 
-    /// Allows that space of messages is reclaimed which were removed at this raft index or before: a snapshot that
-    /// covers it is durable, so the log is never replayed from below. Another call may take that back, for what has not
-    /// been reclaimed: a stream that had no log gets one.
+    /// Allows reclaiming the space of messages removed at or before this raft index. A durable
+    /// snapshot must cover the index, so that the log is never replayed from below it. A later call
+    /// may lower the floor for data not yet reclaimed, as when an unreplicated stream gets a log.
     pub fn set_reclaim_floor(&self, index: u64) {
         self.state.write().reclaim_floor = index;
     }
 
-    /// Flushes and closes: every later call fails. The files stay.
+    /// Flushes and closes the store, after which every call fails. The files stay on disk.
     ///
     /// # Errors
-    /// The flush's. The store is closed all the same.
+    /// Fails if the flush fails. The store is closed in any case.
     pub fn close(&self) -> Result<(), StoreError> {
         let _one_at_a_time = self.sync.lock();
         let settled = match self.mutate(|state| self.settle(state)) {
             Err(StoreError::Closed) => return Ok(()),
             settled => settled,
         };
-        // Closed before it is flushed: nothing is accepted that the flush would miss.
+        // Close before flushing, so that no write is accepted that the flush would miss.
         let blocks: Vec<_> = {
             let mut state = self.state.write();
             state.is_closed = true;
@@ -158,10 +165,10 @@ impl Store {
         flushed
     }
 
-    /// Closes without a flush and removes the files.
+    /// Closes the store without flushing and removes its files.
     ///
     /// # Errors
-    /// The removal's. Files that are gone are no error.
+    /// Fails if the removal fails. Files that are already missing are not an error.
     pub fn delete(&self) -> Result<(), StoreError> {
         let _no_pass_in_between = self.sync.lock();
         let mut state = self.state.write();
@@ -183,7 +190,8 @@ impl Store {
         self.options.disk.vfs().as_ref()
     }
 
-    /// A mutating call: lock, look for errors, act, keep the error (W2, W3).
+    /// Runs a mutating call: locks the state, checks for errors, runs `act`, and latches any write
+    /// error (W2, W3).
     fn mutate<T>(
         &self,
         act: impl FnOnce(&mut State) -> Result<T, StoreError>,
@@ -196,7 +204,8 @@ impl Store {
         self.keep(&mut state, result)
     }
 
-    /// The same for calls that maintain: purge, compact, truncate, remove. Their callers get the error (W16).
+    /// Runs a maintenance call (purge, compact, truncate or remove) through `mutate`. Errors are
+    /// returned to the caller (W16).
     fn maintain<T: Default>(
         &self,
         act: impl FnOnce(&mut State) -> Result<T, StoreError>,
@@ -207,7 +216,7 @@ impl Store {
         }
     }
 
-    /// Whether the store may be changed. Asked with the lock held (O-17).
+    /// Fails if the store is closed or has a write error. Must be called with the lock held (O-17).
     fn look(&self, state: &State) -> Result<(), StoreError> {
         if state.is_closed {
             return Err(StoreError::Closed);
@@ -215,13 +224,14 @@ impl Store {
         if let Some(error) = self.write_error.get() {
             return Err(error.into());
         }
-        // The flusher leaves its error in the block that it wrote, which is the last one (W5).
+        // The flusher stores its error in the block that it wrote, which is the last block (W5).
         Ok(state
             .last_block()
             .map_or(Ok(()), |block| block.look_for_error())?)
     }
 
-    /// The one place where results leave the lock: a write error is kept, the first one is what everybody gets.
+    /// Latches a write error in `result` and replaces it with the store's first error. Every result
+    /// passes through here before the lock is released.
     fn keep<T>(&self, state: &mut State, result: Result<T, StoreError>) -> Result<T, StoreError> {
         let error = match result {
             Err(StoreError::Write(error)) => error,
@@ -239,7 +249,8 @@ impl Store {
         Err(kept.into())
     }
 
-    /// Takes what a failed write lost out of the state: it is what the disk has (W6).
+    /// Removes the messages lost by a failed write from the state, so that it matches the disk
+    /// (W6).
     fn settle_lost(&self, state: &mut State) {
         let lost = state
             .last_block()
@@ -255,7 +266,7 @@ impl Store {
         recovery::block_path(&self.options.folder, number)
     }
 
-    /// A named point where a test may act. No lock is held there, unless the name says so.
+    /// Runs the test hook at a named point. No lock is held at a point unless its name says so.
     #[cfg(feature = "mutation")]
     fn reach(&self, point: &'static str) {
         let hook = self.hook.lock().clone();
@@ -264,7 +275,7 @@ impl Store {
         }
     }
 
-    /// Calls this at each named point from here on, on the thread that comes there.
+    /// Sets the hook to call at each named point, on the thread that reaches the point.
     #[cfg(feature = "mutation")]
     pub fn set_hook(&self, hook: Option<Hook>) {
         *self.hook.lock() = hook;

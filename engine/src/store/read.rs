@@ -1,4 +1,5 @@
-//! Calls that read. None of them looks at write errors (W8), and none of their errors stays (I-S16).
+//! The store's read methods. They ignore write errors (W8), and their own errors are not sticky
+//! (I-S16).
 
 use super::Store;
 use super::error::StoreError;
@@ -7,19 +8,19 @@ use super::state::State;
 use super::subjects::Filter;
 
 impl Store {
-    /// The message of this sequence.
+    /// Reads the message with sequence `seq`.
     ///
     /// # Errors
-    /// There is none, or it cannot be read.
+    /// Fails if the message does not exist or cannot be read.
     pub fn load(&self, seq: u64) -> Result<StoredMessage, StoreError> {
         let state = self.open_state()?;
         self.read_at(&state, seq)
     }
 
-    /// The first message at or above a sequence that fits the filter.
+    /// Reads the first message at or after `from_seq` that matches the filter.
     ///
     /// # Errors
-    /// Its block cannot be read.
+    /// Fails if the message's block cannot be read.
     pub fn next(
         &self,
         from_seq: u64,
@@ -27,6 +28,7 @@ impl Store {
     ) -> Result<Option<StoredMessage>, StoreError> {
         let state = self.open_state()?;
         let wanted = Filter::new(filter, &state.subjects);
+
         let place = match wanted {
             Filter::Nothing => None,
             Filter::One(id)
@@ -46,16 +48,18 @@ impl Store {
             }
             Filter::All | Filter::Pattern(_) => state.next(self.vfs(), from_seq, wanted)?,
         };
+
         place
             .map(|place| self.read_at(&state, place.seq))
             .transpose()
     }
 
-    /// Sequences of a run whose messages were there at a raft index: `limit` at most. Of those that
-    /// were removed since, the ones whose removal may still be undone (see [`Self::set_reclaim_floor`]).
+    /// Returns up to `limit` sequences in a range whose messages existed at raft index `index`.
+    /// Messages removed since then are included only while their removal may still be undone (see
+    /// [`Self::set_reclaim_floor`]).
     ///
     /// # Errors
-    /// The store is closed.
+    /// Fails if the store is closed.
     pub fn seqs_as_of(
         &self,
         run: (u64, u64),
@@ -65,10 +69,10 @@ impl Store {
         Ok(self.open_state()?.as_of(run, index, limit))
     }
 
-    /// The message of this sequence as long as its record is in a file, also where it is removed.
+    /// Reads message `seq` if its record is still in a file, even if the message is removed.
     ///
     /// # Errors
-    /// Its block cannot be read.
+    /// Fails if the message's block cannot be read.
     pub fn load_kept(&self, seq: u64) -> Result<Option<StoredMessage>, StoreError> {
         let state = self.open_state()?;
         let Some((block, place)) = state.find_kept(seq) else {
@@ -77,10 +81,11 @@ impl Store {
         block.read(&mut block.lock(), self.vfs(), place).map(Some)
     }
 
-    /// What the index knows of a message: nothing is read where the block's subjects are in memory.
+    /// Returns a message's metadata from the index. Does not read the disk if the block's subjects
+    /// are in memory.
     ///
     /// # Errors
-    /// Its block cannot be read.
+    /// Fails if the message's block cannot be read.
     pub fn described(&self, seq: u64) -> Result<Option<Described>, StoreError> {
         let state = self.open_state()?;
         let found = state.described(self.vfs(), seq)?;
@@ -92,10 +97,10 @@ impl Store {
         }))
     }
 
-    /// Sequence of the first message at or above another one that fits the filter.
+    /// Returns the sequence of the first message at or above `seq` that matches the filter.
     ///
     /// # Errors
-    /// Its block cannot be read.
+    /// Fails if the message's block cannot be read.
     pub fn seq_at_or_above(
         &self,
         seq: u64,
@@ -106,10 +111,10 @@ impl Store {
         Ok(found.map(|place| place.seq))
     }
 
-    /// Sequence of the last message at or below another one that fits the filter.
+    /// Returns the sequence of the last message at or below `seq` that matches the filter.
     ///
     /// # Errors
-    /// Its block cannot be read.
+    /// Fails if the message's block cannot be read.
     pub fn seq_at_or_below(
         &self,
         seq: u64,
@@ -120,10 +125,10 @@ impl Store {
         Ok(found.map(|place| place.seq))
     }
 
-    /// The newest message of a subject.
+    /// Reads the newest message of a subject.
     ///
     /// # Errors
-    /// Its block cannot be read; or the index names a message that is not there.
+    /// Fails if the message's block cannot be read, or if the index refers to a missing message.
     pub fn last_of(&self, subject: &str) -> Result<Option<StoredMessage>, StoreError> {
         let mut missed = None;
         loop {
@@ -132,7 +137,7 @@ impl Store {
                 return Ok(None);
             }
             match self.load(totals.last_seq) {
-                // It was removed meanwhile: another one is the last.
+                // The message was removed concurrently, so look up the new last message.
                 Err(StoreError::NotFound(seq)) if missed != Some(seq) => missed = Some(seq),
                 Err(StoreError::NotFound(seq)) => {
                     let reason = format!(
@@ -145,20 +150,20 @@ impl Store {
         }
     }
 
-    /// What the store holds.
+    /// Returns a summary of the store's contents.
     pub fn totals(&self) -> Totals {
         self.state.read().totals()
     }
 
-    /// The highest raft index of a record.
+    /// Returns the highest raft index of any record.
     pub fn last_index(&self) -> u64 {
         self.state.read().last_index
     }
 
-    /// What the store holds of a subject.
+    /// Returns a summary of the messages on one subject.
     ///
     /// # Errors
-    /// A block cannot be read.
+    /// Fails if a block cannot be read.
     pub fn subject_totals(&self, subject: &str) -> Result<SubjectTotals, StoreError> {
         {
             let state = self.open_state()?;
@@ -172,7 +177,8 @@ impl Store {
                 Some(None) => {}
             }
         }
-        // Looked for under the exclusive lock, so that it can be kept; the subject may be another one by then.
+        // Search under the write lock so that the result can be cached. Look the subject up again,
+        // because its id may have changed.
         let mut state = self.state.write();
         let Some(id) = state.subjects.id(subject) else {
             return Ok(SubjectTotals::default());
@@ -182,16 +188,17 @@ impl Store {
         Ok(totals)
     }
 
-    /// How many messages fit a filter, and the sequence of the first one at or above `from_seq`.
+    /// Counts the messages at or above `from_seq` that match the filter.
     ///
     /// # Errors
-    /// A block cannot be read.
+    /// Fails if a block cannot be read.
     pub fn count(&self, from_seq: u64, filter: Option<&str>) -> Result<u64, StoreError> {
         let state = self.open_state()?;
         state.count(self.vfs(), from_seq, Filter::new(filter, &state.subjects))
     }
 
-    /// Bytes of memory that the index takes, of the open handles, and of the files: for health and tests.
+    /// Returns the store's usage of memory, file handles and disk space, for health checks and
+    /// tests.
     pub fn usage(&self) -> Usage {
         let state = self.state.read();
         let mut usage = Usage {
@@ -224,32 +231,32 @@ impl Store {
     }
 }
 
-/// A message as the index knows it.
+/// The metadata that the index has about a message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Described {
-    /// Its sequence.
+    /// The message's sequence.
     pub seq: u64,
-    /// Its subject.
+    /// The message's subject.
     pub subject: String,
-    /// Bytes of its subject, headers and payload as they are stored.
+    /// The stored size of the subject, headers and payload, in bytes.
     pub bytes: u64,
-    /// When it was published, in nanoseconds since 1970.
+    /// The publish time, in nanoseconds since the Unix epoch.
     pub time_ns: u64,
 }
 
-/// What a store takes up.
+/// The resource usage of a store.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Usage {
-    /// Bytes of the index in memory.
+    /// The size of the in-memory index, in bytes.
     pub index_bytes: usize,
-    /// Bytes that are not written yet.
+    /// The number of bytes that are not written yet.
     pub pending_bytes: usize,
-    /// Bytes of block files.
+    /// The total size of the block files, in bytes.
     pub file_bytes: u64,
-    /// Blocks.
+    /// The number of blocks.
     pub n_blocks: usize,
-    /// Block files that are open.
+    /// The number of open block files.
     pub n_open_files: usize,
-    /// Subjects that have messages.
+    /// The number of subjects that have messages.
     pub n_subjects: usize,
 }

@@ -1,26 +1,27 @@
-//! Bytes of a block file: its header and its records. `docs/engine/store-format.md` draws them.
+//! The format of a block file: its header and records. `docs/engine/store-format.md` has diagrams.
 
-/// Bytes of a block's header.
+/// The size of a block's header.
 pub(super) const HEADER_BYTES: usize = 64;
-/// Bytes of a record before its subject.
+/// The size of a record's fixed fields, which precede the subject.
 pub(super) const RECORD_BYTES: usize = 40;
 const MAGIC: &[u8; 8] = b"ilkstore";
 const VERSION: u32 = 1;
-/// Flag of a record: everything before it in its block was durable when it was made.
+/// A record flag: all earlier data in the block was durable when this record was created.
 const AFTER_DURABLE: u8 = 1;
-/// Flag of a record: the next one belongs to it, and neither counts without the other.
+/// A record flag: the next record belongs to the same atomic batch, and neither is valid without
+/// the other.
 const CONTINUES: u8 = 1 << 1;
 
-/// What a record says.
+/// The type of a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     /// A message.
     Message = 1,
-    /// The messages from `seq` to `time_ns` are removed.
+    /// Removes the messages from sequence `seq` to the sequence stored in `time_ns`.
     Remove = 2,
-    /// Everything below `seq` is removed; the last sequence is at least `seq - 1`.
+    /// Removes all messages below `seq` and raises the last sequence to at least `seq - 1`.
     Compact = 3,
-    /// The last sequence is `seq`, without a message.
+    /// Sets the last sequence to `seq` without storing a message.
     Skip = 4,
 }
 
@@ -32,7 +33,7 @@ impl Kind {
     }
 }
 
-/// A record; the slices are those of the buffer that it was read from.
+/// A record. Its slices borrow from the buffer that it was read from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Record<'a> {
     pub(super) kind: Kind,
@@ -42,12 +43,13 @@ pub(super) struct Record<'a> {
     pub(super) subject: &'a str,
     pub(super) headers: &'a [u8],
     pub(super) payload: &'a [u8],
-    /// Whether the next record of the block belongs to it: a batch is there as a whole or not at all.
+    /// `true` if the block's next record belongs to the same batch. A batch is stored completely or
+    /// not at all.
     pub(super) continues: bool,
 }
 
 impl<'a> Record<'a> {
-    /// A record that is no message.
+    /// Creates a record that carries no message.
     pub(super) fn mark(kind: Kind, seq: u64, index: u64) -> Self {
         Self {
             kind,
@@ -61,7 +63,7 @@ impl<'a> Record<'a> {
         }
     }
 
-    /// The removal of a run of messages.
+    /// Creates a record that removes a range of messages.
     pub(super) fn removal(from: u64, to: u64, index: u64) -> Self {
         Self {
             time_ns: to,
@@ -69,17 +71,17 @@ impl<'a> Record<'a> {
         }
     }
 
-    /// Bytes of the record; `None` where a field does not fit.
+    /// Returns the encoded size of the record, or `None` if a field is too large.
     pub(super) fn length(&self) -> Option<u32> {
         let fits = self.subject.len() <= usize::from(u16::MAX);
         let bytes = RECORD_BYTES + self.subject.len() + self.headers.len() + self.payload.len();
-        // The highest bit of a length is the mark of a removed message in the index.
+        // The index uses the top bit of a length to mark a removed message.
         u32::try_from(bytes)
             .ok()
             .filter(|bytes| fits && *bytes <= u32::MAX >> 1)
     }
 
-    /// Appends the record, which will stand at this position of this block.
+    /// Appends the encoded record to `into`. `at` is the position that it will have on disk.
     pub(super) fn encode(&self, at: Position, is_after_durable: bool, into: &mut Vec<u8>) {
         let begin = into.len();
         let length = self
@@ -102,12 +104,14 @@ impl<'a> Record<'a> {
         into[begin + 4..begin + 8].copy_from_slice(&checksum.to_le_bytes());
     }
 
-    /// The record at the beginning of these bytes, and its length; `None` where there is no whole one.
+    /// Decodes the record at the start of `bytes` and returns it with its length. Returns `None` if
+    /// there is no complete, valid record.
     pub(super) fn decode(at: Position, bytes: &'a [u8]) -> Option<(Self, u32)> {
         let length = u32_at(bytes, 0)?;
         let bytes = bytes
             .get(..length as usize)
             .filter(|bytes| bytes.len() >= RECORD_BYTES)?;
+
         let kind = Kind::of(bytes[8])?;
         let subject_end = RECORD_BYTES + usize::from(u16::from_le_bytes([bytes[10], bytes[11]]));
         let headers_end = subject_end.checked_add(u32_at(bytes, 12)? as usize)?;
@@ -115,9 +119,11 @@ impl<'a> Record<'a> {
             bytes.get(RECORD_BYTES..subject_end)?,
             bytes.get(subject_end..headers_end)?,
         );
+
         if at.checksum(&bytes[8..]) != u32_at(bytes, 4)? {
             return None;
         }
+
         let (seq, index, time_ns) = (u64_at(bytes, 16)?, u64_at(bytes, 24)?, u64_at(bytes, 32)?);
         let subject = std::str::from_utf8(subject).ok()?;
         let (payload, continues) = (&bytes[headers_end..], bytes[9] & CONTINUES != 0);
@@ -137,7 +143,8 @@ impl<'a> Record<'a> {
     }
 }
 
-/// Where a record stands. Its checksum covers this, so that a copy elsewhere is no record.
+/// The position of a record on disk. The record's checksum covers the position, so a copy at
+/// another position is invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Position {
     pub(super) block: u64,
@@ -153,16 +160,16 @@ impl Position {
     }
 }
 
-/// A block's header: the state that its records begin with.
+/// A block's header, which holds the store's state before the block's first record.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Header {
     /// The block's number.
     pub(super) block: u64,
-    /// Raft index of the last record before this block.
+    /// The raft index of the last record before this block.
     pub(super) index: u64,
-    /// Nothing below this sequence is there.
+    /// All messages below this sequence are removed.
     pub(super) first_seq: u64,
-    /// The last sequence; nothing behind it is in the blocks before.
+    /// The last sequence before this block. Earlier blocks have no valid message above it.
     pub(super) last_seq: u64,
 }
 
@@ -180,7 +187,7 @@ impl Header {
         bytes
     }
 
-    /// The header of these bytes, or what is wrong with it.
+    /// Decodes the header at the start of `bytes`, or returns a description of the problem.
     pub(super) fn decode(bytes: &[u8]) -> Result<Self, String> {
         let header = bytes.get(..HEADER_BYTES).ok_or("the header is cut off")?;
         if header[..8] != MAGIC[..] {
@@ -217,17 +224,17 @@ fn u64_at(bytes: &[u8], at: usize) -> Option<u64> {
         .map(u64::from_le_bytes)
 }
 
-/// The whole records of a block, in order, from an offset on.
+/// An iterator over the complete records of a block, starting at an offset.
 pub(super) struct Records<'a> {
     pub(super) block: u64,
-    /// Bytes of the file from its beginning.
+    /// The file's contents from its first byte.
     pub(super) bytes: &'a [u8],
-    /// Where the next record begins; behind the last whole one at the end.
+    /// The offset of the next record. After iteration, the end of the last complete record.
     pub(super) offset: usize,
 }
 
 impl<'a> Iterator for Records<'a> {
-    /// Offset, length, record.
+    /// The record's offset, its length and the record.
     type Item = (u32, u32, Record<'a>);
 
     fn next(&mut self) -> Option<Self::Item> {
@@ -242,7 +249,8 @@ impl<'a> Iterator for Records<'a> {
     }
 }
 
-/// Where the whole records end that are whole also together: a batch whose last record is missing does not count.
+/// Returns the offset at which the last complete batch ends. A batch whose last record is missing
+/// does not count.
 pub(super) fn end_of_whole(block: u64, bytes: &[u8], from: usize) -> usize {
     let mut end = from;
     for (offset, length, record) in (Records {
@@ -257,18 +265,18 @@ pub(super) fn end_of_whole(block: u64, bytes: &[u8], from: usize) -> usize {
     end
 }
 
-/// How a block's bytes end behind its last whole record.
+/// The state of a block's bytes after its last complete record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Tail {
-    /// There is nothing more, or zeros.
+    /// There are no more bytes, or only zeros.
     Clean,
-    /// A write was torn: what follows never was durable.
+    /// A write was torn. The remaining bytes were never durable.
     Torn,
-    /// There is a record behind that was made when this place was durable.
+    /// Durable data is corrupt: a later record was created after this offset had been synced.
     Damaged,
 }
 
-/// Judges the bytes behind the last whole record.
+/// Classifies the bytes after the last complete record.
 pub(super) fn tail(block: u64, bytes: &[u8], end: usize) -> Tail {
     if bytes[end..].iter().all(|byte| *byte == 0) {
         return Tail::Clean;

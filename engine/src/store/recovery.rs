@@ -1,4 +1,4 @@
-//! Opening: whatever a crash left behind becomes a store again, and nothing that was durable is dropped in silence.
+//! Opens a store and recovers it from any crash. Durable data is never dropped silently.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -14,33 +14,35 @@ use crate::disk::{self, Open, Vfs};
 const BLOCK_EXTENSION: &str = "blk";
 const BESIDE_EXTENSION: &str = "new";
 
-/// Path of a block's file.
+/// Returns the path of a block's file.
 pub(super) fn block_path(folder: &Path, number: u64) -> PathBuf {
     folder.join(format!("{number}.{BLOCK_EXTENSION}"))
 }
 
-/// Path under which a block is written anew before it takes the block's place.
+/// Returns the temporary path to which a block is rewritten before it replaces the block's file.
 pub(super) fn beside_path(folder: &Path, number: u64) -> PathBuf {
     folder.join(format!("{number}.{BESIDE_EXTENSION}"))
 }
 
-/// Where the log is cut: everything behind is said again by the raft log, or never was durable.
+/// The point at which recovery truncates the store. The data after it will be replayed from the
+/// raft log or was never durable.
 struct Cut {
-    /// Block that is cut; blocks behind it go.
+    /// The position of the block to truncate. All later blocks are removed.
     at: usize,
-    /// Bytes of it that stay; with 0 it goes as well.
+    /// The number of bytes of that block to keep. With 0, the block is removed too.
     bytes: u64,
 }
 
 struct Recovery<'a> {
     options: &'a StoreOptions,
     vfs: &'a dyn Vfs,
-    /// Indices above are undone.
+    /// Records with a higher raft index than this are undone.
     replay_from: u64,
     state: State,
 }
 
-/// Reads the blocks of a folder, repairs what a crash tore, and undoes what the log will say again.
+/// Reads the blocks in the store's directory, repairs torn writes, and undoes the records that the
+/// raft log will replay.
 pub(super) fn recover(
     options: &StoreOptions,
     replay_from: Option<u64>,
@@ -48,6 +50,7 @@ pub(super) fn recover(
     let vfs = options.disk.vfs().as_ref();
     let was_made = make_folder(vfs, &options.folder)?;
     let numbers = prepare_folder(vfs, &options.folder)?;
+
     let floor = replay_from.unwrap_or(u64::MAX);
     let mut recovery = Recovery {
         options,
@@ -55,6 +58,7 @@ pub(super) fn recover(
         replay_from: floor,
         state: State::new(options.sync, floor),
     };
+
     let mut cut = None;
     for (at, number) in numbers.iter().enumerate() {
         cut = recovery
@@ -67,6 +71,7 @@ pub(super) fn recover(
     if let Some(cut) = cut {
         recovery.cut(&numbers, &cut)?;
     }
+
     let mut state = recovery.state;
     state.is_settled = was_made;
     state.folder_changes = u64::from(!was_made);
@@ -74,7 +79,7 @@ pub(super) fn recover(
     Ok(state)
 }
 
-/// Makes the folder where it is missing; whether it was.
+/// Creates the directory if it is missing. Returns `true` if it was created.
 fn make_folder(vfs: &dyn Vfs, folder: &Path) -> Result<bool, StoreError> {
     if vfs.exists(folder) {
         return Ok(false);
@@ -89,7 +94,7 @@ fn make_folder(vfs: &dyn Vfs, folder: &Path) -> Result<bool, StoreError> {
     Ok(true)
 }
 
-/// Removes unfinished files, and lists the blocks' numbers in order.
+/// Removes leftover temporary files and returns the sorted block numbers.
 fn prepare_folder(vfs: &dyn Vfs, folder: &Path) -> Result<Vec<u64>, StoreError> {
     let mut numbers = Vec::new();
     for path in vfs
@@ -122,7 +127,8 @@ impl Recovery<'_> {
         block_path(&self.options.folder, number)
     }
 
-    /// Reads a block into the state. Where the log is to be cut in it: how many of its bytes stay.
+    /// Reads a block into the state. If the store must be truncated in this block, returns the
+    /// number of bytes to keep.
     fn read_block(&mut self, number: u64, is_last: bool) -> Result<Option<u64>, StoreError> {
         let path = self.path(number);
         let read = self
@@ -130,9 +136,10 @@ impl Recovery<'_> {
             .open(&path, Open::Read)
             .and_then(|file| file.read_from(0));
         let bytes = read.map_err(|error| StoreError::read(&path, error))?;
+
         let header = match Header::decode(&bytes) {
             Ok(header) if header.block == number => header,
-            // A header is durable before a record follows: this block never had one.
+            // The header is synced before any record is written, so this block never had a record.
             Err(_) if is_last && bytes.len() <= HEADER_BYTES => return Ok(Some(0)),
             Ok(_) => return Err(StoreError::read(&path, "the block has another number")),
             Err(what) => return Err(StoreError::read(&path, what)),
@@ -140,14 +147,16 @@ impl Recovery<'_> {
         if header.index > self.replay_from {
             return Ok(Some(0));
         }
+
         self.state.begin_block(&header);
         let block = self.state.add_block(path.clone(), header);
-        // A sealed block is durable as a whole.
+        // A sealed block is fully durable.
         let whole = if is_last {
             end_of_whole(number, &bytes, HEADER_BYTES)
         } else {
             bytes.len()
         };
+
         let mut records = Records {
             block: number,
             bytes: &bytes[..whole],
@@ -162,13 +171,16 @@ impl Recovery<'_> {
             }
             self.take(&path, &record, offset, length)?;
         }
+
         let end = records.offset;
         if cut.is_none() {
             cut = self.judge_tail(&path, &bytes, end, is_last)?;
         }
+
         let mut inner = block.lock();
         inner.written = end as u64;
-        // A sealed block is durable. Of the last one a crashed process may have left all in the page cache.
+        // A sealed block is durable. After a process crash, the last block may exist only in the
+        // page cache.
         inner.synced = if is_last { 0 } else { end as u64 };
         inner.need_sync = inner.synced < inner.written;
         inner.entries.shrink();
@@ -199,7 +211,8 @@ impl Recovery<'_> {
         Ok(())
     }
 
-    /// What follows the last whole record: nothing, a torn write of the last block, or damage.
+    /// Checks the bytes after the last complete record. Returns the length to truncate to if the
+    /// last block has a torn write, and fails on corruption.
     fn judge_tail(
         &self,
         path: &Path,
@@ -223,8 +236,8 @@ impl Recovery<'_> {
         }
     }
 
-    /// Cuts the log. From its end backwards, so that a crash leaves a shorter log and never one with a hole; and
-    /// durably, so that nothing of it returns behind what is written next.
+    /// Truncates the store. Blocks are removed from the end backwards, so that a crash never leaves
+    /// a hole. The result is synced, so that truncated data cannot reappear after later writes.
     fn cut(&mut self, numbers: &[u64], cut: &Cut) -> Result<(), StoreError> {
         let n_kept = if cut.bytes == 0 { cut.at } else { cut.at + 1 };
         for number in numbers[n_kept..].iter().rev() {

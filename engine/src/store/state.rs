@@ -1,4 +1,5 @@
-//! What a store's lock guards: the blocks in order, the totals, and what each record does to them.
+//! The state that the store's lock protects: the ordered blocks and the totals, and the effect of
+//! each record on them.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -11,10 +12,10 @@ use super::record::{HEADER_BYTES, Header, Kind, Record};
 use super::subjects::{Filter, SubjectId, Subjects};
 use crate::disk::Vfs;
 
-/// A block in its place, with the bound that finds it.
+/// An entry in the store's block list, with the lower bound that is used for lookups.
 #[derive(Clone)]
 pub(super) struct Slot {
-    /// No message of it is below; bounds never fall from slot to slot.
+    /// A lower bound on the block's sequences. It never decreases from one slot to the next.
     pub(super) first_seq: u64,
     pub(super) block: Arc<Block>,
 }
@@ -22,28 +23,30 @@ pub(super) struct Slot {
 /// The state of a store.
 pub(super) struct State {
     pub(super) is_closed: bool,
-    /// When records become durable.
+    /// The policy for making records durable.
     pub(super) sync: SyncPolicy,
-    /// In the order of their numbers. Only the last one grows; all others are durable.
+    /// The blocks, ordered by number. Only the last one grows, and all others are durable.
     pub(super) slots: Vec<Slot>,
     pub(super) next_block: u64,
     pub(super) messages: u64,
     pub(super) bytes: u64,
-    /// Sequence of the first message, or one more than the last.
+    /// The sequence of the first message, or `last_seq + 1` if the store is empty.
     pub(super) first_seq: u64,
     pub(super) last_seq: u64,
     pub(super) subjects: Subjects,
-    /// The log is never replayed from an index below.
+    /// The raft log is never replayed from below this index.
     pub(super) reclaim_floor: u64,
-    /// Index of the last record.
+    /// The raft index of the last record.
     pub(super) last_index: u64,
-    /// How often a file of the folder was made, renamed or removed, and how many of these are durable.
+    /// The number of file creations, renames and removals in the directory. `folder_synced` counts
+    /// those that are durable.
     pub(super) folder_changes: u64,
     pub(super) folder_synced: u64,
-    /// What was found at the start is durable: a crashed process may have left the last block, its name, a cut or a
-    /// removal in the page cache only, and nothing may be written behind that.
+    /// `true` once the state found at startup is durable. A crashed process may have left the last
+    /// block, its directory entry, a truncation or a removal only in the page cache, and nothing
+    /// may be written until those are synced.
     pub(super) is_settled: bool,
-    /// Blocks that were written anew or removed so far.
+    /// The number of blocks rewritten or removed so far.
     pub(super) n_reclaimed: u64,
 }
 
@@ -72,14 +75,14 @@ impl State {
         self.slots.last().map(|slot| &slot.block)
     }
 
-    /// Slot that may have this sequence, or the first one behind.
+    /// Returns the position of the slot that may hold `seq`, or 0 if all slots start after it.
     fn slot_of(&self, seq: u64) -> usize {
         self.slots
             .partition_point(|slot| slot.first_seq <= seq)
             .saturating_sub(1)
     }
 
-    /// Slots that may have messages of this run.
+    /// Returns the slots that may hold messages in the range.
     pub(super) fn slots_of(&self, from: u64, to: u64) -> &[Slot] {
         let begin = self.slot_of(from);
         let end = self
@@ -95,7 +98,7 @@ impl State {
             .is_ok()
     }
 
-    /// The header of a block that begins here.
+    /// Returns the header for a new block that starts at the current state.
     pub(super) fn header(&self) -> Header {
         Header {
             block: self.next_block,
@@ -105,7 +108,7 @@ impl State {
         }
     }
 
-    /// Puts a block behind the others.
+    /// Appends a block to the list.
     pub(super) fn add_block(&mut self, path: PathBuf, header: Header) -> Arc<Block> {
         let block = Arc::new(Block::new(path, header));
         self.slots.push(Slot {
@@ -116,21 +119,23 @@ impl State {
         block
     }
 
-    /// The message of this sequence.
+    /// Returns the block and location of the live message `seq`.
     pub(super) fn find(&self, seq: u64) -> Option<(Arc<Block>, Place)> {
         let slot = self.slots.get(self.slot_of(seq))?;
         let place = slot.block.lock().entries.get(seq)?;
         Some((slot.block.clone(), place))
     }
 
-    /// A message whose record is in a file, also where it is removed.
+    /// Returns the block and location of message `seq` if its record is still in a file, even if
+    /// the message is removed.
     pub(super) fn find_kept(&self, seq: u64) -> Option<(Arc<Block>, Place)> {
         let slot = self.slots.get(self.slot_of(seq))?;
         let place = slot.block.lock().entries.kept(seq)?;
         Some((slot.block.clone(), place))
     }
 
-    /// Sequences of a run whose messages were there at an index, as far as they are held: `limit` at most.
+    /// Returns up to `limit` sequences in a range whose messages existed at raft index `index` and
+    /// still have their records.
     pub(super) fn as_of(&self, (from, to): (u64, u64), index: u64, limit: usize) -> Vec<u64> {
         let mut seqs = Vec::new();
         for slot in self.slots_of(from, to) {
@@ -144,7 +149,7 @@ impl State {
         seqs
     }
 
-    /// The first message at or above a sequence.
+    /// Returns the first message at or above `seq`.
     pub(super) fn first_from(&self, seq: u64) -> Option<Place> {
         let mut slots = self.slots.iter().skip(self.slot_of(seq));
         slots.find_map(|slot| {
@@ -157,7 +162,7 @@ impl State {
         })
     }
 
-    /// The last message at or below a sequence.
+    /// Returns the last message at or below `seq`.
     pub(super) fn last_to(&self, seq: u64) -> Option<Place> {
         let end = self.slots.partition_point(|slot| slot.first_seq <= seq);
         let mut slots = self.slots[..end].iter().rev();
@@ -184,7 +189,8 @@ impl State {
         }
     }
 
-    /// Reads the subjects of all messages of a run where they are not in memory: what they are counted by.
+    /// Loads the subject ids of the messages in a range, unless they are in memory. The per-subject
+    /// totals depend on them.
     pub(super) fn load_subjects(
         &self,
         vfs: &dyn Vfs,
@@ -205,7 +211,8 @@ impl State {
         Ok(())
     }
 
-    /// Does what a record says. The subjects of what it removes are in memory. How many messages went.
+    /// Applies a record and returns the number of messages removed. The subjects of those messages
+    /// must be in memory.
     pub(super) fn apply(&mut self, record: &Record<'_>, offset: u32, length: u32) -> u64 {
         match record.kind {
             Kind::Message => {
@@ -223,7 +230,7 @@ impl State {
             }
             Kind::Remove => self.remove(record.seq, record.time_ns, record.index),
             Kind::Compact => {
-                // Everything below the first message is gone already.
+                // Everything below the first message has already been removed.
                 let removed =
                     self.remove(self.first_seq, record.seq.saturating_sub(1), record.index);
                 self.last_seq = self.last_seq.max(record.seq.saturating_sub(1));
@@ -261,6 +268,7 @@ impl State {
         let is_all = from <= self.first_seq && to >= self.last_seq;
         let slots: Vec<Slot> = self.slots_of(from, to).to_vec();
         let floor = self.reclaim_floor;
+
         if is_all {
             self.subjects.clear();
         }
@@ -282,6 +290,7 @@ impl State {
                     }
                 });
         }
+
         if (from..=to).contains(&self.first_seq) {
             self.first_seq = self
                 .first_from(to)
@@ -290,7 +299,8 @@ impl State {
         before - self.messages
     }
 
-    /// Takes over what a block's header says: it stands for all marks in the blocks before.
+    /// Applies a block's header, which summarizes all `Compact` and `Skip` records in earlier
+    /// blocks.
     pub(super) fn begin_block(&mut self, header: &Header) {
         self.remove(0, header.first_seq.saturating_sub(1), header.index);
         if self.last_seq > header.last_seq {
@@ -303,8 +313,8 @@ impl State {
         self.last_index = header.index;
     }
 
-    /// Takes messages behind a sequence out of the totals and the index; their subjects are in memory. Blocks that have
-    /// their records must be written anew.
+    /// Drops the messages after `last_seq` from the totals and the index, and marks their blocks
+    /// for rewriting. Their subjects must be in memory.
     pub(super) fn forget_behind(&mut self, last_seq: u64) {
         for slot in &self.slots {
             let Self {
@@ -323,6 +333,7 @@ impl State {
             });
             inner.must_rewrite |= forgets;
         }
+
         for slot in &mut self.slots {
             slot.first_seq = slot.first_seq.min(last_seq + 1);
         }
@@ -332,13 +343,13 @@ impl State {
             .map_or(self.last_seq + 1, |place| place.seq);
     }
 
-    /// A block was written anew or removed.
+    /// Records that a block was rewritten or removed.
     pub(super) fn note_reclaimed(&mut self) {
         self.folder_changes += 1;
         self.n_reclaimed += 1;
     }
 
-    /// Looks from a sequence upwards for a message that fits.
+    /// Returns the first message at or above `from` that matches the filter.
     pub(super) fn next(
         &self,
         vfs: &dyn Vfs,
@@ -357,7 +368,7 @@ impl State {
         Ok(None)
     }
 
-    /// The same downwards.
+    /// Returns the last message at or below `to` that matches the filter.
     pub(super) fn previous(
         &self,
         vfs: &dyn Vfs,
@@ -382,7 +393,7 @@ impl State {
         }
     }
 
-    /// The block, locked, with its subjects in memory where the filter asks for them.
+    /// Locks a block and loads its subject ids if the filter needs them.
     fn column<'a>(
         &self,
         slot: &'a Slot,
@@ -396,7 +407,7 @@ impl State {
         Ok(inner)
     }
 
-    /// The place of a message, with its subject, from the index.
+    /// Returns a message's location and subject from the index.
     pub(super) fn described(
         &self,
         vfs: &dyn Vfs,
@@ -414,7 +425,8 @@ impl State {
         Ok(found.and_then(|(place, subject)| Some((place, self.subjects.name(subject?)))))
     }
 
-    /// Totals of a subject. Its ends are looked for where messages went; whoever may change the state keeps them.
+    /// Returns a subject's totals, searching for its first and last message if removals made them
+    /// stale. A caller with write access should cache the result.
     pub(super) fn subject_totals(
         &self,
         vfs: &dyn Vfs,
@@ -438,7 +450,7 @@ impl State {
         })
     }
 
-    /// Keeps the ends of a subject that were looked for.
+    /// Caches a subject's first and last sequence after a search.
     pub(super) fn keep_ends(&mut self, id: SubjectId, totals: SubjectTotals) {
         if let Some(subject) = self.subjects.get_mut(id) {
             (subject.first_seq, subject.last_seq) = (totals.first_seq, totals.last_seq);
@@ -446,7 +458,7 @@ impl State {
         }
     }
 
-    /// Bytes of all block files, as far as they are written.
+    /// Returns the total size of the block files, including pending bytes.
     pub(super) fn file_bytes(&self) -> u64 {
         self.slots
             .iter()
@@ -455,7 +467,7 @@ impl State {
             .sum()
     }
 
-    /// How many messages at or above a sequence fit.
+    /// Counts the messages at or above `from` that match the filter.
     pub(super) fn count(
         &self,
         vfs: &dyn Vfs,
@@ -467,6 +479,7 @@ impl State {
             Filter::All if from <= self.first_seq => return Ok(self.messages),
             Filter::All | Filter::One(_) | Filter::Pattern(_) => {}
         }
+
         let mut n_messages = 0;
         for slot in self.slots_of(from, u64::MAX) {
             if matches!(filter, Filter::All) && slot.first_seq >= from {
@@ -480,6 +493,7 @@ impl State {
                 .filter(|(_, subject)| self.fits(filter, *subject))
                 .count() as u64;
         }
+
         Ok(n_messages)
     }
 }

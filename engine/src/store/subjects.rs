@@ -1,4 +1,4 @@
-//! Subjects of a store: names as numbers, with totals; and filters of subjects.
+//! A store's table of subjects, with an id and totals for each, and subject filters.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasherDefault, DefaultHasher};
@@ -7,24 +7,24 @@ use std::sync::Arc;
 use super::message::SubjectTotals;
 use crate::core::subject;
 
-/// Number of a subject in its store, while the subject has messages.
+/// The id of a subject within its store. It is valid while the subject has messages.
 pub(super) type SubjectId = u32;
 
-/// A subject with messages.
+/// A subject that has at least one message.
 #[derive(Clone, Debug)]
 pub(super) struct Subject {
     name: Arc<str>,
     pub(super) messages: u64,
-    /// Nothing of it is below; exact unless `is_first_stale`.
+    /// A lower bound on the subject's sequences. Exact unless `is_first_stale`.
     pub(super) first_seq: u64,
-    /// Nothing of it is behind; exact unless `is_last_stale`.
+    /// An upper bound on the subject's sequences. Exact unless `is_last_stale`.
     pub(super) last_seq: u64,
     pub(super) is_first_stale: bool,
     pub(super) is_last_stale: bool,
 }
 
 impl Subject {
-    /// Its totals, where both ends are exact.
+    /// Returns the subject's totals if both bounds are exact.
     pub(super) fn totals(&self) -> Option<SubjectTotals> {
         let is_exact = !self.is_first_stale && !self.is_last_stale;
         let Self {
@@ -44,7 +44,7 @@ impl Subject {
 /// All subjects of a store.
 #[derive(Default)]
 pub(super) struct Subjects {
-    // Looked up, never iterated; its hasher has no random state.
+    // This map is only used for lookups, never iterated. Its hasher is deterministic.
     ids: HashMap<Arc<str>, SubjectId, BuildHasherDefault<DefaultHasher>>,
     list: Vec<Option<Subject>>,
     free: Vec<SubjectId>,
@@ -67,12 +67,12 @@ impl Subjects {
         self.get(id).map_or("", |subject| &subject.name)
     }
 
-    /// How many there are.
+    /// Returns the number of subjects.
     pub(super) fn count(&self) -> usize {
         self.ids.len()
     }
 
-    /// Counts a message that comes behind all others.
+    /// Counts a newly appended message and returns its subject's id.
     pub(super) fn add(&mut self, name: &str, seq: u64) -> SubjectId {
         if let Some(id) = self.id(name)
             && let Some(subject) = self.get_mut(id)
@@ -82,6 +82,7 @@ impl Subjects {
             subject.is_last_stale = false;
             return id;
         }
+
         let name: Arc<str> = name.into();
         let subject = Subject {
             name: name.clone(),
@@ -95,16 +96,18 @@ impl Subjects {
             self.list.push(None);
             (self.list.len() - 1) as SubjectId
         });
+
         self.list[id as usize] = Some(subject);
         self.ids.insert(name, id);
         id
     }
 
-    /// Counts a message less.
+    /// Updates a subject's totals for a removed message.
     pub(super) fn remove(&mut self, id: SubjectId, seq: u64) {
         let Some(subject) = self.get_mut(id) else {
             return;
         };
+
         subject.messages -= 1;
         if subject.messages == 0 {
             let name = subject.name.clone();
@@ -113,6 +116,7 @@ impl Subjects {
             self.free.push(id);
             return;
         }
+
         if subject.first_seq == seq {
             (subject.first_seq, subject.is_first_stale) = (seq + 1, true);
         }
@@ -120,7 +124,7 @@ impl Subjects {
             (subject.last_seq, subject.is_last_stale) = (seq - 1, true);
         }
         if subject.messages == 1 && subject.is_first_stale != subject.is_last_stale {
-            // One end is exact, and it is the only message.
+            // Only one message remains, so the exact bound is its sequence.
             let only = if subject.is_first_stale {
                 subject.last_seq
             } else {
@@ -136,12 +140,12 @@ impl Subjects {
     }
 }
 
-/// Which subjects a reader wants.
+/// A reader's selection of subjects.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Filter<'a> {
     All,
     One(SubjectId),
-    /// No message has this subject.
+    /// Matches nothing, because no message has the requested subject.
     Nothing,
     Pattern(&'a str),
 }

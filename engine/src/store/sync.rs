@@ -1,4 +1,5 @@
-//! Making durable: flushes, and the sync pass that also gives space back (`docs/engine/store-format.md`).
+//! Durability: flushes, and the sync pass, which also reclaims disk space
+//! (`docs/engine/store-format.md`).
 
 use std::sync::Arc;
 
@@ -10,10 +11,10 @@ use crate::disk;
 use crate::mutant;
 
 impl Store {
-    /// Writes and syncs all that was accepted before the call.
+    /// Writes and syncs everything that was accepted before this call.
     ///
     /// # Errors
-    /// A write error, of this flush or before.
+    /// Returns a write error from this flush or from earlier.
     pub fn flush(&self) -> Result<(), StoreError> {
         let _one_at_a_time = self.sync.lock();
         let last = self.mutate(|state| {
@@ -24,7 +25,7 @@ impl Store {
         self.flush_blocks(last.as_ref())
     }
 
-    /// Blocks before the last one are durable.
+    /// Flushes the last block and the directory. The earlier blocks are already durable.
     pub(super) fn flush_blocks(&self, last: Option<&Arc<Block>>) -> Result<(), StoreError> {
         let flushed = last
             .map_or(Ok(()), |block| self.flush_block(block))
@@ -32,8 +33,8 @@ impl Store {
         self.keep_after_sync(flushed)
     }
 
-    /// Writes what is pending, without a sync: the flusher's write. Its error stays with the block, for the next call that
-    /// changes something.
+    /// Writes the pending records without syncing, on behalf of the flusher. An error is stored in
+    /// the block for the next mutating call.
     pub fn write_pending(&self) {
         let state = self.state.read();
         let Some(block) = state.last_block().filter(|_| !state.is_closed) else {
@@ -51,7 +52,7 @@ impl Store {
         }
     }
 
-    /// Bytes that are not written yet.
+    /// Returns the number of bytes that are not written yet.
     pub fn pending_bytes(&self) -> usize {
         self.state
             .read()
@@ -59,10 +60,11 @@ impl Store {
             .map_or(0, |block| block.lock().pending.len())
     }
 
-    /// One sync pass: writes and syncs every block, closes idle files, writes sparse blocks anew, removes empty ones.
+    /// Runs one sync pass: writes and syncs every block, closes idle files, rewrites sparse blocks
+    /// and removes empty ones.
     ///
     /// # Errors
-    /// A write error: the first of the pass, or one from before.
+    /// Returns the first write error of this pass, or an earlier one.
     pub fn sync_pass(&self) -> Result<(), StoreError> {
         let _one_at_a_time = self.sync.lock();
         let looked = self.mutate(|state| {
@@ -77,11 +79,13 @@ impl Store {
             Err(StoreError::Closed) => return Ok(()),
             looked => looked?,
         };
-        // One block's error does not keep the others from being synced.
+
+        // An error in one block does not prevent the others from being synced.
         let mut passed = Ok(());
         for (at, block) in blocks.iter().enumerate() {
             passed = passed.and(self.sync_in_pass(block, at + 1 == blocks.len()));
         }
+
         // A message is dropped from its file only once its removal is durable.
         let passed = passed
             .and_then(|()| self.compact_in_pass(&blocks))
@@ -107,7 +111,8 @@ impl Store {
         self.pay_sync(block, &owed)
     }
 
-    /// A block of a live store whose file is gone is data that is gone, though its open file still takes writes (G-22).
+    /// Fails if a live block's file has been deleted. Its data is then lost, although the open
+    /// handle still accepts writes (G-22).
     fn still_there(&self, block: &Block) -> Result<(), StoreError> {
         if self.vfs().exists(&block.path) || block.lock().is_removed {
             return Ok(());
@@ -116,7 +121,8 @@ impl Store {
         Err(block.keep(error).into())
     }
 
-    /// Under the store's lock: where the write fails, the index has all that is lost with it.
+    /// Writes a block's pending records and takes over its sync. Needs the store's lock, so that
+    /// the index has every message that a failed write loses.
     fn write_and_owe(
         &self,
         block: &Block,
@@ -126,7 +132,7 @@ impl Store {
         block.owe_sync(inner, self.vfs())
     }
 
-    /// Does an owed sync, without a lock.
+    /// Performs a pending sync without holding the store's or the block's lock.
     fn pay_sync(&self, block: &Block, owed: &OwedSync) -> Result<(), StoreError> {
         crate::reach!(self, "store_owes_a_sync");
         let result = owed.pay();

@@ -1,4 +1,4 @@
-//! Calls that change a store. Each one logs a record first and then does in memory what the record says.
+//! The store's mutating methods. Each one first logs a record and then applies it in memory.
 
 use interlock_sync::task;
 
@@ -12,24 +12,26 @@ use crate::core::write_error::WriteError;
 use crate::disk::{self, Open};
 use crate::mutant;
 
-/// Pending bytes of a block after which a call writes them itself.
+/// The number of pending bytes in a block at which a call writes them itself.
 const PENDING_BYTES_MAX: usize = 1 << 20;
-/// Bytes of a block at most, so that offsets fit.
+/// The maximum size of a block, chosen so that offsets fit in 32 bits.
 const BLOCK_BYTES_MAX: u64 = 1 << 30;
 
 impl Store {
-    /// Appends a message. Durable on return only with [`SyncPolicy::Always`].
+    /// Appends a message. It is durable on return only with [`SyncPolicy::Always`].
     ///
     /// # Errors
-    /// The sequence is not the next one, the message is too large for a record, or a write error.
+    /// Fails if the sequence is not the next one, if the message is too large for a record, or on a
+    /// write error.
     pub fn append(&self, message: &NewMessage<'_>) -> Result<(), StoreError> {
         self.append_all(std::slice::from_ref(message))
     }
 
-    /// Appends messages: all of them are there, or none is, also after a crash. They stand in one block.
+    /// Appends messages to a single block atomically: even after a crash, either all or none of
+    /// them are stored.
     ///
     /// # Errors
-    /// As [`Self::append`].
+    /// See [`Self::append`].
     pub fn append_all(&self, messages: &[NewMessage<'_>]) -> Result<(), StoreError> {
         self.mutate(|state| {
             for (expected, message) in (state.last_seq + 1..).zip(messages) {
@@ -40,6 +42,7 @@ impl Store {
                     });
                 }
             }
+
             let mut records = Vec::with_capacity(messages.len());
             for NewMessage {
                 seq,
@@ -62,14 +65,15 @@ impl Store {
                     continues,
                 });
             }
+
             self.log_all(state, &records).map(|_| ())
         })
     }
 
-    /// Gives out sequences up to this one without messages.
+    /// Advances the last sequence to `seq` without storing messages.
     ///
     /// # Errors
-    /// The last sequence is not below, or a write error.
+    /// Fails if `seq` is not above the last sequence, or on a write error.
     pub fn skip(&self, seq: u64, index: u64) -> Result<(), StoreError> {
         self.mutate(|state| {
             let expected = state.last_seq + 1;
@@ -84,10 +88,10 @@ impl Store {
         })
     }
 
-    /// Removes a message; whether there was one.
+    /// Removes a message. Returns `true` if it existed.
     ///
     /// # Errors
-    /// A read error of its block, or a write error.
+    /// Fails if the message's block cannot be read, or on a write error.
     pub fn remove(&self, seq: u64, index: u64) -> Result<bool, StoreError> {
         if mutant!(M60) {
             return self.remove_in_two_holds(seq, index);
@@ -98,7 +102,8 @@ impl Store {
         })
     }
 
-    /// The bug: between looking and removing, somebody else may remove; then "not found" counts as a write error.
+    /// A deliberate bug: another call may remove the message between the check and the removal, and
+    /// "not found" then counts as a write error.
     fn remove_in_two_holds(&self, seq: u64, index: u64) -> Result<bool, StoreError> {
         if self.state.read().find(seq).is_none() {
             return Ok(false);
@@ -115,7 +120,8 @@ impl Store {
             return Ok(false);
         }
         state.load_subjects(self.vfs(), seq, seq)?;
-        // Whatever removes the first message is superseded by the next block's header: nothing has to be kept of it.
+        // Remove the first message with a `Compact` record. The next block's header supersedes that
+        // record, so it need not be kept.
         let record = if seq == state.first_seq {
             let next = state
                 .first_from(seq + 1)
@@ -129,11 +135,11 @@ impl Store {
         Ok(true)
     }
 
-    /// Removes everything below a sequence, in one hold of the lock; the sequences below are given out. How many
-    /// messages that were.
+    /// Removes all messages below `first_seq` under a single lock acquisition, and marks the lower
+    /// sequences as used. Returns the number of messages removed.
     ///
     /// # Errors
-    /// A read error of a block, or a write error.
+    /// Fails if a block cannot be read, or on a write error.
     pub fn compact(&self, first_seq: u64, index: u64) -> Result<u64, StoreError> {
         if mutant!(M81) {
             return self.compact_in_two_holds(first_seq, index);
@@ -144,7 +150,8 @@ impl Store {
         })
     }
 
-    /// The bug: what covers everything is purged later, with what came between.
+    /// A deliberate bug: a compaction that covers all messages purges them under a second lock
+    /// acquisition, along with any appended in between.
     fn compact_in_two_holds(&self, first_seq: u64, index: u64) -> Result<u64, StoreError> {
         let covers_all = self.state.read().last_seq < first_seq;
         crate::reach!(self, "store_locked_in_compact");
@@ -171,27 +178,29 @@ impl Store {
         Ok(removed)
     }
 
-    /// Removes everything behind a sequence, and gives it out anew. Durable on return, and no replay undoes it.
+    /// Removes all messages after `last_seq`, so that their sequences are reused. The truncation is
+    /// durable on return, and no replay undoes it.
     ///
     /// # Errors
-    /// A read error of a block, or a write error.
+    /// Fails if a block cannot be read, or on a write error.
     pub fn truncate(&self, last_seq: u64) -> Result<(), StoreError> {
         let _one_at_a_time = self.sync.lock();
         self.maintain(|state| self.truncate_to(state, last_seq))
     }
 
-    /// Logs a record behind the others and does what it says. How many messages it removed. When it fails, nothing
+    /// Appends a record and applies it. Returns the number of messages removed. On error, nothing
     /// has changed.
     pub(super) fn log(&self, state: &mut State, record: &Record<'_>) -> Result<u64, StoreError> {
         self.log_all(state, std::slice::from_ref(record))
     }
 
-    /// The same with records of which none counts without the others.
+    /// Appends and applies an atomic batch of records. Returns the number of messages removed.
     fn log_all(&self, state: &mut State, records: &[Record<'_>]) -> Result<u64, StoreError> {
         let Some(last) = records.last() else {
             return Ok(0);
         };
         let lengths = lengths_of(records)?;
+
         self.settle(state)?;
         self.make_room(state, last, lengths.iter().copied().map(u64::from).sum())?;
         let block = state
@@ -201,6 +210,7 @@ impl Store {
         let mut inner = block.lock();
         let was_empty = inner.pending.is_empty();
         let offsets: Vec<u32> = records.iter().map(|record| inner.push(record)).collect();
+
         let written = match state.sync {
             SyncPolicy::Always => task::give_way(|| {
                 block.write(&mut inner, self.vfs())?;
@@ -212,7 +222,7 @@ impl Store {
             SyncPolicy::OnFlush => Ok(()),
         };
         match written {
-            // The bug: the message counts as stored.
+            // A deliberate bug: the message counts as stored although the write failed.
             Err(_) if mutant!(M61) => {}
             Err(error) => {
                 inner.take_back(offsets[0]);
@@ -220,6 +230,7 @@ impl Store {
             }
             Ok(()) => {}
         }
+
         for record in records {
             inner.last_index = inner.last_index.max(record.index);
             inner.n_removals += u64::from(record.kind == Kind::Remove);
@@ -228,6 +239,7 @@ impl Store {
             self.pending.notify_one();
         }
         drop(inner);
+
         crate::reach!(self, "store_locked_in_log");
         let mut n_removed = 0;
         for (record, (offset, length)) in records.iter().zip(offsets.into_iter().zip(lengths)) {
@@ -237,7 +249,8 @@ impl Store {
         Ok(n_removed)
     }
 
-    /// Makes durable what was found at the start, before anything is written behind it or promised of it.
+    /// Makes the state found at startup durable. This must happen before any new write and before
+    /// that state is reported as durable.
     pub(super) fn settle(&self, state: &mut State) -> Result<(), StoreError> {
         if state.is_settled {
             return Ok(());
@@ -252,7 +265,8 @@ impl Store {
         Ok(())
     }
 
-    /// Begins a new block where records of so many bytes, of which this is the last one, do not fit into the last block.
+    /// Starts a new block if a batch of `n_bytes` that ends with `record` does not fit into the
+    /// last block.
     fn make_room(
         &self,
         state: &mut State,
@@ -273,7 +287,8 @@ impl Store {
         }
     }
 
-    /// Seals the last block and begins the next one. Every block but the last is durable, and so is its name.
+    /// Seals the last block and starts the next one. Every block except the last is durable,
+    /// including its directory entry.
     pub(super) fn roll(&self, state: &mut State) -> Result<(), StoreError> {
         self.settle(state)?;
         if let Some(block) = state.last_block() {
@@ -298,7 +313,7 @@ impl Store {
     }
 }
 
-/// The lengths of records that fit into a block together.
+/// Returns the length of each record. Fails if the records are too large for one block.
 fn lengths_of(records: &[Record<'_>]) -> Result<Vec<u32>, StoreError> {
     let mut bytes = 0;
     let mut lengths = Vec::with_capacity(records.len());
@@ -314,5 +329,5 @@ fn lengths_of(records: &[Record<'_>]) -> Result<Vec<u32>, StoreError> {
     Ok(lengths)
 }
 
-/// Bytes of a record besides its message.
+/// The size of a record, excluding its message.
 const RECORD_OVERHEAD: usize = super::record::RECORD_BYTES;

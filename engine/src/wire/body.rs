@@ -1,4 +1,4 @@
-//! The parts of a body: numbers, texts, bytes, and values in postcard.
+//! Encodes and decodes the parts of a frame's body: numbers, strings, bytes and postcard values.
 
 use bytes::{Buf, Bytes};
 use serde::Serialize;
@@ -6,7 +6,8 @@ use serde::de::DeserializeOwned;
 
 use super::WireError;
 
-/// Appends a number: 7 bits a byte, the low ones first, the top bit says that more follow.
+/// Appends a number as a varint: 7 bits per byte, low bits first, with the top bit set if more
+/// bytes follow.
 pub fn put_number(buffer: &mut Vec<u8>, number: u64) {
     let mut rest = number;
     while rest >= 0x80 {
@@ -16,37 +17,37 @@ pub fn put_number(buffer: &mut Vec<u8>, number: u64) {
     buffer.push(rest as u8);
 }
 
-/// Appends bytes behind their number.
+/// Appends length-prefixed bytes.
 pub fn put_bytes(buffer: &mut Vec<u8>, bytes: &[u8]) {
     put_number(buffer, bytes.len() as u64);
     buffer.extend_from_slice(bytes);
 }
 
-/// Appends a text as its bytes.
+/// Appends a length-prefixed UTF-8 string.
 pub fn put_text(buffer: &mut Vec<u8>, text: &str) {
     put_bytes(buffer, text.as_bytes());
 }
 
-/// Appends a value in postcard, to the end of the body.
+/// Appends a postcard-encoded value, which must be the last part of the body.
 pub(super) fn put_value(buffer: &mut Vec<u8>, value: &impl Serialize) {
     let bytes = postcard::to_allocvec(value)
         .expect("these types have no map of unknown length and no failing impl");
     buffer.extend_from_slice(&bytes);
 }
 
-/// The unread rest of a frame's body.
+/// A reader over the unread part of a frame's body.
 pub struct Body {
     kind: u8,
     rest: Bytes,
 }
 
 impl Body {
-    /// The body of a frame of this kind, which its errors name.
+    /// Creates a reader for a body. Its errors report `kind` as the frame's kind.
     pub fn new(kind: u8, bytes: Bytes) -> Self {
         Self { kind, rest: bytes }
     }
 
-    /// The error that says what could not be read.
+    /// Returns the error for an unreadable field named `what`.
     pub fn unreadable(&self, what: &'static str) -> WireError {
         WireError::Body {
             kind: self.kind,
@@ -54,18 +55,18 @@ impl Body {
         }
     }
 
-    /// One byte.
+    /// Reads one byte.
     ///
     /// # Errors
-    /// Nothing is left.
+    /// Fails at the end of the body.
     pub fn byte(&mut self, what: &'static str) -> Result<u8, WireError> {
         self.rest.try_get_u8().map_err(|_| self.unreadable(what))
     }
 
-    /// A number.
+    /// Reads a varint.
     ///
     /// # Errors
-    /// It is cut off, or has more than 64 bits.
+    /// Fails if the varint is truncated or exceeds 64 bits.
     pub fn number(&mut self, what: &'static str) -> Result<u64, WireError> {
         let mut number = 0;
         for shift in (0..64).step_by(7) {
@@ -82,18 +83,18 @@ impl Body {
         Err(self.unreadable(what))
     }
 
-    /// A number of at most 32 bits.
+    /// Reads a varint of at most 32 bits.
     ///
     /// # Errors
-    /// It is cut off, or larger.
+    /// Fails if the varint is truncated or exceeds 32 bits.
     pub fn short_number(&mut self, what: &'static str) -> Result<u32, WireError> {
         u32::try_from(self.number(what)?).map_err(|_| self.unreadable(what))
     }
 
-    /// Bytes behind their number, shared with the frame.
+    /// Reads length-prefixed bytes, which share the frame's memory.
     ///
     /// # Errors
-    /// Fewer are there.
+    /// Fails if too few bytes remain.
     pub fn bytes(&mut self, what: &'static str) -> Result<Bytes, WireError> {
         let n_bytes = usize::try_from(self.number(what)?).unwrap_or(usize::MAX);
         if n_bytes > self.rest.len() {
@@ -102,19 +103,19 @@ impl Body {
         Ok(self.rest.split_to(n_bytes))
     }
 
-    /// A text.
+    /// Reads a length-prefixed string.
     ///
     /// # Errors
-    /// Fewer bytes are there, or they are no UTF-8.
+    /// Fails if too few bytes remain or they are not UTF-8.
     pub fn text(&mut self, what: &'static str) -> Result<String, WireError> {
         let bytes = self.bytes(what)?;
         String::from_utf8(bytes.into()).map_err(|_| self.unreadable(what))
     }
 
-    /// A text where there is one.
+    /// Reads a string if `is_there` is `true`.
     ///
     /// # Errors
-    /// As [`Self::text`].
+    /// See [`Self::text`].
     pub fn optional_text(
         &mut self,
         is_there: bool,
@@ -123,10 +124,10 @@ impl Body {
         is_there.then(|| self.text(what)).transpose()
     }
 
-    /// A number where there is one.
+    /// Reads a varint if `is_there` is `true`.
     ///
     /// # Errors
-    /// As [`Self::number`].
+    /// See [`Self::number`].
     pub fn optional_number(
         &mut self,
         is_there: bool,
@@ -135,15 +136,15 @@ impl Body {
         is_there.then(|| self.number(what)).transpose()
     }
 
-    /// All that is left.
+    /// Takes all remaining bytes.
     pub fn remainder(&mut self) -> Bytes {
         std::mem::take(&mut self.rest)
     }
 
-    /// The rest as a value in postcard.
+    /// Decodes the remaining bytes as a postcard value.
     ///
     /// # Errors
-    /// It is none of this type, or something follows it.
+    /// Fails if the bytes are not a valid `T` or have trailing data.
     pub(super) fn value<T: DeserializeOwned>(
         &mut self,
         what: &'static str,
@@ -154,10 +155,11 @@ impl Body {
         }
     }
 
-    /// How many of something follow, each of at least one byte: so that a made-up number reserves no memory.
+    /// Reads the number of items that follow. Each item takes at least one byte, which bounds the
+    /// count so that a bogus one cannot cause a large allocation.
     ///
     /// # Errors
-    /// More than bytes are left.
+    /// Fails if the count exceeds the number of remaining bytes.
     pub fn count(&mut self, what: &'static str) -> Result<usize, WireError> {
         let count = usize::try_from(self.number(what)?).unwrap_or(usize::MAX);
         if count > self.rest.len() {
@@ -167,10 +169,10 @@ impl Body {
         }
     }
 
-    /// Nothing may be left.
+    /// Checks that the whole body has been read.
     ///
     /// # Errors
-    /// Something is.
+    /// Fails if any bytes remain.
     pub fn end(&self) -> Result<(), WireError> {
         if self.rest.is_empty() {
             Ok(())

@@ -1,35 +1,36 @@
-//! Frames: length, checksum, version, kind, number, body.
+//! The frame format: length, checksum, version, kind, request number and body.
 
 use bytes::{Buf, Bytes, BytesMut};
 
 use super::{VERSION, WireError};
 
-/// Bytes before a frame's body: length 4, checksum 4, version 1, kind 1, number 8.
+/// The size of a frame's header: 4 bytes of length, 4 of checksum, 1 of version, 1 of kind and 8 of
+/// request number.
 pub const HEADER_BYTES: usize = 18;
-/// Bytes of the header that the length counts: all behind itself.
+/// The header bytes that the length field counts, which are all that follow that field.
 const COUNTED_HEADER_BYTES: usize = HEADER_BYTES - 4;
 
-/// A frame whose length and checksum were right, and whose version is ours.
+/// A frame with a valid length and checksum and a supported version.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Frame {
-    /// What it is.
+    /// The frame's type.
     pub kind: u8,
-    /// Number of the request that it is, or that it answers; 0 where there is none.
+    /// The number of the request that the frame carries or answers, or 0 if there is none.
     pub number: u64,
-    /// The rest.
+    /// The bytes after the header.
     pub body: Bytes,
 }
 
-/// Bytes that the body of a frame may have.
+/// The maximum size of a frame's body, in bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limit(pub u32);
 
 impl Limit {
-    /// Before the first frame was taken: a greeting is short.
+    /// The limit during the handshake, whose frames are short.
     pub const GREETING: Self = Self(1024);
-    /// From a client: a message of 8 MiB with its subject and headers.
+    /// The limit for a client's frames: a message of 8 MiB with its subject and headers.
     pub const CLIENT: Self = Self(9 << 20);
-    /// From a server: a batch of raft entries, or a batch of messages of a catch-up.
+    /// The limit for a peer's frames: a batch of raft entries or of catch-up messages.
     pub const PEER: Self = Self(64 << 20);
 }
 
@@ -40,21 +41,22 @@ pub fn append(buffer: &mut Vec<u8>, kind: u8, number: u64, put_body: impl FnOnce
     buffer.extend_from_slice(&[VERSION, kind]);
     buffer.extend_from_slice(&number.to_le_bytes());
     put_body(buffer);
-    // Longer than a length can say: the frame is cut off and refused by its reader, as any frame above the limit is.
+    // If the length overflows, it saturates, and the reader rejects the frame like any other above
+    // the limit.
     let length = u32::try_from(buffer.len() - start - 4).unwrap_or(u32::MAX);
     let checksum = crc32c::crc32c(&buffer[start + 8..]);
     buffer[start..start + 4].copy_from_slice(&length.to_le_bytes());
     buffer[start + 4..start + 8].copy_from_slice(&checksum.to_le_bytes());
 }
 
-/// Takes frames out of bytes as they come in.
+/// An incremental decoder that extracts frames from received bytes.
 pub struct FrameReader {
     buffer: BytesMut,
     limit: Limit,
 }
 
 impl FrameReader {
-    /// A reader that refuses bodies above a limit.
+    /// Creates a reader that rejects bodies larger than `limit`.
     pub fn new(limit: Limit) -> Self {
         Self {
             buffer: BytesMut::with_capacity(64 << 10),
@@ -62,26 +64,27 @@ impl FrameReader {
         }
     }
 
-    /// Other bodies are taken from here on.
+    /// Changes the size limit for subsequent frames.
     pub fn set_limit(&mut self, limit: Limit) {
         self.limit = limit;
     }
 
-    /// Where the next bytes go: there is always room.
+    /// Returns the buffer to append received bytes to. It always has spare capacity.
     pub fn room(&mut self) -> &mut BytesMut {
         self.buffer.reserve(16 << 10);
         &mut self.buffer
     }
 
-    /// Bytes that are no whole frame.
+    /// Returns the number of buffered bytes that have not been decoded into a frame.
     pub fn n_left(&self) -> usize {
         self.buffer.len()
     }
 
-    /// The next whole frame.
+    /// Returns the next frame, or `None` if it is not complete yet.
     ///
     /// # Errors
-    /// The bytes are no frame, or one that is refused. The reader is of no use from there on.
+    /// Fails if the bytes are not a valid frame or the frame is rejected. The reader must not be
+    /// used afterwards.
     pub fn next_frame(&mut self) -> Result<Option<Frame>, WireError> {
         let Some((length_bytes, rest)) = self.buffer.split_first_chunk::<4>() else {
             return Ok(None);
@@ -96,7 +99,7 @@ impl FrameReader {
         }
         let n_bytes = length as usize;
         if rest.len() < n_bytes {
-            // Asked for once, not in steps: the length is within the limit.
+            // Reserve the whole frame at once. This is safe because the length is within the limit.
             self.buffer.reserve(4 + n_bytes - self.buffer.len());
             return Ok(None);
         }
@@ -105,7 +108,7 @@ impl FrameReader {
     }
 }
 
-/// Takes apart what the length counts.
+/// Verifies and decodes the bytes that follow a frame's length field.
 fn whole_frame(mut bytes: Bytes) -> Result<Frame, WireError> {
     let found = bytes.get_u32_le();
     let expected = crc32c::crc32c(&bytes);
@@ -143,7 +146,7 @@ mod tests {
     #[test]
     fn a_frame_has_its_documented_bytes() {
         let found = frame_of(b"body");
-        // 14 bytes of the header behind the length, and 4 of the body.
+        // The length counts 14 bytes of header and 4 bytes of body.
         assert_eq!(found[..4], [18, 0, 0, 0]);
         assert_eq!(found[4..8], crc32c::crc32c(&found[8..]).to_le_bytes());
         assert_eq!(
@@ -198,7 +201,7 @@ mod tests {
         for bit in 0..bytes.len() * 8 {
             let mut flipped = bytes.clone();
             flipped[bit / 8] ^= 1 << (bit % 8);
-            // A flip in the length may leave a frame that is not there yet.
+            // A flipped bit in the length may make the frame look incomplete instead of invalid.
             let is_unharmed = matches!(read(&flipped), Ok(Some(_)));
             assert!(!is_unharmed, "bit {bit}");
         }

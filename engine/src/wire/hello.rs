@@ -1,4 +1,4 @@
-//! The first frames of a connection: who speaks, to whom, and whether that is welcome.
+//! The handshake of a connection, in which the caller identifies itself and is accepted or refused.
 
 use super::body::{put_number, put_text};
 use super::frame::append;
@@ -11,33 +11,33 @@ const REFUSED: u8 = 0x03;
 const PING: u8 = 0x04;
 const PONG: u8 = 0x05;
 
-/// As what a connection is opened.
+/// The role in which a caller opens a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
     /// A server that sends frames to another one.
     Server {
-        /// Who sends.
+        /// The connecting server.
         me: ServerId,
-        /// Who is meant.
+        /// The server that the caller intends to reach.
         you: ServerId,
     },
     /// A client.
     Client,
 }
 
-/// The first frame, of the one who connects.
+/// The first frame of a connection, sent by the caller.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Hello {
-    /// The newest protocol version that it speaks.
+    /// The newest protocol version that the caller supports.
     pub version: u8,
-    /// Its cluster; a client may leave it empty, which fits any.
+    /// The caller's cluster. A client may leave it empty to match any cluster.
     pub cluster: String,
-    /// As what it connects.
+    /// The caller's role.
     pub role: Role,
 }
 
 impl Hello {
-    /// The hello of this build.
+    /// Creates a hello with this build's protocol version.
     pub fn new(cluster: impl Into<String>, role: Role) -> Self {
         Self {
             version: VERSION,
@@ -46,7 +46,8 @@ impl Hello {
         }
     }
 
-    /// Why a server of this cluster refuses it, or nothing. `wants_server`: on the listener for servers.
+    /// Returns the reason why server `me` of `cluster` refuses this hello, if any. `wants_server`
+    /// is `true` on the listener for peers.
     pub fn refusal(&self, cluster: &str, me: ServerId, wants_server: bool) -> Option<String> {
         if self.version != VERSION {
             return Some(format!(
@@ -73,25 +74,25 @@ impl Hello {
     }
 }
 
-/// What follows a hello, and what keeps a quiet connection alive.
+/// A control frame: the reply to a hello, or a keep-alive.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Greeting {
-    /// Go on.
+    /// Accepts the connection.
     Welcome {
         /// The server's cluster.
         cluster: String,
-        /// The server.
+        /// The server's id.
         server: ServerId,
     },
-    /// The connection ends, for this reason.
+    /// Refuses the connection for the given reason.
     Refused(String),
-    /// Is anybody there?
+    /// A keep-alive request.
     Ping,
-    /// Yes.
+    /// The reply to a ping.
     Pong,
 }
 
-/// Appends a hello.
+/// Appends a hello frame.
 pub fn put_hello(buffer: &mut Vec<u8>, hello: &Hello) {
     append(buffer, HELLO, 0, |body| {
         body.push(hello.version);
@@ -107,7 +108,7 @@ pub fn put_hello(buffer: &mut Vec<u8>, hello: &Hello) {
     });
 }
 
-/// Appends a greeting.
+/// Appends a control frame.
 pub fn put_greeting(buffer: &mut Vec<u8>, greeting: &Greeting) {
     match greeting {
         Greeting::Welcome { cluster, server } => append(buffer, WELCOME, 0, |body| {
@@ -127,6 +128,7 @@ impl TryFrom<Frame> for Hello {
         if frame.kind != HELLO {
             return Err(WireError::Kind(frame.kind));
         }
+
         let mut body = Body::new(frame.kind, frame.body);
         let version = body.byte("version")?;
         let cluster = body.text("cluster")?;
@@ -138,7 +140,9 @@ impl TryFrom<Frame> for Hello {
             },
             _ => return Err(body.unreadable("role")),
         };
-        // What a later version says behind this is none of this one's business: it is refused by its version.
+
+        // Ignore extra fields from another protocol version. That hello is refused for its version
+        // anyway.
         if version == VERSION {
             body.end()?;
         }
@@ -150,10 +154,10 @@ impl TryFrom<Frame> for Hello {
     }
 }
 
-/// The greeting that a frame is, or nothing where it is another kind of frame.
+/// Decodes a control frame, or returns `None` for any other kind of frame.
 ///
 /// # Errors
-/// Its body cannot be read.
+/// Fails if the body is malformed.
 pub fn greeting_of(frame: &Frame) -> Result<Option<Greeting>, WireError> {
     let mut body = Body::new(frame.kind, frame.body.clone());
     let greeting = match frame.kind {
@@ -241,6 +245,7 @@ mod tests {
             refusal(&server("c", 1, 2), false),
             "this is the port for clients"
         );
+
         assert_eq!(
             refusal(&Hello::new("", Role::Client), true),
             "this is the port for servers"
@@ -250,6 +255,7 @@ mod tests {
             refusal(&Hello::new("d", Role::Client), false),
             "this is cluster `c`, not `d`"
         );
+
         let newer = Hello {
             version: 2,
             ..server("c", 1, 2)

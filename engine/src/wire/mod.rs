@@ -1,7 +1,8 @@
-//! The bytes on a socket: frames with a length and a checksum, and what stands in them.
+//! The wire format: frames with a length and a checksum, and their contents.
 //!
-//! `docs/engine/protocol.md` describes them to the byte. What is sent often (publishing, fetching, acknowledging, raft)
-//! is written by hand; the rest is postcard. Bytes that make no sense are an error, never a panic: they come from others.
+//! `docs/engine/protocol.md` specifies every byte. Frequent messages (publish, fetch, acknowledge,
+//! raft) have hand-written encodings, and the rest use postcard. The input is untrusted, so invalid
+//! bytes cause an error, never a panic.
 
 mod body;
 mod frame;
@@ -17,42 +18,42 @@ pub use hello::{Greeting, Hello, Role, greeting_of, put_greeting, put_hello};
 pub use peers::{peer_frame_of, put_peer_frame, weight};
 pub use requests::{put_request, put_response, request_of, response_of};
 
-/// The version of the protocol: of every frame, and of the first one of a connection.
+/// The protocol version, sent in every frame's header and in the hello.
 pub const VERSION: u8 = 1;
 
-/// Why bytes of a socket are refused. The connection ends.
+/// The reason why received bytes were rejected. The connection is then closed.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum WireError {
-    /// A frame announces more than is taken, or less than its own header.
+    /// A frame's length is above the limit or smaller than its header.
     #[error("a frame of {length} bytes, where {min} to {max} are taken")]
     Length {
-        /// What it announces.
+        /// The length that the frame declares.
         length: u32,
-        /// The least.
+        /// The minimum accepted length.
         min: u32,
-        /// The most.
+        /// The maximum accepted length.
         max: u32,
     },
-    /// The checksum is not that of the bytes.
+    /// A frame's checksum does not match its bytes.
     #[error("a frame's checksum is {found:#010x}, that of its bytes {expected:#010x}")]
     Checksum {
-        /// What the frame says.
+        /// The checksum in the frame.
         found: u32,
-        /// What its bytes give.
+        /// The checksum computed from the frame's bytes.
         expected: u32,
     },
-    /// Another protocol version.
+    /// A frame has an unsupported protocol version.
     #[error("protocol version {0}, where {VERSION} is spoken")]
     Version(u8),
-    /// A kind of frame that has no place here.
+    /// A frame has a kind that is not expected here.
     #[error("a frame of kind {0:#04x}, which has no place here")]
     Kind(u8),
-    /// A body that ends too early, goes on too long, or holds a value that there is not.
+    /// A body is truncated, has trailing bytes, or contains an invalid value.
     #[error("a frame of kind {kind:#04x} whose {what} cannot be read")]
     Body {
         /// The kind of frame.
         kind: u8,
-        /// What was to be read.
+        /// The name of the field that could not be read.
         what: &'static str,
     },
 }

@@ -1,4 +1,4 @@
-//! Frames between servers.
+//! The encoding of frames between servers.
 
 use super::body::{put_bytes, put_number, put_text};
 use super::frame::append;
@@ -15,7 +15,8 @@ const CATCHUP_REFUSED: u8 = 0x34;
 const HEARTBEAT: u8 = 0x35;
 const WHOLE: u8 = 0x36;
 
-/// Appends a frame between servers. A client's request that is passed on looks as it does on the client's connection.
+/// Appends a peer frame. A forwarded client request has the same encoding as on the client's
+/// connection.
 pub fn put_peer_frame(buffer: &mut Vec<u8>, frame: &PeerFrame) {
     match frame {
         PeerFrame::Raft { group, message } => append(buffer, RAFT, 0, |body| {
@@ -77,10 +78,10 @@ pub fn put_peer_frame(buffer: &mut Vec<u8>, frame: &PeerFrame) {
     }
 }
 
-/// The frame between servers that a frame is.
+/// Decodes a peer frame.
 ///
 /// # Errors
-/// It is of another kind, or its body cannot be read.
+/// Fails if the frame is of another kind or its body is malformed.
 pub fn peer_frame_of(frame: &Frame) -> Result<PeerFrame, WireError> {
     if let Some(request) = request_of(frame)? {
         return Ok(PeerFrame::Request {
@@ -94,6 +95,7 @@ pub fn peer_frame_of(frame: &Frame) -> Result<PeerFrame, WireError> {
             response: Box::new(response),
         });
     }
+
     let mut body = Body::new(frame.kind, frame.body.clone());
     let peer_frame = match frame.kind {
         RAFT => raft_of(&mut body)?,
@@ -122,11 +124,12 @@ pub fn peer_frame_of(frame: &Frame) -> Result<PeerFrame, WireError> {
         },
         kind => return Err(WireError::Kind(kind)),
     };
+
     body.end()?;
     Ok(peer_frame)
 }
 
-/// About how many bytes a frame keeps in memory while it waits to be sent.
+/// Estimates the bytes of memory that a frame uses while it waits to be sent.
 pub fn weight(frame: &PeerFrame) -> usize {
     const FIXED: usize = 128;
     let data = match frame {

@@ -1,4 +1,5 @@
-//! Requests and responses: the frequent ones by hand, the others in postcard.
+//! The encoding of requests and responses: hand-written for the frequent ones, postcard for the
+//! rest.
 
 use std::time::Duration;
 
@@ -20,7 +21,8 @@ const MESSAGE: u8 = 0x22;
 const DONE: u8 = 0x23;
 const OTHER_RESPONSE: u8 = 0x2f;
 
-/// Bits of a publication's first byte: which of the optional parts follow, in this order.
+/// The flag bits in a publish request's first byte. They say which optional fields follow, in this
+/// order.
 const HAS_MSG_ID: u8 = 1;
 const EXPECTS_STREAM: u8 = 1 << 1;
 const EXPECTS_LAST_SEQ: u8 = 1 << 2;
@@ -29,11 +31,11 @@ const EXPECTS_LAST_MSG_ID: u8 = 1 << 4;
 const IN_BATCH: u8 = 1 << 5;
 const COMMITS_BATCH: u8 = 1 << 6;
 
-/// Bits of a publication's answer.
+/// The flag bits of a publish acknowledgement.
 const IS_DUPLICATE: u8 = 1;
 const HAS_BATCH_COUNT: u8 = 1 << 1;
 
-/// Ends of a fetch by their numbers.
+/// The reasons why a fetch ends, indexed by their number on the wire.
 const FETCH_ENDS: [FetchEnd; 8] = [
     FetchEnd::Full,
     FetchEnd::NoMessages,
@@ -45,7 +47,7 @@ const FETCH_ENDS: [FetchEnd; 8] = [
     FetchEnd::MaxBytes,
 ];
 
-/// Appends a request as a frame of this number.
+/// Appends a request frame with the given request number.
 pub fn put_request(buffer: &mut Vec<u8>, number: u64, request: &Request) {
     match request {
         Request::Publish(publish) => {
@@ -76,7 +78,7 @@ pub fn put_request(buffer: &mut Vec<u8>, number: u64, request: &Request) {
     }
 }
 
-/// Appends a response as a frame of this number.
+/// Appends a response frame with the given request number.
 pub fn put_response(buffer: &mut Vec<u8>, number: u64, response: &Response) {
     match response {
         Response::Published(ack) => {
@@ -103,10 +105,10 @@ pub fn put_response(buffer: &mut Vec<u8>, number: u64, response: &Response) {
     }
 }
 
-/// The request that a frame is, or nothing where it is another kind of frame.
+/// Decodes a request, or returns `None` for any other kind of frame.
 ///
 /// # Errors
-/// Its body cannot be read.
+/// Fails if the body is malformed.
 pub fn request_of(frame: &Frame) -> Result<Option<Request>, WireError> {
     let mut body = Body::new(frame.kind, frame.body.clone());
     let request = match frame.kind {
@@ -132,10 +134,10 @@ pub fn request_of(frame: &Frame) -> Result<Option<Request>, WireError> {
     Ok(Some(request))
 }
 
-/// The response that a frame is, or nothing where it is another kind of frame.
+/// Decodes a response, or returns `None` for any other kind of frame.
 ///
 /// # Errors
-/// Its body cannot be read.
+/// Fails if the body is malformed.
 pub fn response_of(frame: &Frame) -> Result<Option<Response>, WireError> {
     let mut body = Body::new(frame.kind, frame.body.clone());
     let response = match frame.kind {
@@ -150,7 +152,7 @@ pub fn response_of(frame: &Frame) -> Result<Option<Response>, WireError> {
     Ok(Some(response))
 }
 
-/// In nanoseconds; more than 584 years are 584 years.
+/// Appends a duration in nanoseconds, saturating at 584 years.
 fn put_duration(body: &mut Vec<u8>, duration: Duration) {
     put_number(body, u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX));
 }
@@ -180,9 +182,11 @@ fn put_publish(body: &mut Vec<u8>, publish: &Publish) {
             | flag(batch.is_some(), IN_BATCH)
             | flag(batch.is_some_and(|batch| batch.commit), COMMITS_BATCH),
     );
+
     put_text(body, &publish.subject);
     put_bytes(body, &publish.headers);
     put_bytes(body, &publish.payload);
+
     put_optional_text(body, publish.msg_id.as_ref());
     put_optional_text(body, expect.stream.as_ref());
     expect
@@ -206,6 +210,7 @@ fn publish_of(body: &mut Body) -> Result<Publish, WireError> {
     if has(1 << 7) || (has(COMMITS_BATCH) && !has(IN_BATCH)) {
         return Err(body.unreadable("flags"));
     }
+
     let (subject, headers, payload) = (
         body.text("subject")?,
         body.bytes("headers")?,
@@ -230,6 +235,7 @@ fn publish_of(body: &mut Body) -> Result<Publish, WireError> {
     } else {
         None
     };
+
     Ok(Publish {
         subject,
         headers: headers.into(),
@@ -328,7 +334,7 @@ fn fetched_of(body: &mut Body) -> Result<Response, WireError> {
     let end = usize::from(body.byte("end")?);
     let end = *FETCH_ENDS.get(end).ok_or_else(|| body.unreadable("end"))?;
     let n_deliveries = body.count("number of messages")?;
-    // Grows as they are read: a made-up count reserves nothing.
+    // The vector grows as deliveries are read, so a bogus count allocates nothing.
     let deliveries = (0..n_deliveries)
         .map(|_| delivery_of(body))
         .collect::<Result<_, _>>()?;

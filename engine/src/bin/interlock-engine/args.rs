@@ -1,4 +1,4 @@
-//! The command line.
+//! The command-line arguments.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use interlock_engine::client::{Client, ClientOptions};
 pub(crate) struct Cli {
     #[command(subcommand)]
     pub(crate) command: Command,
-    /// What is logged to stderr: a level, or `module=level,..`
+    /// Filter for the log on stderr: a level, or `module=level,..`
     #[arg(long, global = true, value_name = "FILTER", default_value = "info")]
     pub(crate) log: String,
 }
@@ -23,24 +23,24 @@ pub(crate) enum Command {
     Serve(ServeArgs),
     /// Run a cluster of child processes on this machine
     Cluster(ClusterArgs),
-    /// Measure this machine's disk, and streams of one and three replicas over loopback
+    /// Benchmark this machine's disk, and streams of one and three replicas over loopback
     Bench(BenchArgs),
-    /// Make, change, look at and remove streams
+    /// Create, update, inspect and remove streams
     Stream(StreamArgs),
-    /// Store messages
+    /// Publish messages to a stream
     Publish(PublishArgs),
     /// Read and acknowledge messages through a consumer
     Consume(ConsumeArgs),
-    /// Read messages by their sequences
+    /// Read messages by sequence
     Get(GetArgs),
 }
 
 #[derive(Args, Debug)]
 pub(crate) struct ServeArgs {
-    /// The configuration: `engine.example.toml` shows all of it
+    /// The configuration file; `engine.example.toml` shows every option
     #[arg(long, value_name = "FILE")]
     pub(crate) config: PathBuf,
-    /// Shut down when stdin ends: a server whose parent process is gone ends too
+    /// Shut down when stdin is closed, so that the server exits with its parent process
     #[arg(long, hide = true)]
     pub(crate) end_with_stdin: bool,
 }
@@ -50,40 +50,40 @@ pub(crate) struct ClusterArgs {
     /// Number of servers
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..=9))]
     pub(crate) nodes: u16,
-    /// Folder of all data and configurations; what is there is gone on with
+    /// Directory for all data and configuration files; existing data is reused
     #[arg(long, default_value = "interlock-data")]
     pub(crate) dir: PathBuf,
-    /// First port for clients; those of peers are 100 and those of pages 200 above
+    /// First client port; peer ports are 100 higher and HTTP ports 200 higher
     #[arg(long, default_value_t = 7401, value_parser = clap::value_parser!(u16).range(1024..=60000))]
     pub(crate) port: u16,
-    /// Start a server again a second after it has ended
+    /// Restart a server one second after it exits
     #[arg(long)]
     pub(crate) restart: bool,
-    /// Elections within a second instead of within nine
+    /// Hold elections within one second instead of nine
     #[arg(long)]
     pub(crate) quick: bool,
 }
 
 #[derive(Args, Clone, Debug)]
 pub(crate) struct BenchArgs {
-    /// Seconds of each row
+    /// Duration of each benchmark row, in seconds
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=600))]
     pub(crate) seconds: u64,
-    /// Folder on the disk that is measured
+    /// Directory on the disk to measure
     #[arg(long, default_value = "interlock-bench")]
     pub(crate) dir: PathBuf,
-    /// First port of the servers that are measured
+    /// First port of the benchmarked servers
     #[arg(long, default_value_t = 17401, value_parser = clap::value_parser!(u16).range(1024..=60000))]
     pub(crate) port: u16,
-    /// Only rows whose name contains this
+    /// Run only the rows whose name contains this text
     #[arg(long, value_name = "TEXT")]
     pub(crate) only: Option<String>,
 }
 
-/// Which cluster is asked.
+/// The arguments that select the cluster to connect to.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct ClientArgs {
-    /// Servers, tried in turn
+    /// Server addresses, tried in turn
     #[arg(
         long,
         global = true,
@@ -92,10 +92,10 @@ pub(crate) struct ClientArgs {
         default_value = "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403"
     )]
     pub(crate) servers: Vec<String>,
-    /// The cluster's name; any where it is left out
+    /// The cluster's name; any cluster is accepted if omitted
     #[arg(long, global = true, default_value = "", hide_default_value = true)]
     pub(crate) cluster: String,
-    /// Seconds that a request may take
+    /// Timeout of a request, in seconds
     #[arg(long, global = true, default_value_t = 10)]
     pub(crate) timeout: u64,
 }
@@ -121,9 +121,9 @@ pub(crate) struct StreamArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum StreamCommand {
-    /// Create a stream; the same again is no error
+    /// Create a stream; creating an identical stream again is not an error
     Add(StreamConfigArgs),
-    /// Change a stream: what is not given stays
+    /// Update a stream; omitted options keep their values
     Update(StreamConfigArgs),
     /// Show a stream
     Info {
@@ -141,10 +141,10 @@ pub(crate) enum StreamCommand {
     Purge {
         /// The stream
         name: String,
-        /// Only of subjects that fit
+        /// Remove only messages whose subject matches this filter
         #[arg(long)]
         filter: Option<String>,
-        /// Keep the last so many
+        /// Number of most recent messages to keep
         #[arg(long, default_value_t = 0)]
         keep: u64,
     },
@@ -152,11 +152,11 @@ pub(crate) enum StreamCommand {
     Move {
         /// The stream
         name: String,
-        /// Numbers of the servers
+        /// Ids of the target servers
         #[arg(long, value_delimiter = ',', required = true)]
         to: Vec<u64>,
     },
-    /// Make another server lead the stream
+    /// Transfer the stream's leadership to another server
     StepDown {
         /// The stream
         name: String,
@@ -170,40 +170,40 @@ pub(crate) enum StreamCommand {
 pub(crate) struct StreamConfigArgs {
     /// The stream
     pub(crate) name: String,
-    /// Subjects that it takes; its own name where there are none
+    /// Subjects that the stream stores; defaults to the stream's name
     #[arg(long = "subject", value_name = "SUBJECT")]
     pub(crate) subjects: Vec<String>,
     /// Number of replicas
     #[arg(long)]
     pub(crate) replicas: Option<u8>,
-    /// Messages at most
+    /// Maximum number of messages
     #[arg(long)]
     pub(crate) max_msgs: Option<u64>,
-    /// Bytes at most
+    /// Maximum total size in bytes
     #[arg(long)]
     pub(crate) max_bytes: Option<u64>,
-    /// Seconds that a message stays at most
+    /// Maximum age of a message, in seconds
     #[arg(long, value_name = "SECONDS")]
     pub(crate) max_age: Option<u64>,
-    /// Messages of one subject at most
+    /// Maximum number of messages per subject
     #[arg(long)]
     pub(crate) max_msgs_per_subject: Option<u64>,
-    /// What happens at a limit
+    /// The message to discard when a limit is reached
     #[arg(long, value_enum)]
     pub(crate) discard: Option<Discard>,
-    /// Seconds that a message id is remembered
+    /// Time for which a message id is remembered, in seconds
     #[arg(long, value_name = "SECONDS")]
     pub(crate) duplicate_window: Option<u64>,
-    /// Take atomic batches
+    /// Accept atomic batches
     #[arg(long)]
     pub(crate) allow_atomic: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Discard {
-    /// The oldest message goes
+    /// Remove the oldest message
     Old,
-    /// The new one is refused
+    /// Reject the new message
     New,
 }
 
@@ -211,27 +211,28 @@ pub(crate) enum Discard {
 pub(crate) struct PublishArgs {
     #[command(flatten)]
     pub(crate) client: ClientArgs,
-    /// The subject; with `--count`, of a stream that takes it and has its name
+    /// The subject; with `--count`, also the name of the stream that stores it
     pub(crate) subject: String,
-    /// The payload of one message
+    /// The payload of a single message
     #[arg(required_unless_present = "count", conflicts_with = "count")]
     pub(crate) payload: Option<String>,
-    /// Store it once, however often it is sent under this id
+    /// Message id; the message is stored once, however often it is sent with this id
     #[arg(long, conflicts_with = "count")]
     pub(crate) msg_id: Option<String>,
-    /// Publish so many numbered messages, in order, each exactly once; nobody else may publish to the stream meanwhile
+    /// Publish this many numbered messages, in order, each exactly once; no other client may
+    /// publish to the stream meanwhile
     #[arg(long)]
     pub(crate) count: Option<u64>,
-    /// The stream, where its name is not the subject
+    /// The stream, if its name differs from the subject
     #[arg(long, requires = "count")]
     pub(crate) stream: Option<String>,
-    /// Bytes of a numbered message
+    /// Size of a numbered message, in bytes
     #[arg(long, default_value_t = 128, value_parser = clap::value_parser!(u32).range(20..=8_000_000))]
     pub(crate) size: u32,
-    /// Numbered messages that wait for their acknowledgement at most
+    /// Maximum number of unacknowledged numbered messages
     #[arg(long, default_value_t = 256, value_parser = clap::value_parser!(u32).range(1..=4096))]
     pub(crate) in_flight: u32,
-    /// Seconds without any progress after which numbered publishing gives up
+    /// Seconds without progress after which numbered publishing gives up
     #[arg(long, default_value_t = 60)]
     pub(crate) patience: u64,
 }
@@ -242,19 +243,19 @@ pub(crate) struct ConsumeArgs {
     pub(crate) client: ClientArgs,
     /// The stream
     pub(crate) stream: String,
-    /// The durable consumer's name; created where it is not there. An ephemeral one where it is left out
+    /// The durable consumer's name, created if missing. If omitted, an ephemeral consumer is used
     #[arg(long)]
     pub(crate) consumer: Option<String>,
-    /// Only messages of subjects that fit
+    /// Read only messages whose subject matches this filter
     #[arg(long)]
     pub(crate) filter: Option<String>,
-    /// Messages to read; all that are there where it is left out
+    /// Number of messages to read; all available messages if omitted
     #[arg(long)]
     pub(crate) count: Option<u64>,
-    /// Messages that are asked for at once
+    /// Number of messages to request at once
     #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pub(crate) batch: u32,
-    /// Check that so many numbered messages come exactly in order, instead of printing them
+    /// Check that this many numbered messages arrive exactly in order, instead of printing them
     #[arg(long, value_name = "N", conflicts_with = "count")]
     pub(crate) verify: Option<u64>,
 }
@@ -265,16 +266,17 @@ pub(crate) struct GetArgs {
     pub(crate) client: ClientArgs,
     /// The stream
     pub(crate) stream: String,
-    /// The message of this sequence
+    /// Read the message with this sequence
     #[arg(long, group = "which", required_unless_present_any = ["last_of", "verify"])]
     pub(crate) seq: Option<u64>,
-    /// The last message of this subject
+    /// Read the last message of this subject
     #[arg(long, group = "which", value_name = "SUBJECT")]
     pub(crate) last_of: Option<String>,
-    /// Check that so many numbered messages are there exactly in order, from the first one on
+    /// Check that this many numbered messages are stored exactly in order, starting at the first
+    /// message
     #[arg(long, group = "which", value_name = "N")]
     pub(crate) verify: Option<u64>,
-    /// From the replica that is asked, also where nobody leads; it may be behind the others
+    /// Read from the contacted replica, even if there is no leader; it may lag behind the others
     #[arg(long, conflicts_with = "verify")]
     pub(crate) direct: bool,
 }

@@ -1,4 +1,5 @@
-//! `bench`: one table, all in one run: the disk, raft, a group in one process, and streams over loopback.
+//! The `bench` command. One run prints one table that covers the disk, bare raft, an in-process
+//! group, and streams over loopback.
 
 mod disk;
 mod groups;
@@ -13,13 +14,13 @@ use anyhow::Context;
 use crate::args::BenchArgs;
 use latency::Latency;
 
-/// A row of the table.
+/// A row of the benchmark table.
 pub(crate) struct Row {
     name: String,
     per_second: f64,
     p50_us: u64,
     p99_us: u64,
-    /// Summed over all servers.
+    /// The number of syncs per message, summed over all servers.
     syncs_per_message: Option<f64>,
 }
 
@@ -37,7 +38,7 @@ impl Row {
     }
 }
 
-/// Which rows are wanted, and how long each takes.
+/// The selection of rows to run and their duration.
 pub(crate) struct Plan<'a> {
     args: &'a BenchArgs,
 }
@@ -55,7 +56,7 @@ impl Plan<'_> {
     }
 }
 
-/// Empties a folder: what an earlier run has left would be recovered first.
+/// Removes a directory, because data from an earlier run would otherwise be recovered first.
 pub(crate) fn empty(folder: &Path) -> anyhow::Result<()> {
     if folder.exists() {
         std::fs::remove_dir_all(folder)
@@ -64,11 +65,13 @@ pub(crate) fn empty(folder: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Measures, and prints each row as soon as it is there; in the end how they stand to one another.
+/// Runs the benchmarks, printing each row as it completes and the comparisons between rows at the
+/// end.
 pub(crate) async fn run(args: &BenchArgs) -> anyhow::Result<()> {
     std::fs::create_dir_all(&args.dir)
         .with_context(|| format!("failed to make {}", args.dir.display()))?;
     let plan = Plan { args };
+
     println!(
         "{:<52} {:>12} {:>10} {:>10} {:>14}",
         "row", "per second", "p50 us", "p99 us", "fdatasyncs/msg"
@@ -79,7 +82,7 @@ pub(crate) async fn run(args: &BenchArgs) -> anyhow::Result<()> {
             .syncs_per_message
             .map(|syncs| format!("{syncs:.4}"))
             .unwrap_or_default();
-        // Zero: not measured.
+        // Zero means that the latency was not measured.
         let [p50, p99] = [row.p50_us, row.p99_us].map(|us| {
             if us == 0 {
                 String::new()
@@ -93,14 +96,16 @@ pub(crate) async fn run(args: &BenchArgs) -> anyhow::Result<()> {
         );
         rows.push(row);
     };
+
     disk::measure(&plan, &args.dir, &mut print).context("failed to measure the disk")?;
     groups::measure(&plan, args, &mut print).await?;
     streams::measure(&plan, args, &mut print).await?;
+
     bars(&rows).iter().for_each(|line| println!("{line}"));
     Ok(())
 }
 
-/// What is promised of the rows over sockets, next to what came out, as far as the rows are there.
+/// Compares the results over sockets with their performance targets, for the rows that were run.
 fn bars(rows: &[Row]) -> Vec<String> {
     let rate = |name: &str| {
         rows.iter()
@@ -113,6 +118,7 @@ fn bars(rows: &[Row]) -> Vec<String> {
         .iter()
         .find(|row| row.name == streams::name(3, 128, 512));
     let percent = |(found, base): (f64, f64)| 100.0 * found / base.max(1e-9);
+
     let mut lines = Vec::new();
     if let Some(ratio) = one.map(percent) {
         lines.push(format!(

@@ -1,4 +1,4 @@
-//! `cluster`: servers as child processes on this machine.
+//! The `cluster` command, which runs servers as child processes on this machine.
 
 mod child;
 mod layout;
@@ -19,12 +19,12 @@ use crate::pages;
 pub(crate) use child::Supervision;
 pub(crate) use layout::{Node, lay_out};
 
-/// Between two looks whether the cluster has a leader.
+/// The interval between checks for a cluster leader.
 const LOOK_EVERY: Duration = Duration::from_millis(200);
-/// A cluster without a leader for so long will not get one.
+/// The time after which waiting for a leader is given up.
 const LEADER_LIMIT: Duration = Duration::from_secs(60);
 
-/// Child processes, supervised.
+/// A set of supervised server processes.
 pub(crate) struct Cluster {
     pub(crate) nodes: Vec<Node>,
     quit: Token,
@@ -51,7 +51,7 @@ impl Cluster {
         cluster
     }
 
-    /// A client of all nodes.
+    /// Returns a client that can connect to any of the nodes.
     pub(crate) fn client(&self, timeout: Duration) -> Client {
         let addresses = self.nodes.iter().map(|node| node.clients.clone()).collect();
         Client::new(ClientOptions {
@@ -73,7 +73,7 @@ impl Cluster {
         anyhow::bail!("no leader within {} s", LEADER_LIMIT.as_secs())
     }
 
-    /// Ends all child processes, in order where they let themselves be ended.
+    /// Stops all child processes, gracefully if possible.
     pub(crate) async fn stop(self) {
         self.quit.cancel();
         self.tasks.close();
@@ -81,7 +81,7 @@ impl Cluster {
     }
 }
 
-/// Runs a cluster until the process is asked to end.
+/// Runs a cluster until the process receives a termination signal.
 pub(crate) async fn run(args: &ClusterArgs, log: &str) -> anyhow::Result<()> {
     let mut signals = EndSignals::take().context("failed to take signals")?;
     let nodes = lay_out(args.nodes, &args.dir, args.port, args.quick)?;
@@ -91,12 +91,14 @@ pub(crate) async fn run(args: &ClusterArgs, log: &str) -> anyhow::Result<()> {
             node.number, node.clients, node.peers, node.http
         );
     }
+
     let supervision = Supervision {
         log: log.to_owned(),
         restarts: args.restart,
         is_told: true,
     };
     let cluster = Cluster::start(nodes, &supervision);
+
     select! {
         biased;
         () = signals.next() => {}
@@ -107,6 +109,7 @@ pub(crate) async fn run(args: &ClusterArgs, log: &str) -> anyhow::Result<()> {
             signals.next().await;
         }
     }
+
     println!("stopping");
     let quick = async {
         signals.next().await;
@@ -139,7 +142,7 @@ async fn announce(cluster: &Cluster) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Who leads the meta layer, as the first server says that knows it.
+/// Returns the leader of the meta layer, as reported by the first server that knows one.
 async fn leader_of(cluster: &Cluster) -> Option<String> {
     for node in &cluster.nodes {
         let Ok(text) = pages::get(&node.http, "/varz").await else {

@@ -1,4 +1,4 @@
-//! `consume`: messages through a consumer, acknowledged.
+//! The `consume` command, which reads and acknowledges messages through a consumer.
 
 use std::time::Duration;
 
@@ -10,10 +10,10 @@ use crate::args::ConsumeArgs;
 use crate::get;
 use crate::numbered::Checker;
 
-/// How long a request waits for messages. What is stored is there long before.
+/// The time that a fetch waits for messages. Stored messages arrive much sooner.
 const WAIT: Duration = Duration::from_secs(2);
 
-/// Consumes.
+/// Runs the `consume` command.
 pub(crate) async fn run(args: &ConsumeArgs) -> anyhow::Result<()> {
     let client = args.client.client();
     let config = ConsumerConfig {
@@ -33,12 +33,14 @@ pub(crate) async fn run(args: &ConsumeArgs) -> anyhow::Result<()> {
         .await?
         .config
         .name;
+
     let mut checker = args.verify.map(|_| Checker::default());
     let outcome = read(&client, args, &name, checker.as_mut()).await;
     if args.consumer.is_none() {
-        // It would expire by itself: a failure here costs a minute of its memory.
+        // Ignore a failure: the ephemeral consumer expires by itself after a minute.
         let _expires = client.delete_consumer(&args.stream, &name).await;
     }
+
     let n_read = outcome?;
     match args.verify {
         Some(count) if n_read < count => {
@@ -50,7 +52,7 @@ pub(crate) async fn run(args: &ConsumeArgs) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Reads until the wanted number is there, or nothing more comes: how many came.
+/// Reads until the requested count is reached or no more messages arrive. Returns the number read.
 async fn read(
     client: &Client,
     args: &ConsumeArgs,
@@ -59,6 +61,7 @@ async fn read(
 ) -> anyhow::Result<u64> {
     let wanted = args.verify.or(args.count).unwrap_or(u64::MAX);
     let mut n_read = 0;
+
     while n_read < wanted {
         let batch = u32::try_from(wanted - n_read)
             .unwrap_or(u32::MAX)
@@ -66,7 +69,7 @@ async fn read(
         let (deliveries, end) = client.fetch(&args.stream, consumer, batch, WAIT).await?;
         for delivery in &deliveries {
             match &mut checker {
-                // A second delivery of what was checked is what at least once means.
+                // Skip a redelivery of a checked message, which at-least-once delivery allows.
                 Some(checker)
                     if delivery.n_deliveries > 1 && delivery.message.seq <= checker.n_checked() =>
                 {
@@ -77,6 +80,7 @@ async fn read(
             }
             n_read += 1;
         }
+
         ack_all(client, args, consumer, &deliveries).await?;
         let may_go_on = matches!(
             end,
@@ -113,6 +117,7 @@ async fn ack_all(
                 .await?,
         );
     }
+
     for answer in answers {
         answer.done().await?;
     }

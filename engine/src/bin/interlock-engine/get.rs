@@ -1,4 +1,4 @@
-//! `get`: messages by their sequences.
+//! The `get` command, which reads messages by sequence.
 
 use std::collections::VecDeque;
 
@@ -10,10 +10,10 @@ use interlock_sync::time::Instant;
 use crate::args::GetArgs;
 use crate::numbered::Checker;
 
-/// Reads that are on their way at the same time.
+/// The maximum number of reads in flight.
 const IN_FLIGHT: usize = 256;
 
-/// Reads.
+/// Runs the `get` command.
 pub(crate) async fn run(args: &GetArgs) -> anyhow::Result<()> {
     let client = args.client.client();
     let at = match (args.seq, &args.last_of, args.verify) {
@@ -30,7 +30,7 @@ pub(crate) async fn run(args: &GetArgs) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Prints a message: where it is on one line, its payload on the next.
+/// Prints a message's sequence, subject and time on one line and its payload on the next.
 pub(crate) fn print(message: &Message) {
     println!("{} {} {}", message.seq, message.subject, message.time_ns);
     println!("{}", String::from_utf8_lossy(&message.payload));
@@ -42,6 +42,7 @@ async fn verify(client: &Client, stream: &str, count: u64) -> anyhow::Result<()>
     let mut next = totals.first_seq;
     let mut waiting = VecDeque::new();
     let begun = Instant::now();
+
     while checker.n_checked() < count {
         while waiting.len() < IN_FLIGHT && next < totals.first_seq.saturating_add(count) {
             let at = MessageAt::Sequence(next);
@@ -52,6 +53,7 @@ async fn verify(client: &Client, stream: &str, count: u64) -> anyhow::Result<()>
             waiting.push_back((next, client.begin(request).await?));
             next += 1;
         }
+
         let Some((seq, answer)) = waiting.pop_front() else {
             break;
         };
@@ -65,6 +67,7 @@ async fn verify(client: &Client, stream: &str, count: u64) -> anyhow::Result<()>
             _ => anyhow::bail!("sequence {seq}: the server answered with something else"),
         }
     }
+
     let (n, seconds) = (checker.n_checked(), begun.elapsed().as_secs_f64());
     let beyond = totals.messages.saturating_sub(n);
     println!(

@@ -1,6 +1,7 @@
-//! `interlock-engine`: a server of the reference engine, a cluster of them on one machine, and the client's commands.
+//! `interlock-engine`: runs a server of the reference engine or a local cluster, and provides
+//! client commands.
 //!
-//! Answers go to stdout, logs and errors to stderr.
+//! Results go to stdout. Logs and errors go to stderr.
 #![allow(clippy::print_stdout, reason = "a command's answer is what it prints")]
 #![allow(
     clippy::print_stderr,

@@ -1,15 +1,17 @@
-//! Messages whose payload says which one it is, so that a reader can tell a missing, doubled or swapped one.
+//! Messages that carry their number in the payload, so that a reader can detect missing, duplicated
+//! or reordered messages.
 
-/// The payload of the message of this number, from 1: the number in 20 digits, then filling.
+/// Builds the payload of message `number`, counting from 1: the number in 20 digits, followed by
+/// padding.
 pub(crate) fn payload(number: u64, n_bytes: usize) -> Vec<u8> {
     let mut bytes = format!("{number:020}").into_bytes();
-    // The filling differs from message to message: bytes of another one would be noticed.
+    // The padding differs between messages, so that bytes from another message are detected.
     let filling = b'a' + u8::try_from(number % 26).unwrap_or(0);
     bytes.resize(n_bytes.max(bytes.len()), filling);
     bytes
 }
 
-/// The number that a payload has, or nothing where it is not such a payload.
+/// Returns the number in a payload, or `None` if it is not a valid numbered payload.
 pub(crate) fn number_of(found: &[u8]) -> Option<u64> {
     let digits = found
         .get(..20)
@@ -25,10 +27,10 @@ pub(crate) struct Checker {
 }
 
 impl Checker {
-    /// Takes the next message.
+    /// Checks the next message.
     ///
     /// # Errors
-    /// It is not the next number.
+    /// Fails if the message does not have the next number.
     pub(crate) fn check(&mut self, seq: u64, found: &[u8]) -> anyhow::Result<()> {
         let expected = self.n_checked + 1;
         match number_of(found) {

@@ -1,4 +1,4 @@
-//! The pages of a server, read over HTTP: one request a connection.
+//! A minimal HTTP client for a server's monitoring endpoints. It makes one request per connection.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -7,10 +7,10 @@ use anyhow::Context;
 use interlock_sync::net::{AsyncReadExt, AsyncWriteExt, TcpStream};
 use interlock_sync::time::timeout;
 
-/// Time for one page.
+/// The timeout of one request.
 const LIMIT: Duration = Duration::from_secs(2);
 
-/// The body of a page, whatever its status.
+/// Fetches `path` and returns the response body, regardless of the status code.
 pub(crate) async fn get(address: &str, path: &str) -> anyhow::Result<String> {
     let answer = timeout(LIMIT, exchange(address, path))
         .await
@@ -30,7 +30,7 @@ async fn exchange(address: &str, path: &str) -> std::io::Result<String> {
     Ok(answer)
 }
 
-/// The metrics of a server that have no labels, by their names.
+/// Fetches a server's unlabelled metrics, keyed by name.
 pub(crate) async fn metrics(address: &str) -> anyhow::Result<BTreeMap<String, f64>> {
     Ok(parse(&get(address, "/metrics").await?))
 }

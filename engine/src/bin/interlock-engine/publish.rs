@@ -1,4 +1,5 @@
-//! `publish`: one message, or many numbered ones in order, each exactly once, whatever breaks in between.
+//! The `publish` command. It publishes one message, or many numbered messages in order and exactly
+//! once despite failures.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -11,10 +12,10 @@ use interlock_sync::time::{Instant, sleep};
 use crate::args::PublishArgs;
 use crate::numbered;
 
-/// Wait before publishing is taken up again after an error.
+/// The delay before publishing resumes after an error.
 const RESUME_AFTER: Duration = Duration::from_millis(200);
 
-/// Publishes.
+/// Runs the `publish` command.
 pub(crate) async fn run(args: &PublishArgs) -> anyhow::Result<()> {
     let client = args.client.client();
     match (args.count, &args.payload) {
@@ -45,6 +46,7 @@ async fn many(client: &Client, args: &PublishArgs, count: u64) -> anyhow::Result
         .with_context(|| format!("stream {stream}"))?
         .totals
         .last_seq;
+
     let mut run = Numbered {
         client,
         args,
@@ -53,8 +55,10 @@ async fn many(client: &Client, args: &PublishArgs, count: u64) -> anyhow::Result
         acked: 0,
         n_interruptions: 0,
     };
+
     let begun = Instant::now();
     let outcome = run.publish_all(&stream).await;
+
     let seconds = begun.elapsed().as_secs_f64();
     let rate = run.acked as f64 / seconds.max(1e-9);
     println!(
@@ -64,14 +68,16 @@ async fn many(client: &Client, args: &PublishArgs, count: u64) -> anyhow::Result
     outcome
 }
 
-/// Numbered messages on their way: message `n` has sequence `before + n`, which each one demands of the stream. So
-/// none can be doubled or overtaken, and what is missing after an error is what is behind the stream's last sequence.
+/// The state of publishing numbered messages. Message `n` requires that it gets sequence
+/// `before + n`, so no message can be duplicated or reordered. After an error, the missing messages
+/// are those beyond the stream's last sequence.
 struct Numbered<'a> {
     client: &'a Client,
     args: &'a PublishArgs,
     before: u64,
     count: u64,
-    /// All messages up to this number are acknowledged, or seen in the stream after an error.
+    /// All messages up to this number were acknowledged, or were found in the stream after an
+    /// error.
     acked: u64,
     n_interruptions: u64,
 }
@@ -98,7 +104,8 @@ impl Numbered<'_> {
         Ok(())
     }
 
-    /// Where the stream is: what lies beyond the last acknowledgement was stored and its answer lost.
+    /// Updates `acked` from the stream's last sequence. Messages beyond the last acknowledgement
+    /// were stored, but their responses were lost.
     async fn look_what_is_stored(&mut self, stream: &str) {
         match self.client.stream_info(stream).await {
             Ok(info) => {
@@ -107,7 +114,7 @@ impl Numbered<'_> {
                     .last_seq
                     .saturating_sub(self.before)
                     .min(self.count);
-                // An answer of a server that is behind does not take anything back.
+                // A response from a lagging server must not lower the count.
                 self.acked = self.acked.max(stored);
             }
             Err(error) => tracing::debug!("stream {stream}: {error}"),
@@ -118,6 +125,7 @@ impl Numbered<'_> {
         let mut waiting: VecDeque<Answer> = VecDeque::new();
         let mut next = self.acked + 1;
         let mut first_error = None;
+
         loop {
             while first_error.is_none()
                 && next <= self.count
@@ -126,6 +134,7 @@ impl Numbered<'_> {
                 waiting.push_back(self.client.begin(self.request(next)).await?);
                 next += 1;
             }
+
             let Some(answer) = waiting.pop_front() else {
                 break;
             };
@@ -134,10 +143,12 @@ impl Numbered<'_> {
                     self.acked = ack.seq.saturating_sub(self.before)
                 }
                 Ok(_) => {}
-                // The others that are on their way end first: only then is it clear what is stored.
+                // Wait for the other requests in flight first. Only then is it clear which messages
+                // were stored.
                 Err(error) => drop(first_error.get_or_insert(error)),
             }
         }
+
         first_error.map_or(Ok(()), Err)
     }
 

@@ -1,4 +1,4 @@
-//! `serve`: one server.
+//! The `serve` command, which runs one server.
 
 use anyhow::Context;
 use interlock_engine::net::config::Config;
@@ -10,16 +10,16 @@ use interlock_sync::token::Token;
 
 use crate::args::ServeArgs;
 
-/// How a shell calls a process that a signal ended at once.
+/// The exit code that shells use for a process interrupted by Ctrl-C.
 const EXIT_INTERRUPTED: i32 = 130;
 
-/// Runs until the process is asked to end. Asked again, it ends at once.
+/// Runs the server until a termination signal arrives. A second signal exits immediately.
 pub(crate) async fn run(args: &ServeArgs) -> anyhow::Result<()> {
     let config = Config::load(&args.config)?;
     let mut signals = EndSignals::take().context("failed to take signals")?;
     let quit = Token::new();
     let (asked, with_stdin) = (quit.clone(), args.end_with_stdin);
-    // Ends with the process.
+    // This task runs until the process exits.
     drop(task::spawn(async move {
         select! {
             biased;
@@ -36,7 +36,7 @@ pub(crate) async fn run(args: &ServeArgs) -> anyhow::Result<()> {
         .with_context(|| format!("server {} of {}", config.id(), config.cluster))
 }
 
-/// Waits for the end of stdin, or for ever.
+/// Waits until stdin is closed, or forever if `is_wanted` is `false`.
 async fn end_of_stdin(is_wanted: bool) {
     if !is_wanted {
         return std::future::pending().await;

@@ -1,4 +1,4 @@
-//! `stream`: streams of a cluster.
+//! The `stream` command, which manages a cluster's streams.
 
 use std::time::Duration;
 
@@ -8,9 +8,10 @@ use interlock_engine::core::names::ServerId;
 
 use crate::args::{self, StreamArgs, StreamCommand, StreamConfigArgs};
 
-/// Runs one of its commands.
+/// Runs a `stream` subcommand.
 pub(crate) async fn run(args: StreamArgs) -> anyhow::Result<()> {
     let client = args.client.client();
+
     match args.command {
         StreamCommand::Add(config) => {
             let created = StreamConfig {
@@ -53,10 +54,11 @@ pub(crate) async fn run(args: StreamArgs) -> anyhow::Result<()> {
             println!("stream {name} gets another leader");
         }
     }
+
     Ok(())
 }
 
-/// The configuration with what was given.
+/// Returns `before` with the options from the command line applied.
 fn changed(before: StreamConfig, args: &StreamConfigArgs) -> StreamConfig {
     let discard = args.discard.map(|discard| match discard {
         args::Discard::Old => Discard::Old,
@@ -89,12 +91,14 @@ fn print(info: &StreamInfo) {
     } else {
         config.subjects.join(" ")
     };
+
     println!("stream      {}", config.name);
     println!("subjects    {subjects}");
     println!("replicas    {}", config.replicas);
     println!("messages    {} ({} bytes)", totals.messages, totals.bytes);
     println!("sequences   {}..={}", totals.first_seq, totals.last_seq);
     println!("consumers   {}", totals.consumers);
+
     if !cluster.group.is_empty() {
         println!("group       {}", cluster.group);
     }
@@ -135,6 +139,7 @@ mod tests {
         let StreamCommand::Update(config) = args.command else {
             panic!("another command")
         };
+
         let before = StreamConfig {
             replicas: 3,
             subjects: vec!["a.>".to_owned()],

@@ -1,4 +1,5 @@
-//! The machine's disk with its calls counted: how many syncs an acknowledgement costs is seen from outside.
+//! The real file system with call counters, which let an operator see how many syncs an
+//! acknowledgement costs.
 
 use std::future::Future;
 use std::io;
@@ -11,7 +12,7 @@ use prometheus_client::registry::Registry;
 
 use crate::disk::{Open, StandardVfs, Vfs, VfsFile};
 
-/// Counts of one disk. A clone counts into the same ones.
+/// The counters of one disk. Clones share the same counters.
 #[derive(Clone, Debug, Default)]
 pub struct DiskCounters {
     syncs: Counter,
@@ -21,7 +22,7 @@ pub struct DiskCounters {
 }
 
 impl DiskCounters {
-    /// Enters them.
+    /// Registers the counters with a metrics registry.
     pub fn register(&self, registry: &mut Registry) {
         registry.register(
             "interlock_disk_syncs",
@@ -46,14 +47,14 @@ impl DiskCounters {
     }
 }
 
-/// A file system that counts.
+/// A file system that counts its writes and syncs.
 pub struct CountedVfs {
     inner: StandardVfs,
     counters: DiskCounters,
 }
 
 impl CountedVfs {
-    /// The machine's file system, with counts from zero.
+    /// Wraps the real file system, with all counters at zero.
     pub fn standard() -> Self {
         Self {
             inner: StandardVfs,
@@ -61,7 +62,7 @@ impl CountedVfs {
         }
     }
 
-    /// Its counts.
+    /// Returns the counters.
     pub fn counters(&self) -> DiskCounters {
         self.counters.clone()
     }

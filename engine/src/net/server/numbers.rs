@@ -1,4 +1,4 @@
-//! A server in numbers: `/varz`, `/jsz`, and the gauges of `/metrics`.
+//! Server statistics for `/varz`, `/jsz` and the gauges of `/metrics`.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -18,7 +18,7 @@ use crate::server::Server;
 use crate::store::Store;
 use crate::stream::Stream;
 
-/// What `/varz` says besides the sockets' own numbers.
+/// Returns the fields of `/varz` other than the socket counters.
 pub(super) fn of_server(server: &Arc<Server>) -> Map<String, Value> {
     let settings = &server.context().settings;
     let engine = server.engine();
@@ -26,6 +26,7 @@ pub(super) fn of_server(server: &Arc<Server>) -> Map<String, Value> {
         "config": { "store_dir": settings.folder.display().to_string() },
         "enabled": engine.is_some(),
     });
+
     if let Some(engine) = &engine {
         let totals = Totals::of(engine);
         stream_engine["stats"] = json!({
@@ -37,6 +38,7 @@ pub(super) fn of_server(server: &Arc<Server>) -> Map<String, Value> {
         });
         stream_engine["meta"] = of_meta(server, engine);
     }
+
     Map::from_iter([
         ("server_id".to_owned(), json!(settings.id.to_string())),
         ("version".to_owned(), json!(env!("CARGO_PKG_VERSION"))),
@@ -45,7 +47,7 @@ pub(super) fn of_server(server: &Arc<Server>) -> Map<String, Value> {
     ])
 }
 
-/// The other servers as they are seen from here; null where there is no cluster.
+/// Returns this server's view of its peers' liveness, or null if there is no cluster.
 fn of_liveness(server: &Server) -> Value {
     let Some(liveness) = server.liveness() else {
         return Value::Null;
@@ -67,12 +69,14 @@ fn of_liveness(server: &Server) -> Value {
     })
 }
 
-/// What `/jsz` says; the details with `?streams=1`, those of consumers with `?consumers=1`.
+/// Returns the `/jsz` document. `?streams=1` adds stream details, and `?consumers=1` adds consumer
+/// details.
 pub(super) fn of_engine(server: &Arc<Server>, options: &BTreeMap<String, String>) -> Value {
     let server_id = server.context().settings.id.to_string();
     let Some(engine) = server.engine() else {
         return json!({ "server_id": server_id, "disabled": true, "write_error": server.stopped_by() });
     };
+
     let is_asked = |option: &str| {
         options
             .get(option)
@@ -88,6 +92,7 @@ pub(super) fn of_engine(server: &Arc<Server>, options: &BTreeMap<String, String>
         "ha_assets": totals.groups,
         "meta_cluster": of_meta(server, &engine),
     });
+
     if is_asked("streams") || is_asked("consumers") {
         let details = |stream: Arc<Stream>| of_stream(server, &stream, is_asked("consumers"));
         document["stream_detail"] = engine.streams().into_iter().map(details).collect();
@@ -163,7 +168,7 @@ fn of_cluster(server: &Arc<Server>, member: &Member) -> Value {
     })
 }
 
-/// What only tests and the curious look at, under a key of its own.
+/// Returns a member's internal state for tests and debugging. It is reported under a separate key.
 fn of_member(member: &Member, applied: u64) -> Value {
     let slot = member.slot.status();
     json!({
@@ -187,7 +192,7 @@ fn of_node(node: &Node) -> Value {
     })
 }
 
-/// Sums over what runs here.
+/// Totals over the streams and raft groups on this server.
 #[derive(Default)]
 struct Totals {
     streams: u64,
@@ -224,7 +229,7 @@ impl Totals {
     }
 }
 
-/// The gauges of a server, gathered when they are asked for.
+/// A collector that reads a server's gauges on each scrape.
 pub(super) struct Collected(pub(super) Arc<Server>);
 
 impl fmt::Debug for Collected {
@@ -247,6 +252,7 @@ impl Collector for Collected {
         let watch = liveness
             .map(|liveness| liveness.status())
             .unwrap_or_default();
+
         let gauges = [
             (
                 "interlock_engine_enabled",
@@ -310,6 +316,7 @@ impl Collector for Collected {
                 watch.monitor.n_queued,
             ),
         ];
+
         for (name, help, value) in gauges {
             let gauge = ConstGauge::new(i64::try_from(value).unwrap_or(i64::MAX));
             gauge.encode(encoder.encode_descriptor(name, help, None, gauge.metric_type())?)?;

@@ -1,15 +1,15 @@
-//! The bytes of the log's segments: a header, then frames, each with a checksum over its items.
+//! The format of log segments: a header followed by frames, each with a checksum over its items.
 //!
-//! `docs/engine/log-format.md` has them one by one.
+//! `docs/engine/log-format.md` describes every field.
 
 use bytes::Bytes;
 use raft::eraftpb::{ConfState, Entry, HardState};
 
 use super::super::fields::{FieldReader, put_conf_state, put_entry, put_length, put_u32, put_u64};
 
-/// Bytes before a segment's first frame.
+/// The size of the header before a segment's first frame.
 pub(super) const SEGMENT_HEADER_BYTES: usize = 32;
-/// Bytes before a frame's first item.
+/// The size of the header before a frame's first item.
 pub(super) const FRAME_HEADER_BYTES: usize = 20;
 
 const SEGMENT_MAGIC: [u8; 8] = *b"ilkraft\x01";
@@ -21,38 +21,40 @@ const ITEM_ENTRY: u8 = 3;
 const ITEM_BASE: u8 = 4;
 const ITEM_RESET: u8 = 5;
 
-/// A position of the log: an index and the term of the entry there.
+/// A position in the log: an entry's index and term.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(in crate::raft) struct Position {
     pub(in crate::raft) index: u64,
     pub(in crate::raft) term: u64,
 }
 
-/// The members of the group as of an entry.
+/// The group's membership as of a given entry.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(in crate::raft) struct Members {
-    /// Index of the last change that was applied.
+    /// The index of the last applied membership change.
     pub(in crate::raft) index: u64,
     pub(in crate::raft) conf_state: ConfState,
 }
 
-/// What a frame holds, in any number and order.
+/// A record in a frame. A frame holds any number of items in any order.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Item {
     HardState(HardState),
     Members(Members),
-    /// An entry; it takes the place of those from its index on. Followed by the checksum of its bytes.
+    /// An entry, with the location and checksum of its bytes. It replaces all entries from its
+    /// index on.
     Entry(Entry, Stored),
-    /// The log begins behind this position: older entries are gone.
+    /// The log starts after this position. Older entries have been removed.
     Base(Position),
-    /// The same, and everything behind it is gone too: a snapshot took its place.
+    /// The log restarts after this position. A snapshot has replaced all entries, including later
+    /// ones.
     Reset(Position),
 }
 
-/// Where an entry's bytes stand in its frame.
+/// The location and checksum of an entry's bytes within its frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Stored {
-    /// From the frame's first byte.
+    /// The offset from the frame's first byte.
     pub(super) offset: usize,
     pub(super) n_bytes: usize,
     pub(super) checksum: u32,
@@ -62,7 +64,7 @@ pub(super) struct Stored {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct SegmentHeader {
     pub(super) number: u64,
-    /// The number of its first frame.
+    /// The number of the segment's first frame.
     pub(super) first_frame: u64,
 }
 
@@ -91,7 +93,7 @@ impl SegmentHeader {
     }
 }
 
-/// A frame in the making.
+/// A builder for one frame.
 pub(super) struct FrameWriter {
     bytes: Vec<u8>,
 }
@@ -146,7 +148,8 @@ impl FrameWriter {
         put_u64(&mut self.bytes, position.term);
     }
 
-    /// The whole frame, with its number in the log.
+    /// Fills in the header, with `number` as the frame's sequence number in the log, and returns
+    /// the encoded frame.
     pub(super) fn finish(mut self, number: u64) -> Vec<u8> {
         let mut checked = Vec::with_capacity(12);
         put_length(&mut checked, self.bytes.len() - FRAME_HEADER_BYTES);
@@ -159,7 +162,7 @@ impl FrameWriter {
     }
 }
 
-/// A frame as it was read.
+/// A decoded frame.
 #[derive(Debug, PartialEq)]
 pub(super) struct Frame {
     pub(super) number: u64,
@@ -167,7 +170,7 @@ pub(super) struct Frame {
     pub(super) items: Vec<Item>,
 }
 
-/// Reads the frame at the beginning of these bytes; `None` where there is no whole one.
+/// Reads the frame at the start of `bytes`. Returns `None` if there is no complete, valid frame.
 pub(super) fn read_frame(bytes: &Bytes) -> Option<Frame> {
     let mut reader = FieldReader::new(bytes);
     let (magic, checksum, length, number) =
@@ -234,7 +237,7 @@ fn read_item(body: &Bytes, reader: &mut FieldReader<'_>) -> Option<Item> {
     })
 }
 
-/// Whether a whole frame with at least this number begins anywhere in these bytes.
+/// Returns `true` if a complete frame numbered `number` or higher starts anywhere in `bytes`.
 pub(super) fn has_frame_behind(bytes: &Bytes, number: u64) -> bool {
     let magic = FRAME_MAGIC.to_le_bytes();
     let places = bytes

@@ -1,4 +1,5 @@
-//! The raft log of one group: segment files and snapshot files in a folder, and their picture in memory.
+//! The raft log of one group: a directory of segment and snapshot files, and an in-memory view of
+//! them.
 
 mod format;
 mod recovery;

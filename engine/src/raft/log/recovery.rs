@@ -1,4 +1,5 @@
-//! Opens a group's folder after any end of the process: reads what is whole, cuts what is torn, refuses what is lost.
+//! Recovers a group's log after a shutdown or crash. Reads the complete frames, truncates a torn
+//! write, and rejects a log that has lost data.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -18,27 +19,27 @@ use super::writer::{Batch, LogWriter, Tail};
 use crate::core::write_error::WriteError;
 use crate::disk::{Open, Vfs, VfsFile, sync_folder};
 
-/// A log that was opened.
+/// The result of opening a log.
 pub(in crate::raft) struct Recovered {
     pub(in crate::raft) view: LogView,
     pub(in crate::raft) writer: LogWriter,
-    /// Whether there was nothing in the folder.
+    /// `true` if the directory held no segments and no snapshot.
     pub(in crate::raft) is_new: bool,
 }
 
-/// Limits of a log, in bytes.
+/// The size limits of a log, in bytes.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::raft) struct LogBytes {
-    /// Size at which a segment is followed by the next one.
+    /// The size at which a new segment is started.
     pub(in crate::raft) segment: u64,
-    /// Latest entries that stay in memory.
+    /// The total size of the recent entries that are cached in memory.
     pub(in crate::raft) recent: usize,
 }
 
-/// Opens the log in a folder, which is made where it is missing.
+/// Opens the log in `folder`, creating the directory if it is missing.
 ///
 /// # Errors
-/// The disk's, and a log that has lost what it once acknowledged.
+/// Fails on a disk error, or if the log has lost data that it had acknowledged.
 pub(in crate::raft) fn recover(
     vfs: &Arc<dyn Vfs>,
     folder: &Path,
@@ -49,18 +50,21 @@ pub(in crate::raft) fn recover(
     if let Some(parent) = folder.parent() {
         sync_folder(vfs.as_ref(), parent).map_err(failed)?;
     }
+
     let paths = vfs.list(folder).map_err(failed)?;
     paths
         .iter()
         .filter(|path| is_beside(path))
         .try_for_each(|path| vfs.remove_file(path))
         .map_err(failed)?;
+
     let mut reading = Reading::new(vfs.as_ref(), folder, limits);
     reading.segments(&paths)?;
     reading.state.snapshot = latest(vfs.as_ref(), folder).map_err(failed)?;
     reading.adopt_snapshot()?;
+
     let is_new = reading.writer.segments.is_empty() && reading.state.snapshot.position.index == 0;
-    // What a rename or a removal did before the crash is durable before anything is built on it.
+    // Make renames and removals from before the crash durable before anything depends on them.
     sync_folder(vfs.as_ref(), folder).map_err(failed)?;
     let Reading { state, writer, .. } = reading;
     Ok(Recovered {
@@ -75,7 +79,8 @@ struct Reading<'a> {
     folder: &'a Path,
     state: LogState,
     writer: LogWriter,
-    /// Entries up to this index were in segments that are removed: a base that covers them must follow.
+    /// The last index of a range of entries whose segments were removed. A later base record must
+    /// cover the range.
     hole: Option<u64>,
 }
 
@@ -111,12 +116,15 @@ impl<'a> Reading<'a> {
         let mut numbers: Vec<u64> = paths.iter().filter_map(number_of).collect();
         numbers.sort_unstable();
         let last = numbers.last().copied();
-        // A removal that a crash undid leaves an old segment, and a gap behind it. What is missing without it shows.
+
+        // If a crash undid a removal, an old segment remains with a gap after it. Skip such
+        // segments. If they held needed entries, that is detected below.
         let n_resurrected = numbers
             .windows(2)
             .rposition(|pair| pair[0] + 1 != pair[1])
             .map_or(0, |at| at + 1);
         let resurrected: Vec<u64> = numbers.drain(..n_resurrected).collect();
+
         for number in numbers {
             self.segment(number, last == Some(number))?;
         }
@@ -126,13 +134,15 @@ impl<'a> Reading<'a> {
                 self.folder.display()
             )));
         }
-        // Only now: of a log that is refused everything stays where it is.
+
+        // Remove these segments only now, so that a rejected log is left untouched.
         for number in resurrected {
             let path = segment_path(self.folder, number);
             self.vfs
                 .remove_file(&path)
                 .map_err(|error| WriteError::io("remove", &path, &error))?;
         }
+
         self.writer.base = self.state.base;
         self.writer.hard_state = self.state.hard_state.clone();
         self.writer.members = self.state.members.clone();
@@ -145,12 +155,14 @@ impl<'a> Reading<'a> {
         let how = if is_last { Open::Write } else { Open::Read };
         let file = self.vfs.open(&path, how).map_err(failed)?;
         let bytes = Bytes::from(file.read_from(0).map_err(failed)?);
+
         let is_first = self.writer.segments.is_empty();
         let header = SegmentHeader::decode(&bytes).filter(|header| header.number == number);
         let header =
             header.filter(|header| is_first || header.first_frame == self.writer.next_frame);
         let Some(header) = header else {
-            // The header and the first frame are synced together: a segment without them was never used.
+            // The header and the first frame are synced together, so a segment without them was
+            // never used.
             let is_torn = is_last
                 && !has_frame_behind(
                     &bytes,
@@ -166,16 +178,19 @@ impl<'a> Reading<'a> {
                 Err(damaged(&path, 0))
             };
         };
+
         if is_first {
             self.writer.next_frame = header.first_frame;
         }
         self.writer.segments.insert(number, 0);
         let (position, last_frame) = self.frames(number, &bytes);
+
         let rest = bytes.slice(position..);
         let is_clean = rest.iter().all(|byte| *byte == 0);
         if !is_clean && (!is_last || has_frame_behind(&rest, self.writer.next_frame)) {
             return Err(damaged(&path, position));
         }
+
         if !is_last {
             return Ok(());
         }
@@ -186,7 +201,8 @@ impl<'a> Reading<'a> {
         self.reopen(number, file, &bytes, position, last_frame, is_clean)
     }
 
-    /// Applies the frames of a segment: where the next one would begin, and where the last one begins.
+    /// Applies the frames of a segment. Returns the offsets of the end and of the start of the last
+    /// frame.
     fn frames(&mut self, number: u64, bytes: &Bytes) -> (usize, usize) {
         let (mut position, mut last_frame) = (SEGMENT_HEADER_BYTES, SEGMENT_HEADER_BYTES);
         while let Some(frame) = read_frame(&bytes.slice(position..)) {
@@ -238,7 +254,7 @@ impl<'a> Reading<'a> {
         let highest = self.writer.segments.entry(place.segment).or_default();
         *highest = (*highest).max(entry.index);
         if entry.index <= self.state.base.index {
-            // A segment that is older than the base and was not removed yet.
+            // The entry is in a segment that is older than the base and has not been removed yet.
             return;
         }
         if entry.index > self.state.last_index() + 1 {
@@ -252,8 +268,8 @@ impl<'a> Reading<'a> {
         self.state.written(entry.index, &[place]);
     }
 
-    /// Goes on with the last segment: cuts a torn frame off, and writes the last whole frame once more, because its
-    /// sync may have failed and left the bytes in the page cache only.
+    /// Reopens the last segment for appending. Truncates a torn frame and rewrites the last
+    /// complete frame, because its sync may have failed and left the bytes only in the page cache.
     fn reopen(
         &mut self,
         number: u64,
@@ -265,10 +281,13 @@ impl<'a> Reading<'a> {
     ) -> Result<(), WriteError> {
         let path = segment_path(self.folder, number);
         let failed = |error: io::Error| WriteError::io("repair", &path, &error);
+
         if !is_clean {
             file.set_len(position as u64).map_err(failed)?;
         }
-        // Its header too: of a segment's first frame they are one write.
+
+        // For a segment's first frame, also rewrite the segment header, because the two were
+        // written together.
         let from = if last_frame == SEGMENT_HEADER_BYTES {
             0
         } else {
@@ -277,6 +296,7 @@ impl<'a> Reading<'a> {
         file.write_all_at(&bytes[from..position], from as u64)
             .map_err(failed)?;
         file.sync().map_err(failed)?;
+
         let reserved = if is_clean {
             bytes.len() as u64
         } else {
@@ -291,10 +311,12 @@ impl<'a> Reading<'a> {
         Ok(())
     }
 
-    /// Brings the log in line with the snapshot: a crash may have come between the two.
+    /// Makes the log consistent with the snapshot, since a crash may have happened between writing
+    /// the snapshot and updating the log.
     fn adopt_snapshot(&mut self) -> Result<(), WriteError> {
         let state = &mut self.state;
         let (position, members) = (state.snapshot.position, state.snapshot.members.clone());
+
         if position.index < state.base.index {
             return Err(WriteError::other(format!(
                 "open {}: the log begins behind {}, and the snapshot ends at {}",
@@ -303,11 +325,12 @@ impl<'a> Reading<'a> {
                 position.index
             )));
         }
+
         if position.index > state.base.index && state.term(position.index) != Some(position.term) {
             let hard_state = Some(raft::eraftpb::HardState {
                 term: state.hard_state.term.max(position.term),
                 commit: position.index,
-                // A vote is of its term only.
+                // A vote is valid only in the term in which it was cast.
                 vote: if state.hard_state.term >= position.term {
                     state.hard_state.vote
                 } else {
@@ -326,6 +349,7 @@ impl<'a> Reading<'a> {
             state.reset(position);
             state.hard_state = batch.hard_state.unwrap_or_default();
         }
+
         if members.index > state.members.index {
             state.members = members;
         }

@@ -1,4 +1,5 @@
-//! Snapshot files: one per position, named by it, so that an older one can never take a newer one's place.
+//! Snapshot files. Each is named after its log position, so an older snapshot can never overwrite a
+//! newer one.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -12,12 +13,12 @@ use crate::disk::{Open, Vfs, sync_folder};
 
 const MAGIC: [u8; 8] = *b"ilksnap\x01";
 
-/// Where a snapshot of this position is once it is adopted.
+/// Returns the final path of the snapshot at `position`.
 pub(in crate::raft) fn adopted_path(folder: &Path, position: Position) -> PathBuf {
     folder.join(format!("{:020}-{}.snapshot", position.index, position.term))
 }
 
-/// Whether this is the file of an installation that did not end.
+/// Returns `true` if `path` is the temporary file of an unfinished snapshot installation.
 pub(in crate::raft) fn is_beside(path: &Path) -> bool {
     path.extension().is_some_and(|extension| extension == "new")
 }
@@ -65,7 +66,7 @@ fn decode(bytes: &Bytes) -> Option<StoredSnapshot> {
     })
 }
 
-/// Writes a snapshot durably, but not yet under its name.
+/// Writes a snapshot to a temporary path and syncs it.
 pub(in crate::raft) fn write_beside(
     vfs: &dyn Vfs,
     beside: &Path,
@@ -76,7 +77,7 @@ pub(in crate::raft) fn write_beside(
     file.sync()
 }
 
-/// Makes a snapshot the first thing in a folder.
+/// Creates the directory and stores `snapshot` as its initial content.
 pub(in crate::raft) fn plant(
     vfs: &dyn Vfs,
     folder: &Path,
@@ -90,7 +91,8 @@ pub(in crate::raft) fn plant(
     sync_folder(vfs, folder)
 }
 
-/// Removes the snapshots before this index. Where the folder cannot be read they stay: the latest one counts.
+/// Removes the snapshots older than `index`. If the directory cannot be listed they remain, which
+/// is harmless because only the latest one is used.
 pub(in crate::raft) fn remove_older(vfs: &dyn Vfs, folder: &Path, index: u64) -> io::Result<()> {
     let older = |path: &PathBuf| index_of(path).is_some_and(|of_file| of_file < index);
     let listed = vfs.list(folder).unwrap_or_else(|error| {
@@ -101,20 +103,20 @@ pub(in crate::raft) fn remove_older(vfs: &dyn Vfs, folder: &Path, index: u64) ->
         .iter()
         .filter(|path| older(path))
         .try_for_each(|path| match vfs.remove_file(path) {
-            // Whoever wrote it, and was interrupted, removes it too.
+            // An interrupted installation may have removed its own file already.
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
             removed => removed,
         })
 }
 
-/// The latest snapshot in the folder that is whole.
+/// Returns the latest intact snapshot in the directory.
 pub(super) fn latest(vfs: &dyn Vfs, folder: &Path) -> io::Result<StoredSnapshot> {
     let mut paths: Vec<_> = vfs
         .list(folder)?
         .into_iter()
         .filter(|path| index_of(path).is_some())
         .collect();
-    // The names are padded, so their order is that of the indexes.
+    // The names are zero-padded, so they sort by index.
     paths.sort();
     for path in paths.iter().rev() {
         let bytes = Bytes::from(vfs.open(path, Open::Read)?.read_from(0)?);

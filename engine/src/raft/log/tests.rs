@@ -1,4 +1,4 @@
-//! The log against a model of it, with a crash at any operation of the disk.
+//! Tests the log against an in-memory reference, with a crash injected at any disk operation.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -21,7 +21,7 @@ fn folder() -> PathBuf {
     PathBuf::from("/raft/g")
 }
 
-/// What a log should hold.
+/// The expected contents of a log.
 #[derive(Clone, Debug, Default, PartialEq)]
 struct Model {
     base: Position,
@@ -66,7 +66,7 @@ fn at(index: u64) -> usize {
     usize::try_from(index).expect("a small number")
 }
 
-/// What was opened, as a model.
+/// Returns the contents of a recovered log as a `Model`.
 fn model_of(recovered: &Recovered) -> Model {
     let view = &recovered.view;
     let (base, last_index) = view.with(|state| (state.base, state.last_index()));
@@ -89,13 +89,13 @@ fn model_of(recovered: &Recovered) -> Model {
 enum Act {
     Append(Batch),
     Compact(Position),
-    /// A snapshot of this state machine's own.
+    /// Adopts a snapshot of the local state machine.
     Adopt(StoredSnapshot),
-    /// A snapshot that another server sent.
+    /// Installs a snapshot that another server sent.
     Receive(StoredSnapshot, Batch),
 }
 
-/// Something that a node could do next.
+/// Returns a random operation that a node could perform next.
 fn any_act(model: &Model, random: &mut Random) -> Act {
     let committed = model.hard_state.commit;
     match random.below(10) {
@@ -154,7 +154,8 @@ fn stored(position: Position, members: Members) -> StoredSnapshot {
 fn any_batch(model: &Model, random: &mut Random) -> Batch {
     let (committed, last) = (model.hard_state.commit, model.last_index());
     let term = model.hard_state.term + u64::from(random.chance(30));
-    // Entries that are not committed may give way to those of a later term.
+
+    // Uncommitted entries may be replaced by entries of a later term.
     let replaced = if term > model.hard_state.term {
         random.below(last - committed + 1)
     } else {
@@ -170,12 +171,14 @@ fn any_batch(model: &Model, random: &mut Random) -> Batch {
     } else {
         first + n_entries - 1
     };
+
     let commit = committed + random.below(new_last - committed + 1);
     let hard_state = random.chance(70) || term > model.hard_state.term;
     let members = random.chance(10).then(|| Members {
         index: commit,
         conf_state: ConfState::from((vec![1, 2, 3 + random.below(3)], Vec::new())),
     });
+
     Batch {
         reset: None,
         hard_state: hard_state.then(|| HardState {
@@ -199,7 +202,7 @@ fn any_entry(index: u64, term: u64, random: &mut Random) -> Entry {
     }
 }
 
-/// Does it on the disk as the driver does.
+/// Performs `act` on the disk in the same way as the driver.
 fn act_on_disk(disk: &SimulatedDisk, writer: &mut LogWriter, act: &Act) -> Result<(), WriteError> {
     let failed = |error: std::io::Error| WriteError::io("install", &folder(), &error);
     match act {
@@ -233,9 +236,10 @@ fn act_on_model(model: &mut Model, act: &Act) {
     }
 }
 
-/// Whether what was opened may follow: all that was durable, and of the last act all, nothing, or what is harmless.
+/// Returns `true` if `found` is a valid recovery result: it has all durable data, and the last
+/// operation took effect fully, not at all, or in a harmless part.
 fn is_allowed(found: &Model, before: &Model, after: &Model) -> bool {
-    // A commit index is only as good as the log and the snapshot behind it.
+    // Recovery clamps the commit index to the range that the log and the snapshot support.
     let same = |model: &Model| {
         let commit = model
             .hard_state
@@ -262,7 +266,8 @@ fn open(disk: &SimulatedDisk) -> Recovered {
     recover(&vfs, &folder(), LIMITS).unwrap_or_else(|error| panic!("does not open again: {error}"))
 }
 
-/// Acts until a fault strikes, then ends the process or the power, and opens the log again; some times over.
+/// Runs operations until a fault occurs, simulates a process crash or power loss, and reopens the
+/// log. Repeats this for several rounds.
 fn run(seed: u64) {
     let mut random = Random::from_seed(seed);
     let disk = SimulatedDisk::default();
@@ -275,6 +280,7 @@ fn run(seed: u64) {
         },
         ..Model::default()
     };
+
     let mut writer = open(&disk).writer;
     writer
         .append(
@@ -285,6 +291,7 @@ fn run(seed: u64) {
             },
         )
         .expect("no fault");
+
     for round in 0..8 {
         let fault = Fault::always(Operation::AnyWrite, "", 5).nth(1 + random.below(60));
         disk.fail(if random.chance(30) {
@@ -300,18 +307,22 @@ fn run(seed: u64) {
                 break (before, model);
             }
         };
+
         disk.heal();
         if random.chance(60) {
             disk.power_off(&mut random);
             disk.power_on();
         }
+
         let recovered = open(&disk);
         let found = model_of(&recovered);
         assert!(
             is_allowed(&found, &before, &after),
             "seed {seed}, round {round}:\nfound  {found:?}\nbefore {before:?}\nafter  {after:?}"
         );
-        // What was opened is durable: a loss of power right behind it changes nothing.
+
+        // The recovered state must be durable, so a power loss right after recovery changes
+        // nothing.
         disk.power_off(&mut random);
         disk.power_on();
         let recovered = open(&disk);
@@ -331,7 +342,7 @@ fn a_log_is_what_was_acknowledged_after_any_crash() {
     }
 }
 
-/// A log with three segments, all full.
+/// Writes a log with three full segments.
 fn long_log(disk: &SimulatedDisk) -> LogWriter {
     disk.create_folders(Path::new("/raft"))
         .expect("no fault is set");

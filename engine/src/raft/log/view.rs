@@ -1,4 +1,5 @@
-//! The log as memory has it: where each entry stands, the latest entries themselves, and what raft asks of a storage.
+//! The in-memory view of the log: the disk location of each entry, a cache of recent entries, and
+//! raft's `Storage` implementation.
 
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
@@ -15,7 +16,7 @@ use super::segment_path;
 use crate::core::write_error::WriteError;
 use crate::disk::{Open, Vfs};
 
-/// Where an entry stands on the disk.
+/// The location and checksum of an entry on disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::raft) struct Place {
     pub(super) segment: u64,
@@ -27,35 +28,35 @@ pub(in crate::raft) struct Place {
 #[derive(Clone, Copy, Debug)]
 struct Slot {
     term: u64,
-    /// None until the entry was written.
+    /// `None` until the entry has been written.
     place: Option<Place>,
 }
 
-/// A snapshot of the state machine that is on the disk.
+/// A state machine snapshot that is stored on disk.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(in crate::raft) struct StoredSnapshot {
-    /// The last entry that it covers. Index 0: there is none.
+    /// The last entry that the snapshot covers. Index 0 means that there is no snapshot.
     pub(in crate::raft) position: Position,
-    /// The members when it was made, which may be later than the position.
+    /// The membership when the snapshot was taken, which may be newer than `position`.
     pub(in crate::raft) members: Members,
-    /// What the state machine gave.
+    /// The encoded state of the state machine.
     pub(in crate::raft) data: Bytes,
 }
 
-/// The state under the lock.
+/// The log's in-memory state, protected by the lock in `LogView`.
 #[derive(Debug, Default)]
 pub(in crate::raft) struct LogState {
     /// The position before the first entry.
     pub(in crate::raft) base: Position,
     slots: VecDeque<Slot>,
-    /// The latest entries; the last one is the log's last one.
+    /// A cache of the most recent entries. It always ends with the log's last entry.
     recent: VecDeque<Entry>,
     recent_bytes: usize,
     recent_bytes_max: usize,
     pub(in crate::raft) hard_state: HardState,
     pub(in crate::raft) members: Members,
     pub(in crate::raft) snapshot: StoredSnapshot,
-    /// A read that failed: the driver ends the node for it.
+    /// The first read error. The driver stops the node when it sees one.
     read_error: Option<WriteError>,
 }
 
@@ -71,7 +72,7 @@ impl LogState {
         self.base.index + self.slots.len() as u64
     }
 
-    /// The term of an entry, or of the base.
+    /// Returns the term at `index`, which may be an entry's index or the base index.
     pub(in crate::raft) fn term(&self, index: u64) -> Option<u64> {
         if index == self.base.index {
             return Some(self.base.term);
@@ -80,7 +81,7 @@ impl LogState {
         self.slots.get(at).map(|slot| slot.term)
     }
 
-    /// Appends entries; those from the first one's index on give way.
+    /// Appends entries, replacing existing entries from the first new index on.
     pub(in crate::raft) fn append(&mut self, entries: &[Entry]) {
         let Some(first) = entries.first() else { return };
         let kept = first
@@ -102,7 +103,8 @@ impl LogState {
         self.recent.extend(entries.iter().cloned());
     }
 
-    /// Records where entries from this index on were written, and lets go of what need not stay in memory.
+    /// Records the disk locations of the entries from `first_index` on, and evicts written entries
+    /// that exceed the cache size.
     pub(in crate::raft) fn written(&mut self, first_index: u64, places: &[Place]) {
         let skipped =
             usize::try_from(first_index - self.base.index - 1).expect("the log fits into memory");
@@ -123,7 +125,7 @@ impl LogState {
         }
     }
 
-    /// Forgets the entries up to this position.
+    /// Drops the entries up to and including `base`.
     pub(in crate::raft) fn compact(&mut self, base: Position) {
         if base.index < self.base.index {
             return;
@@ -139,7 +141,7 @@ impl LogState {
         self.base = base;
     }
 
-    /// Forgets all entries: a snapshot took their place.
+    /// Drops all entries because a snapshot has replaced them.
     pub(in crate::raft) fn reset(&mut self, base: Position) {
         self.slots.clear();
         self.recent.clear();
@@ -156,7 +158,8 @@ fn bytes_of(entry: &Entry) -> usize {
     ENTRY_FIELD_BYTES + entry.data.len() + entry.context.len()
 }
 
-/// The log as raft and the handles read it. The lock is a leaf, and never held over the disk.
+/// Shared read access to the log, for raft and the node handles. Its lock is a leaf lock and is
+/// never held during disk I/O.
 #[derive(Clone)]
 pub(in crate::raft) struct LogView {
     state: Arc<Mutex<LogState>>,
@@ -173,17 +176,17 @@ impl LogView {
         }
     }
 
-    /// Looks at the state, or changes it.
+    /// Runs `act` with the state locked.
     pub(in crate::raft) fn with<T>(&self, act: impl FnOnce(&mut LogState) -> T) -> T {
         act(&mut self.state.lock())
     }
 
-    /// The read that failed, if one did.
+    /// Returns the first read error, if any.
     pub(in crate::raft) fn read_error(&self) -> Option<WriteError> {
         self.with(|state| state.read_error.clone())
     }
 
-    /// Entries of `low..high`, as many as fit into `bytes_max`, but at least one.
+    /// Reads as many entries of `low..high` as fit into `bytes_max`, but at least one.
     pub(in crate::raft) fn read(&self, low: u64, high: u64, bytes_max: u64) -> Vec<Entry> {
         let (mut entries, old) = self.with(|state| select(state, low, high, bytes_max));
         if old.is_empty() {
@@ -199,7 +202,8 @@ impl LogView {
                 fetched
             }
             Err(error) => {
-                // None rather than some: raft goes on without them until the driver has looked.
+                // Return no entries instead of a partial result. Raft continues without them until
+                // the driver sees the error.
                 self.with(|state| state.read_error.get_or_insert(error).clone());
                 Vec::new()
             }
@@ -224,7 +228,8 @@ impl LogView {
     }
 }
 
-/// What of `low..high` is in memory, and where the older ones are, within the limit.
+/// Returns the cached entries of `low..high` and the disk locations of the older ones, up to
+/// `bytes_max` in total.
 fn select(
     state: &LogState,
     low: u64,
@@ -233,6 +238,7 @@ fn select(
 ) -> (Vec<Entry>, Vec<(u64, Place)>) {
     let (mut entries, mut old, mut n_bytes) = (Vec::new(), Vec::new(), 0);
     let first_recent = state.first_recent();
+
     for index in low..high {
         let position =
             |first: u64| usize::try_from(index - first).expect("the log fits into memory");
@@ -241,6 +247,7 @@ fn select(
             .slots
             .get(position(state.base.index + 1))
             .and_then(|slot| slot.place);
+
         n_bytes += match (recent, place) {
             (Some(entry), _) => bytes_of(entry) as u64,
             (None, Some(place)) => place.n_bytes as u64,
@@ -255,6 +262,7 @@ fn select(
             (None, None) => break,
         }
     }
+
     (entries, old)
 }
 
@@ -305,8 +313,9 @@ impl Storage for LogView {
     }
 }
 
-/// A snapshot as it is sent: with today's members, so that a server which joined after it was made can take it. The
-/// index up to which changes of members are contained stands before the data.
+/// Builds the snapshot that is sent to a peer. It carries the current membership, so that a server
+/// that joined after the snapshot was taken can accept it. The data is prefixed with the index of
+/// the last included membership change.
 fn on_the_wire(stored: &StoredSnapshot, members: &Members) -> Snapshot {
     let mut data = BytesMut::with_capacity(8 + stored.data.len());
     data.put_u64_le(members.index);
@@ -323,7 +332,7 @@ fn on_the_wire(stored: &StoredSnapshot, members: &Members) -> Snapshot {
 }
 
 impl StoredSnapshot {
-    /// The snapshot that another server sent.
+    /// Decodes a snapshot that another server sent.
     pub(in crate::raft) fn from_wire(snapshot: &Snapshot) -> Result<Self, WriteError> {
         let metadata = snapshot.get_metadata();
         let index = FieldReader::new(&snapshot.data).u64();

@@ -1,4 +1,4 @@
-//! Writes the log: frames appended to preallocated segments, one sync for each batch.
+//! The log writer. It appends frames to preallocated segments and syncs once per batch.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -13,15 +13,15 @@ use super::view::Place;
 use crate::core::write_error::WriteError;
 use crate::disk::{Open, Vfs, VfsFile, sync_folder};
 
-/// Bytes of entries in a frame at most; a batch with more becomes several frames.
+/// The size limit of a frame. A larger batch is split into several frames.
 const FRAME_BYTES_MAX: usize = 16 << 20;
-/// Bytes by which a segment's reserved space grows at least.
+/// The minimum number of bytes by which a segment's preallocated space grows.
 const RESERVED_BYTES_MIN: u64 = 64 << 10;
 
-/// What is made durable together.
+/// A set of log changes that are persisted together.
 #[derive(Clone, Debug, Default)]
 pub(in crate::raft) struct Batch {
-    /// The log begins anew behind this position.
+    /// If set, the log is cleared and restarts after this position.
     pub(in crate::raft) reset: Option<Position>,
     pub(in crate::raft) hard_state: Option<HardState>,
     pub(in crate::raft) members: Option<Members>,
@@ -45,22 +45,24 @@ pub(super) struct Tail {
     pub(super) reserved: u64,
 }
 
-/// The writing end of the log. After an error it is of no more use: what reached the disk is unknown.
+/// The writer of the log. It must not be used after an error, because the state of the disk is then
+/// unknown.
 pub(in crate::raft) struct LogWriter {
     pub(in crate::raft) folder: PathBuf,
     pub(super) segment_bytes: u64,
-    /// Segments by number, with the highest index that was ever written to each.
+    /// Maps each segment number to the highest index ever written to that segment.
     pub(super) segments: BTreeMap<u64, u64>,
     pub(super) tail: Option<Tail>,
     pub(super) next_frame: u64,
-    /// What a new segment begins with, so that the older ones can go.
+    /// The base, hard state and membership are repeated at the start of each new segment, so that
+    /// older segments can be removed.
     pub(super) base: Position,
     pub(in crate::raft) hard_state: HardState,
     pub(super) members: Members,
 }
 
 impl LogWriter {
-    /// Appends a batch and syncs it: where its entries stand.
+    /// Appends and syncs a batch. Returns the disk locations of its entries.
     pub(in crate::raft) fn append(
         &mut self,
         vfs: &dyn Vfs,
@@ -69,6 +71,7 @@ impl LogWriter {
         let mut places = Vec::with_capacity(batch.entries.len());
         let mut rest = batch.entries.as_slice();
         let mut frame = frame_of(batch);
+
         loop {
             let mut stored = Vec::new();
             while let Some((entry, others)) = rest.split_first() {
@@ -78,6 +81,7 @@ impl LogWriter {
                     break;
                 }
             }
+
             let last_index = batch
                 .entries
                 .len()
@@ -91,6 +95,7 @@ impl LogWriter {
                 n_bytes: stored.n_bytes,
                 checksum: stored.checksum,
             }));
+
             if rest.is_empty() {
                 return Ok(places);
             }
@@ -98,7 +103,7 @@ impl LogWriter {
         }
     }
 
-    /// What the next segment's first frame will repeat.
+    /// Records the state that the next segment's first frame will repeat.
     fn remember(&mut self, batch: &Batch) {
         self.base = batch.reset.unwrap_or(self.base);
         if let Some(hard_state) = &batch.hard_state {
@@ -109,7 +114,8 @@ impl LogWriter {
         }
     }
 
-    /// Moves the log's beginning behind this position and removes the segments that are not needed any more.
+    /// Moves the start of the log to just after `base` and removes the segments that are no longer
+    /// needed.
     pub(in crate::raft) fn compact(
         &mut self,
         vfs: &dyn Vfs,
@@ -132,7 +138,7 @@ impl LogWriter {
         Ok(())
     }
 
-    /// Writes and syncs a frame: the segment, and the frame's position in it.
+    /// Writes and syncs a frame. Returns the segment number and the frame's offset in the segment.
     fn write(
         &mut self,
         vfs: &dyn Vfs,
@@ -143,11 +149,13 @@ impl LogWriter {
         if !self.tail.as_ref().is_some_and(fits) {
             self.roll(vfs)?;
         }
+
         let bytes = frame.finish(self.next_frame);
         let tail = self.tail.as_mut().expect("there is one after rolling");
         let path = segment_path(&self.folder, tail.number);
         let position = tail.position;
         let end = position + bytes.len() as u64;
+
         if end > tail.reserved {
             let reserved = (end * 2)
                 .max(end + RESERVED_BYTES_MIN)
@@ -157,6 +165,7 @@ impl LogWriter {
                 .map_err(|error| WriteError::io("reserve", &path, &error))?;
             tail.reserved = reserved;
         }
+
         tail.file
             .write_all_at(&bytes, position)
             .map_err(|error| WriteError::io("write", &path, &error))?;
@@ -165,19 +174,21 @@ impl LogWriter {
             .map_err(|error| WriteError::io("sync", &path, &error))?;
         tail.position = end;
         self.next_frame += 1;
+
         let number = tail.number;
         let highest = self.segments.entry(number).or_default();
         *highest = (*highest).max(last_index.unwrap_or(0));
         Ok((number, position))
     }
 
-    /// Begins a new segment. Its first frame repeats what the log needs besides its entries.
+    /// Starts a new segment. Its first frame repeats the base, the hard state and the membership.
     fn roll(&mut self, vfs: &dyn Vfs) -> Result<(), WriteError> {
         let number = self
             .segments
             .last_key_value()
             .map_or(1, |(number, _)| number + 1);
         let path = segment_path(&self.folder, number);
+
         let mut preamble = FrameWriter::new();
         preamble.base(self.base);
         preamble.hard_state(&self.hard_state);
@@ -187,6 +198,7 @@ impl LogWriter {
             first_frame: self.next_frame,
         };
         let bytes = [header.encode(), preamble.finish(self.next_frame)].concat();
+
         let file = self
             .create(vfs, number, &bytes)
             .map_err(|error| WriteError::io("create", &path, &error))?;
@@ -215,7 +227,8 @@ impl LogWriter {
     }
 }
 
-/// A frame with all of the batch but its entries. They stand first, so that no entry survives without its term.
+/// Starts a frame with everything in the batch except the entries. These items come first, so that
+/// no entry survives a crash without its term.
 fn frame_of(batch: &Batch) -> FrameWriter {
     let mut frame = FrameWriter::new();
     if let Some(base) = batch.reset {

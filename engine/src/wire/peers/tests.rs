@@ -1,4 +1,4 @@
-//! Frames between servers come back as they were, and no bytes make their reader panic.
+//! Tests that peer frames survive a round trip and that no input makes the decoder panic.
 
 use bytes::Bytes;
 use interlock_sync::random::Random;
@@ -135,7 +135,8 @@ fn a_cut_body_is_refused_or_is_a_shorter_proposal() {
                 body: frame.body.slice(..cut),
                 ..frame.clone()
             });
-            // The data of a proposal is all that is left: what it is, its own decoder says.
+            // A proposal's data is the rest of the body, so only its own decoder can detect
+            // truncation.
             let is_shorter = matches!(read, Ok(PeerFrame::Proposal { .. }));
             assert!(
                 read.is_err() || is_shorter,
@@ -150,6 +151,7 @@ fn a_cut_body_is_refused_or_is_a_shorter_proposal() {
 fn no_bytes_make_the_reader_panic() {
     let mut random = Random::from_seed(2);
     let frames: Vec<Frame> = peer_frames().iter().map(frame_of).collect();
+
     for _ in 0..20_000 {
         let frame = &frames[random.below(frames.len() as u64) as usize];
         let mut body = frame.body.to_vec();
@@ -160,11 +162,13 @@ fn no_bytes_make_the_reader_panic() {
             }
         }
         body.truncate(body.len() - random.below(3).min(body.len() as u64) as usize);
+
         let kind = if random.chance(10) {
             random.below(256) as u8
         } else {
             frame.kind
         };
+
         let read = peer_frame_of(&Frame {
             kind,
             number: 1,

@@ -1,4 +1,5 @@
-//! Requests and responses come back as they were, and no bytes make their readers panic.
+//! Tests that requests and responses survive a round trip and that no input makes the decoders
+//! panic.
 
 use std::time::Duration;
 
@@ -35,6 +36,7 @@ fn publications() -> Vec<Publish> {
         last_subject_seq: Some(u64::MAX),
         last_msg_id: Some(String::new()),
     };
+
     let full = Publish {
         headers: b"NATS/1.0\r\n\r\n".to_vec(),
         msg_id: Some("id".to_owned()),
@@ -54,6 +56,7 @@ fn publications() -> Vec<Publish> {
         }),
         ..plain.clone()
     };
+
     vec![Publish::default(), plain, full, open_batch]
 }
 
@@ -74,6 +77,7 @@ fn requests() -> Vec<Request> {
         batch: 500,
         expires: Duration::from_secs(30),
     };
+
     let mut requests: Vec<Request> = publications().into_iter().map(Request::Publish).collect();
     requests.extend(
         [
@@ -84,6 +88,7 @@ fn requests() -> Vec<Request> {
         ]
         .map(ack),
     );
+
     requests.extend([
         Request::Fetch {
             stream: names().0,
@@ -140,6 +145,7 @@ fn responses() -> Vec<Response> {
         seq: 77,
         ..PubAck::default()
     };
+
     vec![
         Response::Done,
         Response::Published(ack.clone()),
@@ -223,6 +229,7 @@ fn a_body_that_is_cut_or_goes_on_is_refused() {
 fn no_bytes_make_a_reader_panic() {
     let mut random = Random::from_seed(1);
     let frames = frames();
+
     for round in 0..20_000_u64 {
         let (kind, mut body) = match round % 2 {
             0 => {
@@ -235,10 +242,12 @@ fn no_bytes_make_a_reader_panic() {
                 (frame.kind, frame.body.to_vec())
             }
         };
+
         if !body.is_empty() {
             let at = random.below(body.len() as u64) as usize;
             body[at] = random.below(256) as u8;
         }
+
         let frame = Frame {
             kind,
             number: round,
@@ -270,7 +279,8 @@ fn unknown_flags_are_refused() {
     }
 }
 
-/// The bytes that the protocol's page shows: the hexadecimal columns of its first block.
+/// Checks the example bytes in the protocol documentation, which are the hexadecimal columns of its
+/// first code block.
 #[test]
 fn the_page_shows_the_bytes_of_a_publication() {
     let page = include_str!("../../../../docs/engine/protocol.md");

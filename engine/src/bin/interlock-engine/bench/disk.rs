@@ -1,4 +1,4 @@
-//! The disk alone: 4 KiB written and synced, one at a time, into a file that has its blocks already.
+//! The disk benchmark: writes and syncs 4 KiB at a time in a preallocated file.
 
 use std::fs::OpenOptions;
 use std::io;
@@ -9,12 +9,12 @@ use std::time::Instant;
 use super::latency::Latency;
 use super::{Plan, Row};
 
-/// The name of its row.
+/// The name of this benchmark's row.
 pub(crate) const NAME: &str = "disk: 4 KiB write + fdatasync";
 const BLOCK_BYTES: usize = 4096;
 const N_BLOCKS: u64 = 4096;
 
-/// Measures it.
+/// Runs the disk benchmark.
 pub(crate) fn measure(
     plan: &Plan<'_>,
     folder: &Path,
@@ -23,6 +23,7 @@ pub(crate) fn measure(
     if !plan.wants(NAME) {
         return Ok(());
     }
+
     let path = folder.join("fdatasync.tmp");
     let file = OpenOptions::new()
         .create(true)
@@ -33,6 +34,7 @@ pub(crate) fn measure(
         file.write_all_at(&[0; BLOCK_BYTES], block * BLOCK_BYTES as u64)?;
     }
     file.sync_all()?;
+
     let (begun, mut latency, bytes) = (Instant::now(), Latency::new(), [7; BLOCK_BYTES]);
     for block in (0..N_BLOCKS).cycle() {
         let write_begun = Instant::now();
@@ -43,6 +45,7 @@ pub(crate) fn measure(
             break;
         }
     }
+
     print(Row::new(NAME.to_owned(), &latency, begun.elapsed()));
     std::fs::remove_file(&path)
 }

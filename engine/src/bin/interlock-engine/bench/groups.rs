@@ -1,4 +1,5 @@
-//! A raft group of three without sockets: raft alone, and whole nodes in this process with a synced log each.
+//! Benchmarks of a three-node raft group without sockets: bare raft, and full in-process nodes that
+//! each sync a log.
 
 use anyhow::Context;
 use interlock_engine::bench::raft::{Load, Measured, alone, group};
@@ -7,17 +8,17 @@ use super::{Plan, Row};
 use crate::args::BenchArgs;
 
 const ALONE: &str = "raft alone, no I/O";
-/// What the rows over sockets are compared with.
+/// The name of the baseline that the rows over sockets are compared with.
 pub(crate) const IN_PROCESS: &str = "3 nodes in process, synced logs";
 const SIZE: usize = 128;
 const WINDOWS: [usize; 2] = [1, 256];
 
-/// The name of a row.
+/// Returns the name of a row.
 pub(crate) fn name(what: &str, window: usize) -> String {
     format!("{what}, {SIZE} B, {window} in flight")
 }
 
-/// Measures them.
+/// Runs the raft group benchmarks.
 pub(crate) async fn measure(
     plan: &Plan<'_>,
     args: &BenchArgs,
@@ -28,6 +29,7 @@ pub(crate) async fn measure(
         entry_bytes: SIZE,
         duration: plan.duration(),
     };
+
     for window in WINDOWS
         .into_iter()
         .filter(|window| plan.wants(&name(ALONE, *window)))
@@ -38,6 +40,7 @@ pub(crate) async fn measure(
             &alone(load(window)).context("raft refuses its configuration")?,
         ));
     }
+
     for window in WINDOWS
         .into_iter()
         .filter(|window| plan.wants(&name(IN_PROCESS, *window)))

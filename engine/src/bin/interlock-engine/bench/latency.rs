@@ -1,13 +1,13 @@
-//! Latencies of a row, in a histogram.
+//! A histogram of the latencies of one row.
 
 use std::time::Duration;
 
 use hdrhistogram::Histogram;
 
-/// A minute: what takes longer counts as a minute.
+/// The largest recordable latency, one minute. Longer latencies count as one minute.
 const MAX_US: u64 = 60_000_000;
 
-/// Latencies.
+/// A histogram of latencies in microseconds.
 pub(crate) struct Latency(Histogram<u64>);
 
 impl Latency {

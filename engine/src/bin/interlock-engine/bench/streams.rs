@@ -1,4 +1,5 @@
-//! Streams of one and three replicas: a client over loopback, servers in processes of their own, all synced.
+//! Benchmarks of streams with one and three replicas. The client connects over loopback to separate
+//! server processes, and all writes are synced.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -16,12 +17,12 @@ use crate::pages;
 
 const SIZES: [usize; 2] = [128, 1024];
 const WINDOWS: [usize; 3] = [1, 64, 512];
-/// Publishing before anything is measured: files are made, leaders are found.
+/// The time spent publishing before measuring, so that files are created and leaders are elected.
 const WARM_UP: Duration = Duration::from_millis(500);
 /// The metric that counts calls of fdatasync.
 const SYNCS: &str = "interlock_disk_syncs_total";
 
-/// Measures them, one cluster of processes for each number of replicas.
+/// Runs the stream benchmarks, with one cluster of processes for each replica count.
 pub(crate) async fn measure(
     plan: &Plan<'_>,
     args: &BenchArgs,
@@ -36,6 +37,7 @@ pub(crate) async fn measure(
         if wanted.is_empty() {
             continue;
         }
+
         let folder = args.dir.join(format!("r{replicas}"));
         super::empty(&folder)?;
         let nodes = lay_out(u16::from(replicas), &folder, args.port, true)?;
@@ -45,6 +47,7 @@ pub(crate) async fn measure(
             is_told: false,
         };
         let cluster = Cluster::start(nodes, &supervision);
+
         let measured = rows(plan, &cluster, replicas, &wanted, print).await;
         cluster.stop().await;
         measured?;
@@ -52,7 +55,7 @@ pub(crate) async fn measure(
     Ok(())
 }
 
-/// The name of a row.
+/// Returns the name of a row.
 pub(crate) fn name(replicas: u8, size: usize, window: usize) -> String {
     format!("R{replicas}, {size} B, {window} in flight")
 }
@@ -66,6 +69,7 @@ async fn rows(
 ) -> anyhow::Result<()> {
     cluster.wait_for_leader().await?;
     let client = cluster.client(Duration::from_secs(20));
+
     for (size, window) in wanted {
         let stream = format!("B{size}-{window}");
         let config = StreamConfig {
@@ -79,6 +83,7 @@ async fn rows(
             .with_context(|| format!("stream {stream}"))?;
         let client = at_leader(cluster, &client, &stream).await?;
         publish_for(&client, &stream, *size, *window, WARM_UP).await?;
+
         let before = syncs(cluster).await;
         let (latency, elapsed) =
             publish_for(&client, &stream, *size, *window, plan.duration()).await?;
@@ -86,6 +91,7 @@ async fn rows(
             .await
             .zip(before)
             .map(|(after, before)| after - before);
+
         let mut row = Row::new(name(replicas, *size, *window), &latency, elapsed);
         row.syncs_per_message = n_syncs.map(|n_syncs| n_syncs / latency.count().max(1) as f64);
         print(row);
@@ -97,7 +103,7 @@ async fn rows(
     Ok(())
 }
 
-/// A client of the stream's leader, as clients of streams choose theirs.
+/// Returns a client of the stream's leader, which is the server that a real client would choose.
 async fn at_leader(cluster: &Cluster, client: &Client, stream: &str) -> anyhow::Result<Client> {
     let leader = client.stream_info(stream).await?.cluster.leader;
     let node = cluster
@@ -110,7 +116,8 @@ async fn at_leader(cluster: &Cluster, client: &Client, stream: &str) -> anyhow::
     Ok(Client::new(options))
 }
 
-/// Calls of fdatasync on all servers so far; nothing where one does not count them.
+/// Returns the total number of fdatasync calls on all servers, or `None` if a server does not
+/// report it.
 async fn syncs(cluster: &Cluster) -> Option<f64> {
     let mut sum = 0.0;
     for node in &cluster.nodes {
@@ -119,7 +126,7 @@ async fn syncs(cluster: &Cluster) -> Option<f64> {
     Some(sum)
 }
 
-/// A closed loop: each acknowledgement makes room for the next message.
+/// Publishes in a closed loop, in which each acknowledgement allows the next message to be sent.
 async fn publish_for(
     client: &Client,
     stream: &str,
@@ -134,6 +141,7 @@ async fn publish_for(
     };
     let mut waiting: VecDeque<(Instant, Answer)> = VecDeque::with_capacity(window);
     let (begun, mut latency) = (Instant::now(), Latency::new());
+
     loop {
         let goes_on = begun.elapsed() < duration;
         while goes_on && waiting.len() < window {

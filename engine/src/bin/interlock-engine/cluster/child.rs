@@ -1,4 +1,4 @@
-//! One child process: started, watched, started again, ended.
+//! Supervises one child process: starts, monitors, restarts and stops it.
 
 use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
@@ -12,19 +12,19 @@ use interlock_sync::token::Token;
 
 use super::Node;
 
-/// How long a child may take to shut down.
+/// The time that a child process gets to shut down.
 const SHUTDOWN_LIMIT: Duration = Duration::from_secs(40);
-/// Wait before a child that ended is started again.
+/// The delay before a child process that exited is restarted.
 const RESTART_AFTER: Duration = Duration::from_secs(1);
 
-/// How children are supervised.
+/// The settings for supervising child processes.
 #[derive(Clone, Debug)]
 pub(crate) struct Supervision {
-    /// What they log.
+    /// The log filter of the child processes.
     pub(crate) log: String,
-    /// Whether one that ended is started again.
+    /// `true` to restart a child process that exited.
     pub(crate) restarts: bool,
-    /// Whether starts and ends are printed.
+    /// `true` to print when a child process starts or exits.
     pub(crate) is_told: bool,
 }
 
@@ -36,7 +36,7 @@ impl Supervision {
     }
 }
 
-/// Keeps a node's process, until the token is cancelled.
+/// Supervises a node's process until `quit` is cancelled.
 pub(crate) async fn supervise(node: Node, supervision: Supervision, quit: Token) {
     loop {
         let (mut child, stdin) = match start(&node, &supervision) {
@@ -47,6 +47,7 @@ pub(crate) async fn supervise(node: Node, supervision: Supervision, quit: Token)
                 return;
             }
         };
+
         let ended = select! {
             biased;
             () = quit.cancelled() => return end(child, stdin, &node, &supervision).await,
@@ -54,6 +55,7 @@ pub(crate) async fn supervise(node: Node, supervision: Supervision, quit: Token)
         };
         let how = ended.map_or_else(|error| error.to_string(), |status| how_it_ended(&status));
         supervision.tell(&format!("s{} {how}", node.number));
+
         if !supervision.restarts {
             quit.cancelled().await;
             return;
@@ -76,18 +78,21 @@ fn start(node: &Node, supervision: &Supervision) -> anyhow::Result<(Child, Optio
         .arg("--end-with-stdin")
         .arg("--log")
         .arg(&supervision.log);
-    // A group of its own: a terminal's interrupt reaches this process only, which then ends its children in order.
+    // Use a separate process group, so that Ctrl-C reaches only this process, which then stops its
+    // children gracefully.
     command.process_group(0).kill_on_drop(true);
     command
         .stdin(Stdio::piped())
         .stdout(Stdio::null())
         .stderr(Stdio::piped());
+
     let mut child = command.spawn().context("failed to start a process")?;
     let pid = child.id().unwrap_or(0);
     supervision.tell(&format!("s{} runs as process {pid}", node.number));
+
     if let Some(stderr) = child.stderr.take() {
         let number = node.number;
-        // Ends with the process.
+        // This task exits when the child process does.
         drop(task::spawn(async move {
             let mut lines = BufReader::new(stderr).lines();
             while let Ok(Some(line)) = lines.next_line().await {
@@ -99,7 +104,7 @@ fn start(node: &Node, supervision: &Supervision) -> anyhow::Result<(Child, Optio
     Ok((child, stdin))
 }
 
-/// Ends a child by closing its stdin; one that hangs is killed.
+/// Stops a child process by closing its stdin, and kills it if it hangs.
 async fn end(mut child: Child, stdin: Option<ChildStdin>, node: &Node, supervision: &Supervision) {
     drop(stdin);
     match timeout(SHUTDOWN_LIMIT, child.wait()).await {

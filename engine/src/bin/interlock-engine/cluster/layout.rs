@@ -1,33 +1,34 @@
-//! Folders, ports and configurations of a cluster's nodes.
+//! The directories, ports and configuration files of a cluster's nodes.
 
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 
-/// How far the ports of peers and pages are above those of clients.
+/// The offsets of the peer and HTTP ports from the client port.
 const PEERS_ABOVE: u16 = 100;
 const HTTP_ABOVE: u16 = 200;
-/// Elections in well under a second: fit for processes on one machine.
+/// Timing for elections in well under a second, which suits processes on one machine.
 const QUICK: &str =
     "\n[timing]\ntick_ms = 25\nheartbeat_ms = 100\nelection_min_ms = 400\nelection_max_ms = 900\n";
 
-/// One node.
+/// One node of a local cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Node {
-    /// Its server number.
+    /// The node's server id.
     pub(crate) number: u16,
-    /// Its configuration.
+    /// The path of the node's configuration file.
     pub(crate) config: PathBuf,
-    /// Where clients connect.
+    /// The address for clients.
     pub(crate) clients: String,
-    /// Where servers connect.
+    /// The address for other servers.
     pub(crate) peers: String,
-    /// Where its pages are.
+    /// The address of the HTTP monitoring endpoints.
     pub(crate) http: String,
 }
 
-/// Makes the folders, and writes the configurations: anew each time, since they say where this cluster listens.
+/// Creates the directories and writes the configuration files. The files are always overwritten,
+/// because they hold this run's addresses.
 pub(crate) fn lay_out(
     n_nodes: u16,
     folder: &Path,
