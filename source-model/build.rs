@@ -1,6 +1,8 @@
-//! Gives the cache the identity of this tool: a digest of the sources that decide what a file says.
+//! Computes the tool's identity for the cache: a digest of the sources that determine which facts
+//! are derived from a file.
 //!
-//! A version number alone would let a build of other sources use what an earlier one has kept.
+//! With only a version number, a build from different sources could reuse the cache entries of an
+//! earlier build.
 
 use std::collections::hash_map::DefaultHasher;
 use std::hash::Hasher;

@@ -1,13 +1,15 @@
-//! Lists every lock-like call that the coverage counts with what its receiver is, or compares them with labels read by
-//! hand.
+//! Lists every lock-like call counted in the coverage, with the kind of its receiver, or compares
+//! these calls with model-labelled data (labels made by a language model).
 //!
-//! `receivers MANIFEST` prints a line for each: file, line, column, method, and the lock class, `other: TYPE` or
-//! `unknown: CAUSE`, separated by tabs.
+//! `receivers MANIFEST` prints one tab-separated line per call: file, line, column, method, and the
+//! lock class, `other: TYPE` or `unknown: CAUSE`.
 //!
-//! `receivers MANIFEST --labels FILE` reads lines of file, line, optionally method, and the class as a person reads the
-//! source (`other` for whatever is no lock), and prints which are right, wrong and missing. Lines with `#` are comments.
+//! `receivers MANIFEST --labels FILE` reads lines of file, line, optionally method, and the
+//! model-labelled class (`other` for anything that is not a lock), and prints which are right,
+//! wrong and missing. Lines starting with `#` are comments.
 //!
-//! `--all-features` and `--cfg NAME` after the manifest turn on what the labelled code asks for, as for `check`.
+//! `--all-features` and `--cfg NAME` after the manifest enable the features and `cfg` options that
+//! the labelled code needs, as they do for `check`.
 
 #![expect(
     clippy::print_stdout,
@@ -46,7 +48,7 @@ fn main() -> ExitCode {
     ExitCode::SUCCESS
 }
 
-/// What to load, and the file of labels.
+/// Parses the command line into the load options and the path of the label file.
 fn options(mut args: impl Iterator<Item = String>) -> Option<(LoadOptions, Option<String>)> {
     let mut options = LoadOptions {
         manifest_path: Some(PathBuf::from(args.next()?)),
@@ -92,7 +94,7 @@ fn shown(receiver: &Receiver) -> String {
     }
 }
 
-/// A site as a person labelled it.
+/// A model-labelled call site.
 struct Label<'a> {
     file: &'a str,
     line: u32,
@@ -115,7 +117,8 @@ fn label(text: &str) -> Option<Label<'_>> {
     })
 }
 
-/// Prints how the labels fare. A site is right when one call at its line has the labelled class.
+/// Prints how the analysis compares with the labels. A site is right if any call on its line has
+/// the labelled class.
 fn compare(workspace: &Workspace, text: &str) -> ExitCode {
     let mut found: BTreeMap<(&str, u32), Vec<&Receiver>> = BTreeMap::new();
     for receiver in &workspace.coverage().receivers {
@@ -125,6 +128,7 @@ fn compare(workspace: &Workspace, text: &str) -> ExitCode {
             .or_default()
             .push(receiver);
     }
+
     let (mut n_right, mut n_wrong, mut n_missing) = (0_usize, 0_usize, 0_usize);
     for written in text
         .lines()
@@ -153,6 +157,7 @@ fn compare(workspace: &Workspace, text: &str) -> ExitCode {
             println!("wrong\t{place}\t{}\tfound {}", label.class, at.join(", "));
         }
     }
+
     let n_all = n_right + n_wrong + n_missing;
     let share = 100.0 * n_right as f64 / n_all.max(1) as f64;
     println!("{n_right} right, {n_wrong} wrong, {n_missing} missing of {n_all}: {share:.1} %");
@@ -163,7 +168,8 @@ fn compare(workspace: &Workspace, text: &str) -> ExitCode {
     }
 }
 
-/// Whether a class is the labelled one; a label may leave out leading segments, and the type behind `other`.
+/// Returns `true` if `class` matches `label`. A label may omit leading path segments, and the type
+/// after `other`.
 fn agrees(class: &str, label: &str) -> bool {
     let is_end = class
         .strip_suffix(label)

@@ -1,4 +1,5 @@
-//! Accessors: functions whose body says which place they return (`fn core(&self) -> &RwLock<T> { &self.core }`).
+//! Resolves accessors: functions whose body shows which place they return
+//! (`fn core(&self) -> &RwLock<T> { &self.core }`).
 
 use crate::arms::acquired_in_arms;
 use crate::chosen::Chosen;
@@ -13,11 +14,11 @@ use crate::places::{element_of, field_of, guarded, static_of};
 use crate::resolve::Namespace;
 use crate::types::{FnId, Ty};
 
-/// Accessors of accessors are followed this far.
+/// The maximum depth to which accessors that call other accessors are followed.
 const MAX_DEPTH: u32 = 5;
 
-/// The place of a call's result: what the body returns, or else "the result of that function". `chosen` is what the caller
-/// has bound the function's type parameters to.
+/// Returns the place of a call's result: the place that the body returns, or else an opaque "result
+/// of this function". `chosen` holds the caller's type arguments.
 pub(crate) fn result_place(
     index: &Index,
     function: FnId,
@@ -31,6 +32,7 @@ pub(crate) fn result_place(
     if let Some((_, place)) = through(index, function, &args, 0) {
         return place;
     }
+
     let data = index.fn_data(function);
     if let ([(_, own)], true) = (args.as_slice(), shares_by_clone(index, data)) {
         return own.clone();
@@ -38,6 +40,7 @@ pub(crate) fn result_place(
     let Some(types) = chosen.of_result(index, data) else {
         return Place::default();
     };
+
     let name = |name: Name| {
         if types.is_empty() {
             name
@@ -63,8 +66,8 @@ pub(crate) fn result_place(
     }
 }
 
-/// The place that a value leads to once it is dereferenced down to a type: `Deref` impls of the workspace say which of
-/// their fields that is.
+/// Returns the place reached by dereferencing a value until its type satisfies `is_it`. The
+/// workspace's `Deref` impls determine which field each step leads to.
 pub(crate) fn dereferenced(
     index: &Index,
     from: &Ty,
@@ -95,6 +98,7 @@ fn through(index: &Index, function: FnId, args: &[(Ty, Place)], depth: u32) -> O
     if depth > MAX_DEPTH {
         return None;
     }
+
     let body = def.body.as_ref()?;
     let element = body
         .shown()
@@ -128,13 +132,13 @@ pub(crate) struct Scope<'a> {
     pub(crate) module: ModuleId,
     def: &'a FnDef,
     args: &'a [(Ty, Place)],
-    /// What patterns have bound, innermost last.
+    /// The variables bound by patterns, innermost last.
     pub(crate) bound: &'a [(Name, Ty, Place)],
     depth: u32,
 }
 
 impl Scope<'_> {
-    /// The same where patterns have bound more.
+    /// Returns a copy of this scope with `bound` as its pattern bindings.
     pub(crate) fn within<'b>(&'b self, bound: &'b [(Name, Ty, Place)]) -> Scope<'b> {
         Scope { bound, ..*self }
     }
@@ -155,7 +159,8 @@ impl Scope<'_> {
     }
 }
 
-/// The place of the lock whose guard a function returns: `fn shelf(&self) -> MutexGuard<T> { self.shelf.lock() }`.
+/// Returns the place of the lock whose guard `function` returns: `fn shelf(&self) -> MutexGuard<T>
+/// { self.shelf.lock() }`.
 pub(crate) fn acquired(
     index: &Index,
     function: FnId,
@@ -167,6 +172,7 @@ pub(crate) fn acquired(
     if depth > MAX_DEPTH {
         return None;
     }
+
     let (tail, scope) = def.body.as_ref()?.value_and_scope()?;
     let module = scope
         .and_then(|scope| index.block_scope(data.module, scope))
@@ -190,7 +196,7 @@ pub(crate) fn acquired_by(index: &Index, expr: &Expr, scope: &Scope<'_>) -> Opti
         ExprKind::Match { scrutinee, arms } => acquired_by(index, scrutinee, scope)
             .or_else(|| acquired_in_arms(index, scrutinee, arms, scope)),
         ExprKind::Block { block, label: None } => acquired_by(index, only_tail(block)?, scope),
-        // A guard of the project's own around the library's.
+        // A guard type of the workspace that wraps the library's guard.
         ExprKind::Call { args, .. } => args.iter().find_map(|arg| acquired_by(index, arg, scope)),
         ExprKind::Struct { fields, .. } => fields
             .iter()
@@ -286,7 +292,8 @@ pub(crate) fn evaluate(index: &Index, expr: &Expr, scope: &Scope<'_>) -> Option<
     }
 }
 
-/// The place that a closure yields for a value.
+/// Returns the type and place of a closure's result when the closure is called with the given
+/// value.
 fn yielded(
     index: &Index,
     def: &ClosureDef,
@@ -309,7 +316,7 @@ fn yielded(
     evaluate(index, &def.body, &scope.within(&bound))
 }
 
-/// A parameter, or a static.
+/// Returns the type and place of the parameter, pattern binding or static that `path` names.
 fn named(index: &Index, path: &PathRef, scope: &Scope<'_>) -> Option<(Ty, Place)> {
     let only = path.segments.first().filter(|_| path.segments.len() == 1);
     only.and_then(|only| scope.value(&only.name)).or_else(|| {
@@ -335,6 +342,7 @@ fn through_method(
         );
         return is_same.then(|| (ty.peeled().clone(), place));
     };
+
     let place = dereferenced(index, ty, place, depth, |at| *at == found.self_ty);
     let data = index.fn_data(found.function);
     let model = data.model;
@@ -343,12 +351,13 @@ fn through_method(
         if !is_part || model.yields || model.take {
             return None;
         }
+
         let place = if model.element && !model.same {
             element_of(&place)
         } else {
             place
         };
-        // A guard is not the lock: what is behind it has another place.
+        // The value behind a guard is a different place from the lock itself.
         let place = if model.acquire.is_some() {
             guarded(place)
         } else {

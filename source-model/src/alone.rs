@@ -1,4 +1,5 @@
-//! Alone: places where nobody else can reach an object yet, or any more, though the code there only borrows it.
+//! Finds code that has exclusive access to an object although it only borrows it, because no other
+//! task or thread can reach the object yet, or any more.
 
 mod joins;
 mod made;
@@ -19,19 +20,22 @@ use crate::span::Span;
 use crate::workspace::Workspace;
 use uses::Uses;
 
-/// Places looked at for one question; an object that comes from further away may be anybody's.
+/// The maximum number of source locations examined for one query. An object that comes from further
+/// away is treated as shared.
 const MAX_PLACES: usize = 64;
 
-/// What is known of variables that somebody asked for.
+/// Memoized results of the exclusive-access analysis for the variables queried so far.
 #[derive(Debug, Default)]
 pub(crate) struct Alone {
-    /// The places where others can have an object, by the body that declares the variable, and its name.
+    /// The regions in which an object is shared, keyed by the declaring body and the variable's
+    /// name.
     uses: Memo<(BodyId, Name), Option<Arc<Uses>>>,
-    /// The arguments that callers lend for a parameter, by its body and position.
+    /// The arguments that callers pass by reference for a parameter, keyed by body and parameter
+    /// position.
     lenders: Memo<(BodyId, u32), Option<Arc<[Asked]>>>,
 }
 
-/// A variable, or a part of it, at a place.
+/// A variable, or a part of one, at a source location.
 #[derive(Clone, Debug)]
 struct Asked {
     path: AccessPath,
@@ -39,8 +43,9 @@ struct Asked {
 }
 
 impl Workspace {
-    /// Whether nobody else can reach a lock when a body is at a place: the lock is a part of an object that was made on this
-    /// way and that no other task or thread has there, or that every caller owns or borrows exclusively.
+    /// Returns `true` if no other task or thread can reach `lock` at `at`. This holds if the lock
+    /// is part of an object that was created on this call path and is not shared at that location,
+    /// or that every caller owns or borrows exclusively.
     #[must_use]
     pub fn is_alone(&self, lock: &LockRef, at: Span) -> bool {
         let Some(path) = lock
@@ -53,7 +58,9 @@ impl Workspace {
         if !self.asks_for(Condition::Exclusive) {
             return false;
         }
-        // Declarations first: most functions can be called by anybody, and no code has to be read to know that.
+
+        // Check the declarations first: most functions can have unknown callers, and that can be
+        // seen without reading their code.
         let mut seen: HashSet<(BodyId, Name, Span)> = HashSet::default();
         let mut open = vec![Asked {
             path: path.clone(),
@@ -83,6 +90,7 @@ impl Workspace {
                 _ => {}
             }
         }
+
         let has_it = |(body, name, at): &(BodyId, Name, Span)| {
             self.uses_of(*body, *name)
                 .is_some_and(|uses| uses.is_alone(at.range))
@@ -90,7 +98,8 @@ impl Workspace {
         seen.iter().all(has_it)
     }
 
-    /// Whether a lock lies within the variable that its path begins with, behind no pointer.
+    /// Returns `true` if the lock is stored inline in the root variable of `path`, not behind a
+    /// pointer.
     fn is_own_part(&self, class: &LockClass, path: &AccessPath) -> bool {
         match (class, path.projections.split_last()) {
             (LockClass::Local { .. } | LockClass::Param { .. }, None) => true,
@@ -105,11 +114,13 @@ impl Workspace {
         way.iter().all(|step| matches!(step, Projection::Field(field) if !self.threads.declared().may_point(*field)))
     }
 
-    /// What every caller lends a function for a parameter; `None` where somebody may call it who is not known.
+    /// Returns the argument that each caller passes by reference for a parameter, or `None` if the
+    /// function may have unknown callers.
     fn lenders(&self, body: BodyId, index: u32) -> Option<Arc<[Asked]>> {
         if body.part != 0 || !self.is_borrowed(body, index) || !self.has_known_callers(body) {
             return None;
         }
+
         let mut lenders = Vec::new();
         for caller in self.callers_of(body) {
             let points = self.body(caller).points.iter().enumerate();
@@ -138,7 +149,7 @@ impl Workspace {
         (!lenders.is_empty()).then(|| lenders.into())
     }
 
-    /// Where others can have what a variable stands for; `None` if that is not known.
+    /// Returns the regions in which a variable's object is shared, or `None` if they are unknown.
     fn uses_of(&self, body: BodyId, name: Name) -> Option<Arc<Uses>> {
         self.threads
             .alone()

@@ -1,4 +1,5 @@
-//! The lock behind a method that takes an enum apart: `match self { Inner::A { state } => state.lock() }`.
+//! Finds the lock acquired by a method that matches on an enum: `match self { Inner::A { state } =>
+//! state.lock() }`.
 
 use crate::accessors::{Scope, acquired_by, evaluate};
 use crate::flow::control::is_diverging_macro;
@@ -9,7 +10,8 @@ use crate::locks::LockClass;
 use crate::places::field_of;
 use crate::types::Ty;
 
-/// The place of the lock whose guard every arm yields that ends at all; `None` where they differ.
+/// Returns the place of the lock whose guard every non-diverging arm yields, or `None` if the arms
+/// differ.
 pub(crate) fn acquired_in_arms(
     index: &Index,
     scrutinee: &Expr,
@@ -44,7 +46,7 @@ fn panics(expr: &Expr) -> bool {
     }
 }
 
-/// Adds what a pattern binds of a value at a place.
+/// Appends to `bound` the variables that `pat` binds when it matches the value at `place`.
 fn bind(index: &Index, pat: &Pat, ty: &Ty, place: &Place, bound: &mut Vec<(Name, Ty, Place)>) {
     match pat {
         Pat::Bind {
@@ -59,7 +61,7 @@ fn bind(index: &Index, pat: &Pat, ty: &Ty, place: &Place, bound: &mut Vec<(Name,
             }
         }
         Pat::TupleStruct { path, elems } => {
-            // What stands after `..` has a position that is not written.
+            // The positions of the elements after `..` cannot be read from the pattern.
             let written = elems.iter().take_while(|part| !matches!(part, Pat::Rest));
             for (at, part) in written.enumerate() {
                 let name = Name::from(at.to_string());
@@ -72,7 +74,8 @@ fn bind(index: &Index, pat: &Pat, ty: &Ty, place: &Place, bound: &mut Vec<(Name,
     }
 }
 
-/// A field of the struct or variant that a pattern names, as the flow names it.
+/// Returns the type and place of a field of the struct or variant that a pattern names. The place
+/// is the one that the flow analysis uses.
 fn part_of(
     index: &Index,
     path: &PathRef,
@@ -83,6 +86,7 @@ fn part_of(
     let Ty::Adt(id, args) = ty.peeled() else {
         return None;
     };
+
     let data = index.type_data(*id);
     let mut place = field_of(index, base, Some(*id), name);
     let variant = match &data.shape {

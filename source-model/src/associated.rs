@@ -1,4 +1,5 @@
-//! Associated types: of parameters by their bounds, of types by their impls.
+//! Resolves associated types: through the bounds for type parameters, through the impls for
+//! concrete types.
 
 use crate::budget::Question;
 use crate::index::{Index, TraitData};
@@ -6,15 +7,17 @@ use crate::infer::{MAX_DEPTH, TypeScope, bound_args};
 use crate::ir::{ItemKind, Name, TypeRef};
 use crate::types::{TraitId, Ty};
 
-/// What an associated type of an impl costs of it: its parameters have bounds that may name associated types again.
+/// The amount of the depth limit that resolving an impl's associated type uses up. The impl's
+/// parameters have bounds that may name further associated types.
 const IMPL_DEPTH: u32 = 6;
 
 impl Index {
-    /// `<T as Trait>::Name`.
+    /// Resolves `<T as Trait>::Name`.
     pub(crate) fn associated(&self, base: &Ty, name: &Name, depth: u32) -> Ty {
         let Some(_question) = Question::open().filter(|_| depth <= MAX_DEPTH) else {
             return Ty::Unknown("type nested too deeply");
         };
+
         match (base, name.as_str()) {
             (Ty::Unknown(_), _) => base.clone(),
             (_, "Target") => self
@@ -48,7 +51,7 @@ impl Index {
         }
     }
 
-    /// What a trait says of an associated type, or else a supertrait.
+    /// Resolves an associated type from its declaration in a trait or in one of its supertraits.
     fn associated_in_trait(
         &self,
         of_trait: TraitId,
@@ -79,7 +82,8 @@ impl Index {
     }
 }
 
-/// What a trait writes of an associated type: its bounds, its default, or what it asks of a supertrait.
+/// Returns a trait's declaration of an associated type: its bounds, its default, or its binding in
+/// a supertrait bound.
 fn declared_type<'a>(data: &'a TraitData, name: &Name) -> Option<&'a TypeRef> {
     let declared = data.def.items.iter().find_map(|item| match &item.kind {
         ItemKind::Alias(alias) if item.name == *name && !matches!(alias.ty, TypeRef::Infer) => {

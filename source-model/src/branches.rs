@@ -1,4 +1,5 @@
-//! Branches that a finding rests on: those of a function that calls itself, and flags that let one through at a time.
+//! Branch assumptions behind a finding: branches in a recursive function, and flags that admit one
+//! caller at a time.
 
 use petgraph::algo::dominators::simple_fast;
 use petgraph::graph::{DiGraph, NodeIndex};
@@ -8,12 +9,13 @@ use crate::flow::graph::{Op, RawBody, Token};
 use crate::span::Span;
 use crate::workspace::Workspace;
 
-/// The block that every path out of a body ends in.
+/// The exit block, in which every path out of a body ends.
 const EXIT: usize = 1;
 
 impl Workspace {
-    /// What an effect assumes of a branch on the way to its lock, as a lower-case fragment: that a second run of the same
-    /// function takes the branch again, or that a flag lets it through which is set whenever it is asked for.
+    /// Returns the assumption that an effect makes about a branch on the path to its lock, as a
+    /// lower-case sentence fragment. Either a recursive call takes the same branch again, or a
+    /// test-and-set flag lets the call through.
     #[must_use]
     pub fn assumed_branch(&self, body: &Body, effect: &Effect) -> Option<&'static str> {
         let lock = &effect.acquisition.span;
@@ -26,7 +28,7 @@ impl Workspace {
     }
 }
 
-/// The acquisitions of a body that some path through it leaves out.
+/// Returns the acquisitions that at least one path through `body` skips.
 pub(crate) fn behind_branches(body: &RawBody) -> Vec<Span> {
     let always = always_run(body);
     let blocks = body
@@ -45,7 +47,7 @@ pub(crate) fn behind_branches(body: &RawBody) -> Vec<Span> {
     acquired.collect()
 }
 
-/// The blocks that every run of a body comes through, if it ends.
+/// Returns the blocks that every terminating run of `body` passes through.
 fn always_run(body: &RawBody) -> Vec<usize> {
     let mut backwards: DiGraph<(), ()> = DiGraph::new();
     let nodes: Vec<NodeIndex> = body.blocks.iter().map(|_| backwards.add_node(())).collect();

@@ -1,25 +1,31 @@
-//! What the typing of one expression may cost: how deep its questions may nest, and how many there may be.
+//! Limits the cost of typing one expression: the nesting depth and the total number of type
+//! queries.
 //!
-//! Types lead on to other types by defaults, aliases, bounds, dereferences and associated types. Written code can make
-//! rings and doubling chains of all of them at once, so a bound at each way alone bounds neither.
+//! Types lead to other types through defaults, aliases, bounds, dereferences and associated types.
+//! Source code can combine all of these into cycles and exponentially growing chains, so a separate
+//! limit for each mechanism would bound neither depth nor count.
 
 use std::cell::Cell;
 
-/// Questions within questions. Real code stays below a third of it; the stacks of the analysis have room for many times it.
+/// The maximum nesting depth of type queries. Real code stays below a third of this, and the
+/// analysis threads have stack space for many times as much.
 const NESTED_MAX: u32 = 96;
-/// Questions that one question may lead to. Real code stays below a thirtieth of it.
+/// The maximum number of type queries that one outermost query may cause. Real code stays below a
+/// thirtieth of this.
 const QUESTIONS_MAX: u32 = 1 << 12;
 
 thread_local! {
-    /// How many questions are open, and how many were asked since the outermost one.
+    /// The number of type queries in progress, and the number started since the outermost one
+    /// began.
     static SPENT: Cell<(u32, u32)> = const { Cell::new((0, 0)) };
 }
 
-/// An open question. Its answer is worked out by one thread from its start to its end, so it costs the same in each run.
+/// A type query in progress. One thread evaluates it from start to finish, so its cost is the same
+/// in every run.
 pub(crate) struct Question(());
 
 impl Question {
-    /// `None` where the answer has to be Unknown.
+    /// Starts a query. Returns `None` if the budget is exhausted and the answer must be `Unknown`.
     pub(crate) fn open() -> Option<Question> {
         let (nested, asked) = SPENT.get();
         if nested >= NESTED_MAX || asked >= QUESTIONS_MAX {

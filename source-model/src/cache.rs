@@ -1,7 +1,9 @@
-//! The cache: what earlier runs derived, by digest of what it was derived from, in one pack below the target directory.
+//! The cache of results from earlier runs, keyed by a digest of their inputs and stored in one pack
+//! file under the target directory.
 //!
-//! A pack is written beside and renamed, so a reader meets an old or a new one, never half of one. Whatever is wrong
-//! with a pack, the run goes on without it and says so.
+//! A pack is written to a temporary file and then renamed, so a reader sees the old pack or the new
+//! one, never a partial one. If a pack is unusable for any reason, the run reports that and
+//! continues without it.
 
 use std::fs::File;
 use std::io::{BufWriter, Read, Seek, SeekFrom, Write};
@@ -12,22 +14,22 @@ use std::sync::{Mutex, PoisonError};
 use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
 
-/// What an entry was derived from.
+/// A digest of the inputs from which an entry was derived.
 pub(crate) type Key = [u8; 32];
 
 /// The first bytes of a pack.
 const MAGIC: &[u8; 16] = b"interlock facts\n";
-/// Raised when the form of a pack or of an entry changes.
+/// The format version. Increment it when the layout of a pack or of an entry changes.
 const FORMAT: u32 = 1;
-/// Magic, tool, length of the table, digest of the table.
+/// The size of the header: magic bytes, tool identity, table length and table digest.
 const HEADER_BYTES: usize = 16 + 32 + 8 + 32;
 
-/// What earlier runs have kept, and where this one keeps its own.
+/// The entries stored by earlier runs, and the path at which this run stores its own.
 #[derive(Debug, Default)]
 pub(crate) struct Cache {
     path: Option<PathBuf>,
     pack: Option<Pack>,
-    /// Why there is no pack although there is a file.
+    /// The reason why an existing cache file could not be used.
     note: Option<String>,
     found_damage: AtomicBool,
 }
@@ -39,7 +41,7 @@ struct Pack {
     entries: FxHashMap<Key, Place>,
 }
 
-/// Where an entry is.
+/// The location and digest of an entry in the pack file.
 #[derive(Clone, Copy, Debug)]
 struct Place {
     start: u64,
@@ -47,7 +49,7 @@ struct Place {
     digest: Key,
 }
 
-/// An entry in the table; entries stand behind the table in its order.
+/// A row of the pack's table. The entries follow the table, in the order of its rows.
 #[derive(Serialize, Deserialize)]
 struct Row {
     key: Key,
@@ -55,7 +57,7 @@ struct Row {
     digest: Key,
 }
 
-/// The digest of a text, and of everything else that decides what is derived from it.
+/// Returns the cache key for a text and all other inputs that affect the derived result.
 pub(crate) fn key_of(kind: &str, parts: &[&[u8]]) -> Key {
     let mut hasher = blake3::Hasher::new_keyed(&tool());
     hasher.update(kind.as_bytes());
@@ -66,7 +68,8 @@ pub(crate) fn key_of(kind: &str, parts: &[&[u8]]) -> Key {
     hasher.finalize().into()
 }
 
-/// The identity of this tool: other sources may derive other facts.
+/// Returns the identity of this build of the tool. A build from other sources may derive different
+/// facts.
 fn tool() -> Key {
     let identity = format!(
         "{FORMAT} {} {}",
@@ -77,12 +80,13 @@ fn tool() -> Key {
 }
 
 impl Cache {
-    /// No cache: nothing is read or written.
+    /// Returns a disabled cache, which reads and writes nothing.
     pub(crate) fn none() -> Cache {
         Cache::default()
     }
 
-    /// The cache of the workspace at `root`. Any target directory but its own may be shared with other workspaces.
+    /// Opens the cache of the workspace at `root`. Any target directory other than the workspace's
+    /// own may be shared with other workspaces.
     pub(crate) fn open(target_directory: &Path, root: &Path) -> Cache {
         let name = match target_directory == root.join("target") {
             true => "facts.pack".to_owned(),
@@ -92,6 +96,7 @@ impl Cache {
             ),
         };
         let path = target_directory.join("interlock").join(name);
+
         let (pack, note) = match Pack::open(&path) {
             Ok(pack) => (pack, None),
             Err(reason) => (
@@ -110,12 +115,12 @@ impl Cache {
         }
     }
 
-    /// Whether entries are kept at all.
+    /// Returns `true` if the cache is enabled.
     pub(crate) fn is_on(&self) -> bool {
         self.path.is_some()
     }
 
-    /// What was kept under a key.
+    /// Returns the entry stored under `key`.
     pub(crate) fn get(&self, key: &Key) -> Option<Vec<u8>> {
         let pack = self.pack.as_ref()?;
         let place = pack.entries.get(key)?;
@@ -126,11 +131,13 @@ impl Cache {
         entry
     }
 
-    /// Keeps the entries of this run, and drops all others, if there is a new one among them. What the user should know.
+    /// Replaces the cache's contents with this run's entries, if any of them is new or damage was
+    /// found. Returns notes for the user.
     pub(crate) fn keep(&self, entries: &[(Key, &[u8])]) -> Vec<String> {
         let mut notes: Vec<String> = self.note.iter().cloned().collect();
         let Some(path) = &self.path else { return notes };
-        // Relaxed: the threads that set it have been joined.
+
+        // Relaxed: the threads that set the flag have been joined.
         let is_damaged = self.found_damage.load(Ordering::Relaxed);
         if is_damaged {
             notes.push(format!(
@@ -138,6 +145,7 @@ impl Cache {
                 path.display()
             ));
         }
+
         let is_known = |key: &Key| {
             self.pack
                 .as_ref()
@@ -156,7 +164,8 @@ impl Cache {
 }
 
 impl Pack {
-    /// Opens a pack; `None` where there is none, an error for a file that is none of ours.
+    /// Opens a pack. Returns `None` if there is none for this version of the tool, and an error if
+    /// the file is not a valid pack.
     fn open(path: &Path) -> Result<Option<Pack>, String> {
         let mut file = match File::open(path) {
             Ok(file) => file,
@@ -167,6 +176,7 @@ impl Pack {
         if !metadata.is_file() {
             return Err("it is not a file".to_owned());
         }
+
         let mut header = [0; HEADER_BYTES];
         file.read_exact(&mut header)
             .map_err(|_| "it is too short".to_owned())?;
@@ -175,14 +185,16 @@ impl Pack {
             return Err("it is no pack of facts".to_owned());
         }
         let (made_by, rest) = rest.split_at(32);
-        // Another version of the tool wrote it: nothing is wrong, and nothing of it fits.
+        // Another version of the tool wrote the pack. That is not an error, but no entry is usable.
         if made_by != tool() {
             return Ok(None);
         }
+
         let (table_bytes, digest) = rest.split_at(8);
         let table_bytes = u64::from_le_bytes(table_bytes.try_into().expect("eight bytes"));
         let rows = read_table(&mut file, table_bytes, digest, metadata.len())
             .ok_or("its table is damaged")?;
+
         let mut start = HEADER_BYTES as u64 + table_bytes;
         let mut entries = FxHashMap::default();
         for Row {
@@ -204,13 +216,14 @@ impl Pack {
         if start != metadata.len() {
             return Err("its length is not what its table says".to_owned());
         }
+
         Ok(Some(Pack {
             file: Mutex::new(file),
             entries,
         }))
     }
 
-    /// The bytes of an entry, if they are those that were written.
+    /// Reads the bytes of an entry, or returns `None` if they do not match its digest.
     fn read(&self, place: &Place) -> Option<Vec<u8>> {
         let mut bytes = vec![0; place.length as usize];
         {
@@ -228,7 +241,7 @@ fn read_table(
     digest: &[u8],
     file_bytes: u64,
 ) -> Option<Vec<Row>> {
-    // Before memory is asked for: a damaged length may be any number.
+    // Check before allocating: a damaged length may be arbitrarily large.
     if table_bytes > file_bytes {
         return None;
     }
@@ -240,7 +253,7 @@ fn read_table(
     postcard::from_bytes(&table).ok()
 }
 
-/// Writes a pack beside its place and renames it.
+/// Writes a pack to a temporary file next to `path`, then renames it into place.
 fn write_pack(path: &Path, entries: &[(Key, &[u8])]) -> std::io::Result<()> {
     static COUNT: AtomicU32 = AtomicU32::new(0);
     std::fs::create_dir_all(path.parent().unwrap_or(Path::new(".")))?;
@@ -253,7 +266,7 @@ fn write_pack(path: &Path, entries: &[(Key, &[u8])]) -> std::io::Result<()> {
     let beside = path.with_extension(unique);
     let written = write_entries(&beside, entries).and_then(|()| std::fs::rename(&beside, path));
     if written.is_err() {
-        // What remains is of no use to anyone, and that it cannot be removed changes nothing.
+        // The temporary file is useless, and a failure to remove it does no harm.
         let _ = std::fs::remove_file(&beside);
     }
     written

@@ -1,4 +1,4 @@
-//! Loops over keys whose order the caller of a function chooses.
+//! Finds loops over keys whose order is chosen by the function's caller.
 
 use rustc_hash::FxHashSet;
 
@@ -11,7 +11,7 @@ use crate::tasks::bind;
 use crate::walk::{blocks, in_block, parts};
 use crate::workspace::Workspace;
 
-/// Methods that yield what they are called on, or parts of it, in its order.
+/// Methods that yield their receiver, or its elements, in the receiver's order.
 const IN_ORDER: [&str; 24] = [
     "as_ref",
     "as_slice",
@@ -39,12 +39,12 @@ const IN_ORDER: [&str; 24] = [
     "to_vec",
 ];
 
-/// Types whose elements come in an order of their own, or in that of whoever has put them there.
+/// Types that do not sort their elements: the order is arbitrary, or is the insertion order.
 const KEEP_ORDER: [&str; 9] = [
     "Arc", "Box", "Cow", "HashMap", "HashSet", "IndexMap", "IndexSet", "Vec", "VecDeque",
 ];
 
-/// A parameter over whose elements a loop goes.
+/// A parameter whose elements a loop iterates over.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Keys {
     /// The parameter.
@@ -53,7 +53,7 @@ pub struct Keys {
     pub head: Span,
 }
 
-/// A loop around a place, or a closure that an iterator runs for each element.
+/// A loop around a call, or a closure that an iterator runs for each element.
 struct Turns<'a> {
     pat: &'a Pat,
     iter: &'a Expr,
@@ -61,8 +61,9 @@ struct Turns<'a> {
 }
 
 impl Workspace {
-    /// The parameter whose order decides in which order a call, made in a loop, gets its arguments. `None` where they come
-    /// in one order for all callers: sorted, numbered, or kept by the object itself.
+    /// Returns the parameter that determines the order in which a call inside a loop receives its
+    /// arguments. Returns `None` if the order is the same for all callers, because the keys are
+    /// sorted, are a counter, or are stored in the object itself.
     #[must_use]
     pub fn keys_in_callers_order(&self, id: BodyId, call: Span) -> Option<Keys> {
         self.keys_of(id, call, |code| {
@@ -75,7 +76,8 @@ impl Workspace {
         })
     }
 
-    /// The same for a call in a closure whose results are collected.
+    /// Like [`Self::keys_in_callers_order`], for a call inside a closure whose results are
+    /// collected.
     #[must_use]
     pub fn collected_in_callers_order(&self, id: BodyId, call: Span) -> Option<Keys> {
         self.keys_of(id, call, |code| {
@@ -107,7 +109,7 @@ impl Workspace {
         })
     }
 
-    /// Whether everybody who calls a function gives it a parameter in one order.
+    /// Returns `true` if every caller passes the parameter `name` in sorted order.
     fn callers_sort(&self, id: BodyId, def: &FnDef, name: Name) -> bool {
         let is_it =
             |param: &Param| matches!(&param.pat, Pat::Bind { name: own, .. } if *own == name);
@@ -124,7 +126,8 @@ impl Workspace {
             })
     }
 
-    /// Whether an argument is sorted, at each call of a callee in a body.
+    /// Returns, for each call of `callee` in `caller`, whether the argument at position `at` is
+    /// sorted.
     fn arguments(
         &self,
         caller: BodyId,
@@ -142,6 +145,7 @@ impl Workspace {
                 PointKind::Call(call) => call.targets.contains(&callee),
                 _ => false,
             });
+
         calls
             .map(|point| {
                 let argument = match &find_call(&code, point.span.range, &mut Vec::new())?.kind {
@@ -155,7 +159,8 @@ impl Workspace {
     }
 }
 
-/// Whether the elements of an expression come in an order of their own: something sorts them, or their type does.
+/// Returns `true` if the elements of `expr` are sorted, either explicitly or by their collection
+/// type.
 fn is_sorted(code: &Expr, def: &FnDef, expr: &Expr) -> bool {
     let sorts_here = |part: &Expr| match &part.kind {
         ExprKind::MethodCall {
@@ -181,7 +186,7 @@ fn is_sorted(code: &Expr, def: &FnDef, expr: &Expr) -> bool {
     }
 }
 
-/// A call by its place, with the loops around it, outermost first.
+/// Finds the call at `at`, and pushes the enclosing loops onto `loops`, outermost first.
 fn find_call<'a>(expr: &'a Expr, at: TextRange, loops: &mut Vec<Turns<'a>>) -> Option<&'a Expr> {
     let is_it = match &expr.kind {
         ExprKind::MethodCall { call_range, .. } => call_range.plain() == at,
@@ -191,6 +196,7 @@ fn find_call<'a>(expr: &'a Expr, at: TextRange, loops: &mut Vec<Turns<'a>>) -> O
     if is_it {
         return Some(expr);
     }
+
     let n_loops = loops.len();
     if let ExprKind::For {
         pat, iter, body, ..
@@ -211,7 +217,7 @@ fn find_call<'a>(expr: &'a Expr, at: TextRange, loops: &mut Vec<Turns<'a>>) -> O
     found
 }
 
-/// A call whose result a closure yields for `collect` to keep.
+/// Finds the call at `at` if a closure returns its result into a `collect`.
 fn collected(expr: &Expr, at: TextRange) -> Option<(&Expr, Turns<'_>)> {
     let mut link = match &expr.kind {
         ExprKind::MethodCall {
@@ -240,10 +246,11 @@ fn collected(expr: &Expr, at: TextRange) -> Option<(&Expr, Turns<'_>)> {
         }
         link = Some(receiver);
     }
+
     parts(expr).into_iter().find_map(|part| collected(part, at))
 }
 
-/// The call at a place, if its guard is what an expression yields.
+/// Returns the call at `at` if its guard is the value of `expr`.
 fn yielded(expr: &Expr, at: TextRange) -> Option<&Expr> {
     match &expr.kind {
         ExprKind::MethodCall { call_range, .. } if call_range.plain() == at => Some(expr),
@@ -257,12 +264,12 @@ fn yielded(expr: &Expr, at: TextRange) -> Option<&Expr> {
     }
 }
 
-/// Variables of a turn.
+/// The variables of one loop iteration.
 #[derive(Default)]
 struct Turn {
-    /// What stands for the key.
+    /// The variables that hold the key or are derived from it.
     keys: FxHashSet<Name>,
-    /// What was looked up by it.
+    /// The variables that hold a value looked up by the key.
     chosen: FxHashSet<Name>,
 }
 
@@ -270,7 +277,7 @@ impl Turn {
     fn of(turns: &Turns<'_>) -> Turn {
         let mut turn = Turn::default();
         match turns.pat {
-            // A number that counts the turns is no key.
+            // The index that `enumerate` adds is not a key.
             Pat::Tuple(parts) if calls(turns.iter, "enumerate") => {
                 parts
                     .iter()
@@ -283,7 +290,7 @@ impl Turn {
         turn
     }
 
-    /// Enters what the code of a turn binds.
+    /// Records the variables that `block` binds.
     fn follow(&mut self, block: &Block) {
         for stmt in &block.stmts {
             if let StmtKind::Let(binding) = &stmt.kind
@@ -326,7 +333,7 @@ impl Turn {
             || parts(expr).into_iter().any(|part| self.uses(part))
     }
 
-    /// Whether the key decides which object an expression means.
+    /// Returns `true` if the key determines which object `expr` refers to.
     fn chooses(&self, expr: &Expr) -> bool {
         match &expr.kind {
             ExprKind::Index { index, .. } if self.uses(index) => true,
@@ -356,10 +363,10 @@ fn variable(expr: &Expr) -> Option<Name> {
     }
 }
 
-/// The parameter whose order an expression follows.
+/// Returns the parameter that determines the element order of `expr`.
 fn source(code: &Expr, def: &FnDef, expr: &Expr) -> Option<Name> {
     let (mut name, mut before) = (followed(expr)?, expr.range.start);
-    // Ends: each binding stands before the last one.
+    // The loop terminates because each binding precedes the previous one in the source.
     while let Some((ty, init)) = binding(code, name, before) {
         if (!matches!(ty, TypeRef::Infer) && !keeps_order(ty, def)) || sorts(code, name) {
             return None;
@@ -373,7 +380,7 @@ fn source(code: &Expr, def: &FnDef, expr: &Expr) -> Option<Name> {
     (keeps_order(&param.ty, def) && !sorts(code, name)).then_some(name)
 }
 
-/// The variable whose order an expression follows.
+/// Returns the variable that determines the element order of `expr`.
 fn followed(expr: &Expr) -> Option<Name> {
     match &expr.kind {
         ExprKind::Ref(base) | ExprKind::Deref(base) => followed(base),
@@ -390,7 +397,7 @@ fn followed(expr: &Expr) -> Option<Name> {
     }
 }
 
-/// Whether a type keeps its elements in their own order.
+/// Returns `true` if `ty` is a sorted collection.
 fn is_ordered(ty: &TypeRef) -> bool {
     match ty {
         TypeRef::Ref(inner) => is_ordered(inner),
@@ -402,7 +409,8 @@ fn is_ordered(ty: &TypeRef) -> bool {
     }
 }
 
-/// The last `let` of a variable before a place.
+/// Returns the type and initializer of the last `let` that binds `name` before the position
+/// `before`.
 fn binding(code: &Expr, name: Name, before: LineCol) -> Option<(&TypeRef, &Expr)> {
     let own = blocks(code)
         .into_iter()
@@ -424,7 +432,8 @@ fn binding(code: &Expr, name: Name, before: LineCol) -> Option<(&TypeRef, &Expr)
         .max_by_key(|(_, init)| init.range.start)
 }
 
-/// Whether the elements of a type come in the order in which somebody has put them there.
+/// Returns `true` if `ty` does not sort its elements, so that the code that filled it decides their
+/// order.
 fn keeps_order(ty: &TypeRef, def: &FnDef) -> bool {
     match ty {
         TypeRef::Ref(inner) => keeps_order(inner, def),
@@ -448,7 +457,7 @@ fn iterates(bound: &TypeRef) -> bool {
     matches!(bound, TypeRef::Path(path) if path.segments.last().is_some_and(|last| last.name.ends_with("Iterator")))
 }
 
-/// Whether a variable is sorted, or asked whether it is.
+/// Returns `true` if `code` sorts the variable `name`, or checks that it is sorted.
 fn sorts(code: &Expr, name: Name) -> bool {
     let is_sort = |expr: &Expr| match &expr.kind {
         ExprKind::MethodCall {

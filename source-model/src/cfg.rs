@@ -1,4 +1,4 @@
-//! Conditional compilation: predicates as written, and the set of options they are judged by.
+//! Conditional compilation: `cfg` predicates, and the set of options they are evaluated against.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -39,7 +39,8 @@ impl fmt::Display for CfgExpr {
 }
 
 impl CfgExpr {
-    /// Its value in every build in which the predicates that `is_off` names are false; `None` where builds differ.
+    /// Evaluates the predicate, assuming only that the predicates selected by `is_off` are false.
+    /// Returns `None` if the value depends on other options.
     #[must_use]
     pub fn value_given(&self, is_off: &dyn Fn(&CfgExpr) -> bool) -> Option<bool> {
         let combined = |parts: &[CfgExpr], decides: bool| {
@@ -60,7 +61,7 @@ impl CfgExpr {
     }
 }
 
-/// The options that are on for one crate.
+/// The `cfg` options that are enabled for one crate.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CfgSet {
     flags: BTreeSet<String>,
@@ -68,13 +69,15 @@ pub struct CfgSet {
 }
 
 impl CfgSet {
-    /// The options of the machine that this tool was built for; `test` and every custom flag are off.
+    /// Returns the options of the platform that this tool was built for. `test` and all custom
+    /// flags are disabled.
     #[must_use]
     pub fn host() -> CfgSet {
         let mut set = CfgSet::default();
         set.flags.insert(std::env::consts::FAMILY.to_owned());
         set.flags.insert("debug_assertions".to_owned());
         set.flags.insert("panic_unwind".to_owned());
+
         let width = usize::BITS.to_string();
         let values = [
             ("target_family", std::env::consts::FAMILY),
@@ -105,13 +108,14 @@ impl CfgSet {
             ("target_has_atomic", "64"),
             ("target_has_atomic", "ptr"),
         ];
+
         for (key, value) in values {
             set.values.insert((key.to_owned(), value.to_owned()));
         }
         set
     }
 
-    /// Turns a feature on.
+    /// Enables a feature.
     #[must_use]
     pub fn with_feature(mut self, feature: &str) -> CfgSet {
         self.values
@@ -119,7 +123,7 @@ impl CfgSet {
         self
     }
 
-    /// Turns `flag` or `key="value"` on, as after `--cfg`; `not(flag)` turns one off.
+    /// Enables `flag` or `key="value"`, as `--cfg` does. `not(flag)` disables a flag.
     #[must_use]
     pub fn with_flag(mut self, flag: &str) -> CfgSet {
         match flag.split_once('=') {
@@ -142,7 +146,7 @@ impl CfgSet {
         self
     }
 
-    /// Whether the predicate holds.
+    /// Returns `true` if the predicate holds.
     #[must_use]
     pub fn matches(&self, predicate: &CfgExpr) -> bool {
         match predicate {

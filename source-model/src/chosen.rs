@@ -1,33 +1,37 @@
-//! Types that a caller chooses: `map.get::<Mutex<Shelf>>()` gives another object than `map.get::<Mutex<Till>>()`.
+//! Distinguishes call results by their type arguments: `map.get::<Mutex<Shelf>>()` returns a
+//! different object from `map.get::<Mutex<Till>>()`.
 
 use crate::index::{FnData, Index, Owner};
 use crate::infer::{TypeScope, primitive};
 use crate::ir::{Name, TypeRef};
 use crate::types::{Bound, Ty};
 
-/// Types within types are told apart this far down.
+/// The maximum depth to which nested type arguments are compared.
 const MAX_DEPTH: u32 = 8;
 
-/// What one call binds the type parameters of a function to.
+/// The type arguments of one call.
 pub(crate) struct Chosen<'a> {
-    /// The function that calls.
+    /// The calling function.
     pub(crate) caller: &'a FnData,
-    /// What the parameters mean; `None` where the function is only named.
+    /// The bindings of the callee's type parameters, or `None` if the function is named but not
+    /// called.
     pub(crate) scope: Option<&'a TypeScope>,
-    /// The types as they are written in the call.
+    /// The type arguments as written in the call.
     pub(crate) written: &'a [TypeRef],
 }
 
 impl Chosen<'_> {
-    /// The types that a result's own depends on, as `::<town::Shelf>`; empty where it is always the same, `None` where one
-    /// is not known.
+    /// Formats the type arguments that the return type depends on, as in `::<town::Shelf>`. Returns
+    /// an empty string if there are none, and `None` if one is unknown.
     pub(crate) fn of_result(&self, index: &Index, data: &FnData) -> Option<String> {
         let params = &data.def.generics.params;
         if params.is_empty() {
             return Some(String::new());
         }
+
         let mut names = Vec::new();
         names_in(&data.def.ret, &mut names);
+
         let mut types = Vec::new();
         for (at, param) in params
             .iter()
@@ -50,6 +54,7 @@ impl Chosen<'_> {
                 spelled(index, ty, &mut numbers, 0).filter(|_| !is_open(index, self.caller, ty))?,
             );
         }
+
         Some(if types.is_empty() {
             String::new()
         } else {
@@ -58,7 +63,8 @@ impl Chosen<'_> {
     }
 }
 
-/// Whether the callers of a function choose a part of a type: a type parameter that is not its object's.
+/// Returns `true` if the function's callers choose part of `ty`, that is, `ty` contains a type
+/// parameter that does not belong to the enclosing impl or trait.
 pub(crate) fn is_open(index: &Index, data: &FnData, ty: &Ty) -> bool {
     let all = |types: &[Ty]| types.iter().any(|ty| is_open(index, data, ty));
     match ty {
@@ -76,7 +82,8 @@ pub(crate) fn is_open(index: &Index, data: &FnData, ty: &Ty) -> bool {
     }
 }
 
-/// A type with all its arguments; `None` if a part is not known. Which number one is, only `numbers` say.
+/// Formats a type with all its arguments, or returns `None` if a part is unknown. `Ty` does not
+/// distinguish numeric types, so their names are taken from `numbers`.
 fn spelled(
     index: &Index,
     ty: &Ty,
@@ -86,6 +93,7 @@ fn spelled(
     if depth > MAX_DEPTH {
         return None;
     }
+
     let mut all = |types: &[Ty]| {
         let types: Option<Vec<String>> = types
             .iter()
@@ -93,6 +101,7 @@ fn spelled(
             .collect();
         types.map(|types| types.join(", "))
     };
+
     Some(match ty {
         Ty::Unknown(_) | Ty::Future(_) => return None,
         Ty::Adt(_, args) | Ty::Outside(_, args) if !args.is_empty() => {
@@ -129,7 +138,7 @@ fn spelled(
     })
 }
 
-/// Adds all names in a type, those behind references as well.
+/// Collects all names in a type, including those behind references.
 fn names_in(ty: &TypeRef, into: &mut Vec<Name>) {
     match ty {
         TypeRef::Path(path) => {

@@ -1,4 +1,4 @@
-//! The code behind a fact, read again for the few places that somebody asks about.
+//! Decodes the code behind a fact again, on demand, for the few source locations that need it.
 
 use std::sync::Arc;
 
@@ -12,13 +12,13 @@ use crate::workspace::Workspace;
 /// The code of a body.
 pub(crate) struct BodyCode {
     pub(crate) code: Expr,
-    /// What it yields, as far as that is written.
+    /// The body's declared return type, if it has one.
     pub(crate) declared: Option<TypeRef>,
 }
 
 impl Workspace {
-    /// Whether a place stands in the last statement of its block: what this drops at its end, the block would drop there
-    /// under any name.
+    /// Returns `true` if `at` is in the last statement of its block. A temporary dropped at the end
+    /// of that statement would be dropped at the same point if it were bound to a variable.
     #[must_use]
     pub fn ends_block(&self, at: Span) -> bool {
         let text = self.file(at.file).text();
@@ -31,7 +31,8 @@ impl Workspace {
             let goes_on = matches!(tokens.peek(), Some(&(";" | "," | "." | "?" | ")" | "else")));
             match token {
                 ";" if depth <= 0 => return tokens.next() == Some("}"),
-                // The value of the block, unless the block is the value of more.
+                // The statement is the block's tail expression, unless the block is part of a
+                // larger expression.
                 "}" if n_braces == 0 && !goes_on => return true,
                 "(" | "[" | "{" => depth += 1,
                 ")" | "]" | "}" => depth -= 1,
@@ -42,7 +43,8 @@ impl Workspace {
         false
     }
 
-    /// Whether `?` stands directly behind a place: what is there is a `Result` or an `Option`, and no future.
+    /// Returns `true` if `?` directly follows `at`, which shows that the value is a `Result` or an
+    /// `Option` and not a future.
     #[must_use]
     pub fn is_tried(&self, at: Span) -> bool {
         let text = self.file(at.file).text();
@@ -52,7 +54,8 @@ impl Workspace {
             .is_some_and(|token| &rest[token.bytes()] == "?")
     }
 
-    /// The declaration of the function that a body is of; `None` where a macro took it from elsewhere.
+    /// Returns the definition of the function that a body belongs to, or `None` if a macro expanded
+    /// it from elsewhere.
     pub(crate) fn function_of(&self, id: BodyId) -> Option<Arc<FnDef>> {
         self.declarations.get(id.function, || {
             let function = self.body(BodyId { part: 0, ..id }).span;
@@ -60,7 +63,7 @@ impl Workspace {
         })
     }
 
-    /// The code of a body.
+    /// Returns the code of a body.
     pub(crate) fn code_of(&self, id: BodyId) -> Option<BodyCode> {
         let def = self.function_of(id)?;
         let block = def.body.as_ref()?.decode();
@@ -78,7 +81,7 @@ impl Workspace {
     }
 }
 
-/// The function whose item has that range.
+/// Finds the function whose item has the given range.
 fn function_at(items: &[Item], range: TextRange) -> Option<Arc<FnDef>> {
     items.iter().find_map(|item| match &item.kind {
         ItemKind::Fn(def) if item.range.plain() == range => Some(Arc::clone(def)),
@@ -92,7 +95,7 @@ fn function_at(items: &[Item], range: TextRange) -> Option<Arc<FnDef>> {
     })
 }
 
-/// The closure or async block with that range.
+/// Finds the closure or async block with the given range.
 fn part_at(expr: &Expr, range: TextRange) -> Option<BodyCode> {
     match &expr.kind {
         ExprKind::Closure(def) if def.range.plain() == range => {

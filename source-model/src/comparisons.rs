@@ -1,4 +1,4 @@
-//! Comparisons by which code chooses which of two objects comes first.
+//! Detects comparisons that code uses to put two objects in order.
 
 use rustc_hash::FxHashSet;
 
@@ -8,7 +8,7 @@ use crate::tasks::bind;
 use crate::walk::{blocks, parts};
 use crate::workspace::Workspace;
 
-/// Methods that compare what they are called on with their argument.
+/// Methods that compare their receiver with their argument.
 const COMPARES: [&str; 9] = [
     "cmp",
     "ge",
@@ -22,7 +22,7 @@ const COMPARES: [&str; 9] = [
 ];
 
 impl Workspace {
-    /// Whether a function compares two of its parameters, or what it got from them.
+    /// Returns `true` if the function compares two of its parameters, or values derived from them.
     #[must_use]
     pub fn compares(&self, id: BodyId, first: Name, second: Name) -> bool {
         let Some(body) = self.code_of(BodyId { part: 0, ..id }) else {
@@ -42,7 +42,7 @@ impl Workspace {
         })
     }
 
-    /// Whether a function compares or sorts anything.
+    /// Returns `true` if the function compares or sorts anything.
     #[must_use]
     pub fn compares_anything(&self, id: BodyId) -> bool {
         let sorts = |expr: &Expr| matches!(&expr.kind, ExprKind::MethodCall { method, .. } if is_sort(method));
@@ -51,7 +51,8 @@ impl Workspace {
     }
 }
 
-/// Whether a method of that name puts the elements of a slice in order, or asks whether they are.
+/// Returns `true` if `method` is the name of a method that sorts elements or checks that they are
+/// sorted.
 pub(crate) fn is_sort(method: &str) -> bool {
     matches!(
         method,
@@ -95,7 +96,7 @@ fn compared(expr: &Expr) -> Option<(&Expr, &Expr)> {
     }
 }
 
-/// Enters the variables that are made of what either side has.
+/// Adds to each side the variables that are initialized from that side's variables.
 fn follow(expr: &Expr, sides: &mut [FxHashSet<Name>; 2]) {
     for stmt in blocks(expr).into_iter().flat_map(|block| &block.stmts) {
         if let StmtKind::Let(binding) = &stmt.kind

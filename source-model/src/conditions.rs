@@ -1,19 +1,22 @@
-//! The conditions that a deadlock has to meet: each can be switched off, so that its worth is measured.
+//! The conditions that a deadlock must meet. Each can be disabled, to measure its effect on the
+//! findings.
 
-/// A condition that a deadlock has to meet. `docs/objects-and-threads.md` explains them.
+/// A condition that a deadlock must meet. `docs/objects-and-threads.md` explains each one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Condition {
-    /// Locks are told apart, and recognised, by the places where they are made.
+    /// Locks are distinguished and identified by the source locations at which they are created.
     Objects,
-    /// Nobody else reaches a lock that an exclusive receiver or a variable of this function owns.
+    /// No other task or thread can reach a lock owned by an exclusive receiver or by a local
+    /// variable of the function.
     Exclusive,
     /// Both parties run at the same time.
     Threads,
-    /// Somebody else waits, or is waited for.
+    /// Another task or thread exists that waits, or is waited for.
     Opponents,
-    /// The path can be taken: values that are handed over, and branches on the way, do not contradict each other.
+    /// The path is feasible: the arguments passed and the branches taken along it do not contradict
+    /// each other.
     Paths,
-    /// What is dropped is there, and is the last owner of what it shares.
+    /// The dropped value exists, and is the last owner of the data it shares.
     Owners,
 }
 
@@ -28,7 +31,7 @@ impl Condition {
         Condition::Owners,
     ];
 
-    /// The name on the command line.
+    /// Returns the condition's name on the command line.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -42,7 +45,7 @@ impl Condition {
     }
 }
 
-/// The conditions that are switched off: none, unless somebody measures.
+/// The set of disabled conditions. It is empty except when their effect is being measured.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Ignored(u8);
 

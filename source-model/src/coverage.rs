@@ -1,4 +1,4 @@
-//! What was and was not seen. "Nothing found" without it is not a result.
+//! Counts of the code that was and was not analysed. Without them, "nothing found" means little.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,52 +9,54 @@ use crate::span::Span;
 /// A file, or a part of one, that was not analysed.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Unparsed {
-    /// Relative to the workspace root.
+    /// The file's path, relative to the workspace root.
     pub file: String,
     /// First line of the gap; 1 for a whole file.
     pub line: u32,
-    /// Why, as a lower-case fragment.
+    /// The reason, as a lower-case sentence fragment.
     pub reason: String,
 }
 
-/// A call without arguments that is named like an acquisition (`lock`, `read`, `write`, ..), and what it is called on.
+/// A zero-argument call that is named like an acquisition (`lock`, `read`, `write`, ..), with the
+/// kind of its receiver.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Receiver {
-    /// From the method's name to the closing parenthesis.
+    /// The span from the method's name to the closing parenthesis.
     pub span: Span,
-    /// The method.
+    /// The method's name.
     pub method: Name,
-    /// What the receiver is.
+    /// The classification of the receiver.
     pub kind: ReceiverKind,
 }
 
-/// What the receiver of a lock-like call is.
+/// The classification of the receiver of a lock-like call.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum ReceiverKind {
-    /// A lock of a curated model, with its class.
+    /// A lock from a curated library model, with its class.
     Lock(LockClass),
-    /// A type that is known not to be a lock, as people read it.
+    /// A type that is known not to be a lock, with its display name.
     Other(Name),
-    /// Not known, and why.
+    /// An unknown type, with the reason why it is unknown.
     Unknown(Name),
 }
 
-/// A cause of something unknown, with how often it occurs and where.
+/// A reason why a receiver or call target is unknown, with its count and example locations.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Cause {
-    /// A lower-case fragment.
+    /// The reason, as a lower-case sentence fragment.
     pub cause: &'static str,
-    /// How many places have this cause.
+    /// The number of source locations with this cause.
     pub count: usize,
-    /// The first few of them.
+    /// The first few source locations with this cause.
     pub examples: Vec<Span>,
 }
 
-/// Places shown of each cause.
+/// The number of example locations stored for each cause.
 const N_EXAMPLES: usize = 3;
 
 impl Cause {
-    /// Groups places by their cause: most frequent first, places in order.
+    /// Groups source locations by cause, most frequent cause first. Each group's locations are
+    /// sorted.
     pub(crate) fn grouped(mut places: Vec<(&'static str, Span)>) -> Vec<Cause> {
         places.sort_unstable();
         let groups = places.chunk_by(|a, b| a.0 == b.0);
@@ -73,43 +75,48 @@ impl Cause {
     }
 }
 
-/// What was and was not seen in one run.
+/// Counts of the code that one run did and did not analyse.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Coverage {
-    /// Files analysed.
+    /// The number of files analysed.
     pub n_files: usize,
-    /// Lines in them.
+    /// The number of lines in the analysed files.
     pub n_lines: usize,
-    /// Function bodies, closures and async blocks analysed.
+    /// The number of function bodies, closures and async blocks analysed.
     pub n_bodies: usize,
-    /// Files and items that could not be read.
+    /// The files and items that could not be parsed.
     pub unparsed: Vec<Unparsed>,
-    /// Zero-argument lock-like calls (`lock`, `read`, `write`, ...) on a known lock type.
+    /// The number of zero-argument lock-like calls (`lock`, `read`, `write`, ...) on a known lock
+    /// type.
     pub n_receivers_lock: usize,
-    /// The same on a type that is known not to be a lock.
+    /// The number of lock-like calls on a type that is known not to be a lock.
     pub n_receivers_other: usize,
-    /// The same on a type that is not known.
+    /// The number of lock-like calls on an unknown type.
     pub n_receivers_unknown: usize,
-    /// Calls with a known target: in the workspace, in a curated model, or of a type of a named outside crate.
+    /// The number of calls with a known target: in the workspace, in a curated library model, or on
+    /// a type from a named external crate.
     pub n_calls_resolved: usize,
-    /// Calls whose target is not known.
+    /// The number of calls whose target is unknown.
     pub n_calls_unknown: usize,
-    /// Macro calls whose arguments could not be read.
+    /// The number of macro calls whose arguments could not be parsed.
     pub n_macros_unread: usize,
-    /// Items skipped because their `cfg` predicate is false.
+    /// The number of items skipped because their `cfg` predicate is false.
     pub n_cfg_skipped: usize,
-    /// `.rs` files of the packages that no target reaches.
+    /// The number of `.rs` files in the packages that belong to no target.
     pub n_files_unreached: usize,
-    /// Build scripts, which are not analysed.
+    /// The number of build scripts, which are not analysed.
     pub n_build_scripts: usize,
-    /// Functions whose effects were cut off: more acquisitions than are followed through calls.
+    /// The number of functions whose summary was truncated because they have more acquisitions than
+    /// are tracked through calls.
     pub n_effects_cut_off: usize,
-    /// How the workspace was read, where that was not the ordinary way.
+    /// Notes on anything unusual in how the workspace was loaded.
     pub notes: Vec<String>,
-    /// Every lock-like call, in order of its place.
+    /// Every lock-like call, in source order.
     pub receivers: Vec<Receiver>,
-    /// Why receivers of lock-like calls are unknown, most frequent first; the counts add up to `n_receivers_unknown`.
+    /// The reasons for unknown receivers of lock-like calls, most frequent first. The counts add up
+    /// to `n_receivers_unknown`.
     pub unknown_receivers: Vec<Cause>,
-    /// Why targets of calls are unknown, most frequent first; the counts add up to `n_calls_unknown`.
+    /// The reasons for unknown call targets, most frequent first. The counts add up to
+    /// `n_calls_unknown`.
     pub unknown_calls: Vec<Cause>,
 }

@@ -1,4 +1,5 @@
-//! Edits of one function in memory: by token patterns, so that layout and comments do not matter.
+//! In-memory edits of one function. Patterns match tokens, so formatting and comments do not
+//! matter.
 
 mod functions;
 mod statements;
@@ -18,42 +19,42 @@ pub enum Edit {
     Replace {
         /// The tokens to look for.
         pattern: String,
-        /// What stands there instead.
+        /// The replacement text.
         with: String,
     },
     /// Inserts before the innermost statement around each match.
     InsertBefore {
         /// The tokens to look for.
         pattern: String,
-        /// What is inserted.
+        /// The text to insert.
         text: String,
     },
     /// Inserts after the innermost statement around each match.
     InsertAfter {
         /// The tokens to look for.
         pattern: String,
-        /// What is inserted.
+        /// The text to insert.
         text: String,
     },
     /// Inserts before the first statement of the body.
     InsertAtStart {
-        /// What is inserted.
+        /// The text to insert.
         text: String,
     },
     /// Inserts after the last statement of the body.
     InsertAtEnd {
-        /// What is inserted.
+        /// The text to insert.
         text: String,
     },
 }
 
-/// Why an edit was not made; completes "failed to edit: ...".
+/// The reason why an edit failed. The message completes "failed to edit: ...".
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum EditError {
     /// The pattern has no tokens.
     #[error("the pattern is empty")]
     EmptyPattern,
-    /// The function does not have the tokens.
+    /// The pattern does not occur in the function.
     #[error("`{0}` does not occur in the function")]
     NoMatch(String),
     /// The match is in the signature or an attribute.
@@ -61,23 +62,23 @@ pub enum EditError {
         "`{0}` occurs outside of any statement; insert at the start or end of the body instead"
     )]
     NotInStatement(String),
-    /// The function is a declaration.
+    /// The function is only a declaration, without a body.
     #[error("the function has no body")]
     NoBody,
     /// An earlier edit of the same run removed or renamed the function.
     #[error("`{0}` is gone after an earlier edit")]
     FunctionLost(String),
-    /// The edited file is not Rust.
+    /// The edited file is not valid Rust.
     #[error("the edited file does not parse: line {line}: {message}")]
     DoesNotParse {
         /// The line in the edited text.
         line: usize,
-        /// What the parser says.
+        /// The parser's error message.
         message: String,
     },
 }
 
-/// Makes the edit. Returns the edited text and how many places of the function matched.
+/// Applies `edit`. Returns the edited text and the number of matches in the function.
 pub(crate) fn apply(
     text: &str,
     function: TextRange,
@@ -124,12 +125,13 @@ pub(crate) fn apply(
             (vec![(at..at, separated(inserted))], 1)
         }
     };
+
     let edited = spliced(text, splices);
     check_parses(&edited)?;
     Ok((edited, n_matches))
 }
 
-/// The bytes between the braces of the body.
+/// Returns the byte range between the braces of the body.
 fn body_bytes(text: &str, body: Option<TextRange>) -> Result<Range<usize>, EditError> {
     let bytes = byte_range(text, body.ok_or(EditError::NoBody)?);
     let inner = bytes.start + 1..bytes.end.saturating_sub(1);
@@ -140,7 +142,8 @@ fn body_bytes(text: &str, body: Option<TextRange>) -> Result<Range<usize>, EditE
     }
 }
 
-/// The bytes of every match of the pattern's tokens in the function, from left to right, without overlap.
+/// Returns the byte ranges of all non-overlapping matches of the pattern's tokens in the function,
+/// from left to right.
 fn matches(text: &str, function: TextRange, pattern: &str) -> Result<Vec<Range<usize>>, EditError> {
     let wanted: Vec<&str> = code_tokens(pattern)
         .map(|token| &pattern[token.bytes()])
@@ -148,9 +151,11 @@ fn matches(text: &str, function: TextRange, pattern: &str) -> Result<Vec<Range<u
     if wanted.is_empty() {
         return Err(EditError::EmptyPattern);
     }
+
     let bytes = byte_range(text, function);
     let code = &text[bytes.clone()];
     let tokens: Vec<_> = code_tokens(code).collect();
+
     let mut found = Vec::new();
     let mut at = 0;
     while let Some(window) = tokens.get(at..at + wanted.len()) {
@@ -163,6 +168,7 @@ fn matches(text: &str, function: TextRange, pattern: &str) -> Result<Vec<Range<u
         }
         at += if fits { wanted.len() } else { 1 };
     }
+
     if found.is_empty() {
         Err(EditError::NoMatch(pattern.to_owned()))
     } else {
@@ -170,7 +176,8 @@ fn matches(text: &str, function: TextRange, pattern: &str) -> Result<Vec<Range<u
     }
 }
 
-/// The innermost statements around the matches, each once, and the number of matches.
+/// Returns the innermost statements around the matches, without duplicates, and the number of
+/// matches.
 fn statements_around(
     text: &str,
     function: TextRange,
@@ -179,6 +186,7 @@ fn statements_around(
     let found = matches(text, function, pattern)?;
     let ir = in_pool(|| parse_file(text));
     let statements = statements::all(&ir.items);
+
     let mut around = BTreeSet::new();
     for found in &found {
         let place = TextRange {
@@ -193,13 +201,15 @@ fn statements_around(
         let innermost = innermost.ok_or_else(|| EditError::NotInStatement(pattern.to_owned()))?;
         around.insert((innermost.start, innermost.end));
     }
+
     let ranges = around
         .into_iter()
         .map(|(start, end)| byte_range(text, TextRange { start, end }));
     Ok((ranges.collect(), found.len()))
 }
 
-/// A text that hides nothing of what follows: a line comment at its end is ended.
+/// Appends a newline if `text` ends in a line comment, so that it cannot comment out the code that
+/// follows.
 fn closed(text: &str) -> String {
     let ends_in_comment = tokens(text).last().is_some_and(|last| {
         last.kind == TokenKind::Comment
@@ -209,12 +219,13 @@ fn closed(text: &str) -> String {
     format!("{text}{}", if ends_in_comment { "\n" } else { "" })
 }
 
-/// A text that is not glued to what follows.
+/// Returns `text` terminated and followed by a space, to separate it from the code that follows.
 fn separated(text: &str) -> String {
     format!("{} ", closed(text))
 }
 
-/// A replacement that neither hides what follows nor makes one word with what is beside it.
+/// Pads a replacement so that it neither comments out the code that follows nor merges with an
+/// adjacent word.
 fn standalone(text: &str, place: &Range<usize>, with: &str) -> String {
     let joins = |left: Option<char>, right: Option<char>| {
         left.is_some_and(is_word) && right.is_some_and(is_word)

@@ -1,4 +1,5 @@
-//! The acquisitions that running one body performs, each once, with the surest way to it.
+//! The acquisitions that running a body performs, deduplicated, each with its most certain call
+//! path.
 
 use std::hash::BuildHasher;
 use std::sync::Arc;
@@ -18,19 +19,20 @@ use crate::substitution::lock_through;
 pub(crate) struct Entry {
     pub(crate) acquisition: Arc<Acquisition>,
     pub(crate) way: Way,
-    /// What must be so when the body starts.
+    /// The preconditions that must hold when the body starts for the acquisition to happen.
     pub(crate) needs: Needs,
 }
 
-/// How a body comes to an acquisition.
+/// The call path by which a body reaches an acquisition.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Way {
-    /// The point in this body, and for a call the callee's own entry.
+    /// The location of the point in this body. For a call, `next` identifies the callee's own
+    /// entry.
     pub(crate) span: Span,
     pub(crate) next: Option<(BodyId, u32)>,
     pub(crate) length: u32,
     pub(crate) assumed: Option<Assumption>,
-    /// One bit for each parameter that was a guard and has ended before.
+    /// A bit set of the parameters that are guards and have been released before the acquisition.
     pub(crate) ended: u32,
 }
 
@@ -46,10 +48,11 @@ impl Way {
     }
 }
 
-/// An acquisition as a body sees it. Most are known already, so it is made only where it is new.
+/// An acquisition as seen from one body. Most are duplicates, so the `Acquisition` is only
+/// allocated if it is new.
 pub(crate) struct Seen<'a> {
     of: &'a Arc<Acquisition>,
-    /// The lock as the body names it, where that is another name.
+    /// The lock in terms of this body's variables, if that differs from the lock in `of`.
     lock: Option<LockRef>,
     wait: Wait,
 }
@@ -63,7 +66,8 @@ impl<'a> Seen<'a> {
         }
     }
 
-    /// An acquisition of a callee as its caller sees it, who may know better how it waits.
+    /// Returns a callee's acquisition as seen from its caller, which may know more precisely how
+    /// the acquisition waits.
     pub(crate) fn through(
         of: &'a Arc<Acquisition>,
         wait: Wait,
@@ -77,7 +81,7 @@ impl<'a> Seen<'a> {
         }
     }
 
-    /// What makes two effects of one body the same.
+    /// Returns the key by which the effects of one body are deduplicated.
     fn key(&self) -> (&LockRef, Mode, Extent, bool) {
         (
             self.lock.as_ref().unwrap_or(&self.of.lock),
@@ -100,10 +104,10 @@ impl<'a> Seen<'a> {
     }
 }
 
-/// The effects of one body, in the order in which they are met, each once.
+/// The deduplicated effects of one body, in the order of their first occurrence.
 pub(crate) struct Entries {
     pub(crate) entries: Vec<Entry>,
-    /// Positions of the entries, by their keys.
+    /// The positions of the entries, hashed by their keys.
     known: HashTable<u32>,
 }
 
@@ -124,21 +128,22 @@ impl Entries {
         all
     }
 
-    /// Adds an effect, or a better way to one that is known. Its position.
+    /// Adds an effect, or records a better call path to a known one. Returns the effect's position.
     pub(crate) fn add(&mut self, seen: Seen<'_>, way: Way, needs: Needs) -> u32 {
         let hash = |seen: &Seen<'_>| FxBuildHasher.hash_one(seen.key());
         let own = hash(&seen);
         let entries = &mut self.entries;
         let is_same =
             |at: &u32| Seen::directly(&entries[*at as usize].acquisition).key() == seen.key();
+
         if let Some(at) = self.known.find(own, is_same).copied() {
             let old = &mut entries[at as usize];
-            // A guard that is still there on one way is there.
+            // A guard counts as released only if it is released on both paths.
             let ended = way.ended & old.way.ended;
             let way = Way { ended, ..way };
             let better =
                 way.length < old.way.length || (way.assumed.is_none() && old.way.assumed.is_some());
-            // The way that is shown must be one that needs no more than what is said to be needed.
+            // The displayed call path must not have more preconditions than the entry records.
             let shows_more = needs
                 .are_within(&old.needs)
                 .cmp(&old.needs.are_within(&needs));
@@ -156,8 +161,9 @@ impl Entries {
             }
             return at;
         }
+
         let at = crate::index::position(entries.len());
-        // Effects of one branch share what they need.
+        // Effects in the same branch share one allocation for their preconditions.
         let needs = entries
             .last()
             .filter(|last| last.needs == needs)

@@ -1,4 +1,5 @@
-//! Elements of a collection: whether the code that uses two of them has asked if they are one.
+//! Detects whether code that uses two elements of a collection has checked if they are the same
+//! element.
 
 use std::collections::BTreeSet;
 
@@ -8,11 +9,13 @@ use crate::span::{Span, TextRange};
 use crate::walk::{blocks, parts};
 use crate::workspace::Workspace;
 
-/// Variables that are made of others are followed this far.
+/// The maximum number of steps by which a variable is traced back to the variables it is derived
+/// from.
 const MAX_STEPS: usize = 3;
 
 impl Workspace {
-    /// Whether a body compares the keys by which two calls come to their elements, or what those are made of.
+    /// Returns `true` if `body` compares the keys by which two calls look up their elements, or the
+    /// values that those keys are derived from.
     #[must_use]
     pub fn compares_keys(&self, body: BodyId, first: Span, second: Span) -> bool {
         let Some(code) = self.code_of(body).map(|body| body.code) else {
@@ -28,7 +31,7 @@ impl Workspace {
     }
 }
 
-/// The receiver of the call at a place.
+/// Returns the receiver of the method call at `call`.
 fn receiver_at(expr: &Expr, call: TextRange) -> Option<&Expr> {
     match &expr.kind {
         ExprKind::MethodCall {
@@ -42,7 +45,8 @@ fn receiver_at(expr: &Expr, call: TextRange) -> Option<&Expr> {
     }
 }
 
-/// The key in `all[key]` or `all.get(key)..`, also where a variable was bound to that.
+/// Returns the key in `all[key]` or `all.get(key)..`, also if `expr` is a variable bound to such a
+/// lookup.
 fn key_of<'a>(code: &'a Expr, expr: &'a Expr, n_steps: usize) -> Option<&'a Expr> {
     match &expr.kind {
         ExprKind::Index { index, .. } => Some(index),
@@ -66,11 +70,12 @@ fn key_of<'a>(code: &'a Expr, expr: &'a Expr, n_steps: usize) -> Option<&'a Expr
     }
 }
 
-/// The value that the variable at a place was bound to, by the innermost `let` before it.
+/// Returns the initializer of the innermost `let` that binds `name` before `at`.
 fn bound_to(code: &Expr, name: Name, at: TextRange) -> Option<&Expr> {
     let (at_start, names) = (at.plain().start, BTreeSet::from([name]));
     let is_around =
         |range: TextRange| range.plain().start <= at_start && at_start < range.plain().end;
+
     let inner = parts(code)
         .into_iter()
         .filter(|part| is_around(part.range))
@@ -95,7 +100,7 @@ fn bound_to(code: &Expr, name: Name, at: TextRange) -> Option<&Expr> {
     })
 }
 
-/// The variables in an expression, and those that they were made of.
+/// Returns the variables in `key`, and the variables that they are derived from.
 fn sources(code: &Expr, key: &Expr) -> BTreeSet<Name> {
     let mut found: BTreeSet<Name> = variable(key).into_iter().collect();
     variables(key, &mut found);
@@ -144,7 +149,7 @@ fn binds(pat: &Pat, names: &BTreeSet<Name>) -> bool {
     }
 }
 
-/// Whether code asks if something of the one is equal to something of the other.
+/// Returns `true` if `code` tests a variable in `one` for equality with a variable in `other`.
 fn compares(code: &Expr, one: &BTreeSet<Name>, other: &BTreeSet<Name>) -> bool {
     let is_asked = |left: &Expr, right: &Expr| {
         let (Some(left), Some(right)) = (variable(left), variable(right)) else {
@@ -154,6 +159,7 @@ fn compares(code: &Expr, one: &BTreeSet<Name>, other: &BTreeSet<Name>) -> bool {
             && ((one.contains(&left) && other.contains(&right))
                 || (one.contains(&right) && other.contains(&left)))
     };
+
     let is_here = match &code.kind {
         ExprKind::Binary {
             op: BinaryOp::Eq | BinaryOp::Ne,
@@ -179,13 +185,14 @@ fn compares(code: &Expr, one: &BTreeSet<Name>, other: &BTreeSet<Name>) -> bool {
         },
         _ => false,
     };
+
     is_here
         || parts(code)
             .into_iter()
             .any(|part| compares(part, one, other))
 }
 
-/// A variable, or a field of one as `request.id`.
+/// Returns the name of a variable, or of a variable's field such as `request.id`.
 fn variable(expr: &Expr) -> Option<Name> {
     match &expr.kind {
         ExprKind::Path(path) if path.segments.len() == 1 => Some(path.segments[0].name),

@@ -1,4 +1,4 @@
-//! The package and target that a file belongs to, in cargo's words.
+//! Finds the Cargo package and target that a file belongs to.
 
 use std::path::Path;
 
@@ -7,12 +7,12 @@ use crate::project::{Edition, TargetKind};
 use crate::span::FileId;
 use crate::workspace::Workspace;
 
-/// The first target that has a file as a module.
+/// The first target that includes a file as a module.
 #[derive(Clone, Copy, Debug)]
 pub struct FileOwner<'a> {
-    /// The name of its package.
+    /// The package's name.
     pub package: &'a str,
-    /// Cargo's id of the package; its name where cargo has not answered.
+    /// Cargo's id for the package, or the package's name if `cargo metadata` was not available.
     pub package_id: &'a str,
     /// The package's manifest.
     pub manifest: &'a Path,
@@ -22,12 +22,12 @@ pub struct FileOwner<'a> {
     pub kind: &'static str,
     /// The crate's root file.
     pub root: &'a Path,
-    /// The year of its edition.
+    /// The crate's edition, as a year.
     pub edition: &'static str,
 }
 
 impl Workspace {
-    /// The owner of a file of this workspace.
+    /// Returns the package and target that a file of this workspace belongs to.
     #[must_use]
     pub fn owner_of(&self, file: FileId) -> FileOwner<'_> {
         let crates = &self.sources.crates;
@@ -36,6 +36,7 @@ impl Workspace {
             .find(|source| source.has_file(file))
             .unwrap_or(&crates[0]);
         let package = &self.sources.project.packages[source.package];
+
         FileOwner {
             package: &package.name,
             package_id: package.id.as_ref().unwrap_or(&package.name),

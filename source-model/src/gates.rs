@@ -1,4 +1,5 @@
-//! Gates: locks that are held around a piece of code, and where they are, seen from the locks that it acquires.
+//! Gates: locks that are held around a piece of code, and their position relative to the locks that
+//! this code acquires.
 
 use std::sync::OnceLock;
 
@@ -16,36 +17,38 @@ use crate::substitution::as_called;
 use crate::types::Ty;
 use crate::workspace::Workspace;
 
-/// Gates kept for one body.
+/// The maximum number of gates stored for one body.
 const MAX_GATES: usize = 8;
-/// A gate that is further away from the code under it is not followed.
+/// The maximum length of the access path between a gate and the code it protects. More distant
+/// gates are not tracked.
 const MAX_STEPS: usize = 8;
 
 /// A lock that is held while a piece of code runs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Gate {
-    /// Its class.
+    /// The gate's lock class.
     pub class: LockClass,
-    /// How it is held.
+    /// The mode in which the gate is held.
     pub mode: Mode,
-    /// A parameter, variable or static of that code.
+    /// A parameter, variable or static of the protected code.
     base: Root,
-    /// The steps to `base` from an object that also leads to the gate.
+    /// The projections that lead to `base` from the common ancestor of `base` and the gate.
     up: Vec<Projection>,
-    /// The steps from that object to the gate.
+    /// The projections that lead from that common ancestor to the gate.
     down: Vec<Projection>,
 }
 
-/// The gates of each body, and what declarations say of them.
+/// The gates of each body, and the facts about declarations needed to compute them.
 #[derive(Debug, Default)]
 pub(crate) struct Gates {
-    /// Functions that others than the workspace can call.
+    /// The functions that code outside the workspace can call.
     open: HashSet<u32>,
     /// Semaphores with one permit.
     single: HashSet<LockClass>,
-    /// Statics that are a lock of which each thread has its own.
+    /// The thread-local statics that are locks.
     own_of_threads: HashSet<Name>,
-    /// By the position of the body; found when somebody asks. `None` where nobody runs it.
+    /// The gates of each body, indexed by body position and computed lazily. `None` for a body that
+    /// never runs.
     around: OnceLock<Vec<Option<Vec<Gate>>>>,
 }
 
@@ -56,6 +59,7 @@ impl Gates {
             .iter()
             .enumerate()
             .filter(|(_, data)| !data.is_model && is_open(index, data));
+
         let statics = index.statics.iter().filter(|data| {
             let TypeRef::Path(path) = &data.def.ty else {
                 return false;
@@ -70,6 +74,7 @@ impl Gates {
                 matches!(ty, Ty::Adt(id, _) if index.type_data(id).model.family.is_some())
             })
         });
+
         Gates {
             open: fns.map(|(at, _)| position(at)).collect(),
             single: single(bodies),
@@ -79,7 +84,7 @@ impl Gates {
     }
 }
 
-/// The semaphores that every construction gives one permit.
+/// Returns the semaphores that are always constructed with one permit.
 fn single(bodies: &[BuiltBody]) -> HashSet<LockClass> {
     let (mut single, mut others) = (HashSet::default(), HashSet::default());
     for construction in bodies.iter().flat_map(|body| &body.made) {
@@ -91,7 +96,7 @@ fn single(bodies: &[BuiltBody]) -> HashSet<LockClass> {
     single
 }
 
-/// Whether code outside the workspace can call a function.
+/// Returns `true` if code outside the workspace can call the function.
 fn is_open(index: &Index, data: &FnData) -> bool {
     let is_library = index.crate_of(data.module).is_library;
     match data.owner {
@@ -115,7 +120,8 @@ fn is_open(index: &Index, data: &FnData) -> bool {
 }
 
 impl Gate {
-    /// The gate as a callee names it.
+    /// Translates the gate into the callee's terms, once for each argument from which it can be
+    /// reached.
     fn seen_by<'a>(
         &'a self,
         from: BodyId,
@@ -124,6 +130,7 @@ impl Gate {
     ) -> impl Iterator<Item = Gate> + 'a {
         let is_kept = matches!(self.base, Root::Static(_)) || from.function == callee.function;
         let callee = as_called(from, callee);
+
         let given = args
             .iter()
             .enumerate()
@@ -142,10 +149,12 @@ impl Gate {
                     ..self.clone()
                 })
             });
+
         is_kept.then(|| self.clone()).into_iter().chain(given)
     }
 
-    /// The steps to a place from an object that also leads to the gate, and those from there to the gate.
+    /// Returns the projections from the common ancestor of `place` and the gate: first those to
+    /// `place`, then those to the gate.
     fn seen_from(&self, place: &AccessPath) -> Option<(Vec<Projection>, Vec<Projection>)> {
         if !is_one_root(&self.base, &place.root) {
             return None;
@@ -159,13 +168,15 @@ impl Gate {
             .count();
         let common: Vec<Projection> = up.drain(..n_common).collect();
         down.drain(..n_common);
-        // What a lock guards is within that lock, whichever element of a collection it is.
+        // Guarded data belongs to its own lock, no matter which element of a collection that lock
+        // is.
         let is_within = down.is_empty() && up.first() == Some(&Projection::Guarded);
         let is_one = is_within || common.iter().all(is_exact);
         (is_one && up.len() <= MAX_STEPS).then_some((up, down))
     }
 
-    /// Whether it is the same gate with whatever is held less exclusively of both.
+    /// Finds this gate in `others`, ignoring the mode, and returns it with the less exclusive of
+    /// the two modes.
     fn common(&self, others: &[Gate]) -> Option<Gate> {
         let same = others.iter().find(|other| {
             Gate {
@@ -181,7 +192,7 @@ impl Gate {
     }
 }
 
-/// Names of parameters are for people.
+/// Returns `true` if two roots are equal, ignoring parameter names, which are only for display.
 fn is_one_root(first: &Root, second: &Root) -> bool {
     match (first, second) {
         (
@@ -204,7 +215,7 @@ fn is_exact(step: &Projection) -> bool {
 }
 
 impl Workspace {
-    /// A guard as a gate of the code under it.
+    /// Returns a held guard as a gate of the code that runs under it.
     #[must_use]
     pub fn gate(&self, held: &Held) -> Option<Gate> {
         let acquisition = &held.acquisition;
@@ -228,7 +239,7 @@ impl Workspace {
         })
     }
 
-    /// The locks that everybody holds who runs a body.
+    /// Returns the locks that are held whenever `body` runs.
     #[must_use]
     pub fn gates_around(&self, body: BodyId) -> &[Gate] {
         let around = self.gates.around.get_or_init(|| around(self));
@@ -242,7 +253,8 @@ impl Workspace {
         found.unwrap_or_default()
     }
 
-    /// Whether two gates are one object, if the lock that is acquired under the first one is that under the second.
+    /// Determines whether two gates are the same object, given that the locks acquired under them
+    /// are the same object.
     #[must_use]
     pub fn are_one_gate(
         &self,
@@ -255,11 +267,13 @@ impl Workspace {
         if matches!(gate.class, LockClass::Static(_)) {
             return Some(Meeting::Certain);
         }
+
         let (up, down) = gate.seen_from(lock.path.as_ref()?)?;
         if other.seen_from(wanted.path.as_ref()?)? != (up.clone(), down) {
             return None;
         }
-        // Two owners that share what they point to have a gate each.
+
+        // Two owners that point to the same lock may each have their own gate.
         let is_owned = |step: &Projection| match step {
             Projection::Field(name) => !self.threads.may_point(*name),
             Projection::Guarded | Projection::Element => true,
@@ -275,6 +289,7 @@ impl Workspace {
         } else {
             is_owned(last)
         };
+
         let assumed =
             || Meeting::Assumed("the lock that both places hold besides is one object".to_owned());
         Some(if ends_within && way.iter().all(is_owned) {
@@ -284,14 +299,15 @@ impl Workspace {
         })
     }
 
-    /// Whether each thread has a lock of that class to itself.
+    /// Returns `true` if each thread has its own lock of this class.
     #[must_use]
     pub fn is_own_of_threads(&self, class: &LockClass) -> bool {
         matches!(class, LockClass::Static(path) if self.gates.own_of_threads.contains(path))
     }
 }
 
-/// Carries the guards that callers hold to what they call, until nothing changes: what remains, all of them hold.
+/// Propagates held guards from callers to callees until a fixpoint is reached. A body keeps only
+/// the gates that all its callers hold.
 fn around(workspace: &Workspace) -> Vec<Option<Vec<Gate>>> {
     let bodies = workspace.bodies();
     let mut around: Vec<Option<Vec<Gate>>> = vec![None; bodies.len()];
@@ -300,6 +316,7 @@ fn around(workspace: &Workspace) -> Vec<Option<Vec<Gate>>> {
         .filter(|at| is_free(&bodies[*at]))
         .collect();
     open.iter().for_each(|at| around[*at] = Some(Vec::new()));
+
     while let Some(at) = open.pop() {
         let own = around[at].clone().unwrap_or_default();
         for (position_of_point, point) in bodies[at].points.iter().enumerate() {
@@ -317,6 +334,7 @@ fn around(workspace: &Workspace) -> Vec<Option<Vec<Gate>>> {
                 if to >= bodies.len() || around[to].as_ref().is_some_and(Vec::is_empty) {
                     continue;
                 }
+
                 let args = workspace
                     .summaries
                     .handed_over(bodies[at].id, position(position_of_point));
@@ -329,6 +347,7 @@ fn around(workspace: &Workspace) -> Vec<Option<Vec<Gate>>> {
                         .collect::<Vec<_>>()
                 });
                 let seen: Vec<Gate> = seen.take(MAX_GATES).collect();
+
                 let now = match &around[to] {
                     None => seen,
                     Some(known) => known.iter().filter_map(|gate| gate.common(&seen)).collect(),
@@ -343,8 +362,8 @@ fn around(workspace: &Workspace) -> Vec<Option<Vec<Gate>>> {
     around
 }
 
-/// Whether somebody may run a body who holds nothing: it starts a thread, or callers outside the workspace or unknown
-/// ones have it.
+/// Returns a predicate for the bodies that may run with no lock held: those that start a thread,
+/// and those with external or unknown callers.
 fn free(workspace: &Workspace) -> impl Fn(&Body) -> bool {
     let (mut called, mut started) = (HashSet::default(), HashSet::default());
     let mut unknown: HashSet<(&str, &str)> = HashSet::default();
@@ -360,6 +379,7 @@ fn free(workspace: &Workspace) -> impl Fn(&Body) -> bool {
             }
         }
     }
+
     let open = &workspace.gates.open;
     move |body| {
         let name = body.item.as_str().rsplit("::").next().unwrap_or_default();

@@ -1,13 +1,14 @@
-//! Getters: functions that give out a part of their receiver and nothing else. Which part may depend on the receiver's
-//! state (a variant of an enum), so the place has no name; called twice on one object, a getter yields one object.
+//! Getters: methods that only return a part of their receiver. The part may depend on the
+//! receiver's state (an enum variant), so the place has no name. Two calls of a getter on the same
+//! object return the same object.
 
 use crate::index::{FnData, Index, Owner};
 use crate::ir::{Arm, Block, Expr, ExprKind, Name, Pat, PathRef, Segment, TypeRef};
 
-/// Calls that give the same object, or a counted reference to it.
+/// Methods that return the same object, or a reference-counted pointer to it.
 const SAME: [&str; 5] = ["clone", "as_ref", "borrow", "deref", "by_ref"];
 
-/// Whether every value that a method's body can yield is a part of its receiver.
+/// Returns `true` if every value that the method can return is a part of its receiver.
 pub(crate) fn is_getter(data: &FnData) -> bool {
     let def = &data.def;
     let may_be_overridden = matches!(data.owner, Owner::Trait(_));
@@ -19,12 +20,13 @@ pub(crate) fn is_getter(data: &FnData) -> bool {
     tail.is_some_and(|tail| picks(&tail, &mut vec!["self".into()]))
 }
 
-/// Whether a method is a `clone` that can but share: what its type is generic over cannot be copied, and the type has no
-/// lock of its own.
+/// Returns `true` if the method is a `clone` that must share its contents: the type's parameters
+/// have no `Clone` or `Copy` bound, and none of its fields is a lock.
 pub(crate) fn shares_by_clone(index: &Index, data: &FnData) -> bool {
     let Owner::Impl(id) = data.owner else {
         return false;
     };
+
     let of = &index.impls[id as usize];
     let ends_in =
         |path: &PathRef, name: &str| path.segments.last().is_some_and(|last| last.name == name);
@@ -38,6 +40,7 @@ pub(crate) fn shares_by_clone(index: &Index, data: &FnData) -> bool {
     if !is_clone || params.is_empty() {
         return false;
     }
+
     let mut bounds = params.iter().flat_map(|param| &param.bounds);
     let copies =
         bounds.any(|bound| matches!(bound, TypeRef::Path(path) if ends_in(path, "Clone") || ends_in(path, "Copy")));
@@ -49,6 +52,7 @@ pub(crate) fn shares_by_clone(index: &Index, data: &FnData) -> bool {
             .type_of_path(of.module, path, 0)
             .is_some_and(|id| index.type_data(id).model.family.is_some())
     };
+
     !copies
         && of.self_type.is_some_and(|own| {
             !index
@@ -58,7 +62,7 @@ pub(crate) fn shares_by_clone(index: &Index, data: &FnData) -> bool {
         })
 }
 
-/// Whether an expression is a part of what the names stand for.
+/// Returns `true` if `expr` is a part of one of the variables in `names`.
 fn picks(expr: &Expr, names: &mut Vec<Name>) -> bool {
     match &expr.kind {
         ExprKind::Path(path) => path.segments.len() == 1 && names.contains(&path.segments[0].name),
@@ -105,7 +109,7 @@ fn arm_picks(arm: &Arm, names: &mut Vec<Name>) -> bool {
     picked
 }
 
-/// Every name that a pattern binds is a part of what it is matched with.
+/// Adds the names that `pat` binds, each of which refers to a part of the matched value.
 fn bind(pat: &Pat, names: &mut Vec<Name>) {
     match pat {
         Pat::Bind { name, sub, .. } => {

@@ -1,4 +1,5 @@
-//! The definitions of the workspace and of the curated models: crates, modules, types, traits, impls, functions.
+//! The index of all definitions in the workspace and in the curated library models: crates,
+//! modules, types, traits, impls and functions.
 
 mod collect;
 mod guard_holders;
@@ -35,23 +36,24 @@ use crate::sources::Sources;
 use crate::span::{FileId, Span, TextRange};
 use crate::types::{FnId, TraitId, Ty, TypeId};
 
-/// Supertraits of one trait. Real traits have a tenth of it.
+/// The maximum number of supertraits recorded for one trait. Real traits have at most a tenth of
+/// this.
 const SUPERS_MAX: usize = 256;
 
-/// A crate: a target of the workspace, or a curated model.
+/// A crate: a target of the workspace, or a curated library model.
 #[derive(Debug)]
 pub(crate) struct CrateData {
     pub(crate) name: Name,
     pub(crate) root: ModuleId,
     pub(crate) edition: Edition,
     pub(crate) is_model: bool,
-    /// Whether crates outside the workspace can use it.
+    /// `true` if crates outside the workspace can depend on this crate.
     pub(crate) is_library: bool,
-    /// Of a model: the version of the library that the workspace is locked to.
+    /// For a library model, the version of the library in the workspace's lock file.
     version: Option<Version>,
-    /// Names that paths may start with, and the crates they mean.
+    /// The extern prelude: maps the names that a path may start with to crate names.
     pub(crate) externs: HashMap<Name, Name>,
-    /// Crates under `#[macro_use]`.
+    /// The crates imported with `#[macro_use]`.
     pub(crate) macro_crates: Vec<Name>,
     cfg: CfgSet,
 }
@@ -70,11 +72,11 @@ pub(crate) struct ModuleData {
     pub(crate) names: HashMap<Name, Vec<Def>>,
     pub(crate) uses: HashMap<Name, Vec<UseLeaf>>,
     pub(crate) globs: Vec<UseLeaf>,
-    /// Whether the code in it is test code.
+    /// `true` if the module contains test code.
     pub(crate) is_test: bool,
 }
 
-/// What a name means.
+/// The definition that a name resolves to.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Def {
     Module(ModuleId),
@@ -84,17 +86,17 @@ pub(crate) enum Def {
     Fn(FnId),
     Static(u32),
     Variant(TypeId, u32),
-    /// Something of a crate that is not in the index, by path.
+    /// An item of a crate that is not indexed, identified by its path.
     Outside(Name),
 }
 
 impl Def {
-    /// Whether it lives in the type namespace.
+    /// Returns `true` if the definition lives in the type namespace.
     pub(crate) fn is_type_like(&self) -> bool {
         !matches!(self, Def::Fn(_) | Def::Static(_))
     }
 
-    /// Whether it can stand where a value is expected.
+    /// Returns `true` if the definition can be used where a value is expected.
     pub(crate) fn is_value_like(&self) -> bool {
         !matches!(self, Def::Module(_) | Def::Trait(_))
     }
@@ -112,9 +114,9 @@ pub(crate) struct TypeData {
     pub(crate) module: ModuleId,
     pub(crate) shape: Shape,
     pub(crate) model: TypeModel,
-    /// The last segments of the traits that it derives.
+    /// The last path segment of each trait that the type derives.
     pub(crate) derives: Box<[Name]>,
-    /// Its declaration with the attributes, in the file of its module.
+    /// The range of the declaration, including attributes, in its module's file.
     pub(crate) range: crate::span::TextRange,
     pub(crate) is_public: bool,
 }
@@ -127,7 +129,7 @@ impl TypeData {
         }
     }
 
-    /// Fields of a struct, or of all variants of an enum.
+    /// Returns the fields of a struct, or of all variants of an enum.
     pub(crate) fn fields(&self) -> Box<dyn Iterator<Item = &Field> + '_> {
         match &self.shape {
             Shape::Struct(def) => Box::new(def.fields.iter()),
@@ -159,7 +161,7 @@ pub(crate) struct TraitData {
     pub(crate) module: ModuleId,
     pub(crate) def: Arc<TraitDef>,
     pub(crate) is_public: bool,
-    /// Supertraits that are in the index, and theirs, each once.
+    /// The transitive supertraits that are in the index, without duplicates.
     pub(crate) supers: Vec<TraitId>,
     pub(crate) fns: HashMap<Name, FnId>,
 }
@@ -170,22 +172,22 @@ pub(crate) struct ImplData {
     pub(crate) def: Arc<ImplDef>,
     pub(crate) of_trait: Option<TraitId>,
     pub(crate) self_type: Option<TypeId>,
-    /// The self type, lowered; parameters stand for themselves.
+    /// The lowered self type, with its type parameters left unsubstituted.
     pub(crate) header: Ty,
     pub(crate) fns: HashMap<Name, FnId>,
     pub(crate) assoc: HashMap<Name, TypeRef>,
-    /// Its constants that are `true` or `false`.
+    /// The impl's associated constants whose value is `true` or `false`.
     pub(crate) flags: Vec<(Name, bool)>,
 }
 
 impl ImplData {
-    /// The last segment of its trait's path, as written.
+    /// Returns the last segment of the implemented trait's path, as written.
     pub(crate) fn trait_name(&self) -> Option<Name> {
         Some(self.def.of_trait.as_ref()?.segments.last()?.name)
     }
 }
 
-/// Where a function is declared.
+/// The kind of item in which a function is declared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Owner {
     Module,
@@ -201,19 +203,21 @@ pub(crate) struct FnData {
     pub(crate) owner: Owner,
     pub(crate) def: Arc<FnDef>,
     pub(crate) model: FnModel,
-    /// Whether a call makes a future. `#[tokio::main]` and its like run an `async fn` within the call.
+    /// `true` if a call returns a future. With `#[tokio::main]` and similar attributes, an
+    /// `async fn` runs within the call instead.
     pub(crate) is_async: bool,
-    /// An attribute macro that is not known may have made something else of it, a stream for one.
+    /// `true` if an unknown attribute macro may have turned the function into something else, such
+    /// as a stream.
     pub(crate) is_rewritten: bool,
     pub(crate) is_model: bool,
     pub(crate) is_public: bool,
     pub(crate) is_test: bool,
-    /// A test that is to panic: what its calls return may never be there.
+    /// `true` for a `#[should_panic]` test, whose calls may never return.
     pub(crate) is_to_panic: bool,
     pub(crate) span: Span,
 }
 
-/// Every definition.
+/// All definitions of the workspace and of the library models.
 #[derive(Debug, Default)]
 pub(crate) struct Index {
     pub(crate) crates: Vec<CrateData>,
@@ -225,39 +229,44 @@ pub(crate) struct Index {
     pub(crate) impls: Vec<ImplData>,
     pub(crate) fns: Vec<FnData>,
     pub(crate) n_cfg_skipped: usize,
-    /// Statics by their path without a number.
+    /// The number of statics declared with each path, used to number duplicates.
     n_statics: HashMap<Name, u32>,
-    /// The files that places of other texts are in, by file and origin less one.
+    /// The files that macro-expanded code was written in, by expanding file and then by origin
+    /// number minus one.
     origins: HashMap<FileId, Vec<Option<FileId>>>,
-    /// The calls in code that expansions came out of, by file and number less one.
+    /// The ranges of the expanded macro calls, by file and then by call number minus one.
     calls: HashMap<FileId, Vec<TextRange>>,
     pub(crate) well_known: WellKnown,
     crates_by_name: HashMap<Name, Vec<u32>>,
-    /// Types that wrap one lock of what they are generic over, with the field.
+    /// The types that wrap a single lock around their type parameter, with the field that holds the
+    /// lock.
     wrappers: HashMap<TypeId, Name>,
     /// Types that hold a guard.
     guard_holders: guard_holders::GuardHolders,
-    /// Crates that are models of the user.
+    /// The crates that are user-written library models.
     user_crates: Vec<u32>,
-    /// Crates that are libraries with a model, and the root of the model.
+    /// The workspace crates for which a library model exists, each with the root module of that
+    /// library model.
     own_libraries: Vec<(u32, ModuleId)>,
-    /// Traits whose implementations are locks, in order.
+    /// The traits whose implementations are locks, sorted.
     trait_locks: Vec<TraitId>,
     block_scopes: HashMap<(ModuleId, u32), ModuleId>,
     impls_of_type: HashMap<TypeId, Vec<u32>>,
     impls_of_trait: HashMap<TraitId, Vec<u32>>,
     blanket_impls: Vec<u32>,
-    /// Impls whose headers are not resolved yet, each with whether an attribute macro has seen it.
+    /// The impls whose headers are not resolved yet, each with a flag for whether it carries an
+    /// attribute macro.
     pending_impls: Vec<(ModuleId, Arc<ImplDef>, bool)>,
-    /// Methods of impls that an attribute macro has seen, which may call them: `#[pymethods]`, `#[Object]`.
+    /// The methods of impls with an attribute macro that may call them, such as `#[pymethods]` or
+    /// `#[Object]`.
     pub(crate) exposed: HashSet<FnId>,
-    /// What runs when values go.
+    /// The `Drop` implementations that run when a value of each type is dropped.
     pub(crate) drops: DropGlue,
-    /// Answers of name look-ups; kept from when all names are known.
+    /// Memoized name resolutions. Enabled only once all names are defined.
     pub(crate) memo: Option<ResolveMemo>,
 }
 
-/// Attributes of functions that leave an `async fn` an `async fn`.
+/// Function attributes that are known not to turn an `async fn` into something else.
 const PLAIN_ATTRIBUTES: &[&str] = &[
     "async_recursion",
     "async_trait",
@@ -274,17 +283,18 @@ const PLAIN_ATTRIBUTES: &[&str] = &[
     "track_caller",
 ];
 
-/// File ids of models start here; they are never shown.
+/// The first file id used for library models. These ids never appear in output.
 const MODEL_FILES: u32 = u32::MAX / 2;
 
 impl Index {
-    /// Indexes the curated models and every crate of the workspace.
+    /// Indexes the curated library models and every crate of the workspace.
     pub(crate) fn build(sources: &Sources) -> Index {
         let mut index = Index::default();
         for (position, ((name, _), parsed)) in MODELS.iter().zip(parsed_models()).enumerate() {
             let file = FileId(MODEL_FILES + u32::try_from(position).unwrap_or(0));
             index.add_model(name, file, &parsed.items(), sources);
         }
+
         index.origins = sources.origins();
         index.calls = sources.macro_calls();
         index.well_known = index.find_well_known();
@@ -293,13 +303,16 @@ impl Index {
             index.add_crate(sources, source);
         }
         index.put_user_models_first();
+
         index.memo = Some(ResolveMemo::default());
         index.link_traits();
         index.link_impls();
+
         index.describe_own_libraries();
         index.find_trait_locks();
         index.find_own_locks();
         index.describe_wrappers();
+
         let mentions = Mentions::of(&index);
         index.drops = DropGlue::of(&index, &mentions);
         index.guard_holders = index.find_guard_holders(&mentions);
@@ -345,6 +358,7 @@ impl Index {
         if let Some(lib) = package.library().filter(|_| !source.kind.is_library()) {
             externs.insert(lib.into(), lib.into());
         }
+
         let krate = self.new_crate(CrateData {
             name: source.name.clone(),
             root: ModuleId(0),
@@ -356,6 +370,7 @@ impl Index {
             macro_crates: Vec::new(),
             cfg: source.cfg.clone(),
         });
+
         let file = sources.file(source.root);
         // `#![cfg(test)]`
         let is_test = source.kind.is_test()
@@ -376,6 +391,7 @@ impl Index {
         if source.kind.is_library() {
             self.note_own_library(krate, &source.name);
         }
+
         let items = file.items();
         let decoded = source
             .module_files
@@ -451,6 +467,7 @@ impl Index {
     ) -> FnId {
         let id = FnId(position(self.fns.len()));
         let data = &self.modules[module.0 as usize];
+
         self.fns.push(FnData {
             name: item.name.clone(),
             path,
@@ -490,8 +507,8 @@ impl Index {
     }
 }
 
-/// What a trait asks for, those first that are written first. Each once: where many ask for the same, the ways to it double
-/// with each step.
+/// Returns the transitive supertraits of a trait, in declaration order. Each is visited once,
+/// because with shared supertraits the number of paths can double at every level.
 fn all_supers(written: &[Vec<TraitId>], of_trait: TraitId) -> Vec<TraitId> {
     let mut found = vec![of_trait];
     let mut next: Vec<TraitId> = written[of_trait.0 as usize].iter().rev().copied().collect();

@@ -1,4 +1,5 @@
-//! Forward type inference: lowering written types, associated types, fields, dereferences, iteration.
+//! Forward type inference: lowering written types, associated types, fields, dereferences,
+//! iteration.
 
 use std::iter::successors;
 use std::sync::Arc;
@@ -10,16 +11,16 @@ use crate::names::joined;
 use crate::resolve::Namespace;
 use crate::types::{Bound, CallableTy, FnId, FutureTy, TraitId, Ty, TypeId, segment_names};
 
-/// Nested types and aliases deeper than this are Unknown.
+/// The maximum nesting depth of types and aliases. Anything deeper is `Unknown`.
 pub(crate) const MAX_DEPTH: u32 = 24;
-/// Autoderef steps.
+/// The maximum number of autoderef steps.
 const MAX_DEREF: usize = 10;
 
-/// What names mean while a written type is lowered.
+/// The scope in which names are resolved while a written type is lowered.
 #[derive(Clone, Debug)]
 pub(crate) struct TypeScope {
     pub(crate) module: ModuleId,
-    /// What `Self` means.
+    /// The type of `Self`.
     pub(crate) self_ty: Option<Ty>,
     /// Generic parameters in scope, innermost last.
     pub(crate) generics: Vec<(Name, Ty)>,
@@ -65,6 +66,7 @@ impl Index {
         let Some(_question) = Question::open().filter(|_| depth <= MAX_DEPTH) else {
             return Ty::Unknown("type nested too deeply");
         };
+
         let lower_all = |types: &[TypeRef]| {
             types
                 .iter()
@@ -101,6 +103,7 @@ impl Index {
                 None => base,
             };
         }
+
         let Some(first) = path.segments.first() else {
             return Ty::Unknown("empty path");
         };
@@ -114,6 +117,7 @@ impl Index {
                 self.associated(&ty, &segment.name, depth + 1)
             });
         }
+
         if path.segments.len() == 1
             && let Some(ty) = primitive(&first.name)
         {
@@ -133,6 +137,7 @@ impl Index {
         let Some(resolved) = self.resolve_path(scope.module, path, Namespace::Types) else {
             return Ty::Outside(joined(&names), args.into());
         };
+
         match resolved.def {
             Def::Type(ty) if resolved.n_used == names.len() => self.adt(ty, args),
             Def::Variant(ty, _) => self.adt(ty, args),
@@ -149,7 +154,7 @@ impl Index {
         }
     }
 
-    /// A named type with its arguments, filled up with defaults.
+    /// Returns the named type with its arguments, filling in missing ones from their defaults.
     fn adt(&self, ty: TypeId, mut args: Vec<Ty>) -> Ty {
         let params = &self.type_data(ty).generics().params;
         for param in params.iter().skip(args.len()) {
@@ -176,7 +181,7 @@ impl Index {
         }
     }
 
-    /// Puts the parameters of `generics` in scope as themselves, with their bounds.
+    /// Declares the parameters of `generics` in `scope` as placeholder types with their bounds.
     pub(crate) fn declare_params(&self, generics: &Generics, scope: &mut TypeScope) {
         self.declare_params_at(generics, scope, 0);
     }
@@ -188,7 +193,8 @@ impl Index {
                 Ty::Param(param.name.clone(), Arc::from([])),
             ));
         }
-        // What a callable yields may be declared after it: `F: Fn() -> Fut, Fut: Future`.
+        // Bind callables last, because a callable's return type may be declared after it:
+        // `F: Fn() -> Fut, Fut: Future`.
         let calls = |bounds: &[TypeRef]| {
             bounds
                 .iter()
@@ -206,7 +212,8 @@ impl Index {
         }
     }
 
-    /// The type that bounds describe: a callable, or a parameter or object with those traits.
+    /// Returns the type that `bounds` describe: a callable, a future, or a type parameter or trait
+    /// object with those traits.
     fn bounded(
         &self,
         bounds: &[TypeRef],
@@ -221,8 +228,9 @@ impl Index {
         if let Some(call) = lowered.iter().find_map(|bound| bound.call.clone()) {
             return Ty::Callable(call);
         }
+
         let future = self.well_known.future;
-        // A trait that asks for a future, and has no functions of its own, is another name for one.
+        // A subtrait of `Future` without functions of its own is just an alias for `Future`.
         let is_name =
             |own: TraitId| self.trait_data(own).fns.is_empty() && self.asks_for_trait(own, future);
         let is_future = |bound: &&Bound| {
@@ -242,6 +250,7 @@ impl Index {
             };
             return Ty::Future(Arc::new(FutureTy { output, runs: None }));
         }
+
         match param {
             Some(name) => Ty::Param(name.clone(), lowered.into()),
             None => Ty::Dyn(lowered.into()),
@@ -295,7 +304,7 @@ impl Index {
             .collect()
     }
 
-    /// What is in scope within an impl, for a receiver of the given type.
+    /// Returns the type scope inside an impl, for a receiver of type `self_ty`.
     pub(crate) fn impl_scope(&self, data: &ImplData, self_ty: &Ty) -> TypeScope {
         self.impl_scope_at(data, self_ty, 0)
     }
@@ -312,7 +321,8 @@ impl Index {
         scope
     }
 
-    /// One dereference: references, and `Deref` impls of the workspace and the models.
+    /// Dereferences `ty` once, through a reference or a `Deref` impl of the workspace or a library
+    /// model.
     pub(crate) fn deref_step(&self, ty: &Ty) -> Option<Ty> {
         match ty {
             Ty::Ref(inner) => Some((**inner).clone()),
@@ -337,12 +347,12 @@ impl Index {
         }
     }
 
-    /// `Deref`, or a trait that asks for it as `DerefMut` does.
+    /// Returns `true` for `Deref` and its subtraits, such as `DerefMut`.
     pub(crate) fn is_deref(&self, of_trait: TraitId) -> bool {
         self.asks_for_trait(of_trait, self.well_known.deref)
     }
 
-    /// The workspace's code for one dereference.
+    /// Returns the `deref` function of the type's `Deref` impl.
     pub(crate) fn deref_function(&self, ty: &Ty) -> Option<FnId> {
         let found = self
             .impls_of_type(ty.head()?)
@@ -350,12 +360,13 @@ impl Index {
         found.fns.get(&self.well_known.names.deref).copied()
     }
 
-    /// The type, then what it dereferences to, step by step. Cut off, since a type can dereference to itself.
+    /// Iterates over `ty` and its successive dereferences. The number of steps is limited, since a
+    /// type can dereference to itself.
     pub(crate) fn derefs(&self, ty: &Ty) -> impl Iterator<Item = Ty> {
         successors(Some(ty.clone()), |at| self.deref_step(at)).take(MAX_DEREF)
     }
 
-    /// The type of a field, the type that declares it, and the dereferences in between.
+    /// Looks up a field with autoderef. Returns the field's type and the type that declares it.
     pub(crate) fn field(&self, base: &Ty, name: &Name) -> Option<(Ty, Option<TypeId>)> {
         self.derefs(base).find_map(|at| match &at {
             Ty::Adt(id, args) => Some((self.declared_field(*id, args, name, None)?, Some(*id))),
@@ -364,7 +375,7 @@ impl Index {
         })
     }
 
-    /// A field as declared, with the type's arguments put in.
+    /// Returns the declared type of a field, with the owning type's arguments substituted.
     pub(crate) fn declared_field(
         &self,
         id: TypeId,
@@ -385,13 +396,15 @@ impl Index {
                 .find(|field| field.name == *name)?,
             (Shape::Enum(_), None) => return None,
         };
+
         let mut scope = TypeScope::of_module(data.module);
         self.bind_params(data.generics(), args, &mut scope);
         scope.self_ty = Some(Ty::Adt(id, args.into()));
         Some(self.lower(&field.ty, &scope))
     }
 
-    /// What is in scope within a function's signature, its own parameters included.
+    /// Returns the type scope of a function's signature, including the function's own type
+    /// parameters.
     pub(crate) fn fn_scope(&self, data: &FnData, self_ty: Option<&Ty>) -> TypeScope {
         let mut scope = match (data.owner, self_ty) {
             (Owner::Impl(id), Some(self_ty)) => self.impl_scope(&self.impls[id as usize], self_ty),
@@ -414,11 +427,12 @@ impl Index {
             }
             (Owner::Module, _) => TypeScope::of_module(data.module),
         };
+
         self.declare_params(&data.def.generics, &mut scope);
         scope
     }
 
-    /// `Self` within a trait: a parameter bounded by the trait.
+    /// Returns the type of `Self` inside a trait: a type parameter bounded by the trait.
     fn self_of_trait(&self, of_trait: TraitId) -> Ty {
         let bound = Bound {
             of_trait: Some(of_trait),
@@ -430,7 +444,7 @@ impl Index {
         Ty::Param("Self".into(), Arc::from([bound]))
     }
 
-    /// All generic parameters of a function and of its impl, for unification.
+    /// Returns the generic parameters of a function and of its impl, for unification.
     pub(crate) fn all_generics(&self, data: &FnData) -> Generics {
         let mut all = Generics::default();
         if let Owner::Impl(id) = data.owner {
@@ -441,7 +455,8 @@ impl Index {
         all
     }
 
-    /// The declared result, once parameters are bound; a future for an `async fn`.
+    /// Returns the function's return type with the type parameters bound in `scope`. For an
+    /// `async fn` this is a future.
     pub(crate) fn result_type(
         &self,
         data: &FnData,
@@ -455,7 +470,7 @@ impl Index {
         output
     }
 
-    /// What `value[key]` denotes.
+    /// Returns the type of `value[key]` for a value of type `ty`.
     pub(crate) fn element(&self, ty: &Ty) -> Ty {
         // The collection may be behind references and smart pointers.
         let behind = self.derefs(ty).filter(|at| !matches!(at, Ty::Ref(_)));
@@ -465,7 +480,8 @@ impl Index {
         let (item, collection) =
             found.unwrap_or_else(|| (self.iterated(ty.peeled()), ty.peeled().clone()));
         match &item {
-            // `map[key]` yields the value of the pair, a list of pairs the pair.
+            // Indexing a map yields only the value of a key-value pair, but indexing a list of
+            // pairs yields the whole pair.
             Ty::Tuple(parts) if parts.len() == 2 && !is_list_of(&collection, &item) => {
                 parts[1].peeled().clone()
             }
@@ -473,7 +489,7 @@ impl Index {
         }
     }
 
-    /// What `for x in value` binds.
+    /// Returns the type of `x` in `for x in value`, for a value of type `ty`.
     pub(crate) fn iterated(&self, ty: &Ty) -> Ty {
         let Some(_question) = Question::open() else {
             return Ty::Unknown("type nested too deeply");
@@ -486,7 +502,8 @@ impl Index {
         }
     }
 
-    /// What a type yields itself; `None` sends the question to what it dereferences to.
+    /// Returns the item type of `ty` itself. `None` means that the caller should try the
+    /// dereferenced type.
     fn item_of(&self, ty: &Ty) -> Option<Ty> {
         match ty {
             Ty::Ref(_) => None,
@@ -518,19 +535,20 @@ impl Index {
         }
     }
 
-    /// What `.await` yields.
+    /// Returns the type that awaiting `ty` yields.
     pub(crate) fn awaited(&self, ty: &Ty) -> Ty {
         self.derefs(ty)
             .find_map(|at| self.output_of(&at))
             .unwrap_or(Ty::Unknown("output of an unknown future"))
     }
 
-    /// Whether a value is a future itself: of an `async fn`, or of a type that implements `Future`.
+    /// Returns `true` if `ty` itself is a future: the result of an `async fn`, or a type that
+    /// implements `Future`.
     pub(crate) fn is_future(&self, ty: &Ty) -> bool {
         !ty.is_unknown() && self.output_of(ty).is_some()
     }
 
-    /// What a future of that very type yields.
+    /// Returns the output type of the future `ty`, without autoderef.
     fn output_of(&self, ty: &Ty) -> Option<Ty> {
         match ty {
             Ty::Future(future) => Some(future.output.clone()),
@@ -561,13 +579,15 @@ impl Index {
     }
 }
 
-/// Whether a collection is declared with its items, as a list is, and not with a key and a value.
+/// Returns `true` if `collection` is parameterized by its item type, like a list, and not by a key
+/// and a value.
 fn is_list_of(collection: &Ty, item: &Ty) -> bool {
     let is_item = |ty: &Ty| ty == item || matches!(ty, Ty::Slice(inner) if **inner == *item);
     is_item(collection) || collection.args().iter().any(is_item)
 }
 
-/// Iterating `&map` yields references to both parts of a pair.
+/// Returns the item type of iterating by reference. Iterating `&map` yields a reference to each
+/// part of the pair.
 fn ref_item(item: Ty) -> Ty {
     match item {
         Ty::Tuple(parts) => Ty::Tuple(parts.iter().cloned().map(Ty::reference).collect()),
@@ -575,7 +595,8 @@ fn ref_item(item: Ty) -> Ty {
     }
 }
 
-/// The arguments of a trait in a bound: `Depot` for a parameter with `AsRef<Depot>`.
+/// Returns the trait's arguments in a bound of `ty`: `Depot` for a parameter bounded by
+/// `AsRef<Depot>`.
 pub(crate) fn bound_args(ty: &Ty, of_trait: TraitId) -> Option<&[Ty]> {
     let (Ty::Param(_, bounds) | Ty::Dyn(bounds)) = ty else {
         return None;
@@ -586,7 +607,8 @@ pub(crate) fn bound_args(ty: &Ty, of_trait: TraitId) -> Option<&[Ty]> {
         .map(|bound| bound.args.as_slice())
 }
 
-/// Parameters that no argument bound mean nothing outside the callee; bounded ones stay, for dispatch.
+/// Replaces an unresolved type parameter by `Unknown`, since it has no meaning outside the callee.
+/// A parameter with bounds is kept, for method dispatch.
 fn close(ty: Ty) -> Ty {
     match ty {
         Ty::Param(_, bounds) if bounds.is_empty() => Ty::Unknown("generic result"),
@@ -594,7 +616,7 @@ fn close(ty: Ty) -> Ty {
     }
 }
 
-/// A primitive type by its name.
+/// Returns the primitive type called `name`.
 pub(crate) fn primitive(name: &str) -> Option<Ty> {
     Some(match name {
         "str" => Ty::Str,

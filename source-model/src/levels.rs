@@ -1,4 +1,5 @@
-//! The order in which bodies are solved: callees first, those that wait for no other side by side.
+//! Orders bodies for solving: callees first, grouped into levels whose members can be solved in
+//! parallel.
 
 use petgraph::algo::tarjan_scc;
 use petgraph::graph::{DiGraph, NodeIndex};
@@ -7,23 +8,24 @@ use rustc_hash::FxHashMap as HashMap;
 use crate::built::BuiltBody;
 use crate::locks::BodyId;
 
-/// Bodies whose callees are all in earlier levels, but for those of their own group.
+/// A set of bodies whose callees are all in earlier levels or in their own recursive group.
 #[derive(Default)]
 pub(crate) struct Level {
-    /// Positions of bodies that do not call themselves.
+    /// The positions of the non-recursive bodies.
     pub(crate) alone: Vec<usize>,
-    /// Bodies that call each other.
+    /// The groups of recursive or mutually recursive bodies.
     pub(crate) groups: Vec<Vec<usize>>,
 }
 
-/// The levels of all bodies.
+/// Partitions all bodies into levels.
 pub(crate) fn levels(bodies: &[BuiltBody]) -> Vec<Level> {
     let graph = call_graph(bodies);
     let mut levels: Vec<Level> = Vec::new();
     let mut level_of: Vec<Option<usize>> = vec![None; bodies.len()];
+
     // Callees come first.
     for group in tarjan_scc(&graph) {
-        // Those of the group itself have no level yet.
+        // Callees within the same group have no level yet.
         let callees = group.iter().flat_map(|node| graph.neighbors(*node));
         let level = callees
             .filter_map(|callee| level_of[callee.index()])
@@ -36,6 +38,7 @@ pub(crate) fn levels(bodies: &[BuiltBody]) -> Vec<Level> {
         for node in &group {
             level_of[node.index()] = Some(level);
         }
+
         let mut members: Vec<usize> = group.iter().map(|node| node.index()).collect();
         members.sort_unstable();
         if members.len() > 1 || graph.contains_edge(group[0], group[0]) {
@@ -47,7 +50,7 @@ pub(crate) fn levels(bodies: &[BuiltBody]) -> Vec<Level> {
     levels
 }
 
-/// Which body may run which; nodes are positions.
+/// Builds the call graph. A node's index is the position of its body.
 fn call_graph(bodies: &[BuiltBody]) -> DiGraph<(), ()> {
     let mut graph = DiGraph::with_capacity(bodies.len(), bodies.len());
     let mut nodes: HashMap<BodyId, NodeIndex> = bodies

@@ -1,6 +1,8 @@
-//! Rust text in, concurrency facts out: types, lock classes, guard scopes, held sets, summaries.
+//! Derives concurrency facts from Rust source text: types, lock classes, guard scopes, held sets
+//! and summaries.
 //!
-//! Knows nothing of lints or output, and starts no process but `cargo metadata`.
+//! This crate knows nothing about lints or output, and starts no process other than
+//! `cargo metadata`.
 
 #![allow(
     clippy::clone_on_copy,

@@ -1,24 +1,26 @@
-//! Bodies that look an element of their receiver up, and give a clone of it or fail.
+//! Recognises function bodies that look up an element of their receiver and either return a clone
+//! of it or fail.
 
 use crate::flow::control::is_diverging_macro;
 use crate::ir::{Block, Expr, ExprKind, Name, Pat, PathRef, Stmt, StmtKind};
 use crate::walk::{in_block, parts};
 
-/// Methods that lead to an element.
+/// Methods that return an element of a collection.
 const LOOK_UPS: [&str; 8] = [
     "get", "get_mut", "entry", "first", "last", "front", "back", "find",
 ];
-/// Steps from the value back to `self`. Real ones have a dozen.
+/// The maximum number of steps from the returned value back to `self`. Real code has about a dozen.
 const MAX_STEPS: u32 = 48;
 
-/// The value of such a body as one expression on `self`, with what its variables stand for put in.
+/// If `block` is a lookup body, returns its value as a single expression on `self`, with its
+/// variables inlined.
 pub(crate) fn looked_up(block: &Block) -> Option<Expr> {
     let value = in_scope(block, None, 0)?;
     let is_it = has_step(&value, is_look_up) && has_step(&value, is_clone);
     (is_it && in_block(block).into_iter().all(leaves_by_failure)).then_some(value)
 }
 
-/// The variables that an expression sees, innermost first.
+/// The variables in scope at an expression, innermost first.
 #[derive(Clone, Copy)]
 struct Variables<'a> {
     own: Bindings<'a>,
@@ -28,7 +30,7 @@ struct Variables<'a> {
 #[derive(Clone, Copy)]
 enum Bindings<'a> {
     Statements(&'a [Stmt]),
-    /// A pattern, and what it is matched with.
+    /// A pattern and its scrutinee.
     Matched(&'a Pat, &'a Expr),
 }
 
@@ -40,7 +42,7 @@ fn in_scope(block: &Block, outer: Option<&Variables<'_>>, n_steps: u32) -> Optio
     on_self(block.tail.as_deref()?, Some(&variables), n_steps)
 }
 
-/// An expression as steps from `self`.
+/// Rewrites `expr` as a chain of steps that starts at `self`.
 fn on_self(expr: &Expr, variables: Option<&Variables<'_>>, n_steps: u32) -> Option<Expr> {
     let n_steps = Some(n_steps + 1).filter(|n_steps| *n_steps < MAX_STEPS)?;
     let inner = |base: &Expr| on_self(base, variables, n_steps).map(Box::new);
@@ -48,6 +50,7 @@ fn on_self(expr: &Expr, variables: Option<&Variables<'_>>, n_steps: u32) -> Opti
         own: Bindings::Matched(pat, scrutinee),
         outer: variables,
     };
+
     let kind = match &expr.kind {
         ExprKind::Path(path) => match path.segments.as_slice() {
             [only] if only.name == "self" => expr.kind.clone(),
@@ -109,13 +112,14 @@ fn on_self(expr: &Expr, variables: Option<&Variables<'_>>, n_steps: u32) -> Opti
         }
         _ => return None,
     };
+
     Some(Expr {
         range: expr.range,
         kind,
     })
 }
 
-/// The value that a variable was bound to.
+/// Returns the expression that the variable `name` is bound to.
 fn value_of(name: Name, variables: &Variables<'_>, n_steps: u32) -> Option<Expr> {
     match variables.own {
         Bindings::Matched(pat, scrutinee) if binds(pat, name) => {
@@ -140,7 +144,7 @@ fn value_of(name: Name, variables: &Variables<'_>, n_steps: u32) -> Option<Expr>
     value_of(name, variables.outer?, n_steps)
 }
 
-/// The part of a value that the only variable of a pattern stands for.
+/// Returns the part of `value` that the pattern's only variable binds.
 fn part_of(pat: &Pat, value: Expr) -> Option<Expr> {
     match pat {
         Pat::Bind { sub: None, .. } => Some(value),
@@ -171,7 +175,7 @@ fn binds(pat: &Pat, wanted: Name) -> bool {
     }
 }
 
-/// True if an expression has no value, or one that says that there is none.
+/// Returns `true` if `expr` diverges or evaluates to a failure such as `None` or `Err`.
 fn fails(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::Return(_) => true,
@@ -193,7 +197,7 @@ fn fails(expr: &Expr) -> bool {
     }
 }
 
-/// True if all that is returned early is a failure, and no variable gets another value.
+/// Returns `true` if every early return in `expr` is a failure, and no variable is reassigned.
 fn leaves_by_failure(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::Return(value) => value.as_deref().is_some_and(fails),
@@ -207,7 +211,7 @@ fn leaves_by_failure(expr: &Expr) -> bool {
     }
 }
 
-/// True if one of the steps from `self` to a value is of a kind.
+/// Returns `true` if one of the steps from `self` to `value` satisfies `is_it`.
 fn has_step(value: &Expr, is_it: fn(&ExprKind) -> bool) -> bool {
     let before = match &value.kind {
         ExprKind::Call { args, .. } => args.first(),

@@ -1,14 +1,15 @@
-//! Answers that are worked out once, when somebody first asks.
+//! Memoization: values that are computed on first use.
 
 use std::hash::Hash;
 use std::sync::{Mutex, PoisonError};
 
 use rustc_hash::FxHashMap as HashMap;
 
-/// A table of answers that several threads may fill.
+/// A memoization table that several threads may fill.
 #[derive(Debug)]
 pub(crate) struct Memo<K, V> {
-    /// Held for one look-up at a time, never while an answer is worked out. No other lock is taken under it.
+    /// The computed values. The lock is held for one lookup at a time, never while a value is
+    /// computed, and no other lock is taken under it.
     known: Mutex<HashMap<K, V>>,
 }
 
@@ -21,7 +22,8 @@ impl<K, V> Default for Memo<K, V> {
 }
 
 impl<K: Eq + Hash, V: Clone> Memo<K, V> {
-    /// The known answer, or else that of `compute`. Two threads may both compute it.
+    /// Returns the value stored for `key`, or stores and returns the result of `compute`. Two
+    /// threads may both compute the same value.
     pub(crate) fn get(&self, key: K, compute: impl FnOnce() -> V) -> V {
         let known = || self.known.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(value) = known().get(&key) {

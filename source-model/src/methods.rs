@@ -1,4 +1,5 @@
-//! Method look-up: autoderef, inherent and trait methods, which impls fit, which implementations may run.
+//! Method lookup: autoderef, inherent and trait methods, impl selection, and the possible targets
+//! of a trait call.
 
 use std::iter::once;
 
@@ -7,27 +8,29 @@ use crate::infer::{TypeScope, bound_args};
 use crate::ir::Name;
 use crate::types::{Bound, FnId, TraitId, Ty, TypeId};
 
-/// A method as found for a receiver.
+/// The result of looking up a method on a receiver.
 #[derive(Clone, Debug)]
 pub(crate) struct MethodMatch {
     pub(crate) function: FnId,
     /// The receiver type that the method is declared for, after autoderef.
     pub(crate) self_ty: Ty,
-    /// Dereferences between the receiver as written and `self_ty`; plain references are not counted.
+    /// The number of dereferences from the written receiver to `self_ty`, not counting plain
+    /// references.
     pub(crate) n_derefs: usize,
-    /// The method is reached through a bound or trait object: implementations decide what runs.
+    /// The trait, if the method is reached through a bound or trait object. Its implementations
+    /// then determine which code runs.
     pub(crate) through_trait: Option<TraitId>,
 }
 
 impl Index {
-    /// Finds a method by autoderef: inherent before trait methods at each step. A blanket impl comes last, since not
-    /// every inherent method is known.
+    /// Finds a method by autoderef, trying inherent methods before trait methods at each step.
+    /// Blanket impls are tried last, because not every inherent method is known.
     pub(crate) fn method(&self, receiver: &Ty, name: &Name) -> Option<MethodMatch> {
         self.method_where(receiver, name, |_| true)
     }
 
-    /// The same for a call of so many arguments: one without arguments is not of a method that needs some, whatever
-    /// traits the receiver may have.
+    /// Finds a method for a call with `n_args` arguments. A call without arguments never matches a
+    /// method that has parameters, whatever traits the receiver implements.
     pub(crate) fn method_taking(
         &self,
         receiver: &Ty,
@@ -39,7 +42,7 @@ impl Index {
         })
     }
 
-    /// The implementation of a trait in which a function stands.
+    /// Returns the trait impl that contains `function`.
     pub(crate) fn trait_impl_of(&self, function: FnId) -> Option<&ImplData> {
         let Owner::Impl(id) = self.fn_data(function).owner else {
             return None;
@@ -47,7 +50,7 @@ impl Index {
         Some(&self.impls[id as usize]).filter(|data| data.def.of_trait.is_some())
     }
 
-    /// The first method by autoderef that `fits`.
+    /// Finds the first method, in autoderef order, that satisfies `fits`.
     pub(crate) fn method_where(
         &self,
         receiver: &Ty,
@@ -126,6 +129,7 @@ impl Index {
             .impls_of_type(id)
             .filter(|data| data.def.of_trait.is_some())
             .filter(fits);
+
         inherent
             .chain(of_traits)
             .filter_map(|data| data.fns.get(name).copied())
@@ -138,7 +142,8 @@ impl Index {
             })
     }
 
-    /// Whether an impl is for the receiver's type: its header's arguments agree with the receiver's.
+    /// Returns `true` if the impl applies to `ty`: the type arguments of its header match those of
+    /// `ty`.
     pub(crate) fn impl_fits(&self, data: &ImplData, ty: &Ty) -> bool {
         data.header
             .args()
@@ -151,6 +156,7 @@ impl Index {
         if depth > 4 {
             return true;
         }
+
         match (written.peeled(), actual) {
             (Ty::Unknown(_), _) | (_, Ty::Unknown(_) | Ty::Param(..)) => true,
             (Ty::Param(_, bounds), _) => bounds.iter().all(|bound| self.satisfies(actual, bound)),
@@ -169,12 +175,12 @@ impl Index {
                         .any(|known| self.is_same_bound(bound, known, depth + 1))
                 })
             }
-            // `impl X for Arc<dyn Y>` says nothing of `Arc<Z>`.
+            // `impl X for Arc<dyn Y>` does not apply to `Arc<Z>`.
             (written, actual) => std::mem::discriminant(written) == std::mem::discriminant(actual),
         }
     }
 
-    /// Whether two bounds are of one trait, with the same type arguments as far as these are known.
+    /// Returns `true` if two bounds name the same trait and their known type arguments match.
     fn is_same_bound(&self, written: &Bound, actual: &Bound, depth: u32) -> bool {
         let is_same_trait = match (written.of_trait, actual.of_trait) {
             (Some(written), Some(actual)) => written == actual,
@@ -191,7 +197,8 @@ impl Index {
             .all(|(written, actual)| self.fits(written, actual.peeled(), depth))
     }
 
-    /// Whether a type may implement a bound. Traits of other crates are taken on trust.
+    /// Returns `true` if `actual` may implement `bound`. Traits of external crates are assumed to
+    /// be implemented.
     fn satisfies(&self, actual: &Ty, bound: &Bound) -> bool {
         let Some(wanted) = bound.of_trait else {
             return true;
@@ -199,6 +206,7 @@ impl Index {
         if self.crate_of(self.trait_data(wanted).module).is_model {
             return true;
         }
+
         let implemented = |own: Option<TypeId>| {
             let is_open =
                 |header: &Ty| matches!(header, Ty::Param(..) | Ty::Future(_) | Ty::Callable(_));
@@ -223,34 +231,37 @@ impl Index {
         }
     }
 
-    /// Whether an impl for a parameter, or for a trait object, is for a trait object.
+    /// Returns `true` if an impl header covers the trait object `actual`: the header is a type
+    /// parameter or a matching trait object.
     fn is_header_of(&self, header: &Ty, actual: &Ty) -> bool {
         matches!(header, Ty::Param(..))
             || matches!(header, Ty::Dyn(_)) && self.fits(header, actual, 0)
     }
 
-    /// Whether a trait is another, or asks for it as a supertrait.
+    /// Returns `true` if `of_trait` is `wanted` or has it as a supertrait.
     pub(crate) fn asks_for_trait(&self, of_trait: TraitId, wanted: TraitId) -> bool {
         of_trait == wanted || self.trait_data(of_trait).supers.contains(&wanted)
     }
 
-    /// A method of a trait or its supertraits.
+    /// Finds a method in a trait or its supertraits.
     fn method_of_trait(&self, of_trait: TraitId, name: &Name) -> Option<(FnId, TraitId)> {
         self.with_supers(of_trait)
             .find_map(|at| Some((*self.trait_data(at).fns.get(name)?, at)))
     }
 
-    /// A trait, then its supertraits.
+    /// Iterates over a trait and then its supertraits.
     pub(crate) fn with_supers(&self, of_trait: TraitId) -> impl Iterator<Item = TraitId> {
         once(of_trait).chain(self.trait_data(of_trait).supers.iter().copied())
     }
 
-    /// `impl<T: Bound> Trait for T`, where the method's name is the trait's own, and the bounds surely hold: of a type
-    /// that is not of the workspace, not every method is known.
+    /// Finds a method in a blanket impl (`impl<T: Bound> Trait for T`). The trait itself must
+    /// declare the method, and the bounds must definitely hold, because an external type may have
+    /// unknown methods of the same name.
     fn method_of_blanket(&self, ty: &Ty, name: &Name) -> Option<FnId> {
         if ty.is_unknown() || matches!(ty, Ty::Ref(_)) {
             return None;
         }
+
         let holds = |data: &ImplData| match &data.header {
             Ty::Param(_, bounds) => {
                 let mut known = bounds
@@ -261,9 +272,11 @@ impl Index {
                 (is_bounded || self.is_of_workspace(ty))
                     && known.all(|bound| self.surely_satisfies(ty, bound))
             }
-            // The bound made it a future, a callable or a trait object: the same form is wanted.
+            // The bound lowered the header to a future, a callable or a trait object, so `ty` must
+            // be of the same kind.
             other => std::mem::discriminant(other) == std::mem::discriminant(ty),
         };
+
         self.blanket_impls().find_map(|data| {
             let of_trait = data
                 .of_trait
@@ -277,7 +290,8 @@ impl Index {
         matches!(ty, Ty::Adt(id, _) if !self.is_model_type(*id))
     }
 
-    /// `Send`, `Sized` and the like: a bound that says nothing of methods.
+    /// Returns `true` for bounds such as `Send` and `Sized`, which say nothing about a type's
+    /// methods.
     fn is_marker(&self, bound: &Bound) -> bool {
         matches!(
             bound.path.rsplit("::").next(),
@@ -285,7 +299,7 @@ impl Index {
         )
     }
 
-    /// Whether a type implements a bound, by what the index knows.
+    /// Returns `true` if the index shows that `actual` implements `bound`.
     fn surely_satisfies(&self, actual: &Ty, bound: &Bound) -> bool {
         match (actual, bound.of_trait) {
             (Ty::Param(_, own) | Ty::Dyn(own), _) => own
@@ -299,10 +313,12 @@ impl Index {
         }
     }
 
-    /// The functions that a trait method may run: implementations in the workspace, and its default body.
+    /// Returns the functions that a call of a trait method may run: the workspace's
+    /// implementations, and the default body.
     ///
-    /// `receiver` is what is known of the type that it is called on. `impl Handler<X> for T` is no `Handler<Y>`, and a
-    /// method of a supertrait runs for types that implement the subtrait, too.
+    /// `receiver` is the receiver's type, as far as it is known, and narrows the result.
+    /// `impl Handler<X> for T` does not match `Handler<Y>`, and a supertrait's method only runs for
+    /// types that also implement the subtrait.
     pub(crate) fn implementations(
         &self,
         of_trait: TraitId,
@@ -314,6 +330,7 @@ impl Index {
             .and_then(|ty| bound_args(ty, of_trait))
             .unwrap_or_default();
         let bounds = self.bounds_to_meet(of_trait, receiver);
+
         let mut found: Vec<FnId> = Vec::new();
         let mut default_used = self.impls_of_trait(of_trait).next().is_none();
         let fits = |data: &&ImplData| {
@@ -322,19 +339,22 @@ impl Index {
                     .iter()
                     .all(|bound| self.satisfies(&data.header, bound))
         };
+
         for data in self.impls_of_trait(of_trait).filter(fits) {
             match data.fns.get(name) {
                 Some(own) => found.push(*own),
                 None => default_used = true,
             }
         }
+
         if default_used && self.fn_data(function).def.body.is_some() {
             found.push(function);
         }
         found
     }
 
-    /// The other bounds of a receiver of which implementations are known. Those that a derive writes are not.
+    /// Returns the receiver's other bounds whose traits have known impls. Impls generated by a
+    /// derive are not known.
     fn bounds_to_meet<'t>(&self, of_trait: TraitId, receiver: Option<&'t Ty>) -> Vec<&'t Bound> {
         let Some(Ty::Param(_, bounds) | Ty::Dyn(bounds)) = receiver else {
             return Vec::new();
@@ -350,7 +370,7 @@ impl Index {
             .collect()
     }
 
-    /// Whether an impl is of its trait with these type arguments.
+    /// Returns `true` if the impl implements its trait with the type arguments `args`.
     fn implements_with(&self, data: &ImplData, args: &[Ty]) -> bool {
         let written = data
             .def
@@ -371,8 +391,8 @@ impl Index {
         self.all_fit(&written, args, 0)
     }
 
-    /// The implementations of a generic trait for one type that a call with such arguments may mean, where there are
-    /// several: `impl Handler<X> for T` and `impl Handler<Y> for T`.
+    /// Selects, by the argument types of a call, among several impls of one generic trait for the
+    /// same type, such as `impl Handler<X> for T` and `impl Handler<Y> for T`.
     pub(crate) fn by_arguments(&self, function: FnId, self_ty: &Ty, given: &[Ty]) -> Vec<FnId> {
         let chosen = self.fn_data(function);
         let Owner::Impl(id) = chosen.owner else {
@@ -388,6 +408,7 @@ impl Index {
         let (Some(of_trait), Some(head), true) = (own.of_trait, own.self_type, is_generic) else {
             return Vec::new();
         };
+
         let others = self
             .impls_of_type(head)
             .filter(|data| data.of_trait == Some(of_trait) && self.impl_fits(data, ty));
@@ -405,6 +426,7 @@ impl Index {
                 .collect();
             self.all_fit(&written, given, 0)
         };
+
         if found.len() > 1 {
             found.into_iter().filter(takes).collect()
         } else {

@@ -1,5 +1,5 @@
-//! Models of lock libraries, curated and the user's own: declarations with attributes, one file a library. A model beats
-//! source.
+//! Library models, both curated and user-written: declarations with attributes that describe a
+//! library's locks, one file per library. A library model overrides source code.
 
 use std::sync::LazyLock;
 
@@ -15,14 +15,15 @@ use crate::sources::in_pool;
 use crate::span::TextRange;
 use crate::types::{TraitId, TypeId};
 
-/// The files of `models/`, as crate name and text.
+/// Expands to the crate name and text of each listed file in `models/`.
 macro_rules! curated {
     ($($name:ident),* $(,)?) => {
         &[$((stringify!($name), include_str!(concat!("../models/", stringify!($name), ".rs")))),*]
     };
 }
 
-/// The models: crate name and text. `std` comes first, so that its prelude exists for the others.
+/// The crate name and text of each curated library model. `std` comes first, so that its prelude
+/// exists for the others.
 pub(crate) const MODELS: &[(&str, &str)] = curated![
     std,
     actix_web,
@@ -57,7 +58,7 @@ pub(crate) const MODELS: &[(&str, &str)] = curated![
     tokio,
 ];
 
-/// The curated models in their order, parsed once a process.
+/// Returns the curated library models in the order of `MODELS`. They are parsed once per process.
 pub(crate) fn parsed_models() -> &'static [EncodedFile] {
     static PARSED: LazyLock<Vec<EncodedFile>> = LazyLock::new(|| {
         MODELS
@@ -81,35 +82,35 @@ pub(crate) const ALIASES: &[(&str, &str)] = &[
     ("fxhash", "rustc_hash"),
 ];
 
-/// A model that the user wrote: it beats a curated one, and the source of the workspace.
+/// A user-written library model. It overrides both a curated one and the workspace's source code.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UserModel {
-    /// The crate that it describes.
+    /// The crate that the library model describes.
     pub krate: Name,
-    /// The file that it stands in, for messages.
+    /// The file that contains the library model, for error messages.
     pub file: String,
-    /// The line of that file in which the text begins.
+    /// The line of `file` on which `text` begins.
     pub line: u32,
-    /// Declarations with attributes.
+    /// The library model's source: Rust declarations with attributes.
     pub text: String,
 }
 
-/// A word that is not known, and the ones that are.
+/// An unrecognised word, and the list of valid words.
 pub type Unknown = (String, &'static [&'static str]);
 
-/// What is wrong with a model that the user wrote.
+/// An error in a user-written library model.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ModelError {
-    /// The line of the model's file.
+    /// The line in the library model's file.
     pub line: u32,
-    /// What is wrong, as a lower-case fragment.
+    /// A description of the error, as a lower-case sentence fragment.
     pub problem: String,
-    /// A word that is not known, and the ones that are.
+    /// The unrecognised word and the list of valid words, if that is the error.
     pub unknown: Option<Unknown>,
 }
 
 impl UserModel {
-    /// Everything that is wrong with it. A model with an error is not used.
+    /// Returns all errors in the library model. A library model with an error is not used.
     #[must_use]
     pub fn errors(&self) -> Vec<ModelError> {
         let ir = in_pool(|| parse_file(&self.text));
@@ -153,13 +154,13 @@ impl UserModel {
     }
 }
 
-/// The attributes of models.
+/// The attributes that a library model may use.
 const ATTRIBUTES: &[&str] = &[
     "lock", "guard", "handle", "hollow", "acquire", "spawn", "in_place", "bounded", "same",
     "element", "put", "take", "clear", "forget", "becomes", "lazy", "version", "yields",
     "replaces", "ends", "cyclic",
 ];
-/// The arguments of those that have some.
+/// The valid arguments of `#[lock(..)]`.
 const LOCK_WORDS: &[&str] = &[
     "mutex",
     "rwlock",
@@ -179,10 +180,11 @@ const ACQUIRE_WORDS: &[&str] = &[
     "iterate",
 ];
 
-/// The words of `#[becomes(..)]`.
+/// The valid arguments of `#[becomes(..)]`.
 const MODE_WORDS: &[&str] = &["exclusive", "shared"];
 
-/// What is wrong with an attribute: a problem, and the unknown word with the known ones.
+/// Validates an attribute. Returns a description of the problem and, for an unrecognised word, that
+/// word and the valid ones.
 fn attribute_problem(attr: &Attr) -> Option<(String, Option<Unknown>)> {
     let words = match attr.name.as_str() {
         "lock" => LOCK_WORDS,
@@ -208,6 +210,7 @@ fn attribute_problem(attr: &Attr) -> Option<(String, Option<Unknown>)> {
             ));
         }
     };
+
     if attr.args.is_empty() {
         return Some((
             format!("`#[{}]` needs one of {}", attr.name, words.join(", ")),
@@ -224,14 +227,16 @@ fn attribute_problem(attr: &Attr) -> Option<(String, Option<Unknown>)> {
     ))
 }
 
-/// Whether an item of a model exists in a version of its library; in the newest where the version is not known.
+/// Returns `true` if an item of a library model exists in the given version of the library. An
+/// unknown version counts as the newest.
 pub(crate) fn exists_in(attrs: &[Attr], version: Option<&Version>) -> bool {
     let newest = Version::new(u64::MAX, 0, 0);
     let required = find(attrs, "version").and_then(requirement);
     required.is_none_or(|required| required.matches(version.unwrap_or(&newest)))
 }
 
-/// `#[version(">=0.13, <0.14")]`: commas split the arguments, quotes surround them.
+/// Parses the requirement in `#[version(">=0.13, <0.14")]`. The arguments arrive split at commas
+/// and still quoted.
 fn requirement(args: &[Name]) -> Option<VersionReq> {
     let text = args.iter().map(Name::as_str).collect::<Vec<_>>().join(",");
     VersionReq::parse(text.trim_matches('"'))
@@ -239,7 +244,7 @@ fn requirement(args: &[Name]) -> Option<VersionReq> {
         .filter(|required| !required.comparators.is_empty())
 }
 
-/// What a model says about a type.
+/// The attributes that a library model gives to a type.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct TypeModel {
     /// `#[lock(family)]`
@@ -252,55 +257,58 @@ pub(crate) struct TypeModel {
     pub(crate) guard: Option<GuardModel>,
     /// `#[handle]`: a task handle whose drop detaches the task.
     pub(crate) handle: bool,
-    /// `#[hollow]`: a value of the type has none of its type arguments in it.
+    /// `#[hollow]`: a value of the type does not contain values of its type arguments.
     pub(crate) hollow: bool,
 }
 
-/// What a model says about a guard type.
+/// The kind of a guard type, according to a library model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum GuardModel {
-    /// It blocks a thread.
+    /// The guard of a lock that blocks the thread.
     Blocking,
-    /// It belongs to a task and may live across an await point.
+    /// The guard of an async lock. It belongs to a task and may be held across an await point.
     Task,
 }
 
-/// What a model says about a function.
+/// The attributes that a library model gives to a function.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct FnModel {
     /// `#[acquire(..)]`
     pub(crate) acquire: Option<AcquireModel>,
-    /// `#[spawn]`: the last argument, a closure or future, runs as a task or thread of its own.
+    /// `#[spawn]`: the last argument, a closure or future, runs as a separate task or thread.
     pub(crate) spawn: bool,
     /// `#[in_place]`: a future argument is polled by the call, or when its result is awaited.
     pub(crate) in_place: bool,
-    /// `#[bounded]`: the future argument is given up after a while: what it waits for is no deadlock.
+    /// `#[bounded]`: the future argument is cancelled after a time limit, so its waits cannot
+    /// deadlock.
     pub(crate) bounded: bool,
     /// `#[same]`: the result is, or leads to, the object of the receiver or first argument.
     pub(crate) same: bool,
-    /// `#[element]`: the result is an element of it.
+    /// `#[element]`: the result is an element of the receiver or first argument.
     pub(crate) element: bool,
-    /// `#[put]`: what the other arguments own is owned by the receiver or first argument from here on.
+    /// `#[put]`: ownership of the other arguments moves into the receiver or first argument.
     pub(crate) put: bool,
-    /// `#[take]`: what the receiver or first argument owned comes out; of `#[element]`, one of several.
+    /// `#[take]`: the contents of the receiver or first argument move into the result. With
+    /// `#[element]`, only one element does.
     pub(crate) take: bool,
-    /// `#[clear]`: the receiver drops what it owns.
+    /// `#[clear]`: the receiver drops its contents.
     pub(crate) clear: bool,
-    /// `#[forget]`: what the argument owns is never dropped.
+    /// `#[forget]`: the argument is never dropped.
     pub(crate) forget: bool,
-    /// `#[drops]`: what its argument owns goes within the call.
+    /// `#[drops]`: the values that the argument owns are dropped during the call.
     pub(crate) drops: bool,
-    /// `#[becomes(..)]`: the guard given is a guard of that mode from here on.
+    /// `#[becomes(..)]`: the guard that is passed in changes to this mode.
     pub(crate) becomes: Option<Mode>,
-    /// `#[yields]`: the result is what the closure yields, the last argument.
+    /// `#[yields]`: the result is the return value of the closure passed as the last argument.
     pub(crate) yields: bool,
-    /// `#[replaces]`: the receiver or first argument, and what else is lent to be changed, holds another value afterwards.
+    /// `#[replaces]`: the receiver or first argument, and any other mutably borrowed argument,
+    /// holds a different value after the call.
     pub(crate) replaces: bool,
-    /// `#[ends]`: the parts of the result are one object.
+    /// `#[ends]`: the parts of the result refer to one object, like the two ends of a channel.
     pub(crate) ends: bool,
-    /// `#[cyclic]`: the closure gets a reference to the object that it builds.
+    /// `#[cyclic]`: the closure receives a reference to the object that it builds.
     pub(crate) cyclic: bool,
-    /// `#[lazy]`: closures and iterators that it is given are kept, and do not run within the call.
+    /// `#[lazy]`: closure and iterator arguments are stored, and do not run during the call.
     pub(crate) lazy: bool,
 }
 
@@ -309,19 +317,21 @@ pub(crate) struct FnModel {
 pub(crate) struct AcquireModel {
     /// `exclusive` or `shared`.
     pub(crate) mode: Mode,
-    /// `try`: never waits, and yields nothing when the lock is not free.
+    /// `try`: never waits, and returns no guard if the lock is taken.
     pub(crate) is_try: bool,
     /// `recursive`: a reader that never queues behind a waiting writer.
     pub(crate) recursive: bool,
-    /// `shard`, `iterate`.
+    /// The extent of the acquisition: `shard`, `iterate`, or by default the whole lock.
     pub(crate) extent: Extent,
-    /// No model says so, but the declaration of a trait whose implementations are locks.
+    /// The lock trait, if the acquisition was inferred from a trait's declaration and not from a
+    /// library model.
     pub(crate) through: Option<TraitLock>,
-    /// No model says so, but the body of a wrapper's method.
+    /// The wrapped lock, if the acquisition was inferred from the body of a wrapper's method and
+    /// not from a library model.
     pub(crate) wraps: Option<WrappedLock>,
 }
 
-/// The lock that a wrapper's method acquires in the end.
+/// The lock that a wrapper's method ultimately acquires.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct WrappedLock {
     pub(crate) lock: TypeId,
@@ -333,9 +343,9 @@ pub(crate) struct WrappedLock {
 pub(crate) struct TraitLock {
     pub(crate) of_trait: TraitId,
     pub(crate) family: LockFamily,
-    /// What the guards of all known implementations are.
+    /// The kind of guard that all known implementations return.
     pub(crate) guard: GuardModel,
-    /// No implementation is known, or they differ.
+    /// `true` if no implementation is known, or if the implementations disagree.
     pub(crate) is_assumed: bool,
 }
 

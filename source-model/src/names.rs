@@ -1,8 +1,8 @@
-//! Names: interned text that is copied, compared and hashed as a number.
+//! Names: interned strings that are copied, compared and hashed as integers.
 //!
-//! Interned text lives as long as the process. Numbers differ from run to run: the order of names is that of their text.
-//! An own table, because the kept-up interners either reserve megabytes up front or need the table at hand to read a
-//! name, and a name here is read wherever text is.
+//! Interned strings live as long as the process. Their numbers differ from run to run, so names are
+//! ordered by their text. The interner is hand-written because the maintained crates either reserve
+//! megabytes up front or need a handle to the table to read a name, and names are read everywhere.
 
 use std::cmp::Ordering;
 use std::fmt;
@@ -13,20 +13,23 @@ use std::sync::{LazyLock, Mutex, OnceLock, PoisonError};
 use hashbrown::HashTable;
 use rustc_hash::FxBuildHasher;
 
-/// Shards of the table: threads that lower files side by side rarely meet.
+/// The number of shards in the table, chosen so that threads lowering files in parallel rarely
+/// contend.
 const N_SHARDS: usize = 32;
-/// Names in the first block; each further block has twice as many as the one before.
+/// The number of names in the first block. Each further block is twice the size of the previous
+/// one.
 const FIRST_BLOCK: u32 = 1 << 10;
-/// Blocks: more than there are numbers.
+/// The number of blocks, enough for every `u32`.
 const N_BLOCKS: usize = 23;
-/// Text is kept in pieces of this size.
+/// The size of the arena chunks in which the strings are stored.
 const ARENA_BYTES: usize = 1 << 14;
 
-/// A name in source text, or a path made of names. Equal texts are equal numbers; the order is that of the texts.
+/// An interned identifier or path. Equal strings have equal numbers, and names are ordered by their
+/// text.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default)]
 pub struct Name(u32);
 
-/// All names of the process.
+/// The process-wide interner.
 struct Names {
     shards: [Mutex<Shard>; N_SHARDS],
     /// The text of each number. A block never moves, so reading takes no lock.
@@ -34,11 +37,11 @@ struct Names {
     next: Mutex<u32>,
 }
 
-/// The names whose hash falls into one part of the table.
+/// One shard of the interner, holding the names whose hash selects it.
 #[derive(Default)]
 struct Shard {
     numbers: HashTable<u32>,
-    /// What is left of the piece that text goes to.
+    /// The unused rest of the current arena chunk.
     arena: &'static mut [u8],
 }
 
@@ -54,30 +57,31 @@ static NAMES: LazyLock<Names> = LazyLock::new(|| {
 });
 
 impl Name {
-    /// The name of a text.
+    /// Interns `text`.
     #[must_use]
     pub fn new(text: &str) -> Name {
         Name(NAMES.intern(text))
     }
 
-    /// Its text.
+    /// Returns the name's text.
     #[must_use]
     pub fn as_str(&self) -> &'static str {
         NAMES.text(self.0)
     }
 
-    /// The name of a text that is a name already.
+    /// Returns the name for `text` if it is already interned.
     pub(crate) fn find(text: &str) -> Option<Name> {
         NAMES.find(text).map(Name)
     }
 }
 
-/// Stands between the name of a variable that a macro binds and the number of the expansion, so that it is no other
-/// variable of its name. It can be part of an identifier, and nobody writes it.
+/// Separates the name of a variable bound by a macro from the number of the expansion, which keeps
+/// it distinct from other variables of that name. The character is valid in identifiers, but does
+/// not occur in real code.
 pub(crate) const EXPANSION_MARK: char = '\u{b7}';
 
 impl Name {
-    /// The name of a variable as it is written.
+    /// Returns a variable's name as written in the source, without the expansion suffix.
     pub(crate) fn as_written(self) -> Name {
         self.as_str()
             .split_once(EXPANSION_MARK)
@@ -85,7 +89,7 @@ impl Name {
     }
 }
 
-/// A path of names.
+/// Joins names into a `::`-separated path.
 pub(crate) fn joined(names: &[Name]) -> Name {
     match names {
         [only] => *only,
@@ -100,7 +104,7 @@ pub(crate) fn joined(names: &[Name]) -> Name {
 
 impl Names {
     fn shard(&self, hash: u64) -> &Mutex<Shard> {
-        // The low bits choose the place within the shard's own table.
+        // Use the high bits, because the low bits select the bucket within the shard's own table.
         &self.shards[(hash >> 48) as usize % N_SHARDS]
     }
 
@@ -136,7 +140,7 @@ impl Names {
         number
     }
 
-    /// The next number, which means `text` from here on.
+    /// Allocates the next number and assigns `text` to it.
     fn number(&self, text: &'static str) -> u32 {
         let number = {
             let mut next = self.next.lock().unwrap_or_else(PoisonError::into_inner);
@@ -163,7 +167,7 @@ impl Names {
     }
 }
 
-/// The block of a number, and its place there.
+/// Returns the block that holds `number`, and the offset within that block.
 fn place(number: u32) -> (usize, usize) {
     let shifted = u64::from(number) + u64::from(FIRST_BLOCK);
     let block = shifted.ilog2() - FIRST_BLOCK.ilog2();
@@ -175,7 +179,7 @@ fn place(number: u32) -> (usize, usize) {
 }
 
 impl Shard {
-    /// Keeps a text for as long as the process runs.
+    /// Copies `text` into storage that lives as long as the process.
     fn keep(&mut self, text: &str) -> &'static str {
         if text.len() > self.arena.len() {
             if text.len() > ARENA_BYTES / 8 {

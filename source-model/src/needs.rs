@@ -1,4 +1,5 @@
-//! Feasible paths through calls: what must be so for a callee to come to an acquisition, and what its caller knows.
+//! Path feasibility across calls: the preconditions under which a callee reaches an acquisition,
+//! checked against the facts known in its caller.
 
 use std::sync::Arc;
 
@@ -10,25 +11,30 @@ use crate::flow::known::{Known, is_plain};
 use crate::locks::{AccessPath, BodyId, Root};
 use crate::substitution::as_called;
 
-/// Facts kept for one acquisition: the outermost branches on the way to it.
+/// The maximum number of facts stored for one acquisition. Those of the outermost branches are
+/// kept.
 const MAX_NEEDS: usize = 4;
-/// Facts about places with more fields than this are not carried to a caller.
+/// The maximum number of fields in a place whose facts are propagated to a caller.
 const MAX_FIELDS: usize = 4;
 
-/// Facts about parameters that hold whenever a body comes to an acquisition; most have none.
+/// The preconditions of an acquisition: facts about parameters that hold whenever the body reaches
+/// it. Most acquisitions have none.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Needs(Option<Arc<Vec<Fact>>>);
 
-/// What is known where a body acquires or calls.
+/// The feasibility information for one acquisition or call in a body.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Feasible {
-    /// What the body needs to come here.
+    /// The preconditions for the body to reach this point.
     here: Needs,
-    /// What callees need for their effects, by body and position; `None` for those that cannot happen.
+    /// The preconditions of the callees' effects, by body and position. `None` marks an effect that
+    /// cannot happen here.
     within: HashMap<(BodyId, u32), Option<Needs>>,
-    /// What must be so for one of several implementations to run; `None` for those that do not.
+    /// The preconditions for each of several implementations to run. `None` marks an implementation
+    /// that cannot run here.
     chosen: HashMap<BodyId, Option<Needs>>,
-    /// The effect of a callee that happens here, where the others have a point of their own.
+    /// The only effect of the callee that happens at this point, if its other effects have points
+    /// of their own.
     only: Option<(BodyId, u32)>,
 }
 
@@ -46,19 +52,19 @@ impl Needs {
             .unwrap_or_default()
     }
 
-    /// Whether the way leads past a flag that lets one through at a time.
+    /// Returns `true` if the path passes a test-and-set flag that admits one caller at a time.
     pub(crate) fn take_flag(&self) -> bool {
         self.facts().iter().any(|fact| fact.claim.is_taken())
     }
 
-    /// Whether the others need all of this, too.
+    /// Returns `true` if `others` contains all of these preconditions.
     pub(crate) fn are_within(&self, others: &Needs) -> bool {
         self.facts()
             .iter()
             .all(|fact| others.facts().contains(fact))
     }
 
-    /// What both need.
+    /// Returns the preconditions that both sets imply.
     pub(crate) fn common(&self, other: &Needs) -> Needs {
         if self.are_within(other) {
             return self.clone();
@@ -90,9 +96,11 @@ impl Needs {
 }
 
 impl Feasible {
-    /// What is known at a point of a body. `None` where that is nothing.
+    /// Returns the feasibility information at a point of `body`, or `None` if the point has no
+    /// preconditions.
     pub(crate) fn at(body: BodyId, known: &Known<'_>) -> Option<Feasible> {
-        // What a closure asks of the variables around it is known where it is called.
+        // A closure's preconditions on captured variables can be checked where the closure is
+        // called.
         let is_known_outside = |fact: &Fact| match &fact.place.root {
             Root::Param { .. } => true,
             Root::Local { body: of, .. } => *of != body,
@@ -105,7 +113,7 @@ impl Feasible {
         })
     }
 
-    /// The same for a point at which a single effect of a callee happens.
+    /// Restricts this point to a single effect of a callee.
     pub(crate) fn only(self, effect: (BodyId, u32)) -> Feasible {
         Feasible {
             only: Some(effect),
@@ -113,7 +121,7 @@ impl Feasible {
         }
     }
 
-    /// Adds what the effects of a callee need, by their positions.
+    /// Adds the preconditions of a callee's effects, given with their positions.
     pub(crate) fn add<'n>(
         &mut self,
         (from, target): (BodyId, BodyId),
@@ -121,7 +129,7 @@ impl Feasible {
         known: &Known<'_>,
         needs: impl Iterator<Item = (u32, &'n Needs)>,
     ) {
-        // Effects of one branch follow each other.
+        // Effects in the same branch are adjacent, so the previous result can often be reused.
         let mut last: Option<(&Needs, Option<Needs>)> = None;
         for (at, needs) in needs {
             last.take_if(|(before, _)| *before != needs);
@@ -136,8 +144,8 @@ impl Feasible {
         }
     }
 
-    /// Notes of which type the receiver, and the parameter that is its type, must be for one of several implementations to
-    /// run.
+    /// Records the type that the receiver, and the type parameter that represents it, must have for
+    /// the implementation `target` to run.
     pub(crate) fn choose(
         &mut self,
         (from, target): (BodyId, BodyId),
@@ -152,6 +160,7 @@ impl Feasible {
         else {
             return;
         };
+
         let callee = as_called(from, target);
         let root = Root::Param {
             body: callee,
@@ -167,11 +176,13 @@ impl Feasible {
             place,
             claim: Claim::of_type(*ty),
         }));
+
         self.chosen
             .insert(target, seen_by_caller(from, callee, call, known, &needs));
     }
 
-    /// What a body needs for an effect of a callee; `None` if that cannot happen here.
+    /// Returns the body's preconditions for an effect of a callee, or `None` if the effect cannot
+    /// happen here.
     pub(crate) fn of_effect(&self, target: BodyId, at: u32) -> Option<Needs> {
         if self.only.is_some_and(|only| only != (target, at)) {
             return None;
@@ -188,7 +199,7 @@ impl Feasible {
         self.here.clone()
     }
 
-    /// Whether any effect of a callee cannot happen.
+    /// Returns `true` if some effect of a callee cannot happen here.
     pub(crate) fn excludes(&self) -> bool {
         self.only.is_some()
             || self
@@ -199,7 +210,8 @@ impl Feasible {
     }
 }
 
-/// A callee's needs as facts about the caller's parameters; `None` if the caller knows better.
+/// Translates a callee's preconditions into facts about the caller's parameters. Returns `None` if
+/// the caller's facts contradict them.
 fn seen_by_caller(
     from: BodyId,
     callee: BodyId,
@@ -224,7 +236,7 @@ fn seen_by_caller(
                 };
                 place
             }
-            // A closure sees the variables of the function that it stands in.
+            // A closure can use the variables of its enclosing function.
             Root::Param { body, .. } | Root::Local { body, .. }
                 if body.function == from.function =>
             {
@@ -232,14 +244,16 @@ fn seen_by_caller(
             }
             _ => continue,
         };
+
         if known
             .claims(&place)
             .any(|claim| claim.contradicts(&fact.claim))
         {
             return None;
         }
+
         let is_own = !matches!(&place.root, Root::Local { body, .. } if *body == from);
-        // What type a field has, no caller says.
+        // No caller knows the concrete type of a field.
         let max_fields = if fact.claim.is_of_type() {
             0
         } else {
@@ -252,10 +266,12 @@ fn seen_by_caller(
             });
         }
     }
+
     Some(Needs::of(open.into_iter()))
 }
 
-/// The caller's place for a parameter of the callee, or a field of it.
+/// Returns the caller's access path for a parameter of the callee, or for a field of that
+/// parameter.
 fn handed(call: &RawCall, index: u32, place: &AccessPath) -> Option<AccessPath> {
     let argument = || call.args.get(index as usize)?.path.as_ref();
     let own = call

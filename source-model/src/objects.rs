@@ -1,6 +1,7 @@
-//! Objects: where locks are made, and into which fields their clones go.
+//! Object identity: where locks are created, and which fields receive clones of them.
 //!
-//! Lowering notes each construction with its body; linking them is done anew in every run.
+//! Lowering records each construction with its body. The constructions are linked again in every
+//! run.
 
 mod holdings;
 mod names;
@@ -23,47 +24,49 @@ use crate::workspace::Workspace;
 
 use std::sync::Arc;
 
-/// A construction in a body: what its fields were given.
+/// An operation in a body that creates an object or stores one in a field.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Construction {
-    /// A struct or variant, by the path of its fields' owner.
+    /// A struct or variant literal. `owner` is the path of the struct or variant.
     Object {
         owner: Name,
-        /// The binding of the body that stands for it.
+        /// The body's binding that holds the object.
         object: Option<u32>,
         fields: Box<[FieldSource]>,
     },
-    /// A value of a type none of whose fields is seen to lead to a lock.
+    /// A value of a type with no field that is known to lead to a lock.
     Plain(Name),
-    /// A function of the workspace makes an object, or gets shared ones.
+    /// A call of a workspace function that creates an object or receives shared ones.
     Call {
         function: u32,
         object: Option<u32>,
         args: Box<[Place]>,
     },
-    /// A field leads elsewhere from here on.
+    /// An assignment that makes a field refer to another object.
     Assigned { field: LockClass, place: Place },
-    /// A semaphore is made for a field.
+    /// The creation of a semaphore for a field.
     Permits { field: LockClass, is_one: bool },
-    /// A field gets a pointer to a lock, which is made for it there or comes from elsewhere.
+    /// The initialization of a field with a pointer to a lock, which is either created there or
+    /// comes from elsewhere.
     Pointer { field: LockClass, is_new: bool },
-    /// What exists already gets a pointer to an object of that type: both as the body names them.
+    /// The storing of a pointer to an object of type `owner` in an existing object. Both access
+    /// paths are in the body's terms.
     Put {
         owner: Name,
         into: AccessPath,
         given: AccessPath,
     },
-    /// The body yields this object.
+    /// The object that the body returns.
     Returned(AccessPath),
-    /// A function is handed around by its name.
+    /// A function that is passed as a value.
     Named(u32),
 }
 
-/// What a field of a new object was given.
+/// The initializer of one field of a new object.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct FieldSource {
     pub(crate) name: Name,
-    /// Whether it is a lock, or a pointer to one.
+    /// `true` if the field is a lock or a pointer to one.
     pub(crate) is_lock: bool,
     pub(crate) place: Place,
 }
@@ -76,12 +79,13 @@ pub(crate) struct Objects {
     holdings: Holdings,
 }
 
-/// How two paths lead to one object.
+/// The certainty with which two access paths lead to the same object.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Meeting {
-    /// Every construction gives both fields the same object.
+    /// Every construction stores the same object in both fields.
     Certain,
-    /// One of them leads back to the object that it started from; in words.
+    /// One path is assumed to lead back to the object it started from. The string describes the
+    /// assumption.
     Assumed(String),
 }
 
@@ -95,7 +99,7 @@ impl Objects {
         }
     }
 
-    /// A body with each lock under the one name of its object.
+    /// Rewrites each lock class in `body` to the canonical class of its object.
     pub(crate) fn named(&self, mut body: RawBody) -> RawBody {
         if self.names.is_empty() {
             return body;
@@ -132,10 +136,11 @@ impl Objects {
 }
 
 impl Workspace {
-    /// Whether two pieces of code that run on their own may mean one object.
+    /// Returns `true` if two locks, referred to by independently running code, may be the same
+    /// object.
     #[must_use]
     pub fn may_be_one_lock(&self, first: &LockRef, second: &LockRef) -> bool {
-        // What callers decide is another lock for each of them.
+        // A lock that the caller supplies is a different lock for each caller.
         let is_open =
             |lock: &LockRef| matches!(lock.class, LockClass::Param { .. }) && lock.path.is_none();
         if is_open(first) || is_open(second) {
@@ -144,7 +149,7 @@ impl Workspace {
         first.class == second.class || self.objects.names.may_be_one(&first.class, &second.class)
     }
 
-    /// How two paths to a lock of one class lead to one object, where they differ.
+    /// Determines whether two different access paths to locks of one class lead to the same object.
     #[must_use]
     pub fn meeting(&self, first: &LockRef, second: &LockRef) -> Option<Meeting> {
         let (Some(path), Some(other)) = (&first.path, &second.path) else {
@@ -157,7 +162,8 @@ impl Workspace {
         }
     }
 
-    /// True if a symbol pattern fits a lock class, or a field that gets a clone of it.
+    /// Returns `true` if `pattern` matches the lock class, or a field that receives a clone of the
+    /// lock.
     #[must_use]
     pub fn has_name(&self, class: &LockClass, pattern: &SymbolPattern) -> bool {
         pattern.matches(&class.to_string())

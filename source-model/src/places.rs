@@ -1,4 +1,4 @@
-//! Places: how fields, elements and tuple parts of a place are named.
+//! Builds the places for the fields, elements and tuple parts of another place.
 
 use std::sync::Arc;
 
@@ -9,10 +9,11 @@ use crate::ir::Name;
 use crate::locks::{AccessPath, LockClass, Projection, Root};
 use crate::types::{Ty, TypeId};
 
-/// A field of a place. `owner` is the type that declares it; a part of a tuple has none.
+/// Returns the place of a field of `base`. `owner` is the type that declares the field, or `None`
+/// for a tuple.
 pub(crate) fn field_of(index: &Index, base: &Place, owner: Option<TypeId>, name: &Name) -> Place {
-    // A wrapper stands for its lock, and the second part of a pair for the element: what iteration with a key or number
-    // yields is what look-up yields.
+    // A wrapper is the same place as its lock. The second part of a pair is the same place as the
+    // element, so that iterating with keys or indices gives the same place as a lookup.
     let is_lock = base.class.is_some() && owner.is_some_and(|ty| index.is_wrapped_lock(ty, *name));
     let is_paired =
         owner.is_none() && *name == "1" && matches!(base.class, Some(LockClass::Element(_)));
@@ -31,7 +32,8 @@ pub(crate) fn field_of(index: &Index, base: &Place, owner: Option<TypeId>, name:
     Place { path, class }
 }
 
-/// A struct made here, by the fields that may lead to a lock. Only one of them can be told from outside.
+/// Returns the place of a struct literal, given its fields that may lead to a lock. The place is
+/// only known if exactly one of those fields has an access path.
 pub(crate) fn holder_of<'a>(fields: impl IntoIterator<Item = (Name, &'a Place)>) -> Place {
     let mut known = fields
         .into_iter()
@@ -46,7 +48,8 @@ pub(crate) fn holder_of<'a>(fields: impl IntoIterator<Item = (Name, &'a Place)>)
     }
 }
 
-/// What a lock guards: another object than the lock, reached through a guard of it.
+/// Returns the place of the data that a lock guards. It is distinct from the lock, and is reached
+/// through a guard.
 pub(crate) fn guarded(mut place: Place) -> Place {
     if let Some(path) = &mut place.path {
         path.projections.push(Projection::Guarded);
@@ -54,7 +57,7 @@ pub(crate) fn guarded(mut place: Place) -> Place {
     place
 }
 
-/// A static of the workspace or a model.
+/// Returns the type and place of a static of the workspace or a library model.
 pub(crate) fn static_of(index: &Index, id: u32) -> (Ty, Place) {
     let data = &index.statics[id as usize];
     let path = AccessPath {
@@ -71,7 +74,7 @@ pub(crate) fn static_of(index: &Index, id: u32) -> (Ty, Place) {
     )
 }
 
-/// An element of a collection.
+/// Returns the place of an element of a collection.
 pub(crate) fn element_of(place: &Place) -> Place {
     let path = place.path.clone().map(|mut path| {
         if path.projections.last() != Some(&Projection::Element) {
@@ -86,7 +89,7 @@ pub(crate) fn element_of(place: &Place) -> Place {
     Place { path, class }
 }
 
-/// The class of a part of a tuple.
+/// Returns the lock class of a part of a tuple.
 fn tuple_part(class: &LockClass, part: &Name) -> LockClass {
     let extended = |name: &Name| Name::from(format!("{name}.{part}"));
     match class {

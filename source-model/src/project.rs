@@ -1,4 +1,5 @@
-//! A workspace as cargo sees it: its packages, their targets, dependencies and features. Nothing is built or run.
+//! A workspace as Cargo sees it: packages with their targets, dependencies and features. Nothing is
+//! built or run.
 
 mod features;
 mod manifest;
@@ -13,12 +14,12 @@ use semver::Version;
 
 use crate::ir::Name;
 
-/// What to load, as given on the command line.
+/// The command-line options that select what to load.
 #[derive(Clone, Debug, Default)]
 pub struct LoadOptions {
     /// `--manifest-path`.
     pub manifest_path: Option<PathBuf>,
-    /// Where the search for a manifest starts when none is given.
+    /// The directory in which the search for a manifest starts if none is given.
     pub dir: PathBuf,
     /// `--features`, each `feature` or `package/feature`.
     pub features: Vec<String>,
@@ -28,39 +29,39 @@ pub struct LoadOptions {
     pub no_default_features: bool,
     /// `--cfg`, each `flag` or `key="value"`.
     pub cfgs: Vec<String>,
-    /// Whether tests, benches and examples are read too, with `test` on.
+    /// `true` if tests, benches and examples are also loaded, with `cfg(test)` enabled.
     pub all_targets: bool,
     /// `--locked`.
     pub locked: bool,
     /// `--offline`.
     pub offline: bool,
-    /// Whether facts of earlier runs are used, and those of this one kept, in a file below the target directory.
+    /// `true` if facts are read from and saved to a cache file under the target directory.
     pub use_cache: bool,
-    /// `CARGO_TARGET_DIR`: where cargo builds, if not where cargo says.
+    /// `CARGO_TARGET_DIR`, which overrides the target directory that Cargo reports.
     pub target_directory: Option<PathBuf>,
 }
 
-/// A workspace: what is analysed as one.
+/// A Cargo workspace, which is the unit of analysis.
 #[derive(Clone, Debug)]
 pub struct Project {
-    /// The folder of the workspace's manifest, with symbolic links resolved.
+    /// The directory of the workspace's manifest, with symbolic links resolved.
     pub root: PathBuf,
-    /// The name of the root package, else of the folder.
+    /// The name of the root package, or of the root directory if there is no root package.
     pub name: String,
     /// The members, sorted by name.
     pub packages: Vec<Package>,
-    /// What the reader should know about how the workspace was read.
+    /// Notes for the user on how the workspace was loaded.
     pub notes: Vec<String>,
-    /// Build scripts that are not analysed.
+    /// The number of build scripts, which are not analysed.
     pub n_build_scripts: usize,
-    /// Where cargo puts what it builds.
+    /// Cargo's target directory.
     pub target_directory: PathBuf,
     /// The newest version of each crate in `Cargo.lock`, by crate name.
     pub locked: BTreeMap<String, Version>,
 }
 
 impl Project {
-    /// A package for each file, without a manifest.
+    /// Creates a project with one package per file, without any manifest.
     pub(crate) fn of_files(root: &Path, files: &[PathBuf], options: &LoadOptions) -> Project {
         let package = |file: &PathBuf| {
             let name = file
@@ -75,7 +76,8 @@ impl Project {
                 edition: Edition::E2021,
             };
             let features_on = options.features.iter().cloned().collect();
-            // No folder stands below the file, so no other file counts as unreached.
+            // The manifest path is below the file itself, so that no other file is counted as
+            // unreached.
             PackageDraft {
                 name,
                 manifest: file.join("Cargo.toml"),
@@ -84,6 +86,7 @@ impl Project {
                 ..PackageDraft::default()
             }
         };
+
         let notes = vec![
             "no target of a package has these files: each is read as a crate of edition 2021"
                 .to_owned(),
@@ -103,27 +106,27 @@ impl Project {
 /// A member of the workspace.
 #[derive(Clone, Debug)]
 pub struct Package {
-    /// Its name as in the manifest.
+    /// The package's name, as written in the manifest.
     pub name: String,
-    /// Cargo's id of it, where cargo has answered.
+    /// Cargo's id for the package, if `cargo metadata` succeeded.
     pub id: Option<String>,
-    /// Its manifest.
+    /// The path of the package's manifest.
     pub manifest: PathBuf,
-    /// Its dependencies, without those of its build script.
+    /// The package's dependencies, excluding build dependencies.
     pub dependencies: Vec<Dependency>,
-    /// The features that are on.
+    /// The enabled features.
     pub features: BTreeSet<String>,
-    /// The features that `default` turns on within the package, whether they are on or not.
+    /// The package's features that `default` enables, whether or not they are currently enabled.
     pub default_features: BTreeSet<String>,
-    /// Its targets: library first, then by kind and name.
+    /// The package's targets, sorted by kind and name with the library first.
     pub targets: Vec<Target>,
-    /// Whether nobody outside the workspace can depend on it: it may not be published, or lacks the description without
-    /// which no registry takes it.
+    /// `true` if no crate outside the workspace can depend on the package: publishing is disabled,
+    /// or it lacks the description that registries require.
     pub is_internal: bool,
 }
 
 impl Package {
-    /// The crate name of the package's library.
+    /// Returns the crate name of the package's library.
     #[must_use]
     pub fn library(&self) -> Option<&str> {
         self.targets
@@ -138,48 +141,48 @@ impl Package {
 pub struct Dependency {
     /// The name that the package's code uses.
     pub extern_name: Name,
-    /// The crate it means.
+    /// The name of the crate that `extern_name` refers to.
     pub crate_name: Name,
 }
 
 /// A crate of a package.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Target {
-    /// Its crate name, with underscores.
+    /// The target's crate name, with hyphens replaced by underscores.
     pub crate_name: Name,
-    /// What it is.
+    /// The kind of target.
     pub kind: TargetKind,
-    /// Its root file.
+    /// The target's root source file.
     pub root: PathBuf,
-    /// Its edition.
+    /// The target's edition.
     pub edition: Edition,
 }
 
-/// What a target is.
+/// The kind of a Cargo target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum TargetKind {
-    /// A library of any crate type but a procedural macro.
+    /// A library of any crate type other than a procedural macro.
     Lib,
     /// A procedural macro.
     ProcMacro,
     /// A binary.
     Bin,
-    /// A file of `tests/`.
+    /// An integration test in `tests/`.
     Test,
-    /// A file of `benches/`.
+    /// A benchmark in `benches/`.
     Bench,
-    /// A file of `examples/`.
+    /// An example in `examples/`.
     Example,
 }
 
 impl TargetKind {
-    /// Whether other targets of the package can name it.
+    /// Returns `true` if the package's other targets can use this target as a crate.
     #[must_use]
     pub fn is_library(self) -> bool {
         matches!(self, TargetKind::Lib | TargetKind::ProcMacro)
     }
 
-    /// Whether all of it is test code.
+    /// Returns `true` if the whole target counts as test code.
     #[must_use]
     pub fn is_test(self) -> bool {
         matches!(
@@ -192,7 +195,7 @@ impl TargetKind {
 /// A Rust edition.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Edition {
-    /// 2015, which a manifest without an edition means.
+    /// 2015, the default for a manifest without an edition.
     #[default]
     E2015,
     /// 2018.
@@ -214,16 +217,16 @@ impl Edition {
     }
 }
 
-/// Why a workspace could not be loaded; completes "failed to load: ...".
+/// The reason why a workspace could not be loaded. The message completes "failed to load: ...".
 #[derive(Debug, thiserror::Error)]
 pub enum LoadError {
-    /// Neither the folder nor one above it has a manifest.
+    /// Neither the directory nor any of its ancestors contains a manifest.
     #[error("no Cargo.toml in `{0}` or any folder above it; give one with --manifest-path")]
     NoManifest(PathBuf),
-    /// `--manifest-path` names nothing.
+    /// The path given with `--manifest-path` does not exist.
     #[error("the manifest `{0}` does not exist; --manifest-path takes the path of a Cargo.toml")]
     ManifestMissing(PathBuf),
-    /// `--manifest-path` names a folder.
+    /// The path given with `--manifest-path` is a directory.
     #[error("`{folder}` is a folder; --manifest-path takes a file, such as `{file}`", folder = .0.display(), file = .0.join("Cargo.toml").display())]
     ManifestIsFolder(PathBuf),
     /// The manifest cannot be read.
@@ -231,7 +234,7 @@ pub enum LoadError {
     ManifestUnreadable {
         /// The manifest.
         path: PathBuf,
-        /// What the system says.
+        /// The underlying I/O error.
         source: std::io::Error,
     },
     /// The manifest is not TOML.
@@ -239,7 +242,7 @@ pub enum LoadError {
     ManifestBroken {
         /// The manifest.
         path: PathBuf,
-        /// What the parser says.
+        /// The parser's error message.
         message: String,
     },
     /// There is nothing to analyse.
@@ -249,7 +252,7 @@ pub enum LoadError {
     NoPackages {
         /// The manifest.
         path: PathBuf,
-        /// What was said on the way, empty or from a new line on.
+        /// The notes collected while loading, each preceded by a newline. May be empty.
         detail: String,
     },
     /// `--features` names a feature that no package has.
@@ -257,7 +260,8 @@ pub enum LoadError {
     UnknownFeature(String),
 }
 
-/// Finds the workspace of the manifest given, or of the nearest one above the folder.
+/// Loads the workspace of the given manifest, or of the nearest manifest in or above the start
+/// directory.
 pub(crate) fn discover(options: &LoadOptions) -> Result<Project, LoadError> {
     let path = find_manifest(options)?;
     let text = std::fs::read_to_string(&path).map_err(|source| LoadError::ManifestUnreadable {
@@ -309,23 +313,24 @@ fn parse_manifest(path: &Path, text: &str) -> Result<toml::Table, LoadError> {
         })
 }
 
-/// A workspace as its manifests describe it, before features decide.
+/// A workspace as its manifests describe it, before features are resolved.
 struct Draft {
     root: PathBuf,
-    /// As cargo says; by default `target` in the root.
+    /// The target directory that Cargo reports. `None` means `target` under the root.
     target_directory: Option<PathBuf>,
     packages: Vec<PackageDraft>,
     notes: Vec<String>,
 }
 
-/// A package with everything that features may turn on.
+/// A package before feature resolution, with all its optional dependencies and targets.
 #[derive(Default)]
 struct PackageDraft {
     name: String,
     id: Option<String>,
     manifest: PathBuf,
     dependencies: Vec<DependencyDraft>,
-    /// Every feature and what it turns on, implicit ones of optional dependencies included.
+    /// Every feature with the entries it enables, including the implicit features of optional
+    /// dependencies.
     features: std::collections::BTreeMap<String, Vec<String>>,
     features_on: BTreeSet<String>,
     targets: Vec<(Target, Vec<String>)>,
@@ -343,7 +348,7 @@ impl PackageDraft {
     }
 }
 
-/// A dependency as a manifest writes it.
+/// A dependency as written in a manifest.
 struct DependencyDraft {
     package: String,
     rename: Option<String>,
@@ -354,7 +359,7 @@ struct DependencyDraft {
 }
 
 impl DependencyDraft {
-    /// The key in the manifest, by which features name it.
+    /// Returns the dependency's key in the manifest, which is the name that features refer to.
     fn key(&self) -> &str {
         self.rename.as_deref().unwrap_or(&self.package)
     }
@@ -373,6 +378,7 @@ fn finish(draft: Draft, options: &LoadOptions) -> Project {
         .iter()
         .map(|package| dependencies(package, &draft.packages, options))
         .collect();
+
     let mut packages = Vec::new();
     for (mut package, dependencies) in draft.packages.into_iter().zip(dependencies) {
         let targets = targets(&package, options, &mut notes);
@@ -396,6 +402,7 @@ fn finish(draft: Draft, options: &LoadOptions) -> Project {
             is_internal,
         });
     }
+
     let given = options.target_directory.clone().or(draft.target_directory);
     let target_directory = given.unwrap_or_else(|| draft.root.join("target"));
     let locked = locked_versions(&draft.root);
@@ -410,7 +417,8 @@ fn finish(draft: Draft, options: &LoadOptions) -> Project {
     }
 }
 
-/// What `Cargo.lock` says; nothing where there is none, or none that can be read.
+/// Returns the newest version of each crate in `Cargo.lock`. The map is empty if the file is
+/// missing or unreadable.
 fn locked_versions(root: &Path) -> BTreeMap<String, Version> {
     let text = std::fs::read_to_string(root.join("Cargo.lock")).unwrap_or_default();
     let table: toml::Table = text.parse().unwrap_or_default();

@@ -1,7 +1,9 @@
-//! The prover: all that code may run, and all that it surely can. `docs/doubts.md` has the rules.
+//! The prover, which computes everything that code may run and everything that it definitely can
+//! run. `docs/doubts.md` has the rules.
 //!
-//! Summaries follow the calls that are resolved, which is right for a lint and proves no absence. The prover lowers
-//! functions again, with a trace, and follows what types allow as well. A way that it cannot follow is a doubt.
+//! Summaries follow only resolved calls, which suits a lint but cannot prove that something never
+//! happens. The prover lowers functions again with a trace, and also follows every call that the
+//! types allow. A path that it cannot follow becomes a doubt.
 
 mod calls;
 mod candidates;
@@ -39,90 +41,96 @@ pub use live::LiveCall;
 use lowered::Lowered;
 use unread::Unread;
 
-/// Answers questions of absence and presence about one workspace, and keeps what it has read for the next one.
+/// Answers queries about what the code of one workspace can and cannot reach. Lowered functions are
+/// cached between queries.
 pub struct Prover<'w> {
     workspace: &'w Workspace,
     index: Index,
     processes: Processes,
     unread: OnceCell<Unread>,
-    /// Functions of the workspace and of the models, by their bare names.
+    /// The functions of the workspace and the library models, by unqualified name.
     by_name: HashMap<Name, Vec<FnId>>,
-    /// The function in which each acquisition stands.
+    /// The function that contains each acquisition.
     acquired_in: HashMap<Span, FnId>,
     lowered: RefCell<HashMap<FnId, Rc<Lowered>>>,
     events: RefCell<HashMap<Node, Rc<[Event]>>>,
 }
 
-/// A question of absence: can some functions come to a goal?
+/// A reachability query: can any of the given functions reach a goal?
 #[derive(Clone, Copy)]
 pub struct Question<'a> {
-    /// The functions.
+    /// The functions from which the search starts.
     pub functions: &'a [&'a Function],
-    /// An acquisition of a lock: only what they or their callees run under a guard of that lock counts.
+    /// If set, only code that the functions or their callees run while holding this acquisition's
+    /// lock is searched.
     pub under: Option<&'a Acquisition>,
-    /// The thing that must not happen.
+    /// The event that must not happen.
     pub goal: Goal<'a>,
-    /// True for what somebody vouches for: it is not followed.
+    /// Returns `true` for a step that the user vouches for. Such a step is not followed.
     pub is_assumed: &'a dyn Fn(&Subject) -> bool,
 }
 
-/// The thing that a question of absence is about.
+/// The event that a reachability query searches for.
 #[derive(Clone, Copy)]
 pub enum Goal<'a> {
     /// A wait for the lock of this acquisition.
     Lock(&'a Acquisition),
-    /// The same, unless the guard that is held lets it pass: a reader of a map, a re-entrant lock.
+    /// A wait for the lock of this acquisition, unless the held guard permits it, as for a reader
+    /// of a map or a re-entrant lock.
     Reentry(&'a Acquisition),
-    /// A wait for any lock, on a way that the lock graph lacks.
+    /// A wait for any lock, on a call path that is missing from the lock graph.
     HiddenOrder,
-    /// A call that fits.
+    /// A call that matches the predicate.
     Call(&'a dyn Fn(&Subject) -> bool),
-    /// The same under a guard of the functions themselves, not one that a callee acquires.
+    /// A matching call under a guard that the queried functions acquire themselves, not one that a
+    /// callee acquires.
     CallUnderOwnGuard(&'a dyn Fn(&Subject) -> bool),
-    /// The same, also in the tasks that are started on the way.
+    /// A matching call, including calls in the tasks that are spawned along the path.
     CallInAnyTask(&'a dyn Fn(&Subject) -> bool),
     /// An await point, or a wait for another task.
     Suspension,
-    /// A future that the functions make and may never poll.
+    /// A future that the functions create and may never poll.
     LostFuture,
-    /// A guard that the functions may drop where they acquire it.
+    /// A guard that the functions may drop immediately after acquiring it.
     LostGuard,
-    /// Nothing but code of the functions that was not read.
+    /// Code in the queried functions that was not analysed.
     Unread,
 }
 
-/// The answer to a question of absence. Without a doubt it is no.
+/// The result of a reachability query. If there are no doubts, the goal is unreachable.
 #[derive(Clone, Debug, Default)]
 pub struct Answer {
-    /// The ways on which the goal may be reached, the shortest first.
+    /// The call paths on which the goal may be reached, shortest first.
     pub doubts: Vec<Doubt>,
-    /// One of them ends at an acquisition of the very lock class of the goal.
+    /// `true` if one of the doubts ends at an acquisition of exactly the goal's lock class.
     pub reaches_lock: bool,
-    /// Paths of all functions that were looked into.
+    /// The paths of all functions that were searched.
     pub followed: BTreeSet<Name>,
-    /// Code on the way that was not read as its predicate does not hold, vouched for or not.
+    /// The code along the search that was skipped because its `cfg` predicate is false, whether or
+    /// not the user vouches for it.
     pub left_out: Vec<DoubtStep>,
 }
 
-/// A way that may lead to the goal.
+/// A call path that may lead to the goal.
 #[derive(Clone, Debug)]
 pub struct Doubt {
-    /// The reason, as a lower-case fragment about the last step.
+    /// The reason, as a lower-case sentence fragment about the last step.
     pub message: String,
-    /// From the function asked about to where the way ends or is lost; at least one.
+    /// The steps from the queried function to where the path ends or cannot be followed. Never
+    /// empty.
     pub steps: Vec<DoubtStep>,
-    /// The step whose assumption discharges it and little else.
+    /// The step that the user can vouch for to dismiss this doubt while assuming little else.
     pub to_vouch_for: Subject,
 }
 
-/// A call on the way, or code that was not read.
+/// A step of a doubt: a call, or code that was not analysed.
 #[derive(Clone, Debug)]
 pub struct DoubtStep {
-    /// The place.
+    /// The step's source location.
     pub span: Span,
-    /// Path of the function or static around it.
+    /// The path of the enclosing function or static.
     pub item: Name,
-    /// The name by which somebody can vouch for it.
+    /// The name by which the user can vouch for the step.
     pub subject: Subject,
 }
 
@@ -131,28 +139,30 @@ pub struct DoubtStep {
 pub enum Subject {
     /// A callee, a macro with its `!`, a variable or field, or a keyword such as `loop`.
     Call {
-        /// As it is written.
+        /// The name as written in the source.
         name: Name,
         /// The callee's path, where that is known.
         path: Option<Name>,
     },
-    /// Code that other builds have.
+    /// Code that is only compiled in other configurations.
     Cfg {
-        /// The name of its crate.
+        /// The name of the crate that contains the code.
         krate: Name,
-        /// The predicate of those builds.
+        /// The `cfg` predicate that enables the code.
         predicate: CfgExpr,
     },
 }
 
 impl<'w> Prover<'w> {
-    /// Reads the definitions of a workspace again; functions are read when a question comes to them.
+    /// Creates a prover by indexing the workspace's definitions again. Functions are lowered when a
+    /// query first reaches them.
     #[must_use]
     pub fn of(workspace: &'w Workspace) -> Prover<'w> {
         let (index, unread) = (
             in_pool(|| Index::build(&workspace.sources)),
             OnceCell::new(),
         );
+
         let mut by_name: HashMap<Name, Vec<FnId>> = HashMap::default();
         for (at, data) in index.fns.iter().enumerate() {
             by_name
@@ -160,6 +170,7 @@ impl<'w> Prover<'w> {
                 .or_default()
                 .push(FnId(position(at)));
         }
+
         let mut acquired_in = HashMap::default();
         for body in workspace.bodies() {
             let acquired = body
@@ -168,6 +179,7 @@ impl<'w> Prover<'w> {
                 .filter(|point| matches!(point.kind, PointKind::Acquire(_)));
             acquired_in.extend(acquired.map(|point| (point.span, FnId(body.id.function))));
         }
+
         Prover {
             processes: Processes::of(&workspace.sources.project.packages),
             workspace,
@@ -180,19 +192,19 @@ impl<'w> Prover<'w> {
         }
     }
 
-    /// Searches all that the functions may run.
+    /// Answers a query by searching all code that its functions may run.
     #[must_use]
     pub fn answer(&self, question: Question<'_>) -> Answer {
         search::answer(self, question)
     }
 
-    /// One acquisition of each lock that the functions or their callees hold.
+    /// Returns one acquisition of each lock that the functions or their callees hold.
     #[must_use]
     pub fn guards_within(&self, functions: &[&Function]) -> Vec<Arc<Acquisition>> {
         search::guards_within(self, functions)
     }
 
-    /// The paths of all functions of a bare name, in the workspace and in the models.
+    /// Returns the paths of all functions called `name` in the workspace and the library models.
     pub fn paths_named(&self, name: &str) -> impl Iterator<Item = Name> {
         self.named(Name::new(name))
             .map(|function| self.index.fn_data(function).path)
@@ -204,7 +216,7 @@ impl<'w> Prover<'w> {
 }
 
 impl Workspace {
-    /// True if a predicate holds for the crate of that name.
+    /// Returns `true` if a `cfg` predicate holds for the crate called `krate`.
     #[must_use]
     pub fn is_on(&self, krate: Name, predicate: &CfgExpr) -> bool {
         self.sources
@@ -213,7 +225,7 @@ impl Workspace {
             .any(|source| source.name == krate && source.cfg.matches(predicate))
     }
 
-    /// The default features that are off here, each with its package.
+    /// Returns the default features that are disabled in this run, each with its package.
     pub fn default_features_off(&self) -> impl Iterator<Item = (&str, &str)> {
         self.sources.project.packages.iter().flat_map(|package| {
             let off = package.default_features.difference(&package.features);
@@ -221,7 +233,7 @@ impl Workspace {
         })
     }
 
-    /// The models that the user wrote.
+    /// Returns the user-written library models.
     #[must_use]
     pub fn user_models(&self) -> &[crate::UserModel] {
         &self.sources.models

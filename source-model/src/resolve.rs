@@ -1,4 +1,5 @@
-//! Name resolution: what a path means in a module, through `use`, globs, preludes, block scopes and crate names.
+//! Name resolution: resolves a path in a module through `use` declarations, globs, preludes, block
+//! scopes and crate names.
 
 use std::sync::{Mutex, PoisonError};
 
@@ -9,15 +10,16 @@ use crate::ir::{Name, PathRef, UseLeaf};
 use crate::project::Edition;
 use crate::types::{TraitId, TypeId, segment_names};
 
-/// `use` chains longer than this are not followed: they are cycles.
+/// The maximum length of a `use` chain. Longer chains are treated as cycles.
 const MAX_DEPTH: u32 = 16;
-/// What it takes of that to find a name in its own module.
+/// The part of `MAX_DEPTH` that looking up a name in its own module uses.
 const LOOKUP_DEPTH: u32 = 2;
 
-/// Shards of the memo: threads that infer in parallel rarely meet.
+/// The number of shards in the memo, chosen so that threads inferring types in parallel rarely
+/// contend.
 const N_SHARDS: usize = 64;
 
-/// What a look-up answered: globs make the same question expensive each time.
+/// Memoized name lookups. With glob imports, repeating a lookup is expensive.
 #[derive(Debug)]
 pub(crate) struct ResolveMemo {
     shards: [Mutex<Answers>; N_SHARDS],
@@ -59,12 +61,12 @@ impl ResolveMemo {
     }
 }
 
-/// Which namespace a name is looked up in.
+/// The namespace in which a name is looked up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Namespace {
     Types,
     Values,
-    /// Macros of crates outside the workspace: those of the workspace are expanded.
+    /// Macros of external crates. The workspace's own macros are expanded instead.
     Macros,
 }
 
@@ -78,14 +80,15 @@ impl Namespace {
     }
 }
 
-/// A definition, and how many segments of the path it took to reach it.
+/// A definition, with the number of path segments that were consumed to reach it.
 pub(crate) struct Resolved {
     pub(crate) def: Def,
     pub(crate) n_used: usize,
 }
 
 impl Index {
-    /// Resolves as many segments as name modules and definitions; `Type::method` stops at `Type`.
+    /// Resolves the longest prefix of `segments` that names modules and definitions. `Type::method`
+    /// stops at `Type`.
     pub(crate) fn resolve(
         &self,
         module: ModuleId,
@@ -95,7 +98,7 @@ impl Index {
         self.resolve_at(module, segments, namespace, 0)
     }
 
-    /// What a written path means: one that starts with `::` starts with a crate's name.
+    /// Resolves a written path. A path that starts with `::` starts with a crate's name.
     pub(crate) fn resolve_path(
         &self,
         module: ModuleId,
@@ -119,6 +122,7 @@ impl Index {
         if depth > MAX_DEPTH {
             return None;
         }
+
         let first = segments.first()?;
         let here = if segments.len() == 1 {
             namespace
@@ -143,7 +147,8 @@ impl Index {
             "super" => self.resolve_super(module, segments, namespace, depth),
             _ => {
                 let ask = || self.lookup(module, first, here, depth);
-                // Only questions from outside are kept: within a chain the depth decides too.
+                // Only top-level lookups are memoized, because the result of a nested lookup also
+                // depends on the depth.
                 let def = match &self.memo {
                     Some(memo) if depth == 0 => memo.answer(module, here, first, ask),
                     _ => ask(),
@@ -174,7 +179,7 @@ impl Index {
         self.walk(Def::Module(at), segments, n_supers, namespace, depth)
     }
 
-    /// Follows the rest of a path from a definition.
+    /// Resolves the remaining segments of a path, starting from the definition `start`.
     fn walk(
         &self,
         start: Def,
@@ -210,6 +215,7 @@ impl Index {
                 }
             };
         }
+
         Some(Resolved {
             def,
             n_used: segments.len(),
@@ -227,7 +233,8 @@ impl Index {
         Some(Def::Variant(ty, u32::try_from(found).ok()?))
     }
 
-    /// A path that starts with a crate name. Curated models come first; what no crate defines is `Outside`.
+    /// Resolves a path that starts with a crate name. Curated library models take precedence, and
+    /// an item that no indexed crate defines is `Outside`.
     fn resolve_extern(
         &self,
         module: ModuleId,
@@ -243,6 +250,7 @@ impl Index {
         {
             return Some(own);
         }
+
         let meant = krate.externs.get(first).unwrap_or(first);
         let mut known =
             krate.externs.contains_key(first) || matches!(first.as_str(), "std" | "core" | "alloc");
@@ -253,7 +261,9 @@ impl Index {
                 return from_root;
             }
         }
-        // Where the look-up in the module was cut short, the name may well be one of its own.
+
+        // If the depth limit cut the module lookup short, the name may still be local to the
+        // module.
         if !known && (segments.len() == 1 || depth + LOOKUP_DEPTH > MAX_DEPTH) {
             return None;
         }
@@ -268,7 +278,7 @@ impl Index {
         })
     }
 
-    /// The crate outside the workspace that a macro's path or import leads to.
+    /// Returns the external crate that a macro's path or import refers to.
     pub(crate) fn home_of_macro(&self, module: ModuleId, path: &[Name]) -> Option<Name> {
         match self.resolve(module, path, Namespace::Macros)?.def {
             Def::Outside(path) => path.split("::").next().map(Name::from),
@@ -276,7 +286,7 @@ impl Index {
         }
     }
 
-    /// The nearest module that is not a block scope.
+    /// Returns the nearest enclosing module that is not a block scope.
     fn named_module(&self, module: ModuleId) -> ModuleId {
         let data = self.module(module);
         match data.parent {
@@ -285,7 +295,8 @@ impl Index {
         }
     }
 
-    /// A name as seen from within a module: block scopes outwards, then the module, then the prelude.
+    /// Looks up a name from inside a module: in the block scopes from the inside out, then in the
+    /// module, then in the prelude.
     fn lookup(
         &self,
         module: ModuleId,
@@ -304,6 +315,7 @@ impl Index {
                 _ => break,
             }
         }
+
         let krate = self.crate_of(module);
         if krate.externs.contains_key(name) && namespace == Namespace::Types {
             return None;
@@ -331,7 +343,7 @@ impl Index {
         })
     }
 
-    /// A name of a module itself: its items, its imports, its globs.
+    /// Looks up a name in one module only: in its items, then its imports, then its globs.
     fn lookup_in(
         &self,
         module: ModuleId,
@@ -342,6 +354,7 @@ impl Index {
         if depth > MAX_DEPTH {
             return None;
         }
+
         let data = self.module(module);
         if let Some(def) = data
             .names
@@ -372,7 +385,8 @@ impl Index {
             .then_some(resolved.def)
     }
 
-    /// A `use` path: from the module (or the crate root in edition 2015), never through the import itself.
+    /// Resolves a `use` path from the module (or from the crate root in edition 2015), never
+    /// through the import itself.
     fn resolve_use(
         &self,
         module: ModuleId,
@@ -383,12 +397,14 @@ impl Index {
         if depth > MAX_DEPTH {
             return None;
         }
+
         let first = leaf.path.first()?;
         let names_itself = !leaf.glob && leaf.alias == *first;
         let krate = self.crate_of(module);
         if leaf.absolute && krate.edition != Edition::E2015 {
             return self.resolve_extern(module, &leaf.path, namespace, depth);
         }
+
         if names_itself && !matches!(first.as_str(), "crate" | "self" | "super") {
             let own = self.module(module).names.get(first).and_then(|defs| {
                 defs.iter()
@@ -401,6 +417,7 @@ impl Index {
                 return self.resolve_extern(module, &leaf.path, namespace, depth);
             }
         }
+
         let is_relative = matches!(first.as_str(), "self" | "super");
         let at = if krate.edition == Edition::E2015 && !is_relative {
             krate.root
@@ -421,7 +438,7 @@ impl Index {
         if leaf.path.is_empty() {
             return None;
         }
-        // A glob of a `super` or sibling that globs back would loop; the depth ends it.
+        // Modules that glob-import each other would recurse forever. The depth limit stops that.
         let resolved = self.resolve_use(module, leaf, Namespace::Types, depth + 3)?;
         if resolved.n_used != leaf.path.len() {
             return None;
@@ -435,7 +452,7 @@ impl Index {
         }
     }
 
-    /// The struct or enum that a path names, through aliases of plain types.
+    /// Returns the struct or enum that a path names, following aliases of plain paths.
     pub(crate) fn type_of_path(
         &self,
         module: ModuleId,
@@ -445,11 +462,13 @@ impl Index {
         if depth > MAX_DEPTH {
             return None;
         }
+
         let names = segment_names(path);
         let resolved = self.resolve_path(module, path, Namespace::Types)?;
         if resolved.n_used != names.len() {
             return None;
         }
+
         match resolved.def {
             Def::Type(ty) => Some(ty),
             Def::Alias(alias) => {
@@ -465,7 +484,7 @@ impl Index {
         }
     }
 
-    /// True if a module has a trait under its own name.
+    /// Returns `true` if the trait's own name is in scope in `module`.
     pub(crate) fn names_trait(&self, module: ModuleId, of_trait: TraitId) -> bool {
         let name = Name::new(
             self.trait_data(of_trait)
@@ -477,7 +496,8 @@ impl Index {
         self.resolve(module, &[name], Namespace::Types).is_some()
     }
 
-    /// True if a module imports a trait under any name or none, itself or through globs.
+    /// Returns `true` if `module` imports the trait, directly or through globs, under any name or
+    /// as `_`.
     pub(crate) fn imports_trait(&self, module: ModuleId, of_trait: TraitId) -> bool {
         let (mut open, mut seen) = (vec![module], Vec::new());
         while let Some(at) = open.pop() {
@@ -485,6 +505,7 @@ impl Index {
                 continue;
             }
             seen.push(at);
+
             let data = self.module(at);
             let imported = |leaf| self.import(at, leaf, Namespace::Types, 0);
             if data
@@ -504,7 +525,7 @@ impl Index {
         false
     }
 
-    /// The trait that a path names.
+    /// Returns the trait that a path names.
     pub(crate) fn trait_of(&self, module: ModuleId, path: &PathRef) -> Option<TraitId> {
         let names = segment_names(path);
         let resolved = self.resolve_path(module, path, Namespace::Types)?;

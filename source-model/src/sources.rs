@@ -1,4 +1,5 @@
-//! All files of a workspace, parsed once each, and how every crate mounts them as modules.
+//! Loads all files of a workspace, parsing each once, and records the module tree that each crate
+//! builds from them.
 
 mod edited;
 mod memory;
@@ -22,7 +23,7 @@ use crate::span::{FileId, TextRange};
 
 use mount::{Loaded, Place};
 
-/// Stack of the threads that parse: nested code is parsed and lowered by recursion.
+/// The stack size of the parser threads. Nested code is parsed and lowered recursively.
 const STACK_BYTES: usize = 64 << 20;
 
 /// The files of a workspace and its crates.
@@ -30,63 +31,64 @@ const STACK_BYTES: usize = 64 << 20;
 pub struct Sources {
     /// The workspace.
     pub project: Arc<Project>,
-    /// Every file that a crate mounts, sorted by path; `FileId` is the position.
+    /// Every file that belongs to a crate, sorted by path. A `FileId` is an index into this list.
     pub files: Vec<SourceFile>,
     /// The crates, in the order of packages and targets.
     pub crates: Vec<CrateSource>,
-    /// Files that are named by a target or `mod` item and could not be read, sorted by path.
+    /// The files that a target or `mod` item names but that could not be read, sorted by path.
     pub unread: Vec<Unread>,
-    /// `.rs` files below the packages' `src` folders that no crate mounts.
+    /// The number of `.rs` files under the packages' `src` directories that belong to no crate.
     pub n_unreached_files: usize,
-    /// `mod x;` items whose predicate does not hold.
+    /// The number of `mod x;` items whose `cfg` predicate is false.
     pub n_cfg_skipped_modules: usize,
-    /// Models that the user wrote.
+    /// The user-written library models.
     pub(crate) models: Arc<[UserModel]>,
-    /// Conditions that are switched off.
+    /// The deadlock conditions that are disabled.
     pub(crate) ignored: Ignored,
-    /// What earlier runs have kept.
+    /// The cache of results from earlier runs.
     cache: Arc<Cache>,
-    /// The macros that its files define.
+    /// The macros defined in the workspace's files.
     pub(crate) macros: Arc<Macros>,
 }
 
-/// A file.
+/// A source file of the workspace.
 #[derive(Clone, Debug)]
 pub struct SourceFile {
-    /// Relative to the workspace root, with `/`; may start with `../`.
+    /// The path relative to the workspace root, with `/` as separator. May start with `../`.
     pub path: String,
-    /// The file on disk, symbolic links resolved.
+    /// The absolute path, with symbolic links resolved.
     pub absolute: PathBuf,
-    /// Its text, once someone has asked for it. Findings are few, and so are the files that they quote.
+    /// The file's text, loaded on first use. Only the few files that findings quote need it.
     text: OnceLock<Arc<str>>,
-    /// What is known of it without its items.
+    /// The information about the file that is available without decoding its items.
     pub outline: Outline,
-    /// What it says.
+    /// The file's lowered items, in encoded form.
     facts: EncodedFile,
-    /// What that was derived from.
+    /// The cache key of the inputs from which `facts` was derived.
     key: Key,
-    /// Whether an earlier run has derived it.
+    /// `true` if the file's facts were loaded from the cache.
     pub is_kept: bool,
 }
 
-/// A crate: a target with the files that its modules are in.
+/// A crate: a Cargo target together with the files of its modules.
 #[derive(Clone, Debug)]
 pub struct CrateSource {
-    /// Its crate name.
+    /// The crate's name.
     pub name: Name,
-    /// Position of its package in the project.
+    /// The index of the crate's package in the project.
     pub package: usize,
-    /// What it is.
+    /// The kind of target.
     pub kind: TargetKind,
-    /// Its edition.
+    /// The crate's edition.
     pub edition: Edition,
-    /// The options that are on for it.
+    /// The `cfg` options enabled for the crate.
     pub cfg: CfgSet,
-    /// Its root file.
+    /// The crate's root file.
     pub root: FileId,
     /// The file of each `mod x;` item, by the item's file and range.
     pub module_files: HashMap<(FileId, TextRange), FileId>,
-    /// Where each file stands in the crate's module tree; decides where its own modules are looked for.
+    /// Each file's position in the crate's module tree, which determines where its submodules are
+    /// searched for.
     places: HashMap<FileId, Place>,
 }
 
@@ -97,7 +99,7 @@ pub struct Unread {
     pub path: String,
     /// The line at which reading failed.
     pub line: u32,
-    /// Why, as a lower-case fragment.
+    /// The reason, as a lower-case sentence fragment.
     pub reason: String,
 }
 
@@ -108,20 +110,20 @@ impl CrateSource {
 }
 
 impl SourceFile {
-    /// Its text, read again from disk unless it was given in memory.
+    /// Returns the file's text. It is read from disk again unless it was supplied in memory.
     #[must_use]
     pub fn text(&self) -> &str {
         self.text
             .get_or_init(|| mount::read_text(&self.absolute).unwrap_or_default().into())
     }
 
-    /// The bytes of its text that a range covers.
+    /// Returns the byte range in the file's text that `range` covers.
     #[must_use]
     pub fn bytes(&self, range: TextRange) -> std::ops::Range<usize> {
         crate::tokens::byte_range(self.text(), range)
     }
 
-    /// Its items, decoded for as long as the caller keeps them.
+    /// Decodes the file's items. The result is not cached.
     pub(crate) fn items(&self) -> Vec<Item> {
         self.facts.items()
     }
@@ -130,12 +132,13 @@ impl SourceFile {
 impl Sources {
     /// Finds the workspace and loads every file of its crates.
     pub fn load(options: &LoadOptions) -> Result<Sources, LoadError> {
-        // The models are parsed while cargo answers.
+        // Parse the library models while `cargo metadata` runs.
         let (project, _) = in_pool(|| rayon::join(|| discover(options), parsed_models));
         Ok(Sources::of_project(project?, options))
     }
 
-    /// Loads files that belong to no package, each as the root of a crate of edition 2021. Paths have no symbolic links.
+    /// Loads files that belong to no package, each as the root of an edition 2021 crate. The paths
+    /// must not contain symbolic links.
     #[must_use]
     pub fn of_files(root: &Path, files: &[PathBuf], options: &LoadOptions) -> Sources {
         Sources::of_project(
@@ -147,7 +150,7 @@ impl Sources {
         )
     }
 
-    /// Loads every file of a known workspace's crates.
+    /// Loads every file of the crates of an already discovered workspace.
     #[must_use]
     pub fn of_project(project: Project, options: &LoadOptions) -> Sources {
         let cfgs: Vec<CfgSet> = project
@@ -167,6 +170,7 @@ impl Sources {
             .iter()
             .map(|(package, target)| (target.root.clone(), &cfgs[*package]))
             .collect();
+
         let cache = if options.use_cache {
             Cache::open(&project.target_directory, &project.root)
         } else {
@@ -177,6 +181,7 @@ impl Sources {
             let loaded = mount::load(roots, &cache, &macros);
             (macros, loaded)
         });
+
         Sources {
             cache: Arc::new(cache),
             macros: Arc::new(macros),
@@ -184,7 +189,7 @@ impl Sources {
         }
     }
 
-    /// These sources, analysed with models that the user wrote.
+    /// Returns these sources with the given user-written library models.
     #[must_use]
     pub fn with_models(self, models: Vec<UserModel>) -> Sources {
         Sources {
@@ -193,7 +198,8 @@ impl Sources {
         }
     }
 
-    /// The sources, to be analysed without some of the conditions that a deadlock has to meet: to measure their worth.
+    /// Returns these sources with some deadlock conditions disabled, to measure their effect on the
+    /// findings.
     #[must_use]
     pub fn ignoring(self, conditions: &[Condition]) -> Sources {
         Sources {
@@ -202,7 +208,7 @@ impl Sources {
         }
     }
 
-    /// Of each file with expanded macros: the files that their definitions are in.
+    /// Returns, for each file with expanded macros, the files that define those macros.
     pub(crate) fn origins(&self) -> FxHashMap<FileId, Vec<Option<FileId>>> {
         let with_origins = || {
             (0..)
@@ -210,6 +216,7 @@ impl Sources {
                 .zip(&self.files)
                 .filter(|(_, file)| !file.outline.origins.is_empty())
         };
+
         let is_needed =
             with_origins().any(|(_, file)| file.outline.origins.iter().any(Option::is_some));
         let named = if is_needed {
@@ -222,6 +229,7 @@ impl Sources {
             .enumerate()
             .map(|(position, file)| (file.absolute.as_path(), file_id(position)))
             .collect();
+
         let of_file = |(own, file): (FileId, &SourceFile)| {
             let origins = file.outline.origins.iter();
             let files = origins.map(|path| {
@@ -233,7 +241,7 @@ impl Sources {
         with_origins().map(of_file).collect()
     }
 
-    /// Of each file with expanded macros in its code: their calls.
+    /// Returns, for each file with expanded macros in its code, the ranges of the macro calls.
     pub(crate) fn macro_calls(&self) -> FxHashMap<FileId, Vec<TextRange>> {
         let all = (0..).map(FileId).zip(&self.files);
         all.filter(|(_, file)| !file.outline.calls.is_empty())
@@ -241,29 +249,32 @@ impl Sources {
             .collect()
     }
 
-    /// A file by its id.
+    /// Returns the file with the given id.
     #[must_use]
     pub fn file(&self, id: FileId) -> &SourceFile {
         &self.files[id.0 as usize]
     }
 
-    /// Keeps what was derived of the files for later runs. What the user should know about the cache.
+    /// Saves the results derived from the files to the cache. Returns notes about the cache for the
+    /// user.
     pub(crate) fn keep(&self, built: &[(Key, Arc<[u8]>)]) -> Vec<String> {
         let files = self.files.iter().map(|file| (file.key, file.facts.bytes()));
         let built = built.iter().map(|(key, bytes)| (*key, &**bytes));
         self.cache.keep(&files.chain(built).collect::<Vec<_>>())
     }
 
-    /// What was kept under a key.
+    /// Returns the cache entry stored under `key`.
     pub(crate) fn kept(&self, key: &Key) -> Option<Vec<u8>> {
         self.cache.get(key)
     }
 
-    /// The digest of all that code sees of other files, and of how the files are put together; `None` without a cache.
+    /// Returns a digest of everything that a file's code can see of other files, and of the crate
+    /// and module structure. Returns `None` if the cache is disabled.
     pub(crate) fn digest(&self) -> Option<Key> {
         if !self.cache.is_on() {
             return None;
         }
+
         let mut whole = format!(
             "{:?}",
             (&self.project.packages, &self.project.locked, &self.models)
@@ -286,6 +297,7 @@ impl Sources {
             } = source;
             whole += &format!("{:?}", (name, package, kind, edition, cfg, root, links));
         }
+
         let signatures: Vec<u8> = self
             .files
             .iter()
@@ -298,7 +310,7 @@ impl Sources {
         ))
     }
 
-    /// What the lowered functions of a file are derived from.
+    /// Returns the cache key for the lowered functions of a file.
     pub(crate) fn built_key(&self, digest: Key, file: FileId) -> Key {
         key_of(
             "built",
@@ -306,7 +318,7 @@ impl Sources {
         )
     }
 
-    /// The id of a file by its path relative to the workspace root.
+    /// Returns the id of the file with the given path, relative to the workspace root.
     #[must_use]
     pub fn file_id(&self, path: &str) -> Option<FileId> {
         let position = self
@@ -336,7 +348,7 @@ fn file_id(position: usize) -> FileId {
     FileId(u32::try_from(position).expect("fewer than four billion files"))
 }
 
-/// Runs `work` on a pool whose threads have the stack that recursion over nested code needs.
+/// Runs `work` on a thread pool with stacks large enough for recursion over deeply nested code.
 pub fn in_pool<T: Send>(work: impl FnOnce() -> T + Send) -> T {
     static POOL: OnceLock<Option<rayon::ThreadPool>> = OnceLock::new();
     let build = || {
@@ -353,7 +365,7 @@ pub fn in_pool<T: Send>(work: impl FnOnce() -> T + Send) -> T {
 
 type Targets<'a> = [(usize, &'a crate::project::Target)];
 
-/// Gives files their ids and crates their links.
+/// Assigns ids to the loaded files and links each crate's modules to them.
 fn assemble(project: &Project, targets: &Targets<'_>, cfgs: &[CfgSet], loaded: Loaded) -> Sources {
     let mut files: Vec<SourceFile> = loaded
         .files
@@ -374,6 +386,7 @@ fn assemble(project: &Project, targets: &Targets<'_>, cfgs: &[CfgSet], loaded: L
         .enumerate()
         .map(|(position, file)| (file.absolute.clone(), file_id(position)))
         .collect();
+
     let mut crates = Vec::new();
     let mut n_cfg_skipped_modules = 0;
     for ((package, target), mounted) in targets.iter().zip(loaded.crates) {
@@ -400,6 +413,7 @@ fn assemble(project: &Project, targets: &Targets<'_>, cfgs: &[CfgSet], loaded: L
             places: places.collect(),
         });
     }
+
     let unread: BTreeSet<Unread> = loaded
         .unread
         .into_iter()
@@ -423,7 +437,7 @@ fn assemble(project: &Project, targets: &Targets<'_>, cfgs: &[CfgSet], loaded: L
     }
 }
 
-/// A path relative to the root, with `/` on every system.
+/// Returns `path` relative to `root`, with `/` as the separator on every platform.
 fn relative(root: &Path, path: &Path) -> String {
     let shared = root
         .components()
@@ -463,7 +477,8 @@ fn n_unreached(
         .count()
 }
 
-/// Symbolic links are not followed, so the walk ends.
+/// Collects the `.rs` files under a directory. Symbolic links are not followed, so the walk
+/// terminates.
 pub(crate) fn collect_rust_files(folder: PathBuf, found: &mut BTreeSet<PathBuf>) {
     let mut pending = vec![folder];
     while let Some(folder) = pending.pop() {

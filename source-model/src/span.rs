@@ -1,6 +1,7 @@
-//! Places in source text: 1-based lines and columns, columns in Unicode scalar values, ends exclusive.
+//! Source locations. Lines and columns are 1-based, columns count Unicode scalar values, and ends
+//! are exclusive.
 
-/// A place in a file. Line and column are 1-based; the column counts Unicode scalar values.
+/// A position in a file. Line and column are 1-based; the column counts Unicode scalar values.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct LineCol {
     /// 1-based line.
@@ -12,29 +13,31 @@ pub struct LineCol {
 /// A range within one file; the end is exclusive.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TextRange {
-    /// First place of the range.
+    /// The first position of the range.
     pub start: LineCol,
-    /// First place after the range.
+    /// The first position after the range.
     pub end: LineCol,
 }
 
-/// Bits of a line; those above are its origin.
+/// The number of bits in a line number. The bits above them hold the origin.
 const LINE_BITS: u32 = 24;
 
-/// The highest origin.
+/// The highest origin number.
 pub(crate) const MAX_ORIGIN: usize = 250;
 
-/// Bits of a column in a macro's definition; those above are the number of the call.
+/// The number of bits in a column within a macro's definition. The bits above them hold the number
+/// of the macro call.
 const COLUMN_BITS: u32 = 16;
 
-/// The highest number of a call.
+/// The highest macro call number.
 pub(crate) const MAX_CALL: usize = (1 << (32 - COLUMN_BITS)) - 1;
 
-/// Within the facts of one file a place may be of another text: of a macro's definition, in this file or another. Its
-/// line then has the number of that text above the bits of the line, and its column the number of the call in code that
-/// led there. What leaves this crate is plain (`Index::span`).
+/// In the facts of one file, a position may refer to a macro's definition, in this file or another.
+/// The high bits of its line then hold the number of that text (the *origin*), and the high bits of
+/// its column hold the number of the macro call that was expanded. Positions that leave this crate
+/// have these bits removed (`Index::span`).
 impl LineCol {
-    /// The place as one of another text. A line that is too far down becomes the last that can be said.
+    /// Tags the position with an origin. A line number that does not fit is clamped.
     pub(crate) fn of_origin(self, origin: u32) -> LineCol {
         LineCol {
             line: self.line.min((1 << LINE_BITS) - 1) | origin << LINE_BITS,
@@ -42,7 +45,8 @@ impl LineCol {
         }
     }
 
-    /// The place as one that a call in code led to. A column that is too far to the right becomes the last that can be said.
+    /// Tags the position with the number of the macro call that produced it. A column that does not
+    /// fit is clamped.
     pub(crate) fn of_call(self, call: u32) -> LineCol {
         LineCol {
             column: self.column.min((1 << COLUMN_BITS) - 1) | call << COLUMN_BITS,
@@ -50,12 +54,12 @@ impl LineCol {
         }
     }
 
-    /// The text that the place is in; 0 for the file itself.
+    /// Returns the number of the text that the position is in, or 0 for the file itself.
     pub(crate) fn origin(self) -> usize {
         (self.line >> LINE_BITS) as usize
     }
 
-    /// The call in code that led to a place of a macro's definition; 0 where none did.
+    /// Returns the number of the macro call that produced this position, or 0 if there is none.
     pub(crate) fn call(self) -> usize {
         if self.origin() == 0 {
             0
@@ -78,7 +82,8 @@ impl LineCol {
 }
 
 impl TextRange {
-    /// From one place to another. They may be of different texts; where a macro has turned them round, it is the first.
+    /// Creates the range from `start` to `end`, which may have different origins. If a macro has
+    /// reversed their order, the range covers only `start`.
     pub(crate) fn from_to(start: LineCol, end: LineCol) -> TextRange {
         let range = TextRange { start, end };
         if range.is_of_one_text() && start > end {
@@ -88,7 +93,7 @@ impl TextRange {
         }
     }
 
-    /// The first place of the range.
+    /// Returns the range that covers only the first character.
     fn first(self) -> TextRange {
         TextRange {
             end: LineCol {
@@ -99,12 +104,13 @@ impl TextRange {
         }
     }
 
-    /// Whether it begins and ends in the same text.
+    /// Returns `true` if the range starts and ends in the same origin.
     pub(crate) fn is_of_one_text(self) -> bool {
         self.start.origin() == self.end.origin()
     }
 
-    /// The range in the text of its origin: its first place where it ends in another.
+    /// Returns the range without origin and call tags. A range that ends in another origin is
+    /// reduced to its first character.
     pub(crate) fn plain(self) -> TextRange {
         if !self.is_of_one_text() {
             return self.first().plain();
@@ -115,20 +121,20 @@ impl TextRange {
         }
     }
 
-    /// The range from the start of `self` to the end of `other`.
+    /// Returns the range from the start of `self` to the end of `other`.
     #[must_use]
     pub fn to(self, other: TextRange) -> TextRange {
         TextRange::from_to(self.start, other.end)
     }
 
-    /// Whether `other` lies within `self`.
+    /// Returns `true` if `other` lies within `self`.
     #[must_use]
     pub fn contains(self, other: TextRange) -> bool {
         self.start <= other.start && other.end <= self.end
     }
 }
 
-/// A file of the analysed workspace, or of the curated models.
+/// The id of a file of the analysed workspace or of a curated library model.
 #[derive(
     Clone,
     Copy,
@@ -144,7 +150,7 @@ impl TextRange {
 )]
 pub struct FileId(pub u32);
 
-/// A range of a known file.
+/// A range in a specific file.
 #[derive(
     Clone,
     Copy,
@@ -161,12 +167,12 @@ pub struct FileId(pub u32);
 pub struct Span {
     /// The file.
     pub file: FileId,
-    /// The range in it.
+    /// The range within the file.
     pub range: TextRange,
 }
 
 impl Span {
-    /// Whether `other` lies within `self`.
+    /// Returns `true` if `other` lies within `self`.
     #[must_use]
     pub(crate) fn contains(self, other: Span) -> bool {
         self.file == other.file && self.range.contains(other.range)

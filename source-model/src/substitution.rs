@@ -1,14 +1,16 @@
-//! What a callee names, as its caller names it: places put in for parameters.
+//! Translates a callee's places into its caller's terms by substituting the arguments for the
+//! parameters.
 
 use std::sync::Arc;
 
 use crate::flow::graph::Place;
 use crate::locks::{AccessPath, Acquisition, BodyId, LockClass, LockRef, Projection, Root};
 
-/// Longer access paths are widened to their class.
+/// The maximum length of an access path. Longer paths are discarded, leaving only the lock class.
 const MAX_PROJECTIONS: usize = 8;
 
-/// The body whose parameters a call's arguments stand for: a future that another function returned names the function's.
+/// Returns the body whose parameters a call's arguments are bound to. A future returned by another
+/// function refers to that function's parameters.
 pub(crate) fn as_called(from: BodyId, target: BodyId) -> BodyId {
     if from.function == target.function {
         target
@@ -17,7 +19,7 @@ pub(crate) fn as_called(from: BodyId, target: BodyId) -> BodyId {
     }
 }
 
-/// An acquisition of a callee with the caller's places put in for its parameters.
+/// Returns a callee's acquisition with the caller's arguments substituted for the parameters.
 pub(crate) fn substitute(
     acquisition: &Arc<Acquisition>,
     args: &[Place],
@@ -32,7 +34,7 @@ pub(crate) fn substitute(
     }
 }
 
-/// The lock of a callee as its caller names it; `None` where that is the same name.
+/// Translates a callee's lock into its caller's terms. Returns `None` if the lock is unchanged.
 pub(crate) fn lock_through(lock: &LockRef, args: &[Place], callee: BodyId) -> Option<LockRef> {
     let path = lock.path.as_ref()?;
     match &path.root {
@@ -48,7 +50,8 @@ pub(crate) fn lock_through(lock: &LockRef, args: &[Place], callee: BodyId) -> Op
                     .and_then(|base| joined(base, &path.projections)),
             })
         }
-        // A callee's own variables are other objects at every call.
+
+        // A callee's local variables are different objects in every call.
         Root::Local { body, .. } | Root::Param { body, .. }
             if callee.part == 0 && body.function == callee.function =>
         {
@@ -61,7 +64,8 @@ pub(crate) fn lock_through(lock: &LockRef, args: &[Place], callee: BodyId) -> Op
     }
 }
 
-/// A path with further steps; `None` where it would be too long, or leads to what a struct got from elsewhere.
+/// Appends `steps` to `base`. Returns `None` if the path would be too long, or leads to a struct
+/// field whose value is not tracked.
 fn joined(base: &AccessPath, steps: &[Projection]) -> Option<AccessPath> {
     if base.projections.len() + steps.len() > MAX_PROJECTIONS {
         return None;
@@ -78,7 +82,7 @@ fn joined(base: &AccessPath, steps: &[Projection]) -> Option<AccessPath> {
     Some(path)
 }
 
-/// A place of a callee with the caller's places put in for its parameters.
+/// Returns a callee's place with the caller's arguments substituted for the parameters.
 pub(crate) fn place_through(place: &Place, args: &[Place], callee: BodyId) -> Place {
     let Some(class) = &place.class else {
         return Place::default();

@@ -1,15 +1,17 @@
 //! Symbol patterns: how manifests and queries name functions and locks.
 
-/// A pattern over paths: a full path, `crate::..`, or a suffix of whole segments; `*` stands for one segment.
+/// A pattern that matches paths: a full path, `crate::..`, or a suffix of whole segments. `*`
+/// matches one segment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SymbolPattern {
     segments: Vec<String>,
-    /// The pattern started with `crate::`: all segments after the crate's name must match.
+    /// `true` if the pattern starts with `crate::`, so that all segments after the crate's name
+    /// must match.
     from_crate: bool,
 }
 
 impl SymbolPattern {
-    /// Reads a pattern.
+    /// Parses a pattern.
     #[must_use]
     pub fn new(pattern: &str) -> SymbolPattern {
         let (from_crate, rest) = match pattern.strip_prefix("crate::") {
@@ -22,7 +24,7 @@ impl SymbolPattern {
         }
     }
 
-    /// Whether a path fits.
+    /// Returns `true` if `path` matches the pattern.
     #[must_use]
     pub fn matches(&self, path: &str) -> bool {
         if self
@@ -45,7 +47,7 @@ impl SymbolPattern {
             .all(|(wanted, segment)| wanted == "*" || wanted == segment)
     }
 
-    /// Whether the pattern may fit several paths by design.
+    /// Returns `true` if the pattern contains `*`, and so is meant to match several paths.
     #[must_use]
     pub fn has_wildcard(&self) -> bool {
         self.segments.iter().any(|segment| segment == "*")

@@ -1,4 +1,4 @@
-//! Spawned tasks: how each of them ends, and who could notice.
+//! Analyses how each spawned task ends, and whether any code would notice.
 
 mod endings;
 mod kept;
@@ -18,45 +18,50 @@ use crate::workspace::Workspace;
 pub(crate) use endings::leaves_loop;
 pub(crate) use owners::bind;
 
-/// What nobody hears of when a task's handle is dropped.
+/// The problem that goes unnoticed when a task's handle is dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Unheard {
-    /// The task can end in an error that it has told nobody of.
+    /// The task can end with an error that it has not reported.
     Error,
-    /// The task never ends, and its owner keeps the handles of others.
+    /// The task never ends, although its owner stores the handles of other tasks.
     Endless,
-    /// The task is to run for ever, uses what its owner gave it, and can panic.
+    /// The task is meant to run forever, uses data from its owner, and can panic.
     Panic,
-    /// The task ends with a channel that it keeps open itself: nothing but a message can end it.
+    /// The task would end when its channel closes, but holds a sender of that channel itself. Only
+    /// a message can end it.
     OwnChannel,
-    /// The task writes files that others ask for by a channel: what is queued when the process ends is lost.
+    /// The task writes files on requests from a channel. Requests still queued when the process
+    /// exits are lost.
     Writes,
 }
 
-/// Folders whose programs show, measure or try something, and end with it.
+/// Directories of examples, benchmarks and tests, whose programs are short-lived.
 const DEMONSTRATIONS: [&str; 5] = ["examples", "benches", "benchmarks", "tests", "fuzz"];
 
 impl Workspace {
-    /// What nobody hears of when a body drops the handle of a task; `None` where the task ends on its own, and well, or
-    /// belongs to the whole process.
+    /// Returns the problem that goes unnoticed if `spawner` drops the task's handle. Returns `None`
+    /// if the task finishes successfully by itself, or is meant to live as long as the process.
     #[must_use]
     pub fn unheard(&self, spawner: &Body, spawn: &Spawn) -> Option<Unheard> {
         if self.is_demonstration(spawner) {
             return None;
         }
+
         let task_id = spawn.body?;
         let task = self.code_of(task_id);
         let yields_result = match spawn.output {
             TaskOutput::Unit => false,
             TaskOutput::Result => true,
-            // `anyhow::Result` is a type like any other.
+            // An alias such as `anyhow::Result` is not recognised by its type, so check the code.
             TaskOutput::Value | TaskOutput::Unknown => task.as_ref().is_some_and(yields_result),
         };
+
         let is_passed = task_id.part == 0
             && self
                 .function_of(task_id)
                 .is_some_and(|function| passes_error(&function));
-        // A program that ends with its command needs nobody to tell that its terminal has gone.
+        // A command-line program that is about to exit need not report that its terminal has
+        // closed.
         let is_expected = |task: &BodyCode| {
             endings::ends_with_others(&task.code) && self.starts_with_process(spawner.id)
         };
@@ -64,6 +69,7 @@ impl Workspace {
         if yields_result && !is_passed && task.as_ref().is_some_and(loses_error) {
             return Some(Unheard::Error);
         }
+
         if spawn.loops
             && self
                 .run_by(task_id)
@@ -81,11 +87,13 @@ impl Workspace {
         if spawn.runs_forever && self.keeps_others(spawner) {
             return Some(Unheard::Endless);
         }
+
         let is_missed = || self.has_owner(spawner, task_id) && self.may_panic(task_id);
         (spawn.runs_forever && is_missed()).then_some(Unheard::Panic)
     }
 
-    /// Whether a task, or a function that it surely means to call, panics where something is not as expected.
+    /// Returns `true` if the task, or a function that it calls directly, can panic on an unexpected
+    /// value.
     fn may_panic(&self, task: BodyId) -> bool {
         self.run_by(task)
             .into_iter()
@@ -93,7 +101,7 @@ impl Workspace {
             .any(|body| endings::may_panic(&body.code))
     }
 
-    /// Whether the type that starts a task keeps the handles of others.
+    /// Returns `true` if the type that spawns the task stores task handles in a field.
     fn keeps_others(&self, spawner: &Body) -> bool {
         let owner = spawner
             .item
@@ -105,7 +113,8 @@ impl Workspace {
         })
     }
 
-    /// The type that keeps the handle of an endless task, where dropping it does not end the task.
+    /// Returns the type that stores the handle of an endless task, if dropping that type leaves the
+    /// task running.
     #[must_use]
     pub fn detached_by(&self, spawner: &Body, spawn: &Spawn) -> Option<Name> {
         let owner = spawner
@@ -122,7 +131,7 @@ impl Workspace {
         kept::detaches(&self.sources.file(spawner.span.file).items(), owner).then(|| owner.into())
     }
 
-    /// Whether a body writes files, also through functions that it surely means to call.
+    /// Returns `true` if the body writes files, itself or through directly dispatched calls.
     fn writes_files(&self, id: BodyId, depth: u32) -> bool {
         let calls = self
             .body(id)
@@ -132,6 +141,7 @@ impl Workspace {
                 PointKind::Call(call) => Some(call),
                 _ => None,
             });
+
         let is_write = |path: &Name| {
             let (head, last) = path.rsplit_once("::").unwrap_or_default();
             matches!(
@@ -140,6 +150,7 @@ impl Workspace {
                 "fs" | "fs::File"
             ) && matches!(last, "write" | "create" | "create_new" | "copy" | "rename")
         };
+
         calls.into_iter().any(|call| {
             call.path.as_ref().is_some_and(is_write)
                 || depth < 3
@@ -159,7 +170,7 @@ impl Workspace {
                 .any(|folder| DEMONSTRATIONS.contains(&folder))
     }
 
-    /// A task and the functions that it surely means to call.
+    /// Returns the task's body and the functions that it calls directly.
     fn run_by(&self, task: BodyId) -> Vec<BodyId> {
         let calls = self
             .body(task)
@@ -174,7 +185,8 @@ impl Workspace {
         std::iter::once(task).chain(calls.flatten()).collect()
     }
 
-    /// Whether a method loops over the messages of a channel whose sender its own object keeps.
+    /// Returns `true` if a method loops over the messages of a channel whose sender is stored in
+    /// the same object.
     fn reads_own_channel(&self, id: BodyId) -> bool {
         let body = self.body(id);
         let Some(owner) = body.item.rsplit("::").nth(1) else {
@@ -189,8 +201,9 @@ impl Workspace {
         })
     }
 
-    /// Whether a task uses what an object, or the caller of a function, has given it. What works on statics alone, or was
-    /// made by the function that starts the program, is as old as the process.
+    /// Returns `true` if the task uses data that belongs to an object or to the spawning function's
+    /// caller. A task that uses only statics, or data created by the program's entry function,
+    /// lives as long as the process.
     fn has_owner(&self, spawner: &Body, task: BodyId) -> bool {
         let is_of_type = spawner
             .item
@@ -200,6 +213,7 @@ impl Workspace {
         let Some(def) = self.function_of(spawner.id) else {
             return false;
         };
+
         let mut given = FxHashSet::default();
         let objects = def
             .params
@@ -207,9 +221,10 @@ impl Workspace {
             .filter(|param| !owners::is_plain(&param.ty));
         objects.for_each(|param| owners::bind(&param.pat, &mut given));
         if task.part == 0 {
-            // `spawn(run(queue))`: what it is called with was made here, or given.
+            // `spawn(run(queue))`: the arguments were created here or passed in by the caller.
             return is_of_type || !given.is_empty();
         }
+
         let used = self
             .code_of(task)
             .map(|task| owners::captured(&task.code))
@@ -222,7 +237,8 @@ impl Workspace {
     }
 }
 
-/// Whether the error that a function returns is a parameter of its own: it is that of the code that it is given.
+/// Returns `true` if the function's error type is one of its type parameters, so that the error
+/// comes from code passed to it.
 fn passes_error(function: &FnDef) -> bool {
     let TypeRef::Path(path) = &function.ret else {
         return false;
@@ -242,7 +258,8 @@ fn yields_result(task: &BodyCode) -> bool {
     }
 }
 
-/// Tells each spawn whether its task loops: in its own body, or in a function that the body runs.
+/// Records for each spawn whether its task loops, in its own body or in a function that the body
+/// calls.
 pub(crate) fn grade_spawns(bodies: &mut [Body], raw: &[BuiltBody], starts: &BTreeMap<u32, usize>) {
     let at = |id: BodyId| {
         starts
@@ -261,6 +278,7 @@ pub(crate) fn grade_spawns(bodies: &mut [Body], raw: &[BuiltBody], starts: &BTre
             calls.flatten().filter_map(|target| at(*target)).collect()
         })
         .collect();
+
     let grade = |spawn: &mut Spawn| {
         let Some(own) = spawn.body.and_then(at) else {
             return;
@@ -270,6 +288,7 @@ pub(crate) fn grade_spawns(bodies: &mut [Body], raw: &[BuiltBody], starts: &BTre
         spawn.loops = reached.iter().any(|body| raw[*body].has_loop);
         spawn.runs_forever = reached.iter().any(|body| raw[*body].runs_forever);
     };
+
     for point in bodies.iter_mut().flat_map(|body| &mut body.points) {
         match &mut point.kind {
             PointKind::Spawn(spawn) | PointKind::HandleDropped { spawn, .. } => grade(spawn),

@@ -1,4 +1,4 @@
-//! Threads: which bodies can run at the same time, and who has a lock to himself.
+//! Determines which bodies can run concurrently, and which have exclusive access to a lock.
 
 mod branches;
 mod clones;
@@ -25,11 +25,11 @@ use making::Making;
 use phases::Phases;
 use roots::{Roots, ThreadRoot};
 
-/// What is known of the threads of a workspace.
+/// The results of the thread analysis of a workspace.
 #[derive(Debug, Default)]
 pub(crate) struct Threads {
     declared: Arc<Declared>,
-    /// Found when somebody asks, as are the phases.
+    /// The thread roots, computed on first use, as are `phases` and `making`.
     roots: OnceLock<Roots>,
     phases: OnceLock<Phases>,
     making: OnceLock<Making>,
@@ -39,14 +39,14 @@ pub(crate) struct Threads {
     dominators: Memo<BodyId, Arc<[BodyId]>>,
 }
 
-/// Whether two bodies can run at the same time, on the same object.
+/// The answer to whether two bodies can run concurrently on the same object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Beside {
-    /// They cannot.
+    /// The bodies cannot run concurrently.
     Never,
-    /// Nothing is known against it.
+    /// Nothing rules out that the bodies run concurrently.
     Perhaps,
-    /// They can.
+    /// The bodies can run concurrently.
     Surely,
 }
 
@@ -55,7 +55,8 @@ pub enum Beside {
 pub struct Exclusive {
     /// The receiver's type.
     pub of: Name,
-    /// Whether the lock is a part of the receiver, not something that it points to: nobody else reaches it meanwhile.
+    /// `true` if the lock is stored inline in the receiver and not behind a pointer, so that no
+    /// other code can reach it during the borrow.
     pub is_part: bool,
 }
 
@@ -76,14 +77,15 @@ impl Threads {
         &self.alone
     }
 
-    /// Whether any field of that name points to what others may point to as well.
+    /// Returns `true` if any field with this name is a pointer whose target may be shared.
     pub(crate) fn may_point(&self, field: Name) -> bool {
         self.declared.may_point(field)
     }
 }
 
 impl Workspace {
-    /// Whether two bodies can run at the same time, each on a thread or task of its own. A body may run beside itself.
+    /// Determines whether two bodies can run concurrently, each on its own thread or task. A body
+    /// may run concurrently with itself.
     #[must_use]
     pub fn runs_beside(&self, first: BodyId, second: BodyId) -> Beside {
         if !self.asks_for(Condition::Threads) {
@@ -101,8 +103,8 @@ impl Workspace {
         }
     }
 
-    /// Whether a body runs before the one thread is started that another one runs in: they meet only if somebody starts a
-    /// second one.
+    /// Returns `true` if `body` runs before the single thread that runs `other` is spawned. The two
+    /// can then only overlap if a second such thread is spawned.
     fn is_over_before(&self, body: BodyId, other: BodyId) -> bool {
         let thread = self
             .started_in(other)
@@ -110,14 +112,16 @@ impl Workspace {
         thread.is_some_and(|thread| self.is_before(body, thread))
     }
 
-    /// Whether two bodies run by turns, in branches of one `join!` or the like: a variable around it is one for both.
+    /// Returns `true` if two bodies are interleaved as branches of one `join!` or similar, so that
+    /// they share the enclosing variables.
     #[must_use]
     pub fn are_joined(&self, first: BodyId, second: BodyId) -> bool {
         self.roots()
             .are_joined(self.position(first), self.position(second))
     }
 
-    /// The body with which the task or thread starts that a body runs in, if it only runs in one.
+    /// Returns the entry body of the spawned task or thread that runs `body`, if there is exactly
+    /// one.
     #[must_use]
     pub fn started_in(&self, body: BodyId) -> Option<BodyId> {
         match self.roots().of_body(self.position(body)) {
@@ -126,32 +130,36 @@ impl Workspace {
         }
     }
 
-    /// Whether code outside of the workspace is given a body, or what runs it: it may run on any thread.
+    /// Returns `true` if `body`, or code that runs it, is passed to code outside the workspace, so
+    /// that it may run on any thread.
     #[must_use]
     pub fn is_given_away(&self, body: BodyId) -> bool {
         self.roots().is_handed(self.position(body))
     }
 
-    /// Whether a body only runs on a thread of its own or of a pool for blocking work, on which no task waits to go on.
+    /// Returns `true` if `body` only runs on a dedicated thread or a blocking pool, where blocking
+    /// delays no async task.
     #[must_use]
     pub fn is_on_own_thread(&self, body: BodyId) -> bool {
         self.started_in(body)
             .is_some_and(|start| self.roots().is_thread(start))
     }
 
-    /// Whether a body runs once in the life of a process, on the thread that starts it: what it makes is as old.
+    /// Returns `true` if `body` runs once per process, on the main thread, so that the objects it
+    /// creates live as long as the process.
     pub(crate) fn starts_with_process(&self, body: BodyId) -> bool {
         let roots = self.roots();
         matches!(roots.of_body(self.position(body)), [ThreadRoot::Main(_)])
             && !roots.is_repeated(body)
     }
 
-    /// Whether a body runs in a loop, or is run by what does.
+    /// Returns `true` if `body` runs in a loop, directly or through its callers.
     pub(crate) fn is_repeated(&self, body: BodyId) -> bool {
         self.roots().is_repeated(body)
     }
 
-    /// Whether each thread that runs a body is given the lock that it uses there, rather than makes it.
+    /// Returns `true` if every thread that runs `body` receives `lock` from outside instead of
+    /// creating it.
     #[must_use]
     pub fn is_given(&self, body: BodyId, lock: &LockRef) -> bool {
         let roots = self.roots().of_body(self.position(body));
@@ -176,7 +184,8 @@ impl Workspace {
             .any(|effect| is_it(&effect.acquisition.lock))
     }
 
-    /// Whether a lock is reached through a parameter or a capture of a body, or a static.
+    /// Returns `true` if `lock` is reached through a parameter or capture of `body`, or through a
+    /// static.
     fn is_outside(&self, body: BodyId, lock: &LockRef) -> bool {
         match lock.path.as_ref().map(|path| &path.root) {
             Some(Root::Static(_)) => true,
@@ -188,7 +197,7 @@ impl Workspace {
         }
     }
 
-    /// Whether a closure or block is another body, or stands in it.
+    /// Returns `true` if `inner` is `outer`, or is a closure or async block nested in it.
     fn is_within(&self, inner: BodyId, outer: BodyId) -> bool {
         let mut at = Some(inner);
         while let Some(body) = at {
@@ -200,7 +209,8 @@ impl Workspace {
         false
     }
 
-    /// The exclusive receiver (`&mut self`) through which a body reaches a lock, if it does.
+    /// Returns the exclusive receiver (`&mut self`) through which `body` reaches `lock`, if there
+    /// is one.
     #[must_use]
     pub fn exclusive(&self, body: BodyId, lock: &LockRef) -> Option<Exclusive> {
         if !self.asks_for(Condition::Exclusive) {
@@ -209,32 +219,35 @@ impl Workspace {
         self.threads.declared.exclusive(body, lock)
     }
 
-    /// Whether whoever has borrowed a value of a type exclusively may have one of another type with it, as a part.
+    /// Returns `true` if a value of type `outer` may contain a value of type `inner`, so that an
+    /// exclusive borrow of the former covers the latter.
     #[must_use]
     pub fn can_own(&self, outer: Name, inner: Name) -> bool {
         self.threads.declared.can_own(outer, inner)
     }
 
-    /// Whether the lock is behind a pointer in the field that is its class: others may hold a clone of that.
+    /// Returns `true` if the class's field holds the lock behind a pointer, which other owners may
+    /// have cloned.
     #[must_use]
     pub fn is_pointed_to(&self, class: &LockClass) -> bool {
         self.threads.declared.is_pointed_to(class)
     }
 
-    /// Whether locks of that type can only be read: who writes has another handle.
+    /// Returns `true` if locks of this type can only be read, because writers use a different
+    /// handle type.
     #[must_use]
     pub fn is_reader(&self, lock_type: &str) -> bool {
         self.threads.declared.is_reader(lock_type)
     }
 
-    /// Whether a body is started as a task or thread.
+    /// Returns `true` if `body` is spawned as a task or thread.
     pub(crate) fn is_spawned(&self, body: BodyId) -> bool {
         self.roots()
             .of_body(self.position(body))
             .contains(&ThreadRoot::Spawned(body))
     }
 
-    /// Whether a `main`, or a task or thread that somebody starts, is seen to come to a body.
+    /// Returns `true` if a `main` function or a spawned task or thread is known to reach `body`.
     #[must_use]
     pub fn is_seen_to_run(&self, body: BodyId) -> bool {
         let roots = self.roots().of_body(self.position(body));
@@ -243,13 +256,13 @@ impl Workspace {
             .any(|root| matches!(root, ThreadRoot::Main(_) | ThreadRoot::Spawned(_)))
     }
 
-    /// Whether anybody in the workspace calls a body, but for tests.
+    /// Returns `true` if non-test code in the workspace calls `body`.
     #[must_use]
     pub fn is_called(&self, body: BodyId) -> bool {
         self.callers_of(body).next().is_some()
     }
 
-    /// Who calls a body on his own thread, outside tests.
+    /// Returns the non-test bodies that call `body` on their own thread.
     pub(crate) fn callers_of(&self, body: BodyId) -> impl Iterator<Item = BodyId> {
         self.roots()
             .callers(self.position(body))
@@ -261,7 +274,7 @@ impl Workspace {
         self.threads.roots.get_or_init(|| Roots::of(self))
     }
 
-    /// Where a body stands among the bodies.
+    /// Returns the index of a body in the list of all bodies.
     fn position(&self, id: BodyId) -> usize {
         self.starts
             .get(&id.function)

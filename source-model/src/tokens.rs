@@ -1,10 +1,11 @@
-//! A lexer that keeps nothing but places: for comparing code without its layout, and for finding comments.
+//! A minimal lexer that records only token positions. It is used to compare code regardless of
+//! formatting, and to find comments.
 
 use std::ops::Range;
 
 use crate::span::{LineCol, TextRange};
 
-/// The tokens of a range joined by one space each: what the code says without layout and comments.
+/// Returns the tokens of a range joined by single spaces, which removes formatting and comments.
 #[must_use]
 pub fn normalised_tokens(text: &str, range: TextRange) -> String {
     let text = &text[byte_range(text, range)];
@@ -18,14 +19,14 @@ pub fn normalised_tokens(text: &str, range: TextRange) -> String {
     joined
 }
 
-/// The bytes that a range covers; clamped to the text.
+/// Returns the byte range that `range` covers, clamped to the text.
 #[must_use]
 pub fn byte_range(text: &str, range: TextRange) -> Range<usize> {
     let start = byte_offset(text, range.start);
     start..byte_offset(text, range.end).max(start)
 }
 
-/// The byte at which a place begins; clamped to the end of its line.
+/// Returns the byte offset of a position, clamped to the end of its line.
 #[must_use]
 pub(crate) fn byte_offset(text: &str, place: LineCol) -> usize {
     let line_start = match place.line {
@@ -45,7 +46,7 @@ pub(crate) fn byte_offset(text: &str, place: LineCol) -> usize {
             .map_or(line.len(), |(at, _)| at)
 }
 
-/// The place of a byte.
+/// Returns the line and column of a byte offset.
 #[must_use]
 pub(crate) fn place_of(text: &str, offset: usize) -> LineCol {
     let before = &text[..offset];
@@ -61,7 +62,7 @@ pub(crate) fn place_of(text: &str, offset: usize) -> LineCol {
     }
 }
 
-/// What a token is, as far as comparing and nesting need to know.
+/// The kind of a token, in just enough detail for comparing code and matching brackets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum TokenKind {
     /// An identifier, keyword, number, string, character or lifetime.
@@ -76,7 +77,7 @@ pub(crate) enum TokenKind {
     Comment,
 }
 
-/// A token and its bytes.
+/// A token and its byte range.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Token {
     pub(crate) kind: TokenKind,
@@ -90,13 +91,14 @@ impl Token {
     }
 }
 
-/// All tokens of a text, comments included. Never fails: an unclosed string or comment reaches to the end.
+/// Returns all tokens of `text`, including comments. Never fails: an unclosed string or comment
+/// extends to the end.
 pub(crate) fn tokens(text: &str) -> impl Iterator<Item = Token> + '_ {
     let mut lexer = Lexer { text, at: 0 };
     std::iter::from_fn(move || lexer.next_token())
 }
 
-/// The tokens of a text without comments.
+/// Returns the tokens of `text` without comments.
 pub(crate) fn code_tokens(text: &str) -> impl Iterator<Item = Token> + '_ {
     tokens(text).filter(|token| token.kind != TokenKind::Comment)
 }
@@ -127,6 +129,7 @@ impl Lexer<'_> {
                 .len();
         let start = self.at;
         let first = self.rest().chars().next()?;
+
         let (kind, length) = match first {
             '/' if self.byte(1) == b'/' => (
                 TokenKind::Comment,
@@ -141,6 +144,7 @@ impl Lexer<'_> {
             c if is_word(c) => (TokenKind::Word, word(self.rest())),
             c => (TokenKind::Punct, c.len_utf8()),
         };
+
         self.at = start + length;
         Some(Token {
             kind,
@@ -150,7 +154,7 @@ impl Lexer<'_> {
     }
 }
 
-/// Whether a character may stand within an identifier.
+/// Returns `true` if `c` can be part of an identifier.
 pub(crate) fn is_word(c: char) -> bool {
     c == '_' || c.is_alphanumeric()
 }
@@ -159,7 +163,8 @@ fn word_length(text: &str) -> usize {
     text.find(|c| !is_word(c)).unwrap_or(text.len())
 }
 
-/// An identifier, or a literal whose prefix looks like one: `r"`, `br#"`, `c"`, `b'`, `r#name`.
+/// Returns the length of an identifier, or of a literal whose prefix looks like one: `r"`, `br#"`,
+/// `c"`, `b'`, `r#name`.
 fn word(text: &str) -> usize {
     let length = word_length(text);
     let rest = &text[length..];
@@ -172,7 +177,7 @@ fn word(text: &str) -> usize {
     }
 }
 
-/// After the prefix of a raw string or identifier.
+/// Returns the length of a raw string or raw identifier after its prefix.
 fn raw(text: &str) -> usize {
     let n_hashes = text.bytes().take_while(|byte| *byte == b'#').count();
     if text.as_bytes().get(n_hashes) != Some(&b'"') {
@@ -189,7 +194,7 @@ fn raw(text: &str) -> usize {
         .map_or(text.len(), |at| body + at + close.len())
 }
 
-/// From one quotation mark to the next that is not escaped.
+/// Returns the length from an opening quote through the next unescaped `mark`.
 fn quoted(text: &str, mark: u8) -> usize {
     let mut bytes = text.bytes().enumerate().skip(1);
     while let Some((at, byte)) = bytes.next() {
@@ -202,7 +207,7 @@ fn quoted(text: &str, mark: u8) -> usize {
     text.len()
 }
 
-/// A character literal or a lifetime.
+/// Returns the length of a character literal or a lifetime.
 fn quote(text: &str) -> usize {
     let mut chars = text.chars().skip(1);
     match (chars.next(), chars.next()) {
@@ -218,7 +223,8 @@ fn number(text: &str) -> usize {
     if is_fraction {
         length += 1 + word_length(&text[length + 1..]);
     }
-    // Only digits before the `e`: neither hexadecimal nor the end of a suffix such as `usize`.
+    // An exponent has only digits before its `e`. This excludes hexadecimal numbers and suffixes
+    // such as `usize`.
     let mantissa = text[..length].strip_suffix(['e', 'E']);
     let is_decimal = |digits: &str| {
         digits
@@ -231,7 +237,7 @@ fn number(text: &str) -> usize {
     length
 }
 
-/// Block comments nest.
+/// Returns the length of a block comment, which may be nested.
 fn block_comment(text: &str) -> usize {
     let bytes = text.as_bytes();
     let (mut at, mut depth) = (0, 0_usize);

@@ -1,4 +1,5 @@
-//! Resolved types: what a receiver is, as far as forward inference can tell. Unknown is a value with a cause.
+//! Resolved types, as far as forward inference can determine them. An unknown type is a value that
+//! carries its cause.
 
 use std::sync::Arc;
 
@@ -23,9 +24,9 @@ pub(crate) struct FnId(pub(crate) u32);
 /// A resolved type. Lifetimes and constants are dropped; `*const T` is `Ref`.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Ty {
-    /// Not known, and why: a fragment that `--stats` counts.
+    /// An unknown type, with the reason that `--stats` counts.
     Unknown(&'static str),
-    /// A type of the workspace or of a curated model.
+    /// A type of the workspace or of a curated library model.
     Adt(TypeId, Arc<[Ty]>),
     /// A type of another crate, by path.
     Outside(Name, Arc<[Ty]>),
@@ -54,13 +55,13 @@ pub(crate) enum Ty {
 /// A future.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct FutureTy {
-    /// What it yields.
+    /// The future's output type.
     pub(crate) output: Ty,
-    /// What polling it runs.
+    /// The body that runs when the future is polled.
     pub(crate) runs: Option<BodyId>,
 }
 
-/// Something that can be called.
+/// The type of a function pointer, function item or closure.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct CallableTy {
     /// Parameter types.
@@ -76,11 +77,11 @@ pub(crate) struct CallableTy {
 pub(crate) struct Bound {
     /// The trait, if it is in the index.
     pub(crate) of_trait: Option<TraitId>,
-    /// Its path as resolved, or as written.
+    /// The trait's path, resolved if possible and otherwise as written.
     pub(crate) path: Name,
     /// Type arguments.
     pub(crate) args: Vec<Ty>,
-    /// Associated types.
+    /// The bindings of associated types.
     pub(crate) bindings: Vec<(Name, Ty)>,
     /// The signature of an `Fn` bound.
     pub(crate) call: Option<Arc<CallableTy>>,
@@ -103,7 +104,7 @@ impl Ty {
         matches!(self, Ty::Tuple(parts) if parts.is_empty())
     }
 
-    /// The type behind any number of references.
+    /// Returns the type behind any number of references.
     pub(crate) fn peeled(&self) -> &Ty {
         match self {
             Ty::Ref(inner) => inner.peeled(),
@@ -111,7 +112,7 @@ impl Ty {
         }
     }
 
-    /// The declaration of a type of the workspace or of a model.
+    /// Returns the id of a type declared in the workspace or in a library model.
     pub(crate) fn head(&self) -> Option<TypeId> {
         match self {
             Ty::Adt(id, _) => Some(*id),
@@ -119,7 +120,7 @@ impl Ty {
         }
     }
 
-    /// Type arguments of a named type.
+    /// Returns the type arguments of a named type.
     pub(crate) fn args(&self) -> &[Ty] {
         match self {
             Ty::Adt(_, args) | Ty::Outside(_, args) => args,
@@ -127,7 +128,7 @@ impl Ty {
         }
     }
 
-    /// The argument at `position`, or Unknown.
+    /// Returns the type argument at `position`, or `Unknown`.
     pub(crate) fn arg(&self, position: usize) -> Ty {
         self.args()
             .get(position)
@@ -136,7 +137,7 @@ impl Ty {
     }
 }
 
-/// The names of a path's segments.
+/// Returns the names of a path's segments.
 pub(crate) fn segment_names(path: &PathRef) -> Vec<Name> {
     path.segments
         .iter()
@@ -145,7 +146,7 @@ pub(crate) fn segment_names(path: &PathRef) -> Vec<Name> {
 }
 
 impl Index {
-    /// The name of a type or trait that the workspace declares.
+    /// Returns the path of a type or trait that the workspace declares.
     pub(crate) fn declared_name(&self, ty: Option<&Ty>) -> Option<Name> {
         match ty? {
             Ty::Adt(id, _) if !self.is_model_type(*id) => Some(self.type_data(*id).path),
@@ -157,7 +158,7 @@ impl Index {
         }
     }
 
-    /// A type as people read it.
+    /// Formats a type for display.
     pub(crate) fn show(&self, ty: &Ty) -> String {
         match ty {
             Ty::Adt(id, _) => self.type_data(*id).path.to_string(),

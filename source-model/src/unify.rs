@@ -1,4 +1,4 @@
-//! Generic arguments: what the parameters of a signature are, judged by the types of the arguments.
+//! Unification: infers the generic arguments of a signature from the types of the call's arguments.
 
 use crate::budget::Question;
 use crate::index::Index;
@@ -6,20 +6,22 @@ use crate::infer::TypeScope;
 use crate::ir::{Generics, Name, PathRef, TypeRef};
 use crate::types::{Ty, TypeId};
 
-/// Written types are followed this far into bounds of bounds.
+/// The maximum depth to which nested types and bounds are followed.
 const MAX_NESTING: u32 = 12;
 
-/// What one unification binds, and what it has asked.
+/// The state of one unification: the scope being bound, and the bounds already visited.
 struct Binding<'a> {
     scope: &'a mut TypeScope,
     generics: &'a Generics,
-    /// Parameters whose bounds were read for a type, and how deep that was.
+    /// The parameters whose bounds were already unified with a type, each with the depth at which
+    /// that happened.
     read: Vec<(Name, Ty, u32)>,
 }
 
 impl Binding<'_> {
-    /// Whether the bounds of a parameter have something to say of a type. `T: Add<Output = T> + Sub<Output = T>` leads to
-    /// itself from each bound: followed every time, that is a tree.
+    /// Records a visit, and returns `true` if the bounds of `param` have not yet been unified with
+    /// `actual` at this depth or a smaller one. Without this check,
+    /// `T: Add<Output = T> + Sub<Output = T>` would recurse exponentially.
     fn is_news(&mut self, param: &Name, actual: &Ty, depth: u32) -> bool {
         match self
             .read
@@ -40,7 +42,8 @@ impl Binding<'_> {
 }
 
 impl Index {
-    /// Binds the parameters of `generics` that occur in a written type to the matching parts of an actual one.
+    /// Binds the parameters of `generics` that occur in a written type to the matching parts of an
+    /// actual one.
     pub(crate) fn unify(
         &self,
         written: &TypeRef,
@@ -48,7 +51,8 @@ impl Index {
         scope: &mut TypeScope,
         generics: &Generics,
     ) {
-        // Bounds can lead to ever larger types. They are one question, so that what they ask is counted together.
+        // Bounds can lead to ever larger types. Run them as one query, so that they share one
+        // budget.
         let Some(_question) = Question::open() else {
             return;
         };
@@ -64,7 +68,7 @@ impl Index {
         );
     }
 
-    /// As `unify`, of the type that an impl is for: it is that very type, nothing that it dereferences to.
+    /// Like `unify`, for the self type of an impl. The type must match directly, without autoderef.
     pub(crate) fn unify_header(
         &self,
         header: &TypeRef,
@@ -80,6 +84,7 @@ impl Index {
                     .iter()
                     .any(|param| Some(&param.name) == name)
         };
+
         match (header, self_ty) {
             (TypeRef::Path(path), Ty::Adt(id, actual)) if !is_param(path) => {
                 let written = path.segments.last().map_or(&[][..], |last| &last.args);
@@ -97,10 +102,11 @@ impl Index {
     }
 
     fn unify_at(&self, written: &TypeRef, actual: &Ty, to: &mut Binding<'_>, depth: u32) {
-        // `I: Iterator<Item = I>` binds itself without end.
+        // `I: Iterator<Item = I>` would recurse forever.
         if depth > MAX_NESTING {
             return;
         }
+
         let depth = depth + 1;
         match (written, actual) {
             (_, Ty::Unknown(_)) => {}
@@ -130,6 +136,7 @@ impl Index {
         let Some(last) = path.segments.last() else {
             return;
         };
+
         let param = to
             .generics
             .params
@@ -145,7 +152,9 @@ impl Index {
             }
             return;
         }
-        // `&Arc<T>` given for `T`-like arguments: look through dereferences for the written head.
+
+        // The argument may be a pointer such as `&Arc<T>`, so dereference it until it matches the
+        // written type.
         let head = self.type_of_path(to.scope.module, path, 0);
         for at in self.derefs(actual.peeled()) {
             if matches!((&at, head), (Ty::Adt(id, _), Some(head)) if *id == head) || head.is_none()
@@ -155,7 +164,7 @@ impl Index {
                 }
                 return;
             }
-            // The model of slices is a type of its own.
+            // The library model represents slices by a named type.
             if let (Ty::Slice(item), Some(arg)) = (&at, last.args.first())
                 && head == Some(self.well_known.slice)
             {
@@ -165,7 +174,8 @@ impl Index {
         }
     }
 
-    /// A type whose arguments are judged by values of its fields, each as declared and as given.
+    /// Returns the type `id` with its arguments inferred from field values. `given` pairs each
+    /// field's declared type with its actual type.
     pub(crate) fn made_of(&self, id: TypeId, given: &[(TypeRef, Ty)]) -> Ty {
         let generics = self.type_data(id).generics();
         let mut scope = TypeScope::of_module(self.type_data(id).module);
@@ -186,7 +196,8 @@ impl Index {
         Ty::Adt(id, args.collect())
     }
 
-    /// `F: FnOnce(A) -> B`, `I: IntoIterator<Item = T>`, `F: Future<Output = T>`: binds `B`, `T`.
+    /// Binds the parameters that occur in bounds: `B` in `F: FnOnce(A) -> B`, and `T` in
+    /// `I: IntoIterator<Item = T>` or `F: Future<Output = T>`.
     fn unify_bounds(&self, bounds: &[TypeRef], actual: &Ty, to: &mut Binding<'_>, depth: u32) {
         for bound in bounds {
             match (bound, actual) {
@@ -210,12 +221,13 @@ impl Index {
     }
 }
 
-/// Whether a parameter is still itself.
+/// Returns `true` if the parameter `name`, currently `ty`, is not yet bound to a concrete type.
 fn is_open(ty: &Ty, name: &Name) -> bool {
     match ty {
         Ty::Param(own, _) => own == name,
         Ty::Unknown(_) => true,
-        // A bound made it a callable or a future: the actual type says more.
+        // The parameter's bound made it a generic callable or future, and the actual type is more
+        // precise.
         Ty::Callable(callable) => callable.body.is_none(),
         Ty::Future(future) => future.runs.is_none(),
         _ => false,

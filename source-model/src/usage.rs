@@ -1,4 +1,4 @@
-//! Usage: what the programs of a workspace run and make, and what only its tests do.
+//! Determines which functions and types the workspace's programs use, and which only its tests use.
 
 use std::sync::OnceLock;
 
@@ -15,34 +15,35 @@ use crate::sources::Sources;
 use crate::types::FnId;
 use crate::workspace::Workspace;
 
-/// Who uses the functions and types of packages that nobody outside the workspace can depend on.
+/// The usage of functions and types in packages that nothing outside the workspace can depend on.
 #[derive(Debug, Default)]
 pub(crate) struct Usage {
-    /// `pub` functions that nobody outside the workspace can call, nor anybody through a trait or a macro. (Where nobody
-    /// calls a private one the compiler warns: there are callers whom the analysis does not see.)
+    /// The `pub` functions that cannot be called from outside the workspace, or through a trait or
+    /// a macro. Private functions are omitted: the compiler warns about unused ones, so they must
+    /// have callers that the analysis does not see.
     internal: HashSet<u32>,
-    /// `pub` functions of libraries that others can depend on, outside traits.
+    /// The `pub` non-trait functions of libraries that external crates can depend on.
     pub(crate) exported: HashSet<u32>,
-    /// Functions that are handed around by name.
+    /// The functions that are passed as values.
     pub(crate) named: HashSet<u32>,
-    /// The functions with a struct expression of a type, by its path, outside tests.
+    /// The non-test functions that contain a struct expression of each type, by type path.
     makers: HashMap<Name, HashSet<u32>>,
-    /// The types that tests have struct expressions of.
+    /// The types that tests construct with a struct expression.
     made_in_tests: HashSet<Name>,
-    /// Names in the types of statics, whose initialisers are no function's.
+    /// The names that occur in the types of statics, whose initialisers belong to no function.
     in_statics: HashSet<Name>,
-    /// Found when somebody asks.
+    /// The unused functions and types, computed on first use.
     unused: OnceLock<Unused>,
 }
 
-/// What no program uses, by path, and whether tests use it.
+/// The functions and types that no program uses, by path, each with whether tests use it.
 #[derive(Debug, Default)]
 struct Unused {
     functions: HashMap<Name, InTests>,
     types: HashMap<Name, InTests>,
 }
 
-/// Whether tests use something.
+/// `true` if tests use the function or type.
 type InTests = bool;
 
 impl Usage {
@@ -54,6 +55,7 @@ impl Usage {
             .iter()
             .for_each(|data| names_in(&data.def.ty, &mut names));
         usage.in_statics.extend(names);
+
         let crates = crates_of_programs(&sources.project.packages);
         for body in bodies {
             for made in &body.made {
@@ -75,6 +77,7 @@ impl Usage {
                     _ => {}
                 }
             }
+
             if body.is_test {
                 continue;
             }
@@ -92,11 +95,12 @@ impl Usage {
                 usage.exported.insert(body.id.function);
             }
         }
+
         usage
     }
 }
 
-/// The crates of internal packages that a program of the workspace is made of.
+/// Returns the crates of the internal packages that are part of a workspace binary.
 fn crates_of_programs(packages: &[Package]) -> HashSet<&str> {
     let has_program = |package: &&Package| {
         package
@@ -107,6 +111,7 @@ fn crates_of_programs(packages: &[Package]) -> HashSet<&str> {
     let mut open: Vec<&Package> = packages.iter().filter(has_program).collect();
     let mut crates: HashSet<&str> = HashSet::default();
     let mut seen: HashSet<&str> = HashSet::default();
+
     while let Some(package) = open.pop() {
         if !seen.insert(&package.name) {
             continue;
@@ -137,20 +142,22 @@ fn crates_of_programs(packages: &[Package]) -> HashSet<&str> {
 }
 
 impl Workspace {
-    /// Whether no program runs a function, by its path: only tests call it, or nobody.
+    /// Returns `true` if no program runs the function at path `item`. It is called only by tests,
+    /// or not at all.
     #[must_use]
     pub fn is_run_by_no_program(&self, item: &str) -> bool {
         Name::find(item).is_some_and(|item| self.unused().functions.contains_key(&item))
     }
 
-    /// Whether nobody runs a function, by its path: no program, and no test either.
+    /// Returns `true` if neither a program nor a test runs the function at path `item`.
     #[must_use]
     pub fn is_run_by_nobody(&self, item: &str) -> bool {
         Name::find(item).is_some_and(|item| self.unused().functions.get(&item) == Some(&false))
             && !self.is_mentioned(item)
     }
 
-    /// Whether anything but one declaration has the name of a function, by its path: a table of functions, as in a static.
+    /// Returns `true` if the function's name occurs anywhere besides its declaration, for example
+    /// in a static table of functions.
     fn is_mentioned(&self, item: &str) -> bool {
         let name = item.rsplit("::").next().unwrap_or_default();
         let is_word = |text: &str, at: usize| {
@@ -169,13 +176,13 @@ impl Workspace {
             > 1
     }
 
-    /// Whether no program makes objects of a type, by its path.
+    /// Returns `true` if no program constructs the type at path `ty`.
     #[must_use]
     pub fn is_made_by_no_program(&self, ty: &str) -> bool {
         Name::find(ty).is_some_and(|ty| self.unused().types.contains_key(&ty))
     }
 
-    /// Whether nobody makes objects of a type, by its path: no program, and no test either.
+    /// Returns `true` if neither a program nor a test constructs the type at path `ty`.
     #[must_use]
     pub fn is_made_by_nobody(&self, ty: &str) -> bool {
         let last = ty.rsplit("::").next().and_then(Name::find);
@@ -183,7 +190,8 @@ impl Workspace {
             && last.is_none_or(|last| !self.usage.in_statics.contains(&last))
     }
 
-    /// Whether each function that makes a value of a type runs many times: there are many of them.
+    /// Returns `true` if every function that constructs the type runs repeatedly, so that many
+    /// instances exist.
     #[must_use]
     pub fn is_made_often(&self, ty: &Name) -> bool {
         let is_repeated = |function: &u32| {
@@ -198,7 +206,7 @@ impl Workspace {
             .is_some_and(|makers| makers.iter().all(is_repeated))
     }
 
-    /// The functions with a struct expression of a type, by its path, outside tests.
+    /// Returns the non-test functions that contain a struct expression of the type at path `ty`.
     pub(crate) fn makers(&self, ty: Name) -> impl Iterator<Item = BodyId> {
         let makers = self.usage.makers.get(&ty).into_iter().flatten();
         makers.map(|function| BodyId {
@@ -212,7 +220,8 @@ impl Workspace {
     }
 }
 
-/// What bodies call: functions of the workspace, and names that may be of one.
+/// The calls of a set of bodies: the resolved workspace callees, and the names of the unresolved
+/// ones.
 #[derive(Default)]
 struct Calls {
     functions: HashMap<u32, Vec<u32>>,
@@ -245,13 +254,13 @@ impl Calls {
         calls
     }
 
-    /// Whether the function of a body is called by a name that may be of another one.
+    /// Returns `true` if an unresolved call has the name of the function that contains `body`.
     fn may_name(&self, body: &Body) -> bool {
         let name = body.item.rsplit("::").next().and_then(Name::find);
         name.is_some_and(|name| self.names.contains(&name))
     }
 
-    /// The functions that some of them come to, themselves included.
+    /// Returns the functions reachable from those in `open`, including them.
     fn reached_from(mut self, mut open: Vec<u32>) -> HashSet<u32> {
         let mut reached: HashSet<u32> = HashSet::default();
         while let Some(function) = open.pop() {
@@ -273,6 +282,7 @@ impl Unused {
                 .map(|body| body.id.function)
                 .collect()
         };
+
         let calls = Calls::of(bodies.iter().filter(|body| !body.is_test));
         let entries = functions(&|body| {
             let function = body.id.function;
@@ -283,10 +293,12 @@ impl Unused {
                     || calls.may_name(body))
         });
         let used = calls.reached_from(entries);
+
         let calls = Calls::of(bodies.iter());
         let tests = functions(&|body| body.is_test);
         let by_name = functions(&|body| !used.contains(&body.id.function) && calls.may_name(body));
         let tested = calls.reached_from([tests, by_name].concat());
+
         let unused = bodies
             .iter()
             .filter(|body| !body.is_test && !used.contains(&body.id.function));

@@ -1,15 +1,18 @@
-//! Bodies that are nothing but a value: what a call of such a function yields can be told without running it.
+//! Recognises function bodies that consist only of a value, so that a call's result is known
+//! without analysing control flow.
 
 use crate::ir::{Block, Expr, ExprKind, Stmt, StmtKind};
 
-/// The value of a block that does nothing else, or that only works out which part of `self` it is.
+/// Returns the tail expression of a block that has no statements, or whose statements only compute
+/// which part of `self` it returns.
 pub(crate) fn only_value(block: &Block) -> Option<&Expr> {
     let tail = block.tail.as_deref()?;
     let is_one = block.stmts.is_empty() || (is_part_of_self(tail) && block.stmts.iter().all(binds));
     is_one.then_some(tail)
 }
 
-/// A place within `self`, or a counted reference to it. Variables of the block cannot stand for it.
+/// Returns `true` if `expr` is a place within `self`, or a reference-counted pointer to one. A
+/// variable of the block does not qualify.
 fn is_part_of_self(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::Path(path) => path.segments.len() == 1 && path.segments[0].name == "self",
@@ -23,7 +26,7 @@ fn is_part_of_self(expr: &Expr) -> bool {
     }
 }
 
-/// Whether a statement is a `let` after which the block goes on.
+/// Returns `true` if `stmt` is a `let` that cannot return another value from the function.
 fn binds(stmt: &Stmt) -> bool {
     match &stmt.kind {
         StmtKind::Let(binding) => {
@@ -33,7 +36,8 @@ fn binds(stmt: &Stmt) -> bool {
     }
 }
 
-/// Whether no other value can be returned from within an expression. `?` returns an error, which is no place.
+/// Returns `true` if `expr` cannot return another value from the function. `?` is allowed, because
+/// it returns an error and not a place.
 fn goes_on(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::Path(_) | ExprKind::Literal(_) | ExprKind::Closure(_) => true,

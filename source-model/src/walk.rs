@@ -1,8 +1,9 @@
-//! The expressions directly within an expression or block, in evaluation order.
+//! Lists the direct subexpressions of an expression or block, in evaluation order.
 
 use crate::ir::{Arm, Block, Expr, ExprKind, MacroArgs, SelectBranch, StmtKind};
 
-/// The expressions directly within another, those of its blocks, arms and macro arguments among them.
+/// Returns the direct subexpressions of `expr`, including those in its blocks, match arms and macro
+/// arguments.
 pub(crate) fn parts(expr: &Expr) -> Vec<&Expr> {
     match &expr.kind {
         ExprKind::If {
@@ -30,7 +31,7 @@ pub(crate) fn parts(expr: &Expr) -> Vec<&Expr> {
     }
 }
 
-/// The blocks directly within an expression.
+/// Returns the blocks directly within an expression.
 pub(crate) fn blocks(expr: &Expr) -> Vec<&Block> {
     match &expr.kind {
         ExprKind::If { then: block, .. }
@@ -47,7 +48,7 @@ pub(crate) fn blocks(expr: &Expr) -> Vec<&Block> {
     }
 }
 
-/// The expressions of a block: initialisers, statements, and its value.
+/// Returns the expressions of a block: initialisers, statements and the tail expression.
 pub(crate) fn in_block(block: &Block) -> Vec<&Expr> {
     let mut found = Vec::new();
     for stmt in &block.stmts {
@@ -87,7 +88,7 @@ fn in_macro(args: &MacroArgs) -> Vec<&Expr> {
     }
 }
 
-/// The operands of an expression that holds no block of its own.
+/// Returns the operands of an expression that contains no block of its own.
 pub(crate) fn operands(kind: &ExprKind) -> Vec<&Expr> {
     match kind {
         ExprKind::Field { base: one, .. }

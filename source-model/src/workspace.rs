@@ -1,4 +1,5 @@
-//! A workspace, analysed: bodies with their points, and the questions that lints and claims ask of them.
+//! An analysed workspace: its bodies with their points, and the queries that lints and claims run
+//! on them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -29,34 +30,35 @@ use crate::usage::Usage;
 /// A function of the workspace, as a symbol.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Function {
-    /// `crate_name::module::Type::function`.
+    /// The function's path: `crate_name::module::Type::function`.
     pub path: Name,
-    /// The whole item.
+    /// The span of the whole item.
     pub span: Span,
-    /// From brace to brace.
+    /// The range of the function's body, including the braces.
     pub body_range: Option<TextRange>,
-    /// Its own body, its closures and async blocks.
+    /// The function's own body, followed by its closures and async blocks.
     pub bodies: Vec<BodyId>,
-    /// Whether it is test code.
+    /// `true` if the function is test code.
     pub is_test: bool,
 }
 
-/// What a function runs, as far as it is known.
+/// The code that a function is known to run.
 #[derive(Clone, Debug, Default)]
 pub struct Reach {
-    /// Every acquisition that running it performs, also through calls.
+    /// Every acquisition that the function performs, directly or through calls.
     pub effects: Vec<Effect>,
-    /// Bodies that may run.
+    /// The bodies that may run.
     pub bodies: Vec<BodyId>,
-    /// Number of calls looked at.
+    /// The number of calls examined.
     pub n_calls: usize,
-    /// Some function on the way acquires more than is followed: an absence proves nothing.
+    /// `true` if a reached function has more acquisitions than are tracked, so that a missing
+    /// effect proves nothing.
     pub cut_off: bool,
-    /// Calls whose target is not known: where, the callee's name, and the function that makes them.
+    /// The calls with an unknown target, each as (location, callee name, calling function).
     pub unknown_calls: Vec<(Span, Name, Name)>,
 }
 
-/// A workspace, analysed.
+/// An analysed workspace.
 #[derive(Debug)]
 pub struct Workspace {
     pub(crate) sources: Sources,
@@ -65,13 +67,13 @@ pub struct Workspace {
     functions: Vec<Function>,
     pub(crate) summaries: Summaries,
     coverage: Coverage,
-    /// Types with type parameters, by path.
+    /// The paths of the types that have type parameters.
     generic_types: BTreeSet<Name>,
     pub(crate) objects: Objects,
     pub(crate) threads: Threads,
     pub(crate) usage: Usage,
     pub(crate) gates: Gates,
-    /// The declarations that were read again, by function: each costs the decoding of its file.
+    /// Memoized function definitions, by function. Each one requires decoding its file again.
     pub(crate) declarations: Memo<u32, Option<Arc<FnDef>>>,
     cache_notes: Vec<String>,
 }
@@ -80,36 +82,38 @@ impl Workspace {
     /// Reads and analyses a workspace. Never compiles or runs it.
     ///
     /// # Errors
-    /// When there is no readable manifest, or nothing in it.
+    /// Fails if there is no readable manifest, or if the workspace has no packages.
     pub fn load(options: &LoadOptions) -> Result<Workspace, LoadError> {
         Ok(Workspace::analyse(Sources::load(options)?))
     }
 
-    /// Analyses sources that are already read.
+    /// Analyses sources that are already loaded.
     #[must_use]
     pub fn analyse(sources: Sources) -> Workspace {
         in_pool(|| analyse(sources))
     }
 
-    /// Whether a condition is asked for: all are, unless somebody measures what one is worth.
+    /// Returns `true` if a deadlock condition is enabled. All are, unless one is disabled to
+    /// measure its effect.
     #[must_use]
     pub fn asks_for(&self, condition: Condition) -> bool {
         !self.sources.ignored.has(condition)
     }
 
-    /// The package's name, or the directory's for a virtual workspace.
+    /// Returns the root package's name, or the directory's name for a virtual workspace.
     #[must_use]
     pub fn name(&self) -> &str {
         &self.sources.project.name
     }
 
-    /// The workspace root.
+    /// Returns the workspace's root directory.
     #[must_use]
     pub fn root(&self) -> &Path {
         &self.sources.project.root
     }
 
-    /// The packages: name, and folder relative to the root (empty for the root itself).
+    /// Returns each package's name and its directory relative to the root, which is empty for the
+    /// root package.
     #[must_use]
     pub fn packages(&self) -> Vec<(String, String)> {
         let folder = |manifest: &Path| {
@@ -126,40 +130,40 @@ impl Workspace {
             .collect()
     }
 
-    /// A file by its id.
+    /// Returns the file with the given id.
     #[must_use]
     pub fn file(&self, id: FileId) -> &SourceFile {
         self.sources.file(id)
     }
 
-    /// All files, in order of their path.
+    /// Returns all files, sorted by path.
     #[must_use]
     pub fn files(&self) -> &[SourceFile] {
         &self.sources.files
     }
 
-    /// What was and was not seen.
+    /// Returns the counts of code that was and was not analysed.
     #[must_use]
     pub fn coverage(&self) -> &Coverage {
         &self.coverage
     }
 
-    /// What the user should know about the cache. It never changes what is found.
+    /// Returns notes about the cache for the user. The cache never affects the findings.
     #[must_use]
     pub fn cache_notes(&self) -> &[String] {
         &self.cache_notes
     }
 
-    /// All bodies, in order of their function and part.
+    /// Returns all bodies, sorted by function and part.
     #[must_use]
     pub fn bodies(&self) -> &[Body] {
         &self.bodies
     }
 
-    /// A body by its id.
+    /// Returns the body with the given id.
     ///
     /// # Panics
-    /// When the id is of another workspace.
+    /// Panics if the id belongs to another workspace.
     #[must_use]
     pub fn body(&self, id: BodyId) -> &Body {
         let start = self
@@ -169,16 +173,16 @@ impl Workspace {
         &self.bodies[start + id.part as usize]
     }
 
-    /// All functions, sorted by path.
+    /// Returns all functions, sorted by path.
     #[must_use]
     pub fn functions(&self) -> &[Function] {
         &self.functions
     }
 
-    /// The acquisitions that happen at a point: directly, or within its calls.
+    /// Returns the acquisitions that happen at a point, directly or inside its calls.
     #[must_use]
     pub fn effects(&self, body: &Body, point: &Point) -> Vec<Effect> {
-        // The position of an element is how far it is from the first one.
+        // Derive the point's index from its address within `body.points`.
         let distance = std::ptr::from_ref(point)
             .addr()
             .wrapping_sub(body.points.as_ptr().addr());
@@ -193,7 +197,7 @@ impl Workspace {
         self.summaries.effects_at(body.id, position(at), point)
     }
 
-    /// Every lock class that is acquired somewhere, sorted.
+    /// Returns every lock class that is acquired somewhere, sorted.
     #[must_use]
     pub fn lock_classes(&self) -> Vec<LockClass> {
         let mut classes = BTreeSet::new();
@@ -205,13 +209,14 @@ impl Workspace {
         classes.into_iter().collect()
     }
 
-    /// Whether the class is a field of a generic type: a wrapper whose one declaration stands for locks of any kind.
+    /// Returns `true` if the class is a field of a generic type, that is, of a wrapper whose single
+    /// declaration represents many unrelated locks.
     #[must_use]
     pub fn is_wrapper(&self, class: &LockClass) -> bool {
         matches!(class, LockClass::Field { owner, .. } if self.generic_types.contains(owner))
     }
 
-    /// Functions whose path fits a symbol pattern.
+    /// Returns the functions whose path matches a symbol pattern.
     #[must_use]
     pub fn find_functions(&self, pattern: &str) -> Vec<&Function> {
         let pattern = SymbolPattern::new(pattern);
@@ -221,7 +226,7 @@ impl Workspace {
             .collect()
     }
 
-    /// Lock classes whose path fits a symbol pattern.
+    /// Returns the lock classes whose path matches a symbol pattern.
     #[must_use]
     pub fn find_locks(&self, pattern: &str) -> Vec<LockClass> {
         let pattern = SymbolPattern::new(pattern);
@@ -231,15 +236,18 @@ impl Workspace {
             .collect()
     }
 
-    /// What a function runs: its bodies, and through calls. Spawned tasks are other roots.
+    /// Returns the code that `function` runs, in its own bodies and through calls. Spawned tasks
+    /// are separate roots and are excluded.
     #[must_use]
     pub fn reach(&self, function: &Function) -> Reach {
         let mut reach = Reach::default();
         let mut open: Vec<BodyId> = self.own_bodies(function);
         let mut seen: BTreeSet<BodyId> = open.iter().copied().collect();
+
         for body in &open {
             reach.effects.extend(self.summaries.effects_of(*body));
         }
+
         while let Some(id) = open.pop() {
             reach.bodies.push(id);
             reach.cut_off |= self.summaries.truncated.contains(&id);
@@ -262,12 +270,13 @@ impl Workspace {
                 );
             }
         }
+
         reach.bodies.sort_unstable();
         reach.unknown_calls.sort();
         reach
     }
 
-    /// The bodies of a function that run as part of it: not those it spawns.
+    /// Returns the bodies that run as part of `function`, excluding those that it spawns.
     fn own_bodies(&self, function: &Function) -> Vec<BodyId> {
         let spawned: BTreeSet<BodyId> = function
             .bodies
@@ -278,6 +287,7 @@ impl Workspace {
                 _ => None,
             })
             .collect();
+
         let is_spawned = |id: &BodyId| {
             let mut at = Some(*id);
             while let Some(body) = at {
@@ -300,7 +310,8 @@ impl Workspace {
         self.starts.contains_key(&id.function)
     }
 
-    /// Whether some function of that bare name acquires the class: a call of it with an unknown target is a doubt.
+    /// Returns `true` if any function with the unqualified name `callee` acquires `class`. An
+    /// unresolved call of that name is then a doubt.
     #[must_use]
     pub fn may_acquire_by_name(&self, callee: &str, class: &LockClass) -> bool {
         self.functions
@@ -317,10 +328,11 @@ impl Workspace {
             })
     }
 
-    /// The workspace with functions edited in memory, and how many matches each edit had. Nothing is written.
+    /// Returns a copy of the workspace with functions edited in memory, and the number of matches
+    /// of each edit. Nothing is written to disk.
     ///
     /// # Errors
-    /// When a pattern is not found, or the edited file does not parse.
+    /// Fails if a pattern is not found or the edited file does not parse.
     pub fn with_edits(
         &self,
         edits: &[(&Function, Edit)],
@@ -328,6 +340,7 @@ impl Workspace {
         let mut sources = self.sources.clone();
         let mut matches = Vec::new();
         let mut current: Option<Workspace> = None;
+
         for (function, edit) in edits {
             // An earlier edit may have moved the function: find it again.
             let located = match &current {
@@ -341,6 +354,7 @@ impl Workspace {
             let Some(located) = located else {
                 return Err(EditError::FunctionLost(function.path.to_string()));
             };
+
             let file = located.span.file;
             let text = sources.file(file).text();
             let (edited, n_matches) = apply(text, located.span.range, located.body_range, edit)?;
@@ -348,11 +362,12 @@ impl Workspace {
             sources = sources.with_text(file, edited);
             current = Some(Workspace::analyse(sources.clone()));
         }
+
         let workspace = current.unwrap_or_else(|| Workspace::analyse(sources));
         Ok((workspace, matches))
     }
 
-    /// The normalised tokens of a span: what digests and fingerprints are taken of.
+    /// Returns the normalised tokens of a span, from which digests and fingerprints are computed.
     #[must_use]
     pub fn digest_text(&self, span: Span) -> String {
         normalised_tokens(self.file(span.file).text(), span.range)
@@ -368,6 +383,7 @@ fn analyse(sources: Sources) -> Workspace {
         .iter()
         .filter(|data| !data.generics().params.is_empty());
     let generic_types = generic.map(|data| data.path).collect();
+
     let knows_objects = !sources.ignored.has(Condition::Objects);
     let lowered = &built.bodies;
     let objects = || {
@@ -388,12 +404,14 @@ fn analyse(sources: Sources) -> Workspace {
         },
     );
     let ((), cache_notes) = rayon::join(|| drop(index), || sources.keep(&built.entries));
+
     let raw = built.bodies;
     let mut summaries = Summaries::compute(&raw, &objects, threads.declared(), sources.ignored);
     let coverage = Coverage {
         n_effects_cut_off: summaries.truncated.len(),
         ..coverage
     };
+
     let mut starts = BTreeMap::new();
     let mut bodies = Vec::with_capacity(raw.len());
     for body in &raw {
@@ -404,6 +422,7 @@ fn analyse(sources: Sources) -> Workspace {
         bodies.push(public_body(body, points));
     }
     grade_spawns(&mut bodies, &raw, &starts);
+
     Workspace {
         sources,
         bodies,
@@ -434,7 +453,8 @@ fn public_body(body: &BuiltBody, points: Vec<Point>) -> Body {
     }
 }
 
-/// Where the body stands, if that is in the file of the function: a macro may take it from its caller's.
+/// Returns the range of the function's body if it is in the function's own file. A macro may take
+/// the body from the file of its call.
 fn body_range(index: &Index, function: &FnData) -> Option<TextRange> {
     let file = index.module(function.module).file;
     let span = index.span(file, function.def.body.as_ref()?.range);
@@ -458,7 +478,8 @@ fn functions(index: &Index, raw: &[BuiltBody]) -> Vec<Function> {
         .map(function)
         .collect();
     functions.sort_by(|a, b| a.path.cmp(&b.path).then(a.span.cmp(&b.span)));
-    // A file that two targets include declares its functions twice: once is enough to name them.
+    // A file that two targets include declares its functions twice, but one symbol for each is
+    // enough.
     functions.dedup_by(|a, b| a.path == b.path && a.span == b.span);
     functions
 }
@@ -483,6 +504,7 @@ fn coverage(sources: &Sources, index: &Index, built: &mut Built) -> Coverage {
         notes: sources.project.notes.clone(),
         ..Coverage::default()
     };
+
     for unread in &sources.unread {
         coverage.unparsed.push(Unparsed {
             file: unread.path.clone(),
@@ -502,6 +524,7 @@ fn coverage(sources: &Sources, index: &Index, built: &mut Built) -> Coverage {
         }
     }
     coverage.unparsed.sort();
+
     add_tally(&mut coverage, std::mem::take(&mut built.tally));
     coverage
 }

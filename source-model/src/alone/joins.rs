@@ -1,26 +1,27 @@
-//! Joins: where a function waits for the end of a task that it has started.
+//! Finds the location at which a function joins a task that it spawned.
 
 use crate::ir::{Block, Expr, ExprKind, MacroArgs, Name, Pat, StmtKind};
 use crate::span::{LineCol, TextRange};
 use crate::walk::{blocks, in_block as in_body, parts};
 
-/// Who can be waited for, on the way out from the task.
+/// The current owner of a task's handle, tracked outwards from the spawn expression.
 enum Handle {
-    /// The value of the expression at hand.
+    /// The handle is the value of the current expression.
     Value,
-    /// A variable that has the handle, or a collection of handles.
+    /// A variable that holds the handle, or a collection of handles.
     Variable(Name),
-    /// A set of tasks.
+    /// A task set, such as a `JoinSet`.
     Set(Name),
-    /// Its end has been waited for.
+    /// The task has been joined at this position.
     Ended(LineCol),
     Lost,
 }
 
-/// Methods that put a handle into what they are called on.
+/// Methods that store a handle in their receiver.
 const KEEPS: [&str; 4] = ["push", "push_back", "insert", "extend"];
 
-/// Where the code of a function has surely waited for the task whose closure or block has that range.
+/// Returns the position by which `code` has definitely joined the task whose closure or block has
+/// the range `task`.
 pub(super) fn end_of_task(code: &Expr, task: TextRange) -> Option<LineCol> {
     match handle(code, task) {
         Some(Handle::Ended(at)) => Some(at),
@@ -28,7 +29,8 @@ pub(super) fn end_of_task(code: &Expr, task: TextRange) -> Option<LineCol> {
     }
 }
 
-/// What an expression does with the handle of a task that stands in it; `None` if none does.
+/// Tracks the handle of a task spawned inside `expr`. Returns `None` if `expr` does not contain the
+/// task.
 fn handle(expr: &Expr, task: TextRange) -> Option<Handle> {
     if expr.range == task {
         return Some(Handle::Value);
@@ -36,13 +38,14 @@ fn handle(expr: &Expr, task: TextRange) -> Option<Handle> {
     if !expr.range.contains(task) {
         return None;
     }
+
     let found = blocks(expr)
         .into_iter()
         .find_map(|block| in_block(block, task));
     let found = found.or_else(|| parts(expr).into_iter().find_map(|part| handle(part, task)))?;
     Some(match (&expr.kind, found) {
         (_, Handle::Ended(at)) => Handle::Ended(at),
-        // All that was started in a scope has ended with it.
+        // Every task spawned in a scope has finished when the scope ends.
         (ExprKind::Call { callee, .. }, _) if is_scope(callee) => Handle::Ended(expr.range.end),
         (ExprKind::Async { .. }, _) => Handle::Lost,
         (ExprKind::Await(of), Handle::Value) if !is_bounded(of) => Handle::Ended(expr.range.end),
@@ -63,7 +66,7 @@ fn handle(expr: &Expr, task: TextRange) -> Option<Handle> {
     })
 }
 
-/// What the statements of a block do with the handle of a task in one of them.
+/// Tracks the handle of a task spawned inside `block` through the block's remaining statements.
 fn in_block(block: &Block, task: TextRange) -> Option<Handle> {
     let at = block
         .stmts
@@ -72,6 +75,7 @@ fn in_block(block: &Block, task: TextRange) -> Option<Handle> {
     let Some(at) = at else {
         return handle(block.tail.as_deref()?, task);
     };
+
     let (found, is_own) = match &block.stmts[at].kind {
         StmtKind::Let(binding) => match (handle(binding.init.as_ref()?, task)?, &binding.pat) {
             (Handle::Value | Handle::Set(_), Pat::Bind { name, .. }) => {
@@ -85,6 +89,7 @@ fn in_block(block: &Block, task: TextRange) -> Option<Handle> {
             found => (found, false),
         },
     };
+
     let rest = block.stmts[at + 1..]
         .iter()
         .filter_map(|stmt| match &stmt.kind {
@@ -97,6 +102,7 @@ fn in_block(block: &Block, task: TextRange) -> Option<Handle> {
         Handle::Set(name) => rest.find(|expr| waits_for_all(expr, *name)),
         _ => return Some(found),
     };
+
     let given_on = block.tail.as_deref().and_then(name_of);
     Some(match (waits, found) {
         (Some(expr), _) => Handle::Ended(expr.range.end),
@@ -106,7 +112,8 @@ fn in_block(block: &Block, task: TextRange) -> Option<Handle> {
     })
 }
 
-/// Whether an expression surely waits for a handle, or for all that a variable has.
+/// Returns `true` if `expr` definitely joins the handle, or all the handles, in the variable
+/// `name`.
 fn waits_for(expr: &Expr, name: Name) -> bool {
     match &expr.kind {
         ExprKind::Await(of) => names(of, name) && !is_bounded(of),
@@ -139,7 +146,7 @@ fn waits_for(expr: &Expr, name: Name) -> bool {
     }
 }
 
-/// Whether an expression waits for every task of a set.
+/// Returns `true` if `expr` joins every task of `set`.
 fn waits_for_all(expr: &Expr, set: Name) -> bool {
     match &expr.kind {
         ExprKind::While { cond, .. } => takes_next(cond, set),
@@ -154,7 +161,7 @@ fn waits_for_all(expr: &Expr, set: Name) -> bool {
     }
 }
 
-/// Whether an expression waits for the next task of a set to end.
+/// Returns `true` if `expr` waits for the next task of `set` to finish.
 fn takes_next(expr: &Expr, set: Name) -> bool {
     let is_it = match &expr.kind {
         ExprKind::MethodCall {
@@ -175,7 +182,7 @@ fn waits(expr: &Expr) -> bool {
     }
 }
 
-/// Whether a wait may end before the task.
+/// Returns `true` if waiting on `expr` may return before the task has finished.
 fn is_bounded(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::Call { callee, .. } => match &callee.kind {
@@ -185,7 +192,7 @@ fn is_bounded(expr: &Expr) -> bool {
                 .is_some_and(|last| last.name.contains("timeout") || last.name.contains("select")),
             _ => false,
         },
-        // One of several handles.
+        // Takes only one of several handles.
         ExprKind::MethodCall {
             receiver, method, ..
         } => {

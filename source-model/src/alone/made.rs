@@ -1,4 +1,4 @@
-//! Made: variables that stand for an object of their own, made where they are declared.
+//! Identifies variables that hold a fresh object, created at their declaration.
 
 use rustc_hash::FxHashSet as HashSet;
 
@@ -11,7 +11,7 @@ use crate::tokens::{byte_range, code_tokens};
 use crate::walk::{blocks, parts};
 use crate::workspace::Workspace;
 
-/// Functions that make an object through others are followed this far.
+/// The maximum depth to which constructors that delegate to other functions are followed.
 const MAX_DEPTH: u32 = 4;
 
 /// The calls and tasks of a function.
@@ -21,7 +21,8 @@ struct OfFunction<'a> {
 }
 
 impl Workspace {
-    /// Reads where others can have what a variable of a body stands for; `None` where it may be anybody's from the start.
+    /// Computes the regions in which the object in a variable of `body` is shared. Returns `None`
+    /// if the object may be shared from the start.
     pub(super) fn read_uses(&self, body: BodyId, name: Name) -> Option<Uses> {
         self.made_uses(body, name, 0)
     }
@@ -32,6 +33,7 @@ impl Workspace {
         if body.part != 0 {
             return self.local_uses(&facts, &code, name, depth);
         }
+
         let def = self.function_of(body)?;
         let is_self = name == "self" && def.self_param.is_some();
         let is_param = |pat: &Pat| matches!(pat, Pat::Bind { name: own, .. } if *own == name);
@@ -61,6 +63,7 @@ impl Workspace {
                 is_reference,
             ));
         }
+
         self.local_uses(&facts, &code, name, depth)
     }
 
@@ -73,14 +76,14 @@ impl Workspace {
     ) -> Option<Uses> {
         let mut made = Vec::new();
         declarations(code, name, &mut made);
-        // Those that only name the object anew are uses of it.
+        // A declaration that only rebinds or clones the variable is a use of the same object.
         made.retain(|init| !is_clone_of(init, name));
         let [init] = made.as_slice() else { return None };
         let is_new = self.is_new(facts, code, init, depth);
         is_new.then(|| Uses::of(facts, code, name, init.range.start, false))
     }
 
-    /// Whether the value of an expression is an object that nobody else has.
+    /// Returns `true` if `expr` evaluates to a fresh object that nothing else refers to.
     fn is_new(&self, facts: &OfFunction<'_>, code: &Expr, expr: &Expr, depth: u32) -> bool {
         match &expr.kind {
             ExprKind::Struct { .. } => true,
@@ -123,7 +126,7 @@ impl Workspace {
         }
     }
 
-    /// Whether a function yields an object of its own each time.
+    /// Returns `true` if `function` returns a fresh object on every call.
     fn gives_new(&self, function: BodyId, depth: u32) -> bool {
         let id = BodyId {
             part: 0,
@@ -132,6 +135,7 @@ impl Workspace {
         let Some(def) = self.function_of(id) else {
             return false;
         };
+
         let declared = self.threads.declared();
         let is_generic = |name: Name| def.generics.params.iter().any(|param| param.name == name);
         let mut ty = &def.ret;
@@ -155,6 +159,7 @@ impl Workspace {
         if !declared.leads_on(ty) {
             return true;
         }
+
         let Some(code) = self
             .code_of(id)
             .filter(|_| depth < MAX_DEPTH)
@@ -187,7 +192,7 @@ impl<'a> OfFunction<'a> {
         OfFunction { workspace, bodies }
     }
 
-    /// What happens at a place.
+    /// Returns the kinds of the points at `range`.
     fn at(&self, range: TextRange) -> impl Iterator<Item = &'a PointKind> {
         let range = range.plain();
         let points = self.bodies.iter().flat_map(|body| &body.points);
@@ -196,7 +201,7 @@ impl<'a> OfFunction<'a> {
             .map(|point| &point.kind)
     }
 
-    /// The function of the workspace that is called at a place.
+    /// Returns the workspace function that is called directly at `range`.
     fn targets(&self, range: TextRange) -> Option<BodyId> {
         self.at(range).find_map(|kind| match kind {
             PointKind::Call(call) if call.dispatch == Dispatch::Direct => {
@@ -276,7 +281,7 @@ impl Facts for OfFunction<'_> {
     }
 }
 
-/// Functions of libraries that make something new.
+/// Returns `true` if `name` looks like a library constructor.
 fn is_constructor(name: &str) -> bool {
     let (_, last) = name.rsplit_once("::").unwrap_or(("", name));
     matches!(
@@ -285,7 +290,8 @@ fn is_constructor(name: &str) -> bool {
     ) || last.starts_with(char::is_uppercase)
 }
 
-/// What variables of a name are declared as; a declaration without a value, or by a pattern, counts as unknown.
+/// Collects the initializers of the variables called `name`. A declaration without an initializer,
+/// or through a pattern, counts as unknown.
 fn declarations<'a>(expr: &'a Expr, name: Name, found: &mut Vec<&'a Expr>) {
     for stmt in blocks(expr).into_iter().flat_map(|block| &block.stmts) {
         if let StmtKind::Let(binding) = &stmt.kind
@@ -299,7 +305,8 @@ fn declarations<'a>(expr: &'a Expr, name: Name, found: &mut Vec<&'a Expr>) {
         .for_each(|part| declarations(part, name, found));
 }
 
-/// `Arc::clone(&it)`, `it.clone()`.
+/// Returns `true` if `init` is the variable `name` or a clone of it: `Arc::clone(&name)`,
+/// `name.clone()`.
 fn is_clone_of(init: &Expr, name: Name) -> bool {
     match &init.kind {
         ExprKind::Path(path) => path.segments.len() == 1 && path.segments[0].name == name,

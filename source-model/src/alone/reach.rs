@@ -1,4 +1,4 @@
-//! Who may call a function, and how it gets its parameters.
+//! Determines which code may call a function, and how the function receives its parameters.
 
 use crate::facts::{Dispatch, PointKind};
 use crate::ir::{FnDef, TypeRef};
@@ -8,7 +8,8 @@ use crate::tokens::{byte_range, code_tokens};
 use crate::workspace::Workspace;
 
 impl Workspace {
-    /// Whether a body has a parameter to itself: by value, or borrowed exclusively.
+    /// Returns `true` if `body` has exclusive access to a parameter: by value, or by exclusive
+    /// borrow.
     pub(super) fn owns(&self, body: BodyId, index: u32) -> bool {
         let declared = self.threads.declared();
         if body.part != 0 {
@@ -31,7 +32,8 @@ impl Workspace {
         !is_generic && !declared.leads_on(ty)
     }
 
-    /// Whether a function borrows a parameter that it cannot give to others.
+    /// Returns `true` if the function takes a parameter by plain reference, and so cannot hand out
+    /// ownership of it.
     pub(super) fn is_borrowed(&self, body: BodyId, index: u32) -> bool {
         let declared = self.threads.declared();
         if index == 0 && declared.has_receiver(body.function) {
@@ -41,8 +43,8 @@ impl Workspace {
         matches!(def.as_ref().and_then(|def| param_type(def, index)), Some(TypeRef::Ref(to)) if !declared.leads_on(to))
     }
 
-    /// Whether everybody who calls a function is in the workspace, and known: it is no method of a trait, is not public in
-    /// a library, is started by nobody, and is given to nobody by its name.
+    /// Returns `true` if all callers of the function are known and in the workspace: it is not a
+    /// trait method, not exported by a library, never spawned, and never passed as a value.
     pub(super) fn has_known_callers(&self, body: BodyId) -> bool {
         !self.threads.declared().is_of_trait(body.function)
             && !self.is_spawned(body)
@@ -50,7 +52,7 @@ impl Workspace {
             && !self.is_named_elsewhere(body)
     }
 
-    /// Whether code outside of the workspace can call a function.
+    /// Returns `true` if code outside the workspace can call the function.
     fn is_exported(&self, id: BodyId) -> bool {
         let body = self.body(id);
         let root = body.item.split("::").next().unwrap_or_default();
@@ -70,7 +72,7 @@ impl Workspace {
         owner.is_none_or(|owner| !is_private(self.file(body.span.file).text(), owner))
     }
 
-    /// Whether an item is `pub`, without a restriction.
+    /// Returns `true` if the item is `pub` without a restriction.
     fn is_public(&self, item: Span) -> bool {
         let text = self.file(item.file).text();
         let text = &text[byte_range(text, item.range)];
@@ -89,8 +91,8 @@ impl Workspace {
         words.next() == Some("pub") && words.next() != Some("(")
     }
 
-    /// Whether a function is mentioned without being called, in its own file, or something of its name is called there
-    /// that is not known.
+    /// Returns `true` if the function's own file mentions it without calling it, or contains an
+    /// unresolved call with the same name.
     fn is_named_elsewhere(&self, id: BodyId) -> bool {
         let body = self.body(id);
         let name = body.item.rsplit("::").next().unwrap_or_default();
@@ -100,6 +102,7 @@ impl Workspace {
                 _ => false,
             })
         };
+
         let text = self.file(body.span.file).text();
         let mut mentions = text
             .match_indices(name)
@@ -123,7 +126,7 @@ fn param_type(def: &FnDef, index: u32) -> Option<&TypeRef> {
     def.params.get(at).map(|param| &param.ty)
 }
 
-/// Whether a file declares a type that no other crate can name.
+/// Returns `true` if `text` declares the type `name` so that no other crate can name it.
 fn is_private(text: &str, name: &str) -> bool {
     let declares = |word: &str| {
         text.match_indices(&format!("{word} {name}"))

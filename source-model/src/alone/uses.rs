@@ -1,4 +1,5 @@
-//! Uses: where in its function others can have what a variable stands for.
+//! Computes the regions of a function in which a variable's object is shared with other tasks or
+//! threads.
 
 use rustc_hash::FxHashSet as HashSet;
 
@@ -8,40 +9,41 @@ use crate::span::{LineCol, TextRange};
 use crate::tasks::bind;
 use crate::walk::{blocks, parts};
 
-/// Where others can have what a variable stands for.
+/// The regions in which a variable's object is shared with other tasks or threads.
 #[derive(Debug, Default)]
 pub(crate) struct Uses {
-    /// Where the variable is declared.
+    /// The position of the variable's declaration.
     pub(super) declared: LineCol,
     shared: Vec<Stretch>,
-    /// Where the body that declares it uses it itself.
+    /// The positions at which the declaring body itself uses the variable.
     own: Vec<LineCol>,
 }
 
-/// A part of the function's run in which others can have the object.
+/// A region of the function in which other tasks or threads can access the object.
 #[derive(Clone, Debug)]
 struct Stretch {
     from: LineCol,
-    /// `None` where nobody waits for them.
+    /// The end of the region, or `None` if the function never waits for the other users.
     to: Option<LineCol>,
-    /// The code of the task that has it.
+    /// The source range of the task that shares the object.
     task: Option<TextRange>,
     loops: Vec<TextRange>,
 }
 
-/// What the walk asks of the calls and tasks of the function.
+/// The queries that the walk makes about the function's calls and tasks.
 pub(super) trait Facts {
-    /// Whether a method call only borrows its receiver. `is_awaited`: its future is run at once.
+    /// Returns `true` if a method call only borrows its receiver. `is_awaited` means that the
+    /// call's future is awaited immediately.
     fn borrows(&self, call: TextRange, is_awaited: bool) -> bool;
-    /// Whether a call of a function is over with the expression.
+    /// Returns `true` if a function call has completed by the end of its expression.
     fn runs(&self, call: TextRange, is_awaited: bool) -> bool;
-    /// Whether a closure or block runs as a task or thread of its own.
+    /// Returns `true` if a closure or block runs as a separate task or thread.
     fn is_task(&self, code: TextRange) -> bool;
-    /// Whether the text of a macro call that could not be read mentions one of some names.
+    /// Returns `true` if the text of an unparsed macro call mentions one of `names`.
     fn mentions(&self, call: TextRange, names: &HashSet<Name>) -> bool;
 }
 
-/// Methods that run a closure where they are called, maybe often.
+/// Methods that run a closure during the call, possibly many times.
 const REPEAT: [&str; 14] = [
     "all",
     "any",
@@ -59,7 +61,7 @@ const REPEAT: [&str; 14] = [
     "try_for_each",
 ];
 
-/// Functions that run a closure where they are called, and once.
+/// Functions that run a closure once, during the call.
 const RUN: [&str; 14] = [
     "and_then",
     "block_in_place",
@@ -77,31 +79,31 @@ const RUN: [&str; 14] = [
     "unwrap_or_else",
 ];
 
-/// Functions that poll a future where their own is.
+/// Functions that poll a future wherever their own result is polled.
 const POLLERS: [&str; 4] = ["pin", "timeout", "timeout_at", "unconstrained"];
 
-/// Functions whose result is what they are given.
+/// Functions that only wrap their argument.
 const WRAPPERS: [&str; 6] = ["Arc::new", "Box::new", "Rc::new", "Some", "Ok", "Box::pin"];
 
-/// What a call does with a closure, block or future.
+/// The way in which a callee uses a closure, block or future that is passed to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Given {
-    /// It may run at any time.
+    /// The callee stores the argument, which may then run at any time.
     Kept,
     Run,
     Repeated,
-    /// It is run to its end, the future of a call too.
+    /// The argument is run to completion, even if it is the future returned by a call.
     Polled,
 }
 
-/// How an expression has the object.
+/// The way in which an expression refers to the object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Hold {
     Borrowed,
     Moved,
-    /// One more owner of it.
+    /// The expression creates an additional owner of the object.
     Shared,
-    /// A part of it.
+    /// The expression refers to a part of the object.
     Part,
 }
 
@@ -109,16 +111,18 @@ enum Hold {
 struct Walk<'a> {
     facts: &'a dyn Facts,
     code: &'a Expr,
-    /// Variables that stand for the object.
+    /// The variables that refer to the object.
     names: HashSet<Name>,
-    /// The variable is a plain reference: naming it lends it, and a clone is another object.
+    /// `true` if the variable is a plain reference: using it only borrows the object, and a clone
+    /// is a different object.
     is_reference: bool,
     loops: Vec<TextRange>,
     found: Uses,
 }
 
 impl Uses {
-    /// Where others can have what a variable stands for, in the code of the body that declares it.
+    /// Computes the regions in which the object in the variable `name` is shared. `code` is the
+    /// declaring body.
     pub(super) fn of(
         facts: &dyn Facts,
         code: &Expr,
@@ -143,7 +147,7 @@ impl Uses {
         walk.found
     }
 
-    /// Whether nobody else has the object while the code at a place runs.
+    /// Returns `true` if no other task or thread has the object while the code at `at` runs.
     pub(crate) fn is_alone(&self, at: TextRange) -> bool {
         let at = at.start;
         let mut tasks = self.shared.iter().filter(|one| {
@@ -154,6 +158,7 @@ impl Uses {
         if tasks.next().is_some() {
             return false;
         }
+
         let (from, to) = own.map_or((at, Some(at)), |task| (task.from, task.to));
         let meets = |other: &Stretch| {
             let overlaps =
@@ -169,6 +174,7 @@ impl Uses {
                 !is_within && (is_meanwhile || self.meets_again(&own.loops, own.to, *mention))
             })
         };
+
         !self
             .shared
             .iter()
@@ -177,7 +183,8 @@ impl Uses {
                 .is_some_and(|own| self.meets_again(&own.loops, own.to, at) || uses_meanwhile(own))
     }
 
-    /// Whether what others do in a loop goes on when the same loop comes to a place on its next turn, with the same object.
+    /// Returns `true` if sharing that starts in one of `loops` is still going on when the next
+    /// iteration reaches `at` with the same object.
     fn meets_again(&self, loops: &[TextRange], to: Option<LineCol>, at: LineCol) -> bool {
         loops.iter().any(|turn| {
             let has = |place: LineCol| turn.start <= place && place < turn.end;
@@ -187,7 +194,7 @@ impl Uses {
 }
 
 impl Given {
-    /// What a function of that name does with it.
+    /// Classifies, by the name of `function`, how it uses a closure or future argument.
     fn to(function: &str, is_awaited: bool) -> Given {
         match function {
             "block_on" | "run_until" => Given::Polled,
@@ -200,7 +207,8 @@ impl Given {
 }
 
 impl Walk<'_> {
-    /// Looks at an expression. What names the object there and is not known to leave it where it is, shares it.
+    /// Visits an expression. Any use of the object counts as sharing unless the use is known not to
+    /// let the object escape.
     fn visit(&mut self, expr: &Expr, is_awaited: bool) {
         match (self.hold(expr), &expr.kind) {
             (Some(Hold::Part), ExprKind::Field { .. }) => return self.mention(expr.range),
@@ -214,6 +222,7 @@ impl Walk<'_> {
             (Some(Hold::Shared | Hold::Moved), _) => return self.share(expr.range, None),
             _ => {}
         }
+
         match &expr.kind {
             ExprKind::MethodCall {
                 receiver,
@@ -288,7 +297,7 @@ impl Walk<'_> {
         }
     }
 
-    /// The statements of a block, or the parts of another expression.
+    /// Visits the statements of a block, or the subexpressions of any other expression.
     fn within(&mut self, expr: &Expr) {
         if let ExprKind::Block { block, .. } = &expr.kind {
             for stmt in &block.stmts {
@@ -315,12 +324,14 @@ impl Walk<'_> {
             block.tail.iter().for_each(|tail| self.visit(tail, false));
             return;
         }
+
         let own = blocks(expr);
         if own.is_empty() {
             return parts(expr)
                 .into_iter()
                 .for_each(|part| self.visit(part, false));
         }
+
         // The head of an `if` or a loop, then its blocks.
         for part in heads(expr) {
             if self.hold(part).is_some() {
@@ -348,7 +359,7 @@ impl Walk<'_> {
         }
     }
 
-    /// An argument of a call.
+    /// Visits an argument of a call.
     fn argument(&mut self, arg: &Expr, given: Given) {
         let code = match &arg.kind {
             ExprKind::Closure(def) => Some(&def.body),
@@ -362,6 +373,7 @@ impl Walk<'_> {
                 };
             }
         };
+
         if !self.is_mentioned(arg) {
             return;
         }
@@ -376,6 +388,7 @@ impl Walk<'_> {
         } else if given == Given::Kept {
             return self.share(arg.range, None);
         }
+
         let n_loops = self.loops.len();
         self.loops
             .extend((given == Given::Repeated).then_some(arg.range));
@@ -456,7 +469,7 @@ impl Walk<'_> {
         });
     }
 
-    /// How an expression has the object, if it does.
+    /// Returns how `expr` refers to the object, if it does.
     fn hold(&self, expr: &Expr) -> Option<Hold> {
         match &expr.kind {
             ExprKind::Path(path) => {
@@ -518,7 +531,7 @@ impl Walk<'_> {
     }
 }
 
-/// The expressions before the blocks of an `if` or a loop.
+/// Returns the condition or iterator expression of an `if` or a loop.
 fn heads(expr: &Expr) -> Vec<&Expr> {
     match &expr.kind {
         ExprKind::If { cond: head, .. }
@@ -530,7 +543,7 @@ fn heads(expr: &Expr) -> Vec<&Expr> {
     }
 }
 
-/// The last two names of a path that is called.
+/// Returns the last two segments of the callee's path.
 pub(super) fn path_of(callee: &Expr) -> Option<String> {
     let ExprKind::Path(path) = &callee.kind else {
         return None;
@@ -554,7 +567,8 @@ fn last_of(callee: &Expr) -> &'static str {
     }
 }
 
-/// Whether what a method is called on runs closures on several threads.
+/// Returns `true` if `receiver` is a parallel iterator or buffered stream, which runs closures
+/// concurrently.
 fn is_parallel(receiver: &Expr) -> bool {
     match &receiver.kind {
         ExprKind::MethodCall {

@@ -1,4 +1,5 @@
-//! Edits on the text of one function alone, and a workspace with many such texts: one analysis for all of them.
+//! Edits the text of a single function, and builds a workspace from many edited texts so that one
+//! analysis covers them all.
 
 use std::collections::BTreeMap;
 
@@ -10,17 +11,18 @@ use crate::span::{FileId, Span};
 use crate::workspace::{Function, Workspace};
 
 impl Workspace {
-    /// The source text of a span.
+    /// Returns the source text of a span.
     #[must_use]
     pub fn text(&self, span: Span) -> &str {
         let file = self.file(span.file);
         &file.text()[file.bytes(span.range)]
     }
 
-    /// Makes an edit in `text`, which stands for a function. The new text, and the number of matches.
+    /// Applies `edit` to `text`, the current source of `function`. Returns the new text and the
+    /// number of matches.
     ///
     /// # Errors
-    /// When a pattern is not found, or the result does not parse.
+    /// Fails if a pattern is not found or the result does not parse.
     pub fn edit_text(
         &self,
         function: &Function,
@@ -43,7 +45,8 @@ impl Workspace {
         })
     }
 
-    /// A function in the definition of a macro is Rust only with its file around it.
+    /// Edits a function inside a macro definition, which only parses together with the rest of its
+    /// file.
     fn edit_in_macro(
         &self,
         function: &Function,
@@ -54,6 +57,7 @@ impl Workspace {
         let bytes = file.bytes(function.span.range);
         let (before, after) = (&file.text()[..bytes.start], &file.text()[bytes.end..]);
         let whole = format!("{before}{text}{after}");
+
         let end = crate::tokens::place_of(&whole, bytes.start + text.len());
         let to_end = |range| crate::span::TextRange { end, ..range };
         let (edited, n_matches) = apply(
@@ -62,6 +66,7 @@ impl Workspace {
             function.body_range.map(to_end),
             edit,
         )?;
+
         let own = edited
             .strip_prefix(before)
             .and_then(|rest| rest.strip_suffix(after));
@@ -72,7 +77,8 @@ impl Workspace {
         ))
     }
 
-    /// The workspace with other texts for some spans, in memory. `None` if two of them overlap.
+    /// Returns an in-memory copy of the workspace with the text of some spans replaced, or `None`
+    /// if two of the spans overlap.
     #[must_use]
     pub fn with_texts(&self, texts: &BTreeMap<Span, String>) -> Option<Workspace> {
         let mut by_file: BTreeMap<FileId, Vec<(std::ops::Range<usize>, String)>> = BTreeMap::new();

@@ -1,4 +1,4 @@
-//! Where the statements of a file are, at every depth.
+//! Collects the ranges of a file's statements, at every nesting depth.
 
 use crate::ir::{
     Arm, Block, Expr, ExprKind, Item, ItemKind, LetStmt, MacroArgs, MacroCall, SelectBranch,
@@ -7,7 +7,7 @@ use crate::ir::{
 use crate::span::TextRange;
 use crate::walk::operands;
 
-/// The ranges of all statements, values of blocks included.
+/// Returns the ranges of all statements, including the tail expressions of blocks.
 pub(super) fn all(items: &[Item]) -> Vec<TextRange> {
     let mut ranges = Vec::new();
     of_items(items, &mut ranges);

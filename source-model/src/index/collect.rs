@@ -1,4 +1,4 @@
-//! Walks the items of a crate and enters them into the index.
+//! Walks the items of a crate and adds them to the index.
 
 use std::sync::Arc;
 
@@ -14,12 +14,12 @@ use crate::sources::{CrateSource, Sources};
 use crate::span::FileId;
 use crate::types::{TraitId, TypeId};
 
-/// Walks the items of a crate and enters them into the index.
+/// A visitor that adds the items of a crate to the index.
 pub(super) struct Collector<'a, 'b> {
     pub(super) index: &'a mut Index,
     pub(super) krate: u32,
     pub(super) files: Option<(&'b Sources, &'b CrateSource)>,
-    /// The items of files that are not entered yet.
+    /// The decoded items of the files that have not been indexed yet.
     pub(super) decoded: HashMap<FileId, Vec<Item>>,
 }
 
@@ -93,7 +93,8 @@ impl Collector<'_, '_> {
         format!("{}::{name}", self.index.module(module).path).into()
     }
 
-    /// Statics of one name in several functions of a module are several: from the second on they are numbered.
+    /// Returns a unique path for a static. Statics with the same name in different functions of a
+    /// module are distinct, so all but the first get a number.
     fn static_path(&mut self, module: ModuleId, name: &str) -> Name {
         let path = self.path(module, name);
         let n_so_far = self.index.n_statics.entry(path).or_default();
@@ -120,6 +121,7 @@ impl Collector<'_, '_> {
         } else {
             TypeModel::default()
         };
+
         let derived = item
             .attrs
             .iter()
@@ -144,6 +146,7 @@ impl Collector<'_, '_> {
     fn add_trait(&mut self, module: ModuleId, item: &Item, def: &Arc<TraitDef>) {
         let id = TraitId(position(self.index.traits.len()));
         let path = self.path(module, &item.name);
+
         let mut fns = HashMap::default();
         for member in &def.items {
             if let ItemKind::Fn(function) = &member.kind
@@ -161,6 +164,7 @@ impl Collector<'_, '_> {
                 fns.insert(member.name.clone(), fn_id);
             }
         }
+
         self.index.traits.push(TraitData {
             path,
             module,
@@ -202,6 +206,7 @@ impl Collector<'_, '_> {
         let path = self.path(parent, &item.name);
         let parent_file = self.index.module(parent).file;
         let is_test = self.index.module(parent).is_test || is_test_only(item);
+
         if let Some(items) = inline {
             let id =
                 self.index
@@ -210,6 +215,7 @@ impl Collector<'_, '_> {
             self.items(id, items);
             return;
         }
+
         let Some((sources, source)) = self.files else {
             return;
         };
@@ -227,6 +233,7 @@ impl Collector<'_, '_> {
             self.index.n_cfg_skipped += 1;
             return;
         }
+
         let is_test = is_test || declared.outline.cfg.as_ref().is_some_and(asks_for_test);
         let id = self
             .index
@@ -240,7 +247,7 @@ impl Collector<'_, '_> {
     }
 }
 
-/// Whether the item's predicate asks for `test`.
+/// Returns `true` if the item's `cfg` predicate requires `test`.
 fn is_test_only(item: &Item) -> bool {
     item.cfg.as_ref().is_some_and(asks_for_test)
 }

@@ -1,4 +1,5 @@
-//! Types and trait objects of the workspace that may hold a guard of a lock, in a field or in a field's type.
+//! Finds the workspace's types and trait objects that may hold a lock guard, directly in a field or
+//! nested in a field's type.
 
 use rustc_hash::FxHashSet as HashSet;
 
@@ -6,14 +7,14 @@ use super::{Index, Mentions, position};
 use crate::infer::TypeScope;
 use crate::types::{TraitId, Ty, TypeId};
 
-/// Types within types are followed this far.
+/// The maximum depth to which nested types are searched.
 const MAX_DEPTH: usize = 4;
 
-/// What may hold a guard.
+/// The types and traits whose values may hold a guard.
 #[derive(Debug, Default)]
 pub(crate) struct GuardHolders {
     types: HashSet<TypeId>,
-    /// Traits that one of them implements.
+    /// The traits that a guard or a guard-holding type may implement.
     traits: HashSet<TraitId>,
 }
 
@@ -49,7 +50,7 @@ impl Index {
         holders
     }
 
-    /// Whether a field of the type contains a guard, or one of the types that are known to hold one.
+    /// Returns `true` if a field of the type contains a guard or one of the types in `holders`.
     fn has_guard(&self, id: TypeId, holders: &HashSet<TypeId>) -> bool {
         let data = self.type_data(id);
         let mut scope = TypeScope::of_module(data.module);
@@ -73,12 +74,13 @@ impl Index {
         }
     }
 
-    /// Whether values of a type of the workspace may hold a guard.
+    /// Returns `true` if values of the workspace type `id` may hold a guard.
     pub(crate) fn holds_guard(&self, id: TypeId) -> bool {
         self.guard_holders.types.contains(&id)
     }
 
-    /// Whether guards, or what holds one, may implement a trait: one that is seen to be theirs, `Drop`, or a marker.
+    /// Returns `true` if a guard or a guard-holding type may implement the trait: such an impl was
+    /// seen, or the trait is `Drop` or a marker trait.
     fn may_be_a_guards(&self, id: TraitId) -> bool {
         let is_marker = || {
             self.with_supers(id)
@@ -87,7 +89,7 @@ impl Index {
         self.guard_holders.traits.contains(&id) || id == self.well_known.drop || is_marker()
     }
 
-    /// Whether a value of the type may hold a guard. Of what is not known, yes.
+    /// Returns `true` if a value of the type may hold a guard. Unknown types are assumed to.
     pub(crate) fn may_hold_guard(&self, ty: &Ty) -> bool {
         match ty {
             Ty::Scalar | Ty::Str | Ty::Never | Ty::Ref(_) => false,

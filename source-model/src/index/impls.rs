@@ -19,6 +19,7 @@ impl Index {
                 .map(|(_, def, _)| def.items.len())
                 .sum(),
         );
+
         for (module, def, is_exposed) in std::mem::take(&mut self.pending_impls) {
             let id = position(self.impls.len());
             let self_type = match &def.self_ty {
@@ -44,6 +45,7 @@ impl Index {
                 flags: Vec::new(),
                 def: Arc::clone(&def),
             };
+
             let owner_path = self.impl_path(module, &def, self_type);
             self.impl_items(&mut data, id, &owner_path, is_exposed);
             match (self_type, of_trait) {
@@ -54,11 +56,13 @@ impl Index {
             if let Some(of_trait) = of_trait {
                 self.impls_of_trait.entry(of_trait).or_default().push(id);
             }
+
             drop(def);
-            // Its functions and types have been taken over.
+            // The impl's functions and associated types are now stored in the index.
             Arc::make_mut(&mut data.def).items = Vec::new();
             self.impls.push(data);
         }
+
         for at in 0..self.impls.len() {
             let data = &self.impls[at];
             let mut scope = TypeScope::of_module(data.module);
@@ -86,6 +90,7 @@ impl Index {
             if !self.is_on(self.modules[data.module.0 as usize].krate, item) {
                 continue;
             }
+
             match &item.kind {
                 ItemKind::Fn(function) => {
                     let path = format!("{owner_path}::{}", item.name);
@@ -115,7 +120,7 @@ impl Index {
     }
 }
 
-/// `impl<T> Trait for T`.
+/// Returns `true` for a blanket impl: `impl<T> Trait for T`.
 fn is_blanket(def: &ImplDef) -> bool {
     let self_ty = match &def.self_ty {
         TypeRef::Ref(inner) => inner,
@@ -125,7 +130,8 @@ fn is_blanket(def: &ImplDef) -> bool {
         && def.generics.params.iter().any(|param| param.name == path.segments[0].name))
 }
 
-/// A self type as text, for the path of an impl on a type that is not declared in the workspace.
+/// Formats a self type, for use in the path of an impl on a type that is not declared in the
+/// workspace.
 fn spelled(ty: &TypeRef) -> String {
     match ty {
         TypeRef::Path(path) => path

@@ -1,4 +1,5 @@
-//! Which types mention a name in a field, under any name that the type has: candidates, found without resolving any path.
+//! Finds the types whose fields mention a given type under any of its names. The results are only
+//! candidates, because no path is resolved.
 
 use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
 
@@ -6,11 +7,12 @@ use super::{Def, Index, position};
 use crate::ir::{Name, TypeRef};
 use crate::types::TypeId;
 
-/// Types of the workspace by the names in their fields.
+/// The workspace's types, indexed by the names that occur in their fields' types.
 #[derive(Debug, Default)]
 pub(crate) struct Mentions {
     types: HashMap<Name, Vec<TypeId>>,
-    /// `use Guard as Held;` and `type Held<'a> = Option<Guard<'a>>;` by `Guard`.
+    /// The aliases of each name. Both `use Guard as Held;` and `type Held<'a> = Option<Guard<'a>>;`
+    /// map `Guard` to `Held`.
     other_names: HashMap<Name, Vec<Name>>,
 }
 
@@ -36,7 +38,7 @@ impl Mentions {
         mentions
     }
 
-    /// Types with a field that may be of the type or have it within.
+    /// Returns the types with a field whose type may be, or may contain, `ty`.
     pub(crate) fn of_type<'a>(
         &'a self,
         index: &Index,
@@ -50,6 +52,7 @@ impl Mentions {
                 .next()
                 .unwrap_or_default(),
         );
+
         let mut names = vec![own];
         let mut seen = HashSet::from_iter([own]);
         let mut at = 0;
@@ -63,6 +66,7 @@ impl Mentions {
             );
             at += 1;
         }
+
         names
             .into_iter()
             .flat_map(|name| self.types.get(&name).into_iter().flatten().copied())
@@ -90,6 +94,7 @@ fn other_names(index: &Index) -> HashMap<Name, Vec<Name>> {
             within.into_iter().map(move |inner| (inner, name))
         }));
     }
+
     pairs.sort_unstable();
     pairs.dedup();
     let mut found: HashMap<Name, Vec<Name>> = HashMap::default();
@@ -99,7 +104,7 @@ fn other_names(index: &Index) -> HashMap<Name, Vec<Name>> {
     found
 }
 
-/// Adds all names in a type.
+/// Collects all names that occur in a type.
 pub(crate) fn names_in(ty: &TypeRef, into: &mut Vec<Name>) {
     match ty {
         TypeRef::Path(path) => {

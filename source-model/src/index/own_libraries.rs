@@ -1,5 +1,6 @@
-//! A library that has a curated model, analysed as the workspace itself: its own definitions get what the model says of
-//! the same paths, so that code within it sees the locks that code outside it sees. Their bodies are analysed all the same.
+//! Handles a workspace that is itself a library with a curated library model. Its definitions get
+//! the library model's attributes for the same paths, so that code inside the library sees the same
+//! locks as code outside it. Their bodies are still analysed.
 
 use super::{Def, Index, ModuleId};
 use crate::ir::Name;
@@ -7,7 +8,7 @@ use crate::models::{FnModel, TypeModel};
 use crate::resolve::Namespace;
 use crate::types::{FnId, TraitId, TypeId};
 
-/// Definitions of the workspace, with what a model says of each.
+/// Definitions of the workspace, each with its attributes from a library model.
 #[derive(Default)]
 struct Described {
     types: Vec<(TypeId, TypeModel)>,
@@ -15,8 +16,8 @@ struct Described {
 }
 
 impl Index {
-    /// Notes that a crate of the workspace is a library that has a model. Those that come with the compiler are no
-    /// packages: another crate of such a name is another crate.
+    /// Records that a workspace crate has a library model. `std` is excluded: it ships with the
+    /// compiler, so a package of that name is a different crate.
     pub(super) fn note_own_library(&mut self, krate: u32, name: &str) {
         let model = self
             .crates_named(name)
@@ -26,7 +27,7 @@ impl Index {
         }
     }
 
-    /// Gives the workspace's own definitions what the models of the same libraries say of them.
+    /// Copies the library models' attributes onto the matching definitions of the workspace.
     pub(super) fn describe_own_libraries(&mut self) {
         for (krate, model) in std::mem::take(&mut self.own_libraries) {
             let root = self.crates[krate as usize].root;
@@ -40,7 +41,8 @@ impl Index {
         }
     }
 
-    /// The types and functions below `root` that a model describes, with what it says of each.
+    /// Returns the types and functions under `root` that a library model describes, with their
+    /// attributes.
     fn own_definitions(&self, root: ModuleId, model: ModuleId) -> Described {
         let mut found = Described::default();
         for (path, namespace) in self.paths_below(model) {
@@ -50,6 +52,7 @@ impl Index {
             let Some(own) = self.whole(root, &path, namespace) else {
                 continue;
             };
+
             match (own, described) {
                 (Def::Type(own), Def::Type(described))
                     if self.is_declared_below(root, self.type_data(own).module) =>
@@ -68,7 +71,8 @@ impl Index {
         found
     }
 
-    /// The methods of one type that the model of another describes, as its own or as those of the same trait.
+    /// Collects the methods of `own` that the library model's type `described` also has, as
+    /// inherent methods or in the same trait.
     fn own_methods(&self, own: TypeId, described: TypeId, fns: &mut Vec<(FnId, FnModel)>) {
         for data in self.impls_of_type(own) {
             let is_same =
@@ -87,7 +91,8 @@ impl Index {
         fns.sort_unstable_by_key(|(own, _)| own.0);
     }
 
-    /// Every path from the root of a model to something that it declares or re-exports.
+    /// Returns the path from the root of a library model to every item that it declares or
+    /// re-exports.
     fn paths_below(&self, root: ModuleId) -> Vec<(Vec<Name>, Namespace)> {
         let mut paths = Vec::new();
         let mut open = vec![(root, Vec::from([Name::from("crate")]))];
@@ -112,7 +117,7 @@ impl Index {
         paths
     }
 
-    /// What a path names, where it names something with all its segments.
+    /// Resolves a path, provided that all of its segments resolve.
     fn whole(&self, module: ModuleId, path: &[Name], namespace: Namespace) -> Option<Def> {
         let found = self.resolve(module, path, namespace)?;
         (found.n_used == path.len()).then_some(found.def)

@@ -1,8 +1,9 @@
-//! Locks that a workspace writes itself: `struct SpinLock<T>` with a `lock` that gives a guard of the `T`.
+//! Detects locks that the workspace implements itself, such as a `struct SpinLock<T>` whose `lock`
+//! returns a guard for the `T`.
 //!
-//! What makes it one is its form: methods called `lock`, `read` or `write` give what dereferences to a type parameter and
-//! is a guard of a library, or releases something by hand when it is dropped. Its methods are acquisitions where they
-//! are called; their bodies are analysed all the same.
+//! Such a lock is recognised by its shape. A method called `lock`, `read` or `write` returns a
+//! value that dereferences to a type parameter, and that is a library's guard or has its own `Drop`
+//! impl. Calls of these methods count as acquisitions, and their bodies are still analysed.
 
 use rustc_hash::FxHashSet as HashSet;
 
@@ -12,7 +13,7 @@ use crate::locks::{Extent, LockFamily, Mode};
 use crate::models::{AcquireModel, GuardModel};
 use crate::types::{FnId, Ty, TypeId};
 
-/// A type of the workspace that is a lock.
+/// A workspace type that is a lock.
 struct OwnLock {
     id: TypeId,
     family: LockFamily,
@@ -20,14 +21,16 @@ struct OwnLock {
 }
 
 impl Index {
-    /// Marks such types as locks, their methods as acquisitions, and what these give as guards. Those that are nothing but
-    /// a library's lock are wrappers.
+    /// Marks the workspace's own lock types as locks, their methods as acquisitions, and the
+    /// methods' results as guards. A type that contains only a library's lock is treated as a
+    /// wrapper instead.
     pub(super) fn find_own_locks(&mut self) {
         self.wrappers = self.find_wrappers();
         let guards = self.own_guards();
         let ids = (0..position(self.types.len())).map(TypeId);
         let locks: Vec<OwnLock> = ids.filter_map(|id| self.own_lock(id, &guards)).collect();
-        // A guard of no lock is some other pointer that cleans up.
+
+        // A candidate guard that no lock returns is just a smart pointer with a `Drop` impl.
         let methods = locks
             .iter()
             .flat_map(|lock| &lock.methods)
@@ -47,6 +50,7 @@ impl Index {
                 .guard
                 .get_or_insert(model);
         }
+
         for OwnLock {
             id,
             family,
@@ -62,14 +66,15 @@ impl Index {
         }
     }
 
-    /// Types of the workspace that dereference to a parameter of theirs and are dropped by hand.
+    /// Returns the workspace types that dereference to one of their type parameters and implement
+    /// `Drop`.
     fn own_guards(&self) -> HashSet<TypeId> {
         self.pointers_to_params()
             .filter(|id| self.is_dropped_by_hand(*id))
             .collect()
     }
 
-    /// Types of the workspace that dereference to a parameter of theirs.
+    /// Returns the workspace types that dereference to one of their type parameters.
     pub(super) fn pointers_to_params(&self) -> impl Iterator<Item = TypeId> {
         let of_deref = self.impls_of_trait(self.well_known.deref).filter(|data| {
             let target = data.assoc.get(&self.well_known.names.target);
@@ -82,7 +87,8 @@ impl Index {
             .filter(|id| !self.is_model_type(*id))
     }
 
-    /// True if a type is built on a library's lock whose readers queue behind a writer. Of others nobody knows that.
+    /// Returns `true` if the type is built on a library lock whose readers queue behind a waiting
+    /// writer. For other types the policy is unknown.
     fn has_queueing_readers(&self, id: TypeId) -> bool {
         let queues = |at: Ty| {
             let model = at
@@ -104,10 +110,11 @@ impl Index {
         {
             return None;
         }
-        // What wraps a library's lock and nothing else is that lock.
+        // A type that only wraps a library's lock is treated as that lock.
         if self.wrappers.contains_key(&id) || self.n_locks(id) > 1 {
             return None;
         }
+
         let own = self
             .impls_of_type(id)
             .filter(|own| own.of_trait.is_none())
@@ -117,7 +124,8 @@ impl Index {
             .filter(|(method, _)| self.is_shared(*method) && self.given(*method, guards).is_some())
             .collect();
         methods.sort_unstable_by_key(|(method, _)| *method);
-        // What nobody acquires alone is a snapshot.
+
+        // A type without an exclusive acquisition hands out snapshots and is not a lock.
         let is_lock = methods
             .iter()
             .any(|(_, model)| model.mode == Mode::Exclusive);
@@ -142,7 +150,8 @@ impl Index {
             .is_some_and(|receiver| !receiver.mutable)
     }
 
-    /// How many fields are locks of what the type is for: one that guards notes on the other is a part of it.
+    /// Counts the fields that are locks around one of the type's parameters. A lock that only
+    /// guards bookkeeping for another lock does not count.
     fn n_locks(&self, id: TypeId) -> usize {
         let is_of_param = |ty: &Ty| matches!(ty, Ty::Adt(_, args) if args.iter().any(|arg| matches!(arg, Ty::Param(..))));
         let is_lock = |ty: &Ty| {
@@ -155,7 +164,8 @@ impl Index {
             .count()
     }
 
-    /// The guard of a type parameter that a method gives, maybe within a `Result` or `Option`.
+    /// Returns the guard type that a method returns, possibly inside a `Result` or `Option`, if it
+    /// guards a type parameter.
     pub(super) fn given(&self, method: FnId, guards: &HashSet<TypeId>) -> Option<TypeId> {
         let data = self.fn_data(method);
         let super::Owner::Impl(owner) = data.owner else {
@@ -187,7 +197,7 @@ impl Index {
     }
 }
 
-/// How a method acquires, judged by its name: `lock`, `try_read`, `lock_irq_disabled`.
+/// Infers the kind of acquisition from a method's name: `lock`, `try_read`, `lock_irq_disabled`.
 pub(super) fn acquires(name: &str) -> Option<AcquireModel> {
     let is_try = name.split('_').any(|word| word == "try");
     let words = name.strip_prefix("try_").unwrap_or(name);

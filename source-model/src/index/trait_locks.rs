@@ -1,8 +1,10 @@
-//! Traits of the workspace that are locks: `trait Mutex { type Guard: DerefMut; fn lock(&self) -> Self::Guard; }`.
+//! Detects workspace traits that are locks: `trait Mutex { type Guard: DerefMut; fn lock(&self) ->
+//! Self::Guard; }`.
 //!
-//! Whoever calls `lock` through the trait acquires what it is called on, as long as no implementation of the workspace
-//! yields something else than a guard. What the known ones agree on (does the guard block a thread) holds; where none is
-//! known, or they differ, the acquisition rests on the trait's declaration.
+//! A call of `lock` through the trait acquires its receiver, unless some implementation in the
+//! workspace returns something other than a guard. If the known implementations agree on whether
+//! the guard blocks a thread, that is used. If there are none, or they disagree, the acquisition is
+//! assumed from the trait's declaration.
 
 use super::{ImplData, Index, position};
 use crate::infer::TypeScope;
@@ -11,14 +13,14 @@ use crate::locks::{Extent, LockFamily, Mode};
 use crate::models::{AcquireModel, GuardModel, TraitLock};
 use crate::types::{FnId, TraitId, Ty, TypeId};
 
-/// What an implementation of such a trait yields.
+/// The kind of value that an implementation of a lock trait returns.
 enum Yields {
     Guard(GuardModel),
     Unknown,
     Other,
 }
 
-/// How a method acquires, judged by its name.
+/// The kind of acquisition that a method's name implies.
 struct Words {
     mode: Mode,
     is_try: bool,
@@ -51,25 +53,28 @@ impl Words {
 }
 
 impl Index {
-    /// Marks the methods of such traits as acquisitions, and what keeps their guards as guards.
+    /// Marks the methods of lock traits as acquisitions, and the types that wrap their guards as
+    /// guards.
     pub(super) fn find_trait_locks(&mut self) {
         for of_trait in (0..position(self.traits.len())).map(TraitId) {
             let guards = self.guard_names(of_trait);
             if guards.is_empty() {
                 continue;
             }
+
             let keepers = self.keepers(of_trait, &guards);
             let Some(lock) = self.trait_lock(of_trait, &guards) else {
                 continue;
             };
             let methods = self.acquiring_methods(of_trait, &guards, &keepers);
-            // What nobody acquires alone is a snapshot.
+            // A trait without an exclusive acquisition hands out snapshots and is not a lock.
             if !methods
                 .iter()
                 .any(|(_, words)| words.mode == Mode::Exclusive)
             {
                 continue;
             }
+
             self.trait_locks.push(of_trait);
             for (
                 function,
@@ -100,7 +105,7 @@ impl Index {
         }
     }
 
-    /// The associated types of a trait of the workspace that dereference to something.
+    /// Returns the associated types of a workspace trait that have a `Deref` bound.
     fn guard_names(&self, of_trait: TraitId) -> Vec<Name> {
         let data = self.trait_data(of_trait);
         let locks = data
@@ -111,6 +116,7 @@ impl Index {
         if !locks || self.crate_of(data.module).is_model {
             return Vec::new();
         }
+
         let guards = data.def.items.iter().filter(|item| match &item.kind {
             ItemKind::Alias(alias) => match &alias.ty {
                 TypeRef::ImplTrait(bounds) | TypeRef::Dyn(bounds) => {
@@ -128,7 +134,7 @@ impl Index {
         guards.map(|item| item.name).collect()
     }
 
-    /// Types of the workspace that keep such a guard and dereference to what it guards.
+    /// Returns the workspace types that store a guard of the lock trait and implement `Deref`.
     fn keepers(&self, of_trait: TraitId, guards: &[Name]) -> Vec<TypeId> {
         let of_deref = self
             .impls_of_trait(self.well_known.deref)
@@ -159,7 +165,8 @@ impl Index {
                 .any(|field| names_projection(&field.ty, guards, &is_lock))
     }
 
-    /// What the implementations agree on; `None` where one yields no guard.
+    /// Returns the lock properties that the trait's implementations agree on, or `None` if one of
+    /// them does not return a guard.
     fn trait_lock(&self, of_trait: TraitId, guards: &[Name]) -> Option<TraitLock> {
         let (mut known, mut is_assumed) = (None, false);
         for data in self.impls_of_trait(of_trait) {
@@ -214,9 +221,10 @@ impl Index {
                         other
                     }
                 });
+
                 match kept {
                     Some(Yields::Guard(guard)) => Yields::Guard(guard),
-                    // What releases something by hand.
+                    // A type with its own `Drop` impl may release a lock.
                     _ if self.is_dropped_by_hand(*id) => Yields::Unknown,
                     _ => Yields::Other,
                 }
@@ -233,7 +241,7 @@ impl Index {
             .any(|data| data.of_trait == Some(self.well_known.drop))
     }
 
-    /// Whether a guard is what the methods of a cell give: nobody waits for one.
+    /// Returns `true` if `guard` is returned by the methods of a cell type, which never blocks.
     fn guards_a_cell(&self, guard: TypeId) -> bool {
         let cells = self.impls.iter().filter(|data| {
             data.self_type
@@ -248,7 +256,7 @@ impl Index {
         })
     }
 
-    /// The methods of a trait that give such a guard, at once or as a future.
+    /// Returns the methods of a lock trait that return its guard, directly or through a future.
     fn acquiring_methods(
         &self,
         of_trait: TraitId,
@@ -275,7 +283,8 @@ impl Index {
     }
 }
 
-/// Whether a written type contains `X::Name` or `<X as Trait>::Name`, for an `X` and names that are looked for.
+/// Returns `true` if `ty` contains `X::Name` or `<X as Trait>::Name`, where `X` satisfies `is_base`
+/// and `Name` is in `names`.
 fn names_projection(ty: &TypeRef, names: &[Name], is_base: &dyn Fn(&Name) -> bool) -> bool {
     contains(ty, &|part| match part {
         TypeRef::Path(path) => match path.segments.as_slice() {
@@ -300,7 +309,7 @@ fn names_type(ty: &TypeRef, is_it: &dyn Fn(&PathRef) -> bool) -> bool {
     )
 }
 
-/// Whether a written type or a part of it that comes out with it is one.
+/// Returns `true` if `ty`, or a type that it contains by value, satisfies `is_it`.
 fn contains(ty: &TypeRef, is_it: &dyn Fn(&TypeRef) -> bool) -> bool {
     let any = |parts: &[TypeRef]| parts.iter().any(|part| contains(part, is_it));
     is_it(ty)

@@ -1,4 +1,4 @@
-//! Models that the user wrote, in place of curated ones and of source.
+//! User-written library models, which override both curated library models and source code.
 
 use super::{Def, FnData, Index, MODEL_FILES, ModuleData, position};
 use crate::ir::Name;
@@ -8,7 +8,8 @@ use crate::sources::Sources;
 use crate::span::FileId;
 
 impl Index {
-    /// Adds the user's models: their impls come before those of curated models, so that their methods are found first.
+    /// Adds the user's library models. Their impls are placed before the curated ones, so that
+    /// their methods are found first.
     pub(super) fn add_user_models(&mut self, sources: &Sources) {
         let curated = std::mem::take(&mut self.pending_impls);
         for (at, model) in sources.models.iter().enumerate() {
@@ -20,12 +21,13 @@ impl Index {
         self.pending_impls.extend(curated);
     }
 
-    /// True for a function that a model of the user declares.
+    /// Returns `true` if the function is declared in a user-written library model.
     pub(crate) fn is_of_user_model(&self, data: &FnData) -> bool {
         self.module(data.module).file.0 >= MODEL_FILES + position(MODELS.len())
     }
 
-    /// Lets paths find the user's models before curated ones, and in place of the source that they describe.
+    /// Makes paths resolve to the user's library models before the curated ones, and instead of the
+    /// source code that they describe.
     pub(super) fn put_user_models_first(&mut self) {
         for krate in std::mem::take(&mut self.user_crates) {
             let name = self.crates[krate as usize].name;
@@ -40,7 +42,8 @@ impl Index {
         }
     }
 
-    /// Puts what a module of a user's model declares into the modules of the workspace with the same path.
+    /// Copies the declarations in a module of a user's library model into the workspace modules
+    /// with the same path.
     fn replace_source(&mut self, model: usize) {
         let path = self.modules[model].path;
         let declared: Vec<(Name, Vec<Def>)> = self.modules[model].sorted_names();
@@ -61,7 +64,7 @@ impl Index {
 }
 
 impl ModuleData {
-    /// What it declares, in order of the names.
+    /// Returns the module's declarations, sorted by name.
     fn sorted_names(&self) -> Vec<(Name, Vec<Def>)> {
         let mut names: Vec<_> = self
             .names

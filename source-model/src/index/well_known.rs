@@ -1,10 +1,10 @@
-//! Types and traits of the `std` model that inference builds itself.
+//! The types and traits of the `std` library model that type inference refers to directly.
 
 use super::{Index, position};
 use crate::ir::Name;
 use crate::types::{TraitId, TypeId};
 
-/// Types and traits of the `std` model that inference builds itself.
+/// The ids of the `std` types and traits that type inference refers to directly.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct WellKnown {
     pub(crate) option: TypeId,
@@ -25,7 +25,7 @@ pub(crate) struct WellKnown {
     pub(crate) names: KnownNames,
 }
 
-/// Names that inference asks for.
+/// The interned names that type inference looks up.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct KnownNames {
     pub(crate) item: Name,
@@ -74,12 +74,12 @@ impl Default for WellKnown {
 }
 
 impl WellKnown {
-    /// Whether a value of the type shares what it points to: dropping it drops that only with the last one.
+    /// Returns `true` for `Arc` and `Rc`, whose contents are dropped only with the last owner.
     pub(crate) fn shares(&self, ty: TypeId) -> bool {
         ty == self.arc || ty == self.rc
     }
 
-    /// Whether a value of the type only points to what its argument names.
+    /// Returns `true` for the `Weak` pointers, which do not own their contents.
     pub(crate) fn lends(&self, ty: TypeId) -> bool {
         self.weak.contains(&ty)
     }
@@ -95,6 +95,7 @@ impl Index {
             let found = self.traits.iter().position(|data| data.path == path);
             TraitId(position(found.expect("the std model declares it")))
         };
+
         WellKnown {
             option: ty("std::option::Option"),
             result: ty("std::result::Result"),

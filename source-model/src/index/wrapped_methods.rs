@@ -1,7 +1,9 @@
-//! Methods of wrappers that do no more than acquire the wrapped lock and give its guard, or one around it.
+//! Detects wrapper methods that only acquire the wrapped lock and return its guard, or a wrapper
+//! around that guard.
 //!
-//! They are acquisitions where they are called, in the way of the library's operation in their bodies. Those bodies are
-//! part of their file's signature (`lower/guard_givers.rs`). Any other method stays a call that is followed.
+//! A call of such a method counts as an acquisition of the same kind as the library call in its
+//! body. These bodies are therefore part of their file's signature (`lower/guard_givers.rs`). Any
+//! other method is analysed as an ordinary call.
 
 use rustc_hash::FxHashSet as HashSet;
 
@@ -12,14 +14,14 @@ use crate::resolve::Namespace;
 use crate::types::{FnId, Ty, TypeId};
 use crate::walk::{in_block, parts};
 
-/// Methods that call one another are followed this far.
+/// The maximum depth to which calls between a wrapper's methods are followed.
 const MAX_DEPTH: u32 = 4;
 
-/// A type with the field that holds its lock.
+/// A wrapper type, with the field that holds its lock.
 pub(super) struct Wrapper {
     pub(super) id: TypeId,
     pub(super) field: Name,
-    /// The type of that lock, behind any pointer.
+    /// The type of the wrapped lock, after dereferencing any pointers.
     pub(super) lock: Ty,
 }
 
@@ -27,7 +29,8 @@ pub(super) struct Wrapper {
 type Operation = (AcquireModel, bool);
 
 impl Index {
-    /// The methods of a wrapper that are acquisitions. `guards` are the workspace's own.
+    /// Returns the methods of a wrapper that are acquisitions. `guards` holds the workspace's own
+    /// guard types.
     pub(super) fn wrapped_methods(
         &self,
         wrapper: &Wrapper,
@@ -46,7 +49,8 @@ impl Index {
         methods
     }
 
-    /// The one way in which a method acquires. One that tries and also waits, waits.
+    /// Returns the kind of acquisition that a method performs, if it has only one. A method that
+    /// both tries and waits counts as waiting.
     fn operation_of(&self, wrapper: &Wrapper, method: FnId, depth: u32) -> Option<AcquireModel> {
         let data = self.fn_data(method);
         if depth > MAX_DEPTH || self.runs_callers_code(method) {
@@ -61,7 +65,7 @@ impl Index {
             .iter()
             .find(|(model, _)| !model.is_try)
             .or(found.first())?;
-        // One that waits and may give nothing acquires under a condition.
+        // A method that waits but returns an `Option` acquires the lock only conditionally.
         let result = self.lower(&data.def.ret, &self.fn_scope(data, None));
         if !model.is_try && result.head() == Some(self.well_known.option) {
             return None;
@@ -70,12 +74,14 @@ impl Index {
         (is_async == data.is_async && found.iter().all(is_alike)).then_some(model)
     }
 
-    /// True if a method is given closures or guards, or may call the workspace's methods of what is guarded.
+    /// Returns `true` if the method may take a closure or a guard, or may call workspace trait
+    /// methods on the guarded value.
     fn runs_callers_code(&self, method: FnId) -> bool {
         let data = self.fn_data(method);
         let Owner::Impl(owner) = data.owner else {
             return true;
         };
+
         let scope = self.fn_scope(data, None);
         let has_own_bound = |name: &Name| {
             let Some(Ty::Param(_, bounds)) = scope.generic(name) else {
@@ -99,7 +105,8 @@ impl Index {
                 .any(|param| self.may_hold_guard(&self.lower(&param.ty, &scope)))
     }
 
-    /// Collects the acquisitions of the wrapped lock; `None` where one is not understood, or another lock may be acquired too.
+    /// Collects the acquisitions of the wrapped lock in `expr`. Returns `None` if one is not
+    /// understood, or if another lock may be acquired as well.
     fn operations(
         &self,
         of: (&Wrapper, ModuleId),
@@ -113,6 +120,7 @@ impl Index {
         {
             return None;
         }
+
         if let ExprKind::MethodCall {
             receiver,
             method,
@@ -147,10 +155,12 @@ impl Index {
                 _ => {}
             }
         }
+
         parts(expr)
             .into_iter()
             .try_for_each(|part| self.operations(of, part, depth, into))?;
-        // A function around the acquisition unwraps its result. Any other one may lock something.
+        // A function applied to the acquisition is assumed to unwrap its result. Any other
+        // workspace function may acquire a lock.
         (into.len() > n_before || !self.calls_own_function(module, expr)).then_some(())
     }
 
@@ -173,11 +183,12 @@ impl Index {
             .is_some_and(|body| body.is_shown())
     }
 
-    /// The acquisition that a method of the wrapped lock is.
+    /// Returns the acquisition that calling `method` on the wrapped lock performs.
     fn operation_on(&self, lock: &Ty, method: &Name) -> Option<Operation> {
         let found = self.method(lock, method)?;
         let data = self.fn_data(found.function);
         let model = data.model.acquire?;
+
         let result = self.result_type(data, &self.fn_scope(data, Some(&found.self_ty)), None);
         let is_async = self.is_future(&result);
         let wraps = model.wraps.or_else(|| {
@@ -191,6 +202,7 @@ impl Index {
                 guard: self.guard_within(&output)?,
             })
         })?;
+
         Some((
             AcquireModel {
                 wraps: Some(wraps),
@@ -208,7 +220,7 @@ impl Index {
     }
 }
 
-/// An expression without the steps that lead to the same object.
+/// Strips references, dereferences, `clone` and `as_ref`, which all lead to the same object.
 fn plain(expr: &Expr) -> &Expr {
     match &expr.kind {
         ExprKind::Ref(base) | ExprKind::Deref(base) => plain(base),
@@ -223,7 +235,7 @@ fn is_self(expr: &Expr) -> bool {
     matches!(&expr.kind, ExprKind::Path(path) if path.segments.len() == 1 && path.segments[0].name == "self")
 }
 
-/// True if a receiver is reached from a static, or from what a function gives.
+/// Returns `true` if a receiver is reached from a static or from a function's result.
 fn is_global(expr: &Expr) -> bool {
     match &plain(expr).kind {
         ExprKind::Path(path) => path

@@ -1,8 +1,9 @@
-//! Wrappers: types of the workspace around one lock of whatever they are generic over.
+//! Detects wrappers: workspace types that contain a single lock around their type parameter.
 //!
-//! `struct Mutex<T>(PhantomData<T>, parking_lot::Mutex<T>)` is made at as many declarations as a library's lock is, so the
-//! class is where the wrapper is declared, as it is for the library's. The same holds for a wrapper of a wrapper, and for
-//! one with further fields that has methods to acquire it by (`wrapped_methods`).
+//! A type like `struct Mutex<T>(PhantomData<T>, parking_lot::Mutex<T>)` is used in as many
+//! declarations as a library's lock. Its lock class is therefore the declaration that uses the
+//! wrapper, as it is for a library's lock. This also applies to a wrapper of a wrapper, and to a
+//! wrapper with further fields that has acquiring methods (`wrapped_methods`).
 
 use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
 
@@ -15,7 +16,7 @@ use crate::locks::LockFamily;
 use crate::models::{AcquireModel, TypeModel};
 use crate::types::{FnId, Ty, TypeId};
 
-/// Wrappers of wrappers are followed this far.
+/// The maximum depth to which nested wrappers are followed.
 const MAX_DEPTH: usize = 3;
 
 impl Index {
@@ -25,7 +26,7 @@ impl Index {
             .collect()
     }
 
-    /// Makes acquisitions of the methods of wrappers, innermost first.
+    /// Marks the methods of wrappers as acquisitions, innermost wrapper first.
     pub(super) fn describe_wrappers(&mut self) {
         let ids = (0..position(self.types.len())).map(TypeId);
         let mut open: Vec<TypeId> = ids.filter(|id| self.may_wrap(*id)).collect();
@@ -50,6 +51,7 @@ impl Index {
     fn describe_wrapper(&mut self, wrapper: &Wrapper, guards: &HashSet<TypeId>) {
         let mut methods = self.wrapped_methods(wrapper, guards);
         methods.retain(|(method, model)| self.says_all(*method, *model, guards));
+
         let is_own = self
             .field_types(wrapper.id)
             .contains(&(wrapper.field, wrapper.lock.clone()));
@@ -58,15 +60,19 @@ impl Index {
             .head()
             .map(|lock| self.type_data(lock).model)
             .filter(|_| is_own);
-        // What points to its lock shares it with its clones: it is no lock of its own.
+        // A wrapper that points to its lock shares that lock with its clones, so it is not a lock
+        // itself.
         let inner = inner.filter(|inner| inner.family.is_some());
-        // Beside another lock the field keeps its name, by which the type's own methods order the two.
+
+        // If the type has a second lock, the field keeps its own name, because the type's methods
+        // order the two locks by field.
         let is_lock = |(_, ty): &&(Name, Ty)| self.derefs(ty).any(|at| self.is_lock(&at));
         let stands_for_it =
             inner.is_some() && self.field_types(wrapper.id).iter().filter(is_lock).count() == 1;
         if methods.is_empty() || !(stands_for_it || self.is_known_wrapper(wrapper.id)) {
             return;
         }
+
         if stands_for_it {
             self.wrappers.insert(wrapper.id, wrapper.field);
         }
@@ -85,13 +91,15 @@ impl Index {
                 ..*model
             };
         }
+
         for (method, model) in methods {
             self.fns[method.0 as usize].model.acquire = Some(model);
         }
     }
 
-    /// True if an acquisition stands for all that a method does. A lock that waits by means of its own may only try the
-    /// wrapped one, and no `Drop` is known to run for what an awaited acquisition gives.
+    /// Returns `true` if the acquisition describes everything that the method does. It does not if
+    /// the method waits by its own means and only tries the wrapped lock, or if it is async and
+    /// returns a guard with a `Drop` impl, which the analysis would not run.
     fn says_all(&self, method: FnId, model: AcquireModel, guards: &HashSet<TypeId>) -> bool {
         let data = self.fn_data(method);
         match data.model.acquire {
@@ -109,7 +117,8 @@ impl Index {
         self.wrappers.contains_key(&id) || self.type_data(id).model.family.is_some()
     }
 
-    /// True if a type is a generic struct of the workspace with a method that is named as an acquisition.
+    /// Returns `true` if the type is a generic struct of the workspace with a method named like an
+    /// acquisition.
     fn may_wrap(&self, id: TypeId) -> bool {
         let data = self.type_data(id);
         let is_generic =
@@ -122,14 +131,15 @@ impl Index {
         is_generic && !is_modelled() && names.any(|name| acquires(name).is_some())
     }
 
-    /// True if a pointer of the workspace releases something by hand, or has a guard in it.
+    /// Returns `true` if a pointer type of the workspace implements `Drop` or contains a guard.
     fn may_be_guard(&self, id: TypeId) -> bool {
         let has_guard =
             |ty: &Ty| self.is_guard(ty) || ty.args().iter().any(|arg| self.is_guard(arg));
         self.is_dropped_by_hand(id) || self.field_types(id).iter().any(|(_, ty)| has_guard(ty))
     }
 
-    /// A type with its only field that leads to a lock of a parameter.
+    /// Returns the type as a `Wrapper` if exactly one of its fields leads to a lock around a type
+    /// parameter.
     fn wrapper(&self, id: TypeId) -> Option<Wrapper> {
         let is_lock = |at: &Ty| {
             let is_wrapper = matches!(at, Ty::Adt(id, _) if self.wrappers.contains_key(id));
@@ -147,7 +157,8 @@ impl Index {
         locks.next().filter(|_| locks.next().is_none())
     }
 
-    /// The fields of a type that are compiled, with its parameters standing for themselves.
+    /// Returns the names and types of the fields that `cfg` enables, with type parameters left
+    /// unsubstituted.
     pub(super) fn field_types(&self, id: TypeId) -> Vec<(Name, Ty)> {
         let data = self.type_data(id);
         let mut scope = TypeScope::of_module(data.module);
@@ -160,12 +171,13 @@ impl Index {
             .collect()
     }
 
-    /// Whether a field is the lock that its type wraps.
+    /// Returns `true` if `field` holds the lock that `owner` wraps.
     pub(crate) fn is_wrapped_lock(&self, owner: TypeId, field: Name) -> bool {
         self.wrappers.get(&owner) == Some(&field)
     }
 
-    /// The only field with content, where that is a lock of a type parameter.
+    /// Returns the type's only non-`PhantomData` field, if that field is a lock around a type
+    /// parameter.
     fn wrapped_field(&self, id: TypeId) -> Option<Name> {
         let data = self.type_data(id);
         let Shape::Struct(def) = &data.shape else {
@@ -182,7 +194,8 @@ impl Index {
         (content.next().is_none() && self.is_lock_of_param(ty)).then_some(name)
     }
 
-    /// Whether it offers what a lock does, so that nobody need reach into it.
+    /// Returns `true` if the type has a `lock`, `read` or `write` method, so that users need not
+    /// access its field.
     fn locks_by_method(&self, id: TypeId) -> bool {
         let names: [Name; 3] = ["lock".into(), "read".into(), "write".into()];
         self.impls_of_type(id)
@@ -199,7 +212,7 @@ impl Index {
             .unwrap_or(false)
     }
 
-    /// Whether a lock holds a parameter; `None` of what is no lock.
+    /// Returns whether the lock `ty` guards a type parameter, or `None` if `ty` is not a lock.
     fn locks_a_param(&self, ty: &Ty) -> Option<bool> {
         let Ty::Adt(id, args) = ty else { return None };
         matches!(

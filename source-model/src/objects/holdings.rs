@@ -1,4 +1,4 @@
-//! Holdings: in how many places a type is made, and which fields may have got one object between them.
+//! Tracks how many functions construct each type, and which fields may hold the same object.
 
 use std::collections::BTreeSet;
 
@@ -10,19 +10,19 @@ use crate::locks::{AccessPath, LockClass};
 use crate::objects::sources::{Made, ObjectId, Source};
 use crate::workspace::Workspace;
 
-/// Fields that are followed to find what one may hold.
+/// The maximum number of fields followed to find the objects that one field may hold.
 const MAX_FIELDS: usize = 64;
 
-/// What the fields of all types hold, as far as constructions tell.
+/// The contents of the fields of all types, as far as the constructions show them.
 #[derive(Debug, Default)]
 pub(super) struct Holdings {
-    /// How many functions make a value of a type.
+    /// The number of functions that construct each type.
     n_makers: HashMap<Name, usize>,
-    /// Where what a field holds comes from.
+    /// The sources of each field's value.
     sources: HashMap<LockClass, Box<[Source]>>,
-    /// Fields that point to a lock which every construction makes for them.
+    /// The fields that point to a lock which every construction creates for them.
     own: HashSet<LockClass>,
-    /// Variables that stand for what was made for them.
+    /// The variables that hold a freshly created object.
     made: HashSet<ObjectId>,
 }
 
@@ -47,11 +47,13 @@ impl Holdings {
                 );
             }
         }
+
         for (function, field, place) in &made.assigned {
             if let Some(known) = sources.get_mut(*field) {
                 made.sources(*function, place, known);
             }
         }
+
         let assigned: HashSet<&LockClass> =
             made.assigned.iter().map(|(_, field, _)| *field).collect();
         let own = made
@@ -73,7 +75,7 @@ impl Holdings {
         }
     }
 
-    /// Where what a field holds may have been before, and the field itself.
+    /// Returns `field` and all the sources that its value may have come from, transitively.
     fn origins(&self, field: &LockClass) -> BTreeSet<Source> {
         let mut open = vec![Source::Class(field.clone())];
         let mut found = BTreeSet::new();
@@ -90,7 +92,7 @@ impl Holdings {
 }
 
 impl Workspace {
-    /// How many functions make a value of a type, outside tests.
+    /// Returns the number of non-test functions that construct the type `owner`.
     #[must_use]
     pub fn n_makers(&self, owner: &Name) -> usize {
         self.objects
@@ -101,13 +103,14 @@ impl Workspace {
             .unwrap_or_default()
     }
 
-    /// Whether a variable stands for an object that its function makes for it.
+    /// Returns `true` if a variable holds an object that its function freshly creates.
     #[must_use]
     pub fn is_made_new(&self, function: u32, binding: u32) -> bool {
         self.objects.holdings.made.contains(&(function, binding))
     }
 
-    /// Whether a field points to a lock that is made for it wherever its type is, and no clone has it, either.
+    /// Returns `true` if `field` points to a lock that every construction creates for it, and that
+    /// is not shared by cloning the owner.
     #[must_use]
     pub fn has_own_lock(&self, field: &LockClass) -> bool {
         let is_cloned =
@@ -115,12 +118,13 @@ impl Workspace {
         self.objects.holdings.own.contains(field) && !is_cloned()
     }
 
-    /// True if a field is a lock, or points to one that is made for it: two such fields are two locks.
+    /// Returns `true` if `field` is a lock, or points to a lock created for it. Two such fields are
+    /// always different locks.
     pub(crate) fn declares_lock(&self, field: &LockClass) -> bool {
         !self.is_pointed_to(field) || self.objects.holdings.own.contains(field)
     }
 
-    /// Whether some construction gives two fields one object.
+    /// Returns `true` if some construction stores the same object in both fields.
     #[must_use]
     pub fn share_object(&self, first: &LockClass, second: &LockClass) -> bool {
         let holdings = &self.objects.holdings;
@@ -130,7 +134,8 @@ impl Workspace {
                 .is_disjoint(&holdings.origins(second))
     }
 
-    /// What a body hands over at one of its points, as it names that itself.
+    /// Returns the access path, in the terms of `body`, of the argument that it passes for `param`
+    /// at a point.
     #[must_use]
     pub fn handed(&self, body: &Body, point: usize, param: u32) -> Option<&AccessPath> {
         let places = self

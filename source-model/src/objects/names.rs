@@ -1,4 +1,4 @@
-//! One name for each lock: that of the field that it was made for.
+//! Gives each lock one canonical class: that of the field it was created for.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,12 +11,12 @@ use crate::index::Index;
 use crate::locks::LockClass;
 use crate::objects::sources::{Made, ObjectId, Source};
 
-/// Fields that get clones of a lock that another field has, too.
+/// The aliasing between fields that hold clones of the same lock.
 #[derive(Debug, Default)]
 pub(super) struct Names {
-    /// The class that every object of a class belongs to.
+    /// Maps a class to the canonical class that all of its objects belong to.
     canonical: HashMap<LockClass, LockClass>,
-    /// Classes with an object in common have one number.
+    /// The group number of each class. Classes that have an object in common are in the same group.
     groups: HashMap<LockClass, u32>,
 }
 
@@ -26,6 +26,7 @@ impl Names {
     pub(super) fn of(made: &Made<'_>, index: &Index) -> Names {
         let sources = sources_of_fields(made);
         let params = sources_of_params(made, index);
+
         let mut receivers: HashMap<ObjectId, Vec<&LockClass>> = HashMap::default();
         for (field, sources) in &sources {
             for source in sources {
@@ -34,6 +35,7 @@ impl Names {
                 }
             }
         }
+
         let class_of = |source: &Source| match source {
             Source::Object(object) => made_for(made, *object, receivers.get(object)?, &sources),
             Source::Class(class) => Some(class.clone()),
@@ -41,7 +43,7 @@ impl Names {
         };
         let mut next: HashMap<LockClass, LockClass> = HashMap::default();
         for (field, sources) in sources.iter().chain(&params) {
-            // A copy of the whole struct brings nothing new.
+            // Copying the whole struct adds no new source.
             let mut others = sources
                 .iter()
                 .filter(|source| **source != Source::Class(field.clone()))
@@ -53,6 +55,7 @@ impl Names {
                 next.insert(field.clone(), first);
             }
         }
+
         Names {
             canonical: followed(&next),
             groups: groups(&sources, &receivers),
@@ -63,7 +66,7 @@ impl Names {
         self.canonical.is_empty()
     }
 
-    /// The name of a lock's class; `None` where it is the name already.
+    /// Returns the canonical class for `class`, or `None` if `class` is already canonical.
     pub(super) fn of_lock(&self, class: &LockClass) -> Option<LockClass> {
         match class {
             LockClass::Field { .. } | LockClass::Param { .. } => self.canonical.get(class).cloned(),
@@ -72,7 +75,7 @@ impl Names {
         }
     }
 
-    /// The fields that go by the name of a class.
+    /// Returns the fields whose canonical class is `class`.
     pub(super) fn others<'a>(
         &'a self,
         class: &'a LockClass,
@@ -112,7 +115,7 @@ fn sources_of_fields(made: &Made<'_>) -> Sources {
     all
 }
 
-/// Parameters that every known caller gives an object of its own.
+/// Returns the sources of each parameter's value, collected over all known callers.
 fn sources_of_params(made: &Made<'_>, index: &Index) -> Sources {
     let mut all = Sources::new();
     for (function, index_of_param, sources) in made.params() {
@@ -134,8 +137,9 @@ fn sources_of_params(made: &Made<'_>, index: &Index) -> Sources {
     all
 }
 
-/// The field that a lock was made for: one of the type whose function makes it, else the one that gets locks in the
-/// most functions, else the first by name.
+/// Chooses the field that a lock was created for. Prefers a field of the type whose function
+/// creates the lock, then the field that receives locks in the most functions, then the first by
+/// name.
 fn made_for(
     made: &Made<'_>,
     object: ObjectId,
@@ -157,7 +161,8 @@ fn made_for(
     own.or_else(widest).map(|class| (*class).clone())
 }
 
-/// How many functions make a lock for a field; none where one makes several, which are siblings.
+/// Counts the functions that create a lock for a field. Returns 0 if one function creates several,
+/// because those locks are siblings.
 fn n_makers(sources: &BTreeSet<Source>) -> usize {
     let makers = sources.iter().filter_map(|source| match source {
         Source::Object((function, _)) => Some(function),
@@ -171,7 +176,7 @@ fn n_makers(sources: &BTreeSet<Source>) -> usize {
     }
 }
 
-/// The end of each chain of names; in a ring the first name of all.
+/// Maps each class to the end of its alias chain. For a cycle, the smallest class in it is used.
 fn followed(next: &HashMap<LockClass, LockClass>) -> HashMap<LockClass, LockClass> {
     let ends = next.keys().map(|class| (class, end_of(next, class)));
     ends.filter(|(class, end)| class != end)
@@ -213,6 +218,7 @@ fn groups(
             }
         }
     }
+
     let ids: Vec<(LockClass, u32)> = groups
         .ids
         .iter()
@@ -223,7 +229,7 @@ fn groups(
         .collect()
 }
 
-/// Classes by number, and for each number the one that it was joined to.
+/// A union-find structure over lock classes.
 #[derive(Default)]
 struct Groups<'a> {
     ids: HashMap<&'a LockClass, u32>,

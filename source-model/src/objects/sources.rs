@@ -1,4 +1,5 @@
-//! Every construction of the workspace, and where an object that a place names was made.
+//! Collects every construction in the workspace, and traces the object at a place back to where it
+//! was created.
 
 use std::collections::BTreeSet;
 
@@ -10,20 +11,20 @@ use crate::ir::Name;
 use crate::locks::{AccessPath, LockClass, Projection, Root};
 use crate::objects::{Construction, FieldSource};
 
-/// Callers of callers are followed this far.
+/// The maximum depth to which callers are followed.
 const MAX_DEPTH: u32 = 4;
-/// A field with more sources than this is given all sorts of things.
+/// The maximum number of sources tracked for a field. Further sources count as unknown.
 const MAX_SOURCES: usize = 32;
 
-/// A variable of a function that an object was bound to when it was made.
+/// Identifies an object by the function that created it and the variable it was first bound to.
 pub(super) type ObjectId = (u32, u32);
 
-/// Where an object comes from.
+/// The origin of an object.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) enum Source {
-    /// It was made for this variable, or bound to it first.
+    /// The object was created for this variable, or was first bound to it.
     Object(ObjectId),
-    /// Another field or static.
+    /// The object comes from another field or a static.
     Class(LockClass),
     Unknown,
 }
@@ -40,22 +41,24 @@ pub(super) struct Literal<'a> {
 #[derive(Default)]
 pub(super) struct Made<'a> {
     pub(super) literals: Vec<Literal<'a>>,
-    /// By the variable that stands for the object: positions in `literals`.
+    /// The position in `literals` of each object, keyed by the variable that holds it.
     pub(super) objects: HashMap<ObjectId, usize>,
-    /// Functions that make an object without a name: where they yield nothing that has one, they yield that.
+    /// The functions that create an object without binding it. Unless such a function returns a
+    /// named object, it is assumed to return the unnamed one.
     unnamed: HashSet<u32>,
-    /// Calls that make an object: the function, and what it gets.
+    /// The calls that create an object, each with its callee and arguments.
     pub(super) calls: HashMap<ObjectId, (u32, &'a [Place])>,
     callers: HashMap<u32, Vec<(u32, &'a [Place])>>,
-    /// What a function yields; `None` where that differs.
+    /// The access path that each function returns, or `None` if it returns several different ones.
     pub(super) returned: HashMap<u32, Option<&'a AccessPath>>,
     pub(super) assigned: Vec<(u32, &'a LockClass, &'a Place)>,
-    /// What is put into places that exist already: the function, the type, the place and what it gets.
+    /// The stores into existing places, as (function, type, destination, stored value).
     put: Vec<(u32, Name, &'a AccessPath, &'a AccessPath)>,
-    /// Fields that get a pointer to a lock of their own somewhere, and those that get one from elsewhere.
+    /// The fields that are initialized somewhere with a pointer to a newly created lock. `shared`
+    /// holds those that receive an existing lock.
     pub(super) own: HashSet<&'a LockClass>,
     pub(super) shared: HashSet<&'a LockClass>,
-    /// Paths of the functions that make something.
+    /// The paths of the functions that contain a construction.
     pub(super) items: HashMap<u32, Name>,
 }
 
@@ -129,14 +132,16 @@ impl<'a> Made<'a> {
         }
     }
 
-    /// Ways that lead back to where they began, since something was put there: the type, and the place as reached from it.
+    /// Returns the access paths that lead back to their starting object because a pointer to it was
+    /// stored there, each with that object's type.
     pub(super) fn back_references(&self) -> Vec<(Name, AccessPath)> {
         let mut found = Vec::new();
         for (function, owner, into, given) in &self.put {
             if into.root == given.root {
                 found.push((*owner, (*into).clone()));
             }
-            // A setter: its callers know what both are.
+
+            // In a setter both paths start at parameters, so look at the callers' arguments.
             let (Root::Param { index: at, .. }, Root::Param { index: by, .. }) =
                 (&into.root, &given.root)
             else {
@@ -160,10 +165,12 @@ impl<'a> Made<'a> {
                 }
             }
         }
+
         found
     }
 
-    /// The parameters of functions that get shared objects, each with where those come from.
+    /// Returns the parameters of the functions that receive shared objects, each with the sources
+    /// of its value.
     pub(super) fn params(&self) -> impl Iterator<Item = (u32, u32, BTreeSet<Source>)> {
         self.callers.iter().flat_map(move |(function, callers)| {
             let n_params = callers
@@ -183,7 +190,8 @@ impl<'a> Made<'a> {
         })
     }
 
-    /// Whether an object is made for its variable, by a struct expression or a function that yields what it makes.
+    /// Returns `true` if the object is created for its variable, by a struct expression or by a
+    /// function that returns a new object.
     pub(super) fn is_new(&self, object: ObjectId, depth: u32) -> bool {
         let yields_new = |callee: &u32| match self.returned.get(callee) {
             Some(Some(AccessPath { projections, .. })) if !projections.is_empty() => {
@@ -204,7 +212,7 @@ impl<'a> Made<'a> {
                     .is_some_and(|(callee, _)| yields_new(callee)))
     }
 
-    /// Where a lock at a place may come from.
+    /// Adds the possible sources of the lock at `place` to `into`.
     pub(super) fn sources(&self, function: u32, place: &Place, into: &mut BTreeSet<Source>) {
         let mut search = Search {
             made: self,
@@ -216,11 +224,11 @@ impl<'a> Made<'a> {
     }
 }
 
-/// A search for the places where an object may come from.
+/// A search for the possible sources of an object.
 struct Search<'a> {
     made: &'a Made<'a>,
     found: BTreeSet<Source>,
-    /// Parameters whose callers have been asked.
+    /// The parameters whose callers have already been searched.
     asked: BTreeSet<(u32, u32)>,
 }
 

@@ -1,4 +1,5 @@
-//! Paths from one object that lead to one other: `clerk.shelf` and `stock` of a shop whose clerk got a clone of its stock.
+//! Finds access paths from one object that lead to the same target, such as `clerk.shelf` and
+//! `stock` in a shop whose clerk received a clone of its stock.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,25 +10,26 @@ use crate::locks::{AccessPath, LockClass, Projection, Root};
 use crate::objects::Meeting;
 use crate::objects::sources::{Literal, Made, ObjectId};
 
-/// Longer ways are not followed.
+/// The maximum length of the field paths that are followed.
 const MAX_STEPS: usize = 4;
-/// Functions that yield what others yield are followed this far.
+/// The maximum depth to which functions that return another function's result are followed.
 const MAX_CALLS: u32 = 3;
-/// More ways than this out of one object are cut off.
+/// The maximum number of field paths followed from one object.
 const MAX_WAYS: usize = 64;
 
-/// Fields, one after another.
+/// A sequence of field names.
 type Steps = Vec<Name>;
 
-/// Pairs of ways that lead to one object in every construction of a type, with the types.
+/// The pairs of field paths that lead to the same object in every construction of a type, each with
+/// the types for which this holds.
 #[derive(Debug, Default)]
 pub(super) struct Ways {
     same: HashMap<(Steps, Steps), Vec<Name>>,
-    /// What the fields of an object lead to that a function makes for itself.
+    /// For each locally created object, the access paths that its fields were initialized from.
     made: HashMap<ObjectId, Vec<(Name, AccessPath)>>,
 }
 
-/// What a way leads to: a place in the function that constructs the object, whatever its variables are called.
+/// The target of a field path: a place in the constructing function, independent of variable names.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 struct End {
     root: EndRoot,
@@ -70,12 +72,14 @@ impl Ways {
                 .or_insert_with(|| pairs.clone());
             known.retain(|pair| pairs.contains(pair));
         }
+
         let mut same: HashMap<(Steps, Steps), Vec<Name>> = HashMap::default();
         for (owner, pairs) in by_type {
             for pair in pairs {
                 same.entry(pair).or_default().push(owner);
             }
         }
+
         for (owner, way) in made.back_references() {
             if let Some(steps) =
                 steps_of(&way).filter(|steps| !steps.is_empty() && steps.len() <= MAX_STEPS)
@@ -86,6 +90,7 @@ impl Ways {
                 }
             }
         }
+
         let mut objects = HashMap::default();
         for literal in &made.literals {
             let Some(object) = literal.object else {
@@ -98,13 +103,15 @@ impl Ways {
             let known = fields.filter_map(|field| Some((field.name, field.place.path.clone()?)));
             objects.insert((literal.function, object), known.collect());
         }
+
         Ways {
             same,
             made: objects,
         }
     }
 
-    /// A path that begins at what an object was made of, where it began at the object.
+    /// Rewrites a path that starts at a locally created object so that it starts at the value that
+    /// the object's field was initialized from.
     fn resolved(&self, path: &AccessPath) -> AccessPath {
         let mut path = path.clone();
         for _ in 0..MAX_STEPS {
@@ -129,6 +136,7 @@ impl Ways {
             if !is_plain {
                 break;
             }
+
             let rest = path.projections.split_off(1);
             path = given.clone();
             path.projections.extend(rest);
@@ -136,7 +144,7 @@ impl Ways {
         path
     }
 
-    /// How two paths lead to one object.
+    /// Determines whether two access paths lead to the same object, and how certain that is.
     pub(super) fn meeting(
         &self,
         first: &AccessPath,
@@ -150,12 +158,14 @@ impl Ways {
         if self.same.is_empty() || first.root != second.root {
             return None;
         }
+
         let (first, second) = (steps_of(&first)?, steps_of(&second)?);
         let (short, long) = if (first.len(), &first) < (second.len(), &second) {
             (first, second)
         } else {
             (second, first)
         };
+
         let n_before = short.iter().zip(&long).take_while(|(a, b)| a == b).count();
         let n_behind = short
             .iter()
@@ -193,7 +203,8 @@ impl Ways {
     }
 }
 
-/// Whether the object that a way leads back to may be one of that type, as far as the lock's class tells.
+/// Returns `true` if the object that a path leads back to may be of type `owner`, judging by the
+/// lock's class.
 fn declares(owner: &Name, steps: &Steps, behind: usize, class: &LockClass) -> bool {
     match class {
         LockClass::Field { owner: own, field } if behind == 1 && steps.last() == Some(field) => {
@@ -210,7 +221,8 @@ fn owned(class: &LockClass) -> Option<(Name, Name)> {
     }
 }
 
-/// The fields of a path. What a lock guards is a part of the object that has the lock.
+/// Returns the field names along a path. Guarded data counts as part of the object that contains
+/// the lock.
 fn steps_of(path: &AccessPath) -> Option<Steps> {
     let mut steps = Steps::new();
     for projection in &path.projections {
@@ -224,7 +236,7 @@ fn steps_of(path: &AccessPath) -> Option<Steps> {
     Some(steps)
 }
 
-/// Pairs of ways out of a new object that meet.
+/// Returns the pairs of field paths from a new object that lead to the same target.
 fn pairs(
     made: &Made<'_>,
     literal: &Literal<'_>,
@@ -246,13 +258,14 @@ fn pairs(
             },
         ));
     }
+
     walk.found
         .sort_by(|a, b| (&a.1, a.0.len(), &a.0).cmp(&(&b.1, b.0.len(), &b.0)));
     let mut pairs = BTreeSet::new();
     for one in walk.found.chunk_by(|a, b| a.1 == b.1) {
         for (at, (short, _)) in one.iter().enumerate() {
             let others = one[at + 1..].iter().map(|(long, _)| long);
-            // What both reach through one field is said of that field's type.
+            // Paths that start with the same field are recorded for that field's type instead.
             pairs.extend(
                 others
                     .filter(|long| long.first() != short.first())
@@ -267,7 +280,7 @@ struct Walk<'a> {
     made: &'a Made<'a>,
     assigned: &'a BTreeSet<(Name, Name)>,
     found: Vec<(Steps, End)>,
-    /// How many calls lead to the function that is looked at.
+    /// The call depth of the function being examined.
     n_calls: u32,
 }
 
@@ -288,7 +301,7 @@ impl Walk<'_> {
         }
     }
 
-    /// Adds where a way leads, and where it goes on from there.
+    /// Records the target of a field path, and follows the path further from there.
     fn follow(&mut self, function: u32, path: &AccessPath, steps: &Steps) {
         if steps.len() > MAX_STEPS || self.found.len() >= MAX_WAYS {
             return;
@@ -314,7 +327,8 @@ impl Walk<'_> {
         }
     }
 
-    /// What a called function puts into the object that it yields, as its caller names it.
+    /// Follows the values that a callee stores in the object it returns, translated into the
+    /// caller's terms.
     fn through_call(
         &mut self,
         function: u32,
@@ -328,6 +342,7 @@ impl Walk<'_> {
         if self.n_calls >= MAX_CALLS {
             return;
         }
+
         self.n_calls += 1;
         let mut inner = Walk {
             made: self.made,
@@ -336,6 +351,7 @@ impl Walk<'_> {
             n_calls: self.n_calls,
         };
         inner.follow(callee, returned, steps);
+
         for (steps, end) in inner.found {
             let EndRoot::Param(0, index) = end.root else {
                 continue;

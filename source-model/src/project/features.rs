@@ -1,11 +1,12 @@
-//! Which features are on: the requested and default ones, those that binaries require, what they turn on, and what
-//! members ask of each other.
+//! Resolves the enabled features: those requested, the defaults, those that binaries require, those
+//! that members request of each other, and all that these enable in turn.
 
 use std::collections::BTreeSet;
 
 use super::{LoadError, LoadOptions, PackageDraft, TargetKind};
 
-/// Turns features on until nothing changes, over all members at once as a build of the workspace would.
+/// Enables features until a fixpoint is reached, across all members at once, as a workspace build
+/// would.
 pub(super) fn turn_on(
     packages: &mut [PackageDraft],
     options: &LoadOptions,
@@ -21,19 +22,21 @@ pub(super) fn turn_on(
             turn_on_required(package);
         }
     }
-    // Ends: every round but the last turns at least one feature on, and their number is finite.
+    // The loop terminates because every round but the last enables at least one of finitely many
+    // features.
     while spread(packages, options) {}
     Ok(())
 }
 
-/// The features that `default` turns on within a package.
+/// Returns the features that `default` enables within a package.
 pub(super) fn defaults(package: &mut PackageDraft) -> BTreeSet<String> {
     let on = std::mem::take(&mut package.features_on);
     turn_on_in(package, "default");
     std::mem::replace(&mut package.features_on, on)
 }
 
-/// Turns on what the binaries of a package require: they are what it is built for, and so is the code behind these features.
+/// Enables the features that a package's binaries require. The package exists to build these
+/// binaries, so the code behind those features matters.
 fn turn_on_required(package: &mut PackageDraft) {
     let binaries = package
         .targets
@@ -75,7 +78,8 @@ fn turn_on_request(packages: &mut [PackageDraft], request: &str) -> Result<(), L
     }
 }
 
-/// Turns a feature of a package on, and what it names within the package. Whether anything changed.
+/// Enables a feature of a package, and the package's features that it lists. Returns `true` if
+/// anything changed.
 fn turn_on_in(package: &mut PackageDraft, feature: &str) -> bool {
     let Some(parts) = package.features.get(feature).cloned() else {
         return false;
@@ -85,7 +89,8 @@ fn turn_on_in(package: &mut PackageDraft, feature: &str) -> bool {
     }
     for part in parts {
         match part.split_once('/') {
-            // `dep?/x` waits for the dependency; `dep/x` turns an optional dependency on.
+            // `dep/x` enables an optional dependency, whereas `dep?/x` only applies once the
+            // dependency is enabled.
             Some((dependency, _)) if !dependency.ends_with('?') => {
                 turn_on_in(package, dependency);
             }
@@ -98,7 +103,8 @@ fn turn_on_in(package: &mut PackageDraft, feature: &str) -> bool {
     true
 }
 
-/// Passes on what members ask of the members they depend on. Whether anything changed.
+/// Enables the features that members request of the members they depend on. Returns `true` if
+/// anything changed.
 fn spread(packages: &mut [PackageDraft], options: &LoadOptions) -> bool {
     let asked: Vec<(String, String)> = packages
         .iter()
@@ -113,7 +119,7 @@ fn spread(packages: &mut [PackageDraft], options: &LoadOptions) -> bool {
     changed
 }
 
-/// The features of other packages that a package turns on.
+/// Returns the features that a package enables in other packages.
 fn asks(package: &PackageDraft, options: &LoadOptions) -> Vec<(String, String)> {
     let mut asked = Vec::new();
     for dependency in &package.dependencies {
@@ -131,7 +137,7 @@ fn asks(package: &PackageDraft, options: &LoadOptions) -> Vec<(String, String)> 
     asked
 }
 
-/// `dep/x` and `dep?/x` among the parts of the features that are on.
+/// Returns each `x` for which an enabled feature lists `dep/x` or `dep?/x`, where `dep` is `key`.
 fn asked_by_features<'a>(
     package: &'a PackageDraft,
     key: &'a str,
@@ -142,7 +148,7 @@ fn asked_by_features<'a>(
         .map(|(_, feature)| feature.to_owned())
 }
 
-/// Whether an optional dependency is turned on by a feature.
+/// Returns `true` if an enabled feature activates the optional dependency `key`.
 fn is_active(package: &PackageDraft, key: &str) -> bool {
     package.features_on.contains(key)
         || parts_on(package).any(|part| {

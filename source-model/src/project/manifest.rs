@@ -1,4 +1,5 @@
-//! A workspace read from its manifests alone, for where `cargo metadata` fails: members, targets, features.
+//! Reads a workspace's members, targets and features directly from its manifests. This is the
+//! fallback if `cargo metadata` fails.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -20,6 +21,7 @@ pub(super) fn read(path: &Path, table: &Table, reason: String) -> Draft {
         .find(|line| !line.trim().is_empty())
         .unwrap_or("no reason given")
         .trim();
+
     let mut draft = Draft {
         root: folder.to_owned(),
         target_directory: None,
@@ -28,6 +30,7 @@ pub(super) fn read(path: &Path, table: &Table, reason: String) -> Draft {
             "`cargo metadata` failed, so the manifests were read directly: {first_line}"
         )],
     };
+
     for member in workspace
         .map(|workspace| members(folder, workspace))
         .unwrap_or_default()
@@ -53,7 +56,8 @@ fn add_member(draft: &mut Draft, path: &Path, inherited: &Table) {
     }
 }
 
-/// The `[workspace]` table that a package inherits from; only its inherited values are used.
+/// Finds the `[workspace]` table that a package inherits from. Only its inheritable values are
+/// used.
 fn workspace_above(folder: &Path) -> Option<Table> {
     folder.ancestors().skip(1).find_map(|above| {
         let text = std::fs::read_to_string(above.join("Cargo.toml")).ok()?;
@@ -65,7 +69,7 @@ fn workspace_above(folder: &Path) -> Option<Table> {
     })
 }
 
-/// The folders that `members` names, without those of `exclude`.
+/// Returns the directories listed in `members`, minus those in `exclude`.
 fn members(root: &Path, workspace: &Table) -> BTreeSet<PathBuf> {
     let excluded: Vec<PathBuf> = strings(workspace.get("exclude"))
         .map(|path| root.join(path))
@@ -76,7 +80,8 @@ fn members(root: &Path, workspace: &Table) -> BTreeSet<PathBuf> {
         .collect()
 }
 
-/// The folders that a pattern like `crates/*` matches; a plain path is itself.
+/// Returns the directories that a pattern like `crates/*` matches. A path without wildcards matches
+/// itself.
 fn expand(root: &Path, pattern: &str) -> Vec<PathBuf> {
     let mut found = vec![root.to_owned()];
     for part in pattern.split('/').filter(|part| !matches!(*part, "" | ".")) {
@@ -97,13 +102,15 @@ fn expand(root: &Path, pattern: &str) -> Vec<PathBuf> {
             found.iter().map(|folder| folder.join(part)).collect()
         };
     }
+
     if pattern.contains(['*', '?']) {
         found.retain(|folder| folder.join("Cargo.toml").is_file());
     }
     found
 }
 
-/// Whether a name fits a pattern in which `*` stands for anything and `?` for one character.
+/// Returns `true` if `name` matches a glob in which `*` matches any text and `?` matches one
+/// character.
 fn fits(pattern: &str, name: &str) -> bool {
     let Some(first) = pattern.chars().next() else {
         return name.is_empty();
@@ -138,6 +145,7 @@ fn package(path: &Path, table: &Table, workspace: &Table) -> Option<PackageDraft
     let header = table.get("package")?.as_table()?;
     let name = header.get("name")?.as_str()?.to_owned();
     let folder = path.parent()?;
+
     let dependencies = dependencies(table, workspace);
     let found = Targets {
         folder,
@@ -178,7 +186,7 @@ fn edition(header: &Table, workspace: &Table) -> Edition {
     let inherited = || workspace.get("package")?.get("edition")?.as_str();
     match header.get("edition") {
         Some(Value::String(edition)) => Edition::parse(edition),
-        // The newest rules are the likelier ones where the workspace does not say.
+        // If the workspace does not give the inherited edition, a recent one is the more likely.
         Some(_) => inherited().map_or(Edition::E2021, Edition::parse),
         None => Edition::default(),
     }
@@ -196,6 +204,7 @@ fn features(table: &Table, dependencies: &[DependencyDraft]) -> BTreeMap<String,
             )
         })
         .collect();
+
     let named: BTreeSet<String> = features
         .values()
         .flatten()
@@ -269,7 +278,7 @@ fn strings(value: Option<&Value>) -> impl Iterator<Item = &str> {
         .filter_map(Value::as_str)
 }
 
-/// What the targets of one package are found from.
+/// The inputs for discovering the targets of one package.
 struct Targets<'a> {
     folder: &'a Path,
     table: &'a Table,
@@ -287,7 +296,7 @@ impl Targets<'_> {
             ("example", "examples", "autoexamples", TargetKind::Example),
         ];
         for (section, folder, switch, kind) in kinds {
-            // In the first edition a list of targets is complete.
+            // In edition 2015, listing any target of a kind disables auto-discovery for that kind.
             let default = self.edition > Edition::E2015 || !self.table.contains_key(section);
             let discovered = header
                 .get(switch)
@@ -330,7 +339,8 @@ impl Targets<'_> {
         }
     }
 
-    /// The targets that the manifest lists, then those found in the kind's folder.
+    /// Adds the targets of one kind: those that the manifest lists, then those found in the kind's
+    /// directory.
     fn of_kind(
         &self,
         section: &str,
@@ -358,6 +368,7 @@ impl Targets<'_> {
                 .collect();
             all.extend(root.map(|root| (self.target(name, kind, root), required)));
         }
+
         if discovered {
             for (name, root) in self.discover(folder, kind) {
                 if !all.iter().any(|(target, _)| target.root == root) {

@@ -1,4 +1,4 @@
-//! A workspace through `cargo metadata --no-deps`: the only process that the analysis starts.
+//! Reads a workspace with `cargo metadata --no-deps`, the only process that the analysis starts.
 
 use std::path::Path;
 
@@ -10,7 +10,7 @@ use super::{
     DependencyDraft, Draft, Edition, LoadOptions, PackageDraft, Target, TargetKind, crate_name,
 };
 
-/// Asks cargo; the error says why it could not answer.
+/// Runs `cargo metadata`. The error describes why it failed.
 pub(super) fn read(manifest: &Path, options: &LoadOptions) -> Result<Draft, String> {
     let metadata = command(manifest, options)
         .exec()
@@ -28,7 +28,8 @@ pub(super) fn read(manifest: &Path, options: &LoadOptions) -> Result<Draft, Stri
 
 fn command(manifest: &Path, options: &LoadOptions) -> MetadataCommand {
     let mut command = MetadataCommand::new();
-    // Outside the target: neither its toolchain file nor its cargo configuration is obeyed.
+    // Run outside the analysed project, so that neither its toolchain file nor its Cargo
+    // configuration applies.
     command
         .manifest_path(manifest)
         .current_dir(std::env::temp_dir())

@@ -1,16 +1,17 @@
-//! Workspaces drawn as text, and what is read of them.
+//! Tests that load workspaces described by text fixtures.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use super::*;
 
-/// A folder drawn as `//- path` lines, each followed by the file's text. Removed when dropped.
+/// A temporary directory built from a fixture of `//- path` lines, each followed by the file's
+/// text. It is removed when dropped.
 pub(crate) struct Tree(pub(crate) PathBuf);
 
 impl Tree {
     pub(crate) fn new(drawn: &str) -> Tree {
         static N_TREES: AtomicUsize = AtomicUsize::new(0);
-        // Relaxed: only the number has to be unique, nothing else is published by it.
+        // Relaxed: the number only has to be unique, and does not publish other data.
         let unique = format!(
             "interlock-{}-{}",
             std::process::id(),
@@ -43,7 +44,8 @@ impl Drop for Tree {
     }
 }
 
-/// One line a package: name, features, then `kind name edition root` of each target and `extern=crate` pairs.
+/// Formats one line per package: its name, its features, `kind name edition root` for each target,
+/// and `extern=crate` pairs.
 fn summary(project: &Project) -> String {
     let mut lines = String::new();
     for package in &project.packages {

@@ -1,4 +1,5 @@
-//! The leads of a call: its targets in the workspace, or what a library can do with its operands.
+//! Computes the leads of a call: its targets in the workspace, or the code that a library may run
+//! on its operands.
 
 use std::sync::Arc;
 
@@ -12,7 +13,7 @@ use crate::prover::nodes::has_foreign_derive;
 use crate::prover::values::{Origin, Walk, contains, is_opaque};
 use crate::types::{FnId, Ty};
 
-/// Methods that drop what was in their receiver although they share it.
+/// Methods that drop their receiver's previous contents although they take it by shared reference.
 const REPLACING: [&str; 8] = [
     "alter",
     "alter_all",
@@ -25,7 +26,7 @@ const REPLACING: [&str; 8] = [
 ];
 
 impl Cursor<'_> {
-    /// The functions of the workspace that it is resolved to.
+    /// Returns the workspace functions that this call resolves to.
     pub(super) fn targets(self) -> Vec<FnId> {
         let Some(Called::Function {
             function,
@@ -35,6 +36,7 @@ impl Cursor<'_> {
         else {
             return Vec::new();
         };
+
         let (index, data) = (self.index(), self.index().fn_data(*function));
         match (through_trait, data.owner) {
             _ if data.is_model => Vec::new(),
@@ -42,7 +44,8 @@ impl Cursor<'_> {
                 index.implementations(*of_trait, *function, self_ty.as_ref().map(Ty::peeled))
             }
             (None, Owner::Module) => vec![*function],
-            // Inference chooses among the methods of one name by less than the compiler knows.
+            // Type inference has less information than the compiler for choosing among methods of
+            // the same name, so include them all.
             (None, _) => {
                 let receiver = self
                     .receiver()
@@ -95,7 +98,7 @@ impl Cursor<'_> {
         {
             leads.push(Lead::Unread("has no code in the workspace".into()));
         }
-        // The future that a task is started with runs in that task.
+        // The future passed to a spawn runs in the new task, not here.
         if data.is_async && self.is_detached() {
             return;
         }
@@ -112,7 +115,8 @@ impl Cursor<'_> {
         }
     }
 
-    /// True if it is the closure or future of a task that nobody waits for by starting it.
+    /// Returns `true` if this expression is the closure or future of a spawned task that is not
+    /// scoped, so the spawner does not wait for it.
     pub(super) fn is_detached(self) -> bool {
         let wraps = |outer: &Cursor<'_>| {
             !outer.is_spawn() && (outer.form == Form::Block || outer.value.pending.is_some())
@@ -136,6 +140,7 @@ impl Cursor<'_> {
         if data.model.spawn && !data.path.contains("Scope") {
             return;
         }
+
         let scope = index.fn_scope(data, None);
         let n_receivers = usize::from(data.def.self_param.is_some());
         for (at, operand) in self
@@ -150,7 +155,8 @@ impl Cursor<'_> {
             {
                 None => matches!(data.owner, Owner::Trait(_)) && use_by_name(&data.name).is_none(),
                 Some(param) => param.is_none_or(|param| match index.lower(&param.ty, &scope) {
-                    // A parameter of the function itself may have more bounds than its model says.
+                    // The function's own type parameters may have more bounds than its library
+                    // model declares.
                     Ty::Param(name, _) => {
                         !data.model.drops
                             && data.def.generics.params.iter().any(|own| own.name == name)
@@ -162,6 +168,7 @@ impl Cursor<'_> {
                 operand.used(Use::Run, leads);
             }
         }
+
         let changes = data
             .def
             .self_param
@@ -173,7 +180,7 @@ impl Cursor<'_> {
         {
             self.drop_content(leads);
         }
-        // A failed `unwrap` shows its error.
+        // A failing `unwrap` formats its error.
         if let (Some(result), "unwrap" | "expect") = (self.receiver(), data.name.as_str()) {
             result
                 .value
@@ -183,12 +190,13 @@ impl Cursor<'_> {
                 .skip(1)
                 .for_each(|error| result.used_as(error, Use::Format, leads));
         }
+
         self.by_result(leads);
     }
 
-    /// A function without a declaration.
+    /// Adds the leads of a call to a function without a known declaration.
     fn foreign_call(self, leads: &mut Vec<Lead>) {
-        // `serde_json::to_string` is no method of a trait.
+        // `serde_json::to_string` is a free function, not the trait method of that name.
         let is_free = |path: Name| {
             path.rsplit("::")
                 .nth(1)
@@ -201,6 +209,7 @@ impl Cursor<'_> {
         if used.is_none() {
             self.drop_content(leads);
         }
+
         if self.is_missing() {
             let is_stored = self
                 .index()
@@ -213,6 +222,7 @@ impl Cursor<'_> {
                 Lead::Unread("is declared nowhere in the code that was read".into())
             });
         }
+
         let krate = self
             .path()
             .filter(|path| path.contains("::"))
@@ -227,14 +237,17 @@ impl Cursor<'_> {
         self.by_name(leads);
     }
 
-    /// True if the callee would have to be the workspace's own, and neither a derive nor a trait of a library has it.
+    /// Returns `true` if the callee must be defined in the workspace but was not found, and neither
+    /// a derive nor a library's trait can provide it.
     pub(super) fn is_missing(self) -> bool {
         let (index, name) = (self.index(), self.name());
         if use_by_name(&name).is_some() || !traits_by_result(&name).is_empty() {
             return false;
         }
+
         let owner = match (&self.callee, self.receiver()) {
-            // A function of a type parameter is found by its name, and so is one behind a path that is not resolved.
+            // A function of a type parameter, or one behind an unresolved path, is looked up by
+            // name instead.
             (Some(Called::Unknown), None) => {
                 let is_free = |function| {
                     index.fn_data(function).owner == Owner::Module
@@ -262,6 +275,7 @@ impl Cursor<'_> {
             }
             _ => None,
         };
+
         owner
             .filter(|ty| !index.is_model_type(*ty))
             .is_some_and(|ty| {
@@ -279,19 +293,21 @@ impl Cursor<'_> {
             })
     }
 
-    /// The old content of a library's container goes.
+    /// Adds the leads for dropping the previous contents of a library container.
     fn drop_content(self, leads: &mut Vec<Lead>) {
         let Some(first) = self.operands().next() else {
             return;
         };
+
         let index = self.index();
         let is_container = |ty: &Ty| {
             !matches!(ty, Ty::Ref(_)) && ty.head().is_none_or(|id| index.is_model_type(id))
         };
         let innermost = index.derefs(&first.value.ty).last().filter(is_container);
         let Some(innermost) = innermost else { return };
+
         first.used_as(&innermost, Use::Drop, leads);
-        // Anybody may have filled a container that is reached through a guard or a reference.
+        // Any code may have filled a container that is reached through a guard or a reference.
         if index
             .derefs(&first.value.ty)
             .any(|ty| index.is_guard(&ty) || matches!(ty, Ty::Ref(_)))
@@ -308,7 +324,8 @@ impl Cursor<'_> {
         }
     }
 
-    /// Adds a use of the operands that the callee's signature says too little of.
+    /// Adds the leads for applying `used` to the operands whose declared parameter types are too
+    /// opaque to show what they contain.
     pub(super) fn arguments_used(self, used: Use, leads: &mut Vec<Lead>) {
         let (index, Some(data)) = (self.index(), self.declaration()) else {
             return;
@@ -321,6 +338,7 @@ impl Cursor<'_> {
                 .iter()
                 .map(|param| index.lower(&param.ty, &scope)),
         );
+
         for (declared, operand) in declared.zip(self.operands()) {
             if !is_opaque(&declared) {
                 continue;
@@ -337,6 +355,7 @@ impl Cursor<'_> {
                 None => operand.used(used, leads),
             }
         }
+
         let function = Some(self.lowered.function);
         if !data.def.generics.params.is_empty() && !data.is_async {
             Walk {
@@ -351,7 +370,7 @@ impl Cursor<'_> {
     }
 }
 
-/// The one use that a method of the standard library's traits makes of its operands.
+/// Returns the only use that a standard trait method called `name` makes of its operands.
 fn use_by_name(name: &str) -> Option<Use> {
     match name {
         "clone" | "to_owned" | "clone_from" | "downgrade" => Some(Use::Clone),

@@ -1,4 +1,5 @@
-//! The functions that a call may mean where inference has not chosen one: by their names, and by the types that they make.
+//! Finds the possible targets of a call that type inference has not resolved, by name and by result
+//! type.
 
 use crate::flow::trace::{Called, Form};
 use crate::index::{FnData, Owner};
@@ -9,7 +10,8 @@ use crate::prover::lowered::Cursor;
 use crate::prover::values::{contains, is_opaque};
 use crate::types::Ty;
 
-/// Functions of the standard library that run an implementation for the type of their result, with its traits.
+/// Standard library functions that run a trait impl selected by their result type, each with those
+/// traits.
 const BY_RESULT: [(&[&str], &[&str]); 6] = [
     (
         &["into", "from", "try_into", "try_from"],
@@ -31,7 +33,7 @@ const BY_RESULT: [(&[&str], &[&str]); 6] = [
         &["FromIterator", "Extend"],
     ),
     (&["sum", "product"], &["Sum", "Product"]),
-    // A waker has forgotten its type.
+    // A waker's concrete type is erased.
     (&["wake", "wake_by_ref"], &["Wake", "ArcWake"]),
 ];
 
@@ -43,7 +45,8 @@ pub(super) fn traits_by_result(name: &str) -> &'static [&'static str] {
 }
 
 impl Cursor<'_> {
-    /// Adds the implementations that the type of the result chooses, which forward inference often does not know.
+    /// Adds the trait impls selected by the call's result type, which forward inference often does
+    /// not know.
     pub(super) fn by_result(self, leads: &mut Vec<Lead>) {
         let (index, name) = (self.index(), self.name());
         let (first, traits) = (self.operands().next(), traits_by_result(&name));
@@ -55,8 +58,9 @@ impl Cursor<'_> {
         if name == "take" && (is_of_option || self.operands().count() > 1) {
             return;
         }
+
         let is_conversion = traits.contains(&"From");
-        // A derived `Default` makes the fields, too.
+        // A derived `Default` also constructs the fields.
         let is_own = |ty: &Ty| {
             ty.head().is_some_and(|id| {
                 !index.is_model_type(id) && !index.type_data(id).derives.is_empty()
@@ -77,7 +81,8 @@ impl Cursor<'_> {
         );
     }
 
-    /// Adds the methods of the implementations of some traits, for a type within `target` and an argument like `source`.
+    /// Adds the methods of the impls of `traits` whose self type may occur in `target` and whose
+    /// first parameter may accept `source`.
     pub(super) fn implementations(
         self,
         traits: &[&str],
@@ -94,6 +99,7 @@ impl Cursor<'_> {
                 data.trait_name()
                     .is_some_and(|own| traits.contains(&own.as_str()))
             });
+
         let mut found = Vec::new();
         for data in named.filter(|data| {
             target.is_none_or(|target| contains(target, &|ty| may_be_equal(ty, &data.header)))
@@ -115,11 +121,12 @@ impl Cursor<'_> {
                     .filter(|function| takes(index.fn_data(**function))),
             );
         }
+
         found.sort_unstable();
         leads.extend(found.into_iter().map(Lead::may_call));
     }
 
-    /// True for a call by a path that begins with a type parameter.
+    /// Returns `true` for a call whose path starts with a type parameter.
     pub(super) fn is_of_type_parameter(self) -> bool {
         let data = self.index().fn_data(self.lowered.function);
         let text = self
@@ -139,8 +146,8 @@ impl Cursor<'_> {
                 .any(|param| param.name == first)
     }
 
-    /// True if libraries make its value out of their own: a receiver has its type from somewhere, so it has none of the
-    /// workspace, and no lock of it.
+    /// Returns `true` if libraries build this value only from their own values. Its type must come
+    /// from those inputs, so it contains no workspace type and no workspace lock.
     fn is_foreign(self) -> bool {
         let index = self.index();
         let is_own =
@@ -166,7 +173,7 @@ impl Cursor<'_> {
             && self.operands().all(Cursor::is_foreign)
     }
 
-    /// Adds the functions of the workspace that have its name, and the operations of locks.
+    /// Adds the workspace functions and the lock operations that have the same name as this call.
     pub(super) fn by_name(self, leads: &mut Vec<Lead>) {
         let (index, name) = (self.index(), self.name());
         let n_operands = self.operands().count();
@@ -180,6 +187,7 @@ impl Cursor<'_> {
                 types.last(),
                 Some(Ty::Unknown(_) | Ty::Param(..) | Ty::Dyn(_))
             );
+
         for function in self.prover.named(name) {
             let data = index.fn_data(function);
             if data.def.params.len() + usize::from(data.def.self_param.is_some()) != n_operands {
@@ -190,7 +198,8 @@ impl Cursor<'_> {
             } else {
                 None
             };
-            // A generic type of another crate may be a pointer to its argument.
+
+            // A generic type of another crate may be a pointer to its type argument.
             let is_behind = |ty: &Ty| {
                 matches!(ty, Ty::Outside(..))
                     && contains(ty, &|inner| {
@@ -209,10 +218,11 @@ impl Cursor<'_> {
                 (Some(Called::Unknown), None) => true,
                 _ => index.trait_impl_of(function).is_some() && may_be_owner,
             };
+
             match (data.is_model, data.model.acquire) {
                 _ if !is_meant => {}
                 (false, _) => leads.push(Lead::may_call(function)),
-                // Every collection has the names of a map's operations.
+                // Ordinary collections use the same method names as a concurrent map.
                 (true, Some(_))
                     if owner.is_some_and(|ty| {
                         index.type_data(ty).model.family == Some(LockFamily::Map)

@@ -1,6 +1,7 @@
-//! Guards and futures that go where the flow does not follow them.
+//! Finds guards and futures that escape to where the flow analysis does not track them.
 //!
-//! The flow takes a guard for released when it is handed to somebody else. That keeps a lint quiet, and proves nothing.
+//! The flow analysis treats a guard as released once it is passed elsewhere. That avoids false
+//! positives in lints, but is not sound enough for a proof.
 
 use std::sync::Arc;
 
@@ -11,14 +12,15 @@ use crate::prover::values::{contains, is_opaque};
 use crate::types::Ty;
 
 impl Cursor<'_> {
-    /// Adds the guards of its operands that may live on unseen.
+    /// Adds a lead for each guard of the operands that may stay alive untracked.
     pub(super) fn escapes(self, leads: &mut Vec<Lead>) {
         if self
             .around()
             .next()
             .is_none_or(|outer| outer.form == Form::Exit)
         {
-            // The flow does not take a guard over from a call that the compiler or a library makes.
+            // The flow analysis does not track a guard returned to a call made by the compiler or a
+            // library.
             let of_trait = self
                 .index()
                 .trait_impl_of(self.lowered.function)
@@ -34,6 +36,7 @@ impl Cursor<'_> {
                 }
             }));
         }
+
         let is_call = matches!(self.form, Form::Method(_) | Form::Call(_));
         if !is_call
             && !matches!(
@@ -52,9 +55,11 @@ impl Cursor<'_> {
             || self
                 .path()
                 .is_some_and(|path| path.contains("ManuallyDrop"));
+
         for operand in self.operands().take(n_operands) {
             let index = self.index();
-            // A channel keeps what it is sent, though its error could give that back.
+            // A channel stores the value that is sent, even though its error type could return that
+            // value.
             let is_sent = self
                 .declaration()
                 .is_some_and(|data| data.is_model && data.name.contains("send"));
@@ -62,7 +67,7 @@ impl Cursor<'_> {
                 .guard_in(&operand.value.ty)
                 .filter(|_| is_sent && operand.is_moved());
             leads.extend(sent.map(|ty| Lead::Escapes(Escaped::Typed(ty))));
-            // A method that is not known may take an iterator by value.
+            // An unknown method may take an iterator by value.
             let is_taken = self.callee.is_some()
                 && self.declaration().is_none()
                 && !self.value.may_own()
@@ -72,6 +77,7 @@ impl Cursor<'_> {
             {
                 continue;
             }
+
             let owned = &operand.guards().owned;
             let is_lost = |guard: &&Arc<_>| {
                 is_leaked
@@ -98,7 +104,8 @@ impl Cursor<'_> {
         }
     }
 
-    /// True if neither the result of a call nor another operand has room for a guard.
+    /// Returns `true` if neither the call's result nor another operand can hold the guards of
+    /// `operand`.
     fn ends_guards_of(self, operand: Cursor<'_>) -> bool {
         let index = self.index();
         let has_room = |ty: &Ty| {
@@ -112,6 +119,7 @@ impl Cursor<'_> {
             };
             contains(ty, &holds)
         };
+
         let result = self
             .around()
             .next()
@@ -124,7 +132,8 @@ impl Cursor<'_> {
         let mut others = self.operands().filter(|other| {
             other.at != operand.at && !matches!(other.form, Form::Closure | Form::Item(_))
         });
-        // A callee that knows the guard by another type is not seen to keep it.
+        // If the callee receives the guard as an opaque type, the analysis cannot see it being
+        // stored.
         let is_generic = self.declaration().is_some_and(|data| {
             let scope = index.fn_scope(data, None);
             let is_open = |ty: Ty| is_opaque(&ty) && !matches!(ty, Ty::Ref(_));
@@ -135,6 +144,7 @@ impl Cursor<'_> {
                     .iter()
                     .any(|param| is_open(index.lower(&param.ty, &scope)))
         });
+
         let item = index.iterated(&operand.value.ty);
         let is_drained = self.declaration().is_some_and(|data| {
             data.is_model
@@ -150,7 +160,7 @@ impl Cursor<'_> {
                 && !others.any(|other| has_room(&other.value.ty)))
     }
 
-    /// The type of a guard that a value of the type owns.
+    /// Returns the type of a guard that a value of type `ty` owns.
     fn guard_in(self, ty: &Ty) -> Option<Ty> {
         match ty {
             _ if self.index().is_guard(ty) => Some(ty.clone()),
@@ -162,7 +172,8 @@ impl Cursor<'_> {
         }
     }
 
-    /// True if it may make a future, and neither awaits it, starts it as a task nor returns it.
+    /// Returns `true` if this expression may create a future that is neither awaited, spawned nor
+    /// returned.
     pub(super) fn loses_future(self) -> bool {
         let index = self.index();
         let is_future = |ty: &Ty| index.derefs(ty).any(|at| matches!(at, Ty::Future(_)));
@@ -188,17 +199,18 @@ impl Cursor<'_> {
 
     fn is_polled(self) -> bool {
         let Some(outer) = self.around().next() else {
-            // The value of a function is its caller's, and that of a closure goes where the closure does.
-            // To poll an async block is not to poll its value.
+            // A function's result belongs to its caller, and a closure's result goes wherever the
+            // closure goes. Polling an async block does not poll the value that it returns.
             let closure = self.parent.map(|at| Cursor { at, ..self });
             return closure.is_none_or(|own| {
                 !matches!(own.value.ty, Ty::Future(_)) && !own.is_async_closure() && own.is_polled()
             });
         };
+
         match outer.form {
             Form::Await | Form::Exit => true,
             Form::Macro { name, .. } if name.contains("join") => true,
-            // An earlier branch that is always ready keeps it from its first poll.
+            // An earlier branch that is always ready prevents this future from ever being polled.
             Form::Macro { name, .. } if name.contains("select") => {
                 let text = self.prover.workspace.digest_text(outer.span);
                 outer.children[0] == self.at
@@ -222,7 +234,7 @@ impl Cursor<'_> {
         }
     }
 
-    /// True if no branch and no exit lies between it and a later expression.
+    /// Returns `true` if no branch or early exit lies between this expression and `later`.
     fn surely_leads_to(self, later: Cursor<'_>) -> bool {
         let end = self.at + self.lowered.trace.within(self.at).len();
         let is_skipping = |between: Cursor<'_>| match between.form {
@@ -239,7 +251,8 @@ impl Cursor<'_> {
                 .any(is_skipping)
     }
 
-    /// True if it acquires a guard under which nothing runs that uses it, and no later statement either.
+    /// Returns `true` if this expression acquires a guard that is never used and is not held across
+    /// any later statement.
     pub(super) fn loses_guard(self) -> bool {
         let guards = self.guards();
         let is_new = |guard: &&Arc<_>| {
@@ -248,6 +261,7 @@ impl Cursor<'_> {
                     .operands()
                     .any(|own| own.guards().after.contains(guard))
         };
+
         guards.after.iter().filter(is_new).any(|guard| {
             !self.prover.exprs(self.lowered).any(|other| {
                 let is_dropped = other

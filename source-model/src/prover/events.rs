@@ -1,4 +1,5 @@
-//! The events of a body: one for each expression that may run something, and for each point of the flow.
+//! Computes the events of a body: one for each expression that may run code, and one for each point
+//! of the flow analysis.
 
 use std::sync::Arc;
 
@@ -15,7 +16,7 @@ use crate::prover::waits::is_initialiser;
 use crate::prover::{DoubtStep, Prover, Subject};
 use crate::types::{FnId, Ty};
 
-/// Crates whose macros hand a text to whatever was installed to take it.
+/// Crates whose macros pass a message to an installed logger or subscriber.
 const LOGGING: [&str; 5] = [
     "log",
     "slog",
@@ -24,7 +25,7 @@ const LOGGING: [&str; 5] = [
     "tracing_subscriber",
 ];
 
-/// Macros that run nothing.
+/// Macros that run no code.
 const INERT: [&str; 13] = [
     "cfg",
     "column",
@@ -51,6 +52,7 @@ impl Prover<'_> {
         let Some(points) = lowered.points.get(body.part as usize) else {
             return Vec::new();
         };
+
         let mut events: Vec<Event> = self
             .exprs(&lowered)
             .filter(|expr| expr.body == body)
@@ -72,6 +74,7 @@ impl Prover<'_> {
                 .filter_map(|point| point_event(&lowered, point)),
         );
         events.retain(|event| !event.leads.is_empty());
+
         if body.part == 0 {
             events.extend(self.unread_of_function(&lowered));
             events.push(self.entry_event(function));
@@ -79,10 +82,12 @@ impl Prover<'_> {
         events
     }
 
-    /// A function is called, and `#[instrument]` shows its arguments.
+    /// Returns the event for entering a function: the call itself, and the formatting of its
+    /// arguments by `#[instrument]`.
     fn entry_event(&self, function: FnId) -> Event {
         let (index, data) = (&self.index, self.index.fn_data(function));
         let mut leads = vec![Lead::Callee];
+
         let text = self.workspace.digest_text(data.span);
         let attributes = text
             .split(" fn ")
@@ -110,6 +115,7 @@ impl Prover<'_> {
                 .filter_map(|before| Name::find(before.rsplit(' ').next()?));
             leads.extend(called.flat_map(|name| self.named(name)).map(Lead::may_call));
         }
+
         Event {
             step: Some(self.function_step(function)),
             leads,
@@ -130,7 +136,8 @@ impl Prover<'_> {
     }
 }
 
-/// A point says better than the expressions when a future is polled, a closure called or a value dropped.
+/// Converts a point to an event. Points show more precisely than expressions when a future is
+/// polled, a closure is called or a value is dropped.
 fn point_event(lowered: &Lowered, point: &Point) -> Option<Event> {
     let (name, path, leads) = match &point.kind {
         PointKind::Call(call) => {
@@ -152,6 +159,7 @@ fn point_event(lowered: &Lowered, point: &Point) -> Option<Event> {
         PointKind::Await { .. } => ("await".into(), None, vec![Lead::Suspends]),
         _ => return None,
     };
+
     let step = Some(DoubtStep {
         span: point.span,
         item: lowered.item,
@@ -174,6 +182,7 @@ impl Cursor<'_> {
     pub(super) fn event(self) -> Event {
         let (mut step, mut leads) = (self.step(), Vec::new());
         let krate = first_segment(&self.lowered.item).into();
+
         match &self.form {
             Form::Off(predicate) => {
                 step.subject = Subject::Cfg {
@@ -182,7 +191,8 @@ impl Cursor<'_> {
                 };
                 leads.push(Lead::Unread("has code here that was not read".into()));
             }
-            // Other builds lack this statement, and keep the guards that it drops.
+            // Other configurations omit this statement, and so keep holding the guards that it
+            // drops.
             Form::Statement(Some(predicate)) => {
                 step.subject = Subject::Cfg {
                     krate,
@@ -197,6 +207,7 @@ impl Cursor<'_> {
             }
             _ => self.leads(&mut leads),
         }
+
         let mut held = self.guards().before.clone();
         let n_operands = match self.form {
             Form::Loop | Form::While { .. } | Form::Block | Form::Branch => 0,
@@ -211,6 +222,7 @@ impl Cursor<'_> {
         let in_loop = self
             .innermost_loop()
             .map(|outer| outer.guards().before.clone());
+
         Event {
             step: Some(step),
             held,
@@ -219,7 +231,8 @@ impl Cursor<'_> {
         }
     }
 
-    /// The event of what a map does under the lock of a shard: it compares keys, drops values, and calls closures.
+    /// Returns the event for the work that a concurrent map does under a shard lock: comparing
+    /// keys, dropping values and calling closures.
     pub(super) fn event_within(self) -> Option<Event> {
         let (acquisition, _) = self
             .acquires
@@ -236,8 +249,8 @@ impl Cursor<'_> {
         })
     }
 
-    /// The drops of earlier variables under a guard that outlives them: one that is assigned or returned, or a temporary
-    /// of a block's last expression.
+    /// Returns the events for dropping earlier variables while a guard outlives them. Such a guard
+    /// is assigned, returned, or a temporary of a block's tail expression.
     fn late_drops(self) -> Vec<Event> {
         let outer = self.around().next().map(|outer| outer.form.clone());
         let is_last = matches!(outer, None | Some(Form::Block))
@@ -256,6 +269,7 @@ impl Cursor<'_> {
         if held.is_empty() || !(is_last || matches!(outer, Some(Form::Assign | Form::Exit))) {
             return Vec::new();
         }
+
         let goes_first = |other: &Cursor<'_>| {
             let is_in_scope = other.parent == self.parent
                 || (!is_last && other.around().all(|block| self.is_within(block)));
@@ -271,6 +285,7 @@ impl Cursor<'_> {
                 leads,
             }
         };
+
         let values = self
             .prover
             .exprs(self.lowered)
@@ -325,7 +340,7 @@ impl Cursor<'_> {
             }
             Form::Operator | Form::Not => {
                 on_operands(Use::Operate, leads);
-                // The operators of a map insert, get and remove.
+                // A concurrent map's operators insert, get and remove entries.
                 let maps = self
                     .operands()
                     .filter(|own| self.index().is_lock(own.value.ty.peeled()));
@@ -335,6 +350,7 @@ impl Cursor<'_> {
             Form::Opaque => leads.push(Lead::Unread("has syntax that was not read".into())),
             _ => {}
         }
+
         if self.is_spawn() {
             let mut started = Vec::new();
             self.used(Use::Run, &mut started);
@@ -344,6 +360,7 @@ impl Cursor<'_> {
         if self.may_be_dropped() {
             self.used(Use::Drop, leads);
         }
+
         self.escapes(leads);
         leads.extend(self.polling());
         leads.extend(
@@ -354,7 +371,7 @@ impl Cursor<'_> {
         leads.extend(self.loses_guard().then_some(Lead::LosesGuard));
     }
 
-    /// Adds what polling its value runs. The call of an `async fn` has said that itself.
+    /// Adds the leads for polling this value. The call of an `async fn` has already added its own.
     fn polled(self, leads: &mut Vec<Lead>) {
         if self.declaration().is_some_and(|data| data.is_async) {
             return;
@@ -376,15 +393,16 @@ impl Cursor<'_> {
         );
     }
 
-    /// A function by its name may be called by whoever gets it.
+    /// Adds the leads of a function used as a value, which any code that receives it may call.
     fn item_leads(self, name: Name, leads: &mut Vec<Lead>) {
         if self.is_detached() {
             return;
         }
+
         let index = self.index();
         if let Ty::Callable(callable) = &self.value.ty {
             self.used(Use::Run, leads);
-            // A function of a library may acquire what it takes.
+            // A library function may acquire a lock that it takes as a parameter.
             let locks = callable
                 .params
                 .iter()
@@ -393,6 +411,7 @@ impl Cursor<'_> {
         } else if name.starts_with(char::is_lowercase) {
             leads.extend(self.prover.named(name).map(Lead::may_call));
         }
+
         leads.extend(
             self.prover
                 .is_function_constant(name)
@@ -414,6 +433,7 @@ impl Cursor<'_> {
             leads.push(Lead::Unread("stands for code that was not read".into()));
         }
         leads.push(Lead::Callee);
+
         let uses: &[Use] = match name.as_str() {
             "vec" | "smallvec" => &[Use::Clone],
             "join" | "try_join" | "select" | "select_biased" => {
@@ -433,11 +453,13 @@ impl Cursor<'_> {
             }
             _ => &[Use::Any],
         };
+
         self.operands()
             .for_each(|operand| uses.iter().for_each(|used| operand.used(*used, leads)));
     }
 
-    /// The compiler may dereference any value, and the first use of a lazy cell runs its initialiser.
+    /// Adds the leads of implicit dereferences. The compiler may dereference any value, and the
+    /// first use of a lazy cell runs its initialiser.
     fn dereferences(self, leads: &mut Vec<Lead>) {
         let index = self.index();
         let has_field = |outer: Cursor<'_>| match (&outer.form, self.value.ty.peeled().head()) {
@@ -450,6 +472,7 @@ impl Cursor<'_> {
         if self.around().next().is_some_and(has_field) {
             return;
         }
+
         for ty in index.derefs(&self.value.ty).filter_map(|ty| ty.head()) {
             if index.is_model_type(ty) {
                 let is_lazy = last_segment(&index.type_data(ty).path).starts_with("Lazy");
@@ -468,6 +491,7 @@ impl Cursor<'_> {
                     .map(Lead::may_call),
             );
         }
+
         if matches!(self.form, Form::Deref | Form::Field(_))
             && self.operands().any(|own| {
                 matches!(
@@ -481,7 +505,8 @@ impl Cursor<'_> {
         }
     }
 
-    /// True if a value is made or moved here: it may go before the guards around it do.
+    /// Returns `true` if a value is created or moved here, so that it may be dropped while the
+    /// surrounding guards are held.
     fn may_be_dropped(self) -> bool {
         let is_overwritten = self
             .around()
@@ -491,7 +516,8 @@ impl Cursor<'_> {
             |outer| matches!(outer.form, Form::Macro { name, .. } if is_named_as_text(&name)),
         );
         match self.form {
-            // The clone of an `Arc` leaves the original where it is.
+            // Dropping the clone of an `Arc` does not drop the contents, because the original still
+            // exists.
             Form::Method(name) | Form::Call(name) if name == "clone" => !self
                 .value
                 .ty

@@ -1,4 +1,5 @@
-//! Lock identity from above: two locks are one unless their declarations or their types say that they are two.
+//! Over-approximates lock identity: two locks may be the same unless their declarations or types
+//! show that they differ.
 
 use crate::ir::Name;
 use crate::locks::{Acquisition, LockClass};
@@ -8,7 +9,7 @@ use crate::prover::lowered::first_segment;
 use crate::prover::values::contains;
 use crate::types::Ty;
 
-/// The lock of a question.
+/// The lock that a query is about.
 pub(super) struct Lock<'a> {
     prover: &'a Prover<'a>,
     pub(super) acquisition: &'a Acquisition,
@@ -16,7 +17,7 @@ pub(super) struct Lock<'a> {
 }
 
 impl Prover<'_> {
-    /// The type of the lock, where it is acquired.
+    /// Returns the type of the lock at the site of `acquisition`.
     fn lock_type(&self, acquisition: &Acquisition) -> Ty {
         let found = self
             .acquired_in
@@ -36,7 +37,7 @@ impl Prover<'_> {
         found.unwrap_or(Ty::Unknown("lock"))
     }
 
-    /// True for the acquisition of a parameter whose type the callers choose.
+    /// Returns `true` if the acquired lock is a parameter whose type the callers choose.
     pub(super) fn is_generic(&self, acquisition: &Acquisition) -> bool {
         let is_whole = acquisition
             .lock
@@ -67,12 +68,12 @@ impl<'a> Lock<'a> {
                 && self.may_be_at(Some(&other.lock.class), &self.prover.lock_type(other)))
     }
 
-    /// True if a value of that declaration and type may be this lock.
+    /// Returns `true` if a value with the given class and type may be this lock.
     pub(super) fn may_be_at(&self, class: Option<&LockClass>, ty: &Ty) -> bool {
         let (workspace, own) = (self.prover.workspace, &self.acquisition.lock.class);
         let is_static = |class: &LockClass| matches!(class, LockClass::Static(_));
         let are_two = class.is_some_and(|other| {
-            // A static may hold a clone of what a field points to.
+            // A static may hold a clone of the pointer in a field.
             let is_shared = |one: &LockClass, other: &LockClass| {
                 is_static(one) && workspace.is_pointed_to(other)
             };
@@ -84,7 +85,7 @@ impl<'a> Lock<'a> {
         class == Some(own) || (!are_two && *ty != Ty::Never && may_be_equal(&self.ty, ty))
     }
 
-    /// True if a method of that name acquires locks of its type.
+    /// Returns `true` if the method `name` acquires locks of this lock's type.
     pub(super) fn has_operation(&self, name: Name) -> bool {
         let index = &self.prover.index;
         let found = index.method(&self.ty, &name);
@@ -105,7 +106,7 @@ impl<'a> Lock<'a> {
     }
 }
 
-/// False only for two types that are known to differ.
+/// Returns `true` unless the two types are known to differ.
 pub(super) fn may_be_equal(one: &Ty, other: &Ty) -> bool {
     match (one, other) {
         (Ty::Unknown(_) | Ty::Param(..) | Ty::Dyn(_), _)

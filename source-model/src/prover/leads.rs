@@ -1,4 +1,5 @@
-//! The graph that the prover searches: nodes have events, and an event leads on to nodes, locks and doubts.
+//! The graph that the prover searches. Each node has events, and each event has leads: edges to
+//! further nodes, locks and doubts.
 
 use std::sync::Arc;
 
@@ -7,99 +8,104 @@ use crate::locks::{Acquisition, BodyId, LockClass};
 use crate::prover::DoubtStep;
 use crate::types::{FnId, TraitId, Ty, TypeId};
 
-/// The things that code outside the workspace, or the compiler's own, does with a value.
+/// An operation that external or compiler-generated code may perform on a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Use {
     Drop,
     Clone,
-    /// `Debug`, `Display` and their like.
+    /// Formatting with `Debug`, `Display` or a similar trait.
     Format,
     /// The other traits of the standard library: operators, `Hash`, `Ord`, `AsRef`.
     Operate,
-    /// Calls it, polls it or iterates it.
+    /// Calling, polling or iterating the value.
     Run,
-    /// All that a crate can do which does not know the workspace, but for a drop.
+    /// Anything that a crate can do without knowing the workspace's types, except dropping the
+    /// value.
     Any,
-    /// Code of the workspace whose types are not known comes to its fields, and acquires what is there.
+    /// Access to the value's fields by workspace code whose types are unknown, which may acquire
+    /// the locks stored there.
     Reach,
 }
 
-/// Code that may run.
+/// A node of the search graph: a piece of code that may run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Node {
     Body(BodyId),
-    /// The initialiser of a static, with a function that names it.
+    /// The initialiser of a static, with a function that refers to the static.
     Static(u32, FnId),
-    /// The implementations of a type of the workspace that a use runs, and those of its fields.
+    /// The impls that a use runs for a workspace type and for its fields.
     Type(TypeId, Use),
-    /// The same of the implementations for `dyn Trait` itself.
+    /// The impls that a use runs for `dyn Trait` itself.
     Object(TraitId, Use),
-    /// An operation of each concurrent map in a field of that name.
+    /// An operation on any concurrent map that is stored in a field of this name.
     MapsNamed(Name),
-    /// All code that fills a cell of that name.
+    /// All code that initialises a cell of this name.
     Initialisers(Name),
-    /// A use of all types.
+    /// A use of a value of any type.
     AnyType(Use),
-    /// A use of any value that went into a variable of the function, and whose type does not say all of it.
+    /// A use of any value that was stored in a variable of the function and whose type is partly
+    /// opaque.
     Variables(FnId, Use),
-    /// A use of what callers give the function for its parameters and type parameters.
+    /// A use of the arguments and type arguments that callers pass to the function.
     Arguments(FnId, Use),
-    /// Any use of what the function gives to the constructors of a type of another crate.
+    /// Any use of the values that the function passes to the constructors of an external type.
     Wrapped(FnId, Name),
-    /// Every closure, and every function that is named without being called.
+    /// Every closure, and every function that is used as a value.
     AnyStored,
-    /// The closures and implementations that a crate without a model may have kept from earlier calls.
+    /// The closures and trait objects that a crate without a library model may have stored during
+    /// earlier calls.
     KeptBy(Name),
 }
 
-/// An expression that may run something, or a node's own way on.
+/// An expression that may run code, or an outgoing edge of a node that has no source location.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Event {
     pub(super) step: Option<DoubtStep>,
-    /// The guards that its own function holds meanwhile.
+    /// The guards that the event's own function holds during the event.
     pub(super) held: Vec<Arc<Acquisition>>,
-    /// The guards that are held where the innermost loop around it begins.
+    /// The guards held at the start of the innermost enclosing loop.
     pub(super) in_loop: Option<Vec<Arc<Acquisition>>>,
     pub(super) leads: Vec<Lead>,
 }
 
-/// A thing that an event may come to.
+/// A possible consequence of an event.
 #[derive(Clone, Debug)]
 pub(super) enum Lead {
-    /// A body by a call that is resolved.
+    /// A resolved call of a body.
     Calls(BodyId),
-    /// Code that types or names allow.
+    /// Code that may run, judging by types or names.
     May(Node),
     /// The event is a call of its subject.
     Callee,
     Acquires(Arc<Acquisition>),
-    /// A lock goes to code that is not read.
+    /// A lock is passed to code that is not analysed.
     Exposes(Option<LockClass>, Ty),
-    /// A lock goes to a generic function of the workspace, which knows it by no type.
+    /// A lock is passed to a generic workspace function, which does not know its concrete type.
     Passes(Option<LockClass>, Ty),
-    /// A method with the name of an acquisition, on a receiver that is not known.
+    /// A method named like an acquisition is called on a receiver of unknown type.
     Operation(Name),
-    /// A guard goes where its end is not followed.
+    /// A guard escapes to where its release is not tracked.
     Escapes(Escaped),
-    /// A guard goes to the caller, which takes it over only if its call is resolved.
+    /// A guard is returned. The caller tracks it only if the call is resolved.
     Returns(Arc<Acquisition>),
-    /// A lead of a task that is started here.
+    /// A lead within a task that is spawned here.
     InTask(Box<Lead>),
     /// The task may be parked.
     Suspends,
     /// A wait for another task or thread.
     Waits,
-    /// The same by a loop that asks again and again; true for one that no other loop of its function encloses.
+    /// A wait for another task or thread by a polling loop. The flag is `true` if no other loop of
+    /// the function encloses this one.
     Polls(bool),
-    /// A call of a value that is not known.
+    /// A call of an unknown function value.
     Stored,
-    /// Code that was not read, and why.
+    /// Code that was not analysed, with the reason.
     Unread(Name),
     LosesFuture,
     LosesGuard,
 }
 
-/// A guard by its acquisition, or else by its type.
+/// An escaped guard, identified by its acquisition or else by its type.
 #[derive(Clone, Debug)]
 pub(super) enum Escaped {
     Of(Arc<Acquisition>),
@@ -107,7 +113,7 @@ pub(super) enum Escaped {
 }
 
 impl Lead {
-    /// A function may run.
+    /// Returns a lead for a possible call of `function`.
     pub(super) fn may_call(function: FnId) -> Lead {
         Lead::May(Node::Body(own_body(function)))
     }

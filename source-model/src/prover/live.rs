@@ -1,4 +1,5 @@
-//! Presence from below: the calls that a path from a function's entry reaches, through resolved calls and started tasks.
+//! Under-approximates reachability: finds the calls that some path from a function's entry reaches
+//! through resolved calls and spawned tasks.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -19,19 +20,20 @@ use crate::workspace::Function;
 pub struct LiveCall {
     /// The point.
     pub point: Point,
-    /// Path of its function.
+    /// The path of the function that contains the point.
     pub item: Name,
-    /// The calls that lead there.
+    /// The call chain that leads to the point.
     pub chain: Vec<ChainStep>,
-    /// The reason why it may do nothing all the same, as a lower-case fragment.
+    /// The reason why the point may nevertheless have no effect, as a lower-case sentence fragment.
     pub doubt: Option<&'static str>,
-    /// The type arguments of its receiver, by their paths.
+    /// The paths of the receiver's type arguments.
     pub receiver_args: Vec<String>,
 }
 
 impl Prover<'_> {
-    /// The points that running a function can come to, those of its own bodies first. `is_assumed` is asked for `return`
-    /// and `if`: somebody may vouch that a condition comes out either way.
+    /// Returns the points that running `function` can reach, those in its own bodies first.
+    /// `is_assumed` is called with `return` and `if`, because the user may vouch that a condition
+    /// can be both true and false.
     #[must_use]
     pub fn live_calls(
         &self,
@@ -41,6 +43,7 @@ impl Prover<'_> {
         let Some(&root) = function.bodies.first() else {
             return Vec::new();
         };
+
         let returned = self
             .workspace
             .summaries
@@ -51,6 +54,7 @@ impl Prover<'_> {
             .map(|body| (body, Vec::new(), None, Vec::new()))
             .collect();
         let (mut seen, mut calls) = (BTreeSet::from([(root, false, Vec::new())]), Vec::new());
+
         while let Some((body, chain, outer, fixed)) = open.pop_front() {
             let lowered = self.lowered(FnId(body.function));
             for point in lowered.points.get(body.part as usize).into_iter().flatten() {
@@ -59,6 +63,7 @@ impl Prover<'_> {
                     .filter(|expr| expr.body == body && expr.span.range.contains(point.span.range));
                 let expr = exprs.last();
                 let doubt = outer.or(expr.and_then(|expr| expr.idle_reason(&fixed, is_assumed)));
+
                 let (targets, is_one_of_many) = match &point.kind {
                     PointKind::Call(call) => {
                         (call.targets.as_slice(), call.dispatch != Dispatch::Direct)
@@ -87,6 +92,7 @@ impl Prover<'_> {
                         given,
                     ));
                 }
+
                 let receiver = expr
                     .and_then(|expr| self.index.derefs(&expr.operands().next()?.value.ty).last());
                 let doubt = doubt
@@ -108,7 +114,8 @@ impl Prover<'_> {
         calls
     }
 
-    /// Every channel has `send`: one that is made on the way, or is not the one that the function is given, proves nothing.
+    /// Returns a doubt if a `send` may go to the wrong channel: one that the function creates
+    /// itself, or one other than the sender passed to the function.
     fn other_channel(&self, root: FnId, call: Cursor<'_>, receiver: &Ty) -> Option<&'static str> {
         let (index, data) = (&self.index, self.index.fn_data(root));
         if !receiver.head().is_some_and(|ty| {
@@ -116,6 +123,7 @@ impl Prover<'_> {
         }) {
             return None;
         }
+
         let scope = index.fn_scope(data, None);
         let params = data
             .def
@@ -138,6 +146,7 @@ impl Prover<'_> {
         if !given.is_empty() && (!is_used || !given.iter().any(|ty| may_be_equal(ty, receiver))) {
             return Some("the sender is not the one that the function is given");
         }
+
         let makes = |expr: Cursor<'_>| {
             expr.callee.is_some()
                 && matches!(&expr.value.ty, Ty::Tuple(ends) if ends.iter().any(|end| may_be_equal(end, receiver) && end.head().is_some()))
@@ -146,7 +155,8 @@ impl Prover<'_> {
             .then_some("the function makes such a channel itself")
     }
 
-    /// The callees in a function that would have to be the workspace's own, and are not declared.
+    /// Returns the callees of `function` that must be defined in the workspace but have no
+    /// declaration.
     #[must_use]
     pub fn missing_callees(&self, function: &Function) -> BTreeSet<Name> {
         let Some(root) = function.bodies.first() else {
@@ -159,7 +169,8 @@ impl Prover<'_> {
             .collect()
     }
 
-    /// The statements and closure bodies of a function that begin under a guard, in order.
+    /// Returns the statements and closure bodies of `function` that start while a guard is held, in
+    /// order.
     #[must_use]
     pub fn guarded_code(&self, function: &Function) -> Vec<Span> {
         let Some(root) = function.bodies.first() else {
@@ -183,7 +194,8 @@ impl Prover<'_> {
 }
 
 impl Cursor<'_> {
-    /// True if a part of it may have another value in another run. `fixed` are the parameters that cannot.
+    /// Returns `true` if any part of this expression may have a different value in another run.
+    /// `fixed` lists the parameters known to be constant.
     fn varies(self, fixed: &[Name]) -> bool {
         let is_constant = |callee: &FnId| matches!(&self.prover.lowered(*callee).trace.exprs[..], [only] if only.constant.is_some());
         self.parts().any(|part| match part.form {
@@ -196,7 +208,8 @@ impl Cursor<'_> {
         })
     }
 
-    /// True if the last `let` of a name before it, without `mut`, has a path such as `None` for its value.
+    /// Returns `true` if the last preceding `let` of `name` has no `mut` and is initialized with a
+    /// path such as `None`.
     fn is_bound_to_variant(self, name: Name) -> bool {
         let binds = |other: &Cursor<'_>| {
             other.form == Form::Let
@@ -214,13 +227,14 @@ impl Cursor<'_> {
             })
     }
 
-    /// The parameters of a callee that this call gives constants for.
+    /// Returns the parameters of `callee` for which this call passes constants.
     fn fixed_parameters(self, callee: FnId, fixed: &[Name]) -> Vec<Name> {
         let call = if self.form == Form::Await {
             self.operands().next().unwrap_or(self)
         } else {
             self
         };
+
         let given = self
             .index()
             .fn_data(callee)
@@ -242,7 +256,8 @@ impl Cursor<'_> {
             .collect()
     }
 
-    /// True for a branch or loop whose head has no variable in it, or compares with what nothing is beyond, or with itself.
+    /// Returns `true` for a branch or loop whose condition may be constant: it has no variables, or
+    /// compares a value with an extreme such as `MAX` or with itself.
     fn is_fixed(self, fixed: &[Name]) -> bool {
         let is_branch = matches!(
             self.form,
@@ -255,6 +270,7 @@ impl Cursor<'_> {
         else {
             return false;
         };
+
         let text = format!("{} ", self.prover.workspace.digest_text(head.span));
         let sides: Vec<String> = head
             .operands()
@@ -265,6 +281,7 @@ impl Cursor<'_> {
         {
             return start >= end;
         }
+
         let is_extreme = ["ZERO ", "MIN ", "MAX ", "< 0 ", "> = 0 ", ">= 0 "]
             .iter()
             .any(|end| text.ends_with(&format!(" {end}")));
@@ -283,7 +300,8 @@ impl Cursor<'_> {
             || text.contains(". take ( 0 )")
     }
 
-    /// The reason why it may never run although the graph has a path to it.
+    /// Returns the reason why this expression may never run, although the control-flow graph has a
+    /// path to it.
     fn idle_reason(
         self,
         fixed: &[Name],
@@ -303,6 +321,7 @@ impl Cursor<'_> {
                     .iter()
                     .any(|own| own.form == Form::Exit)
         };
+
         if !is_assumed("if")
             && self
                 .around()
@@ -313,6 +332,7 @@ impl Cursor<'_> {
                 "a condition on the way may be the same in every run (if it is not, assume `call = \"if\"`)",
             );
         }
+
         let returns =
             |own: &Traced| own.form == Form::Exit && workspace.text(own.span).starts_with("return");
         let compares = |branch: &Cursor<'_>| {
@@ -331,6 +351,7 @@ impl Cursor<'_> {
                 "it stands behind a `return` whose comparison is not evaluated (if that can fail, assume `call = \"return\"`)",
             );
         }
+
         let is_on_way = |call: &Cursor<'_>| {
             call.around()
                 .filter(|outer| outer.form == Form::Branch || outer.is_spawn())
@@ -344,6 +365,7 @@ impl Cursor<'_> {
         if earlier().filter(is_on_way).any(never_returns) {
             return Some("a call before it never returns");
         }
+
         let is_of_library = self.declaration().is_some_and(|data| data.is_model);
         let is_variant = |own: Cursor<'_>| {
             own.value.ty.head() == Some(self.index().well_known.option) && !own.varies(fixed)
@@ -368,6 +390,7 @@ impl Cursor<'_> {
         {
             return Some("its future may never be polled");
         }
+
         self.around().find_map(|outer| match &outer.form {
             Form::Statement(Some(_)) => Some("other builds lack it"),
             Form::Macro { name, .. } if name.starts_with("assert") || name == "ensure" => {
@@ -384,13 +407,13 @@ impl Cursor<'_> {
     }
 }
 
-/// True for a constructor without arguments.
+/// Returns `true` for a call of a constructor without arguments.
 fn is_empty(call: &Traced) -> bool {
     call.children.is_empty()
         && matches!(call.form, Form::Call(name) if matches!(name.as_str(), "new" | "default" | "empty"))
 }
 
-/// Macros that evaluate their arguments in every build and at every level of logging.
+/// Macros that evaluate their arguments in every build and at every log level.
 const EVALUATING: [&str; 10] = [
     "dbg", "eprintln", "format", "join", "matches", "pin", "println", "select", "try_join", "vec",
 ];

@@ -1,4 +1,5 @@
-//! A function as the prover reads it: its trace, and the guards around each expression that some path reaches.
+//! The prover's view of a function: its expression trace, and the guards held around each reachable
+//! expression.
 
 use std::rc::Rc;
 use std::sync::Arc;
@@ -13,30 +14,30 @@ use crate::prover::{DoubtStep, Prover, Subject};
 use crate::sources::in_pool;
 use crate::types::FnId;
 
-/// A function or the initialiser of a static.
+/// A lowered function or static initialiser.
 pub(super) struct Lowered {
     pub(super) function: FnId,
     pub(super) item: Name,
     pub(super) trace: Trace,
-    /// By the positions of the trace.
+    /// The guards of each expression, indexed like the trace.
     pub(super) guards: Vec<Guards>,
-    /// The points of each body, by its part.
+    /// The points of each body, indexed by `BodyId::part`.
     pub(super) points: Vec<Vec<Point>>,
-    /// It has more guards and values than are followed.
+    /// `true` if the function has more guards and values than the analysis tracks.
     pub(super) is_cut_off: bool,
 }
 
-/// The guards around one expression.
+/// The guards held before and after one expression.
 #[derive(Clone, Default)]
 pub(super) struct Guards {
     pub(super) is_live: bool,
     pub(super) before: Vec<Arc<Acquisition>>,
     pub(super) after: Vec<Arc<Acquisition>>,
-    /// Those that its value owns.
+    /// The guards that the expression's value owns.
     pub(super) owned: Vec<Arc<Acquisition>>,
 }
 
-/// An expression with all that is known around it.
+/// A reference to one traced expression, together with its context.
 #[derive(Clone, Copy)]
 pub(super) struct Cursor<'a> {
     pub(super) prover: &'a Prover<'a>,
@@ -61,6 +62,7 @@ impl Prover<'_> {
                 points: Vec::new(),
                 is_cut_off: false,
             };
+
             for body in bodies {
                 let solved = solve(&workspace.objects.named(body), &workspace.summaries);
                 for mark in solved.marks {
@@ -75,6 +77,7 @@ impl Prover<'_> {
             }
             lowered
         };
+
         Rc::clone(
             self.lowered
                 .borrow_mut()
@@ -86,7 +89,9 @@ impl Prover<'_> {
     pub(super) fn lowered_static(&self, id: u32, function: FnId) -> Lowered {
         let index = &self.index;
         let trace = in_pool(|| trace_static(index, id, function));
-        // Its guards are not followed: each is held wherever something else happens.
+
+        // Guard scopes are not computed for an initialiser, so each guard counts as held at every
+        // other expression.
         let acquired = trace
             .exprs
             .iter()
@@ -106,6 +111,7 @@ impl Prover<'_> {
             }
         };
         let guards = (0..trace.exprs.len()).map(around).collect();
+
         Lowered {
             function,
             item: index.statics[id as usize].path,
@@ -116,7 +122,7 @@ impl Prover<'_> {
         }
     }
 
-    /// The expressions that some path reaches.
+    /// Returns the expressions that some path reaches.
     pub(super) fn exprs<'a>(&'a self, lowered: &'a Lowered) -> impl Iterator<Item = Cursor<'a>> {
         let live = (0..lowered.guards.len()).filter(|at| lowered.guards[*at].is_live);
         live.map(move |at| Cursor {
@@ -144,7 +150,8 @@ impl<'a> Cursor<'a> {
         &self.lowered.guards[self.at]
     }
 
-    /// The expressions directly within it; the code of a closure is a body of its own.
+    /// Returns the direct subexpressions. A closure's code is excluded, because it is a separate
+    /// body.
     pub(super) fn operands(self) -> impl DoubleEndedIterator<Item = Cursor<'a>> {
         let children = self.lowered.trace.exprs[self.at]
             .children
@@ -153,7 +160,7 @@ impl<'a> Cursor<'a> {
         children.filter(move |child| child.body == self.body)
     }
 
-    /// The expressions around it within its body, from the inside out.
+    /// Returns the enclosing expressions within the same body, innermost first.
     pub(super) fn around(self) -> impl Iterator<Item = Cursor<'a>> {
         let ancestors = self
             .lowered
@@ -163,13 +170,13 @@ impl<'a> Cursor<'a> {
         ancestors.take_while(move |outer| outer.body == self.body)
     }
 
-    /// It and all expressions within it.
+    /// Returns this expression and all its descendants.
     pub(super) fn parts(self) -> impl Iterator<Item = Cursor<'a>> {
         (self.at..self.at + self.lowered.trace.within(self.at).len())
             .map(move |at| Cursor { at, ..self })
     }
 
-    /// True if it is that expression, or a part of it.
+    /// Returns `true` if this expression is `outer` or a descendant of it.
     pub(super) fn is_within(self, outer: Cursor<'_>) -> bool {
         (outer.at..outer.at + self.lowered.trace.within(outer.at).len()).contains(&self.at)
     }
@@ -180,7 +187,7 @@ impl<'a> Cursor<'a> {
             .filter(|_| matches!(self.form, Form::Method(_)))
     }
 
-    /// The declaration of the function that it calls.
+    /// Returns the declaration of the function that this expression calls.
     pub(super) fn declaration(self) -> Option<&'a FnData> {
         match self.callee {
             Some(Called::Function { function, .. }) => Some(self.index().fn_data(function)),
@@ -192,7 +199,7 @@ impl<'a> Cursor<'a> {
         self.declaration().is_some_and(|data| data.model.spawn)
     }
 
-    /// True if its value moves into the expression around it, or is dropped there.
+    /// Returns `true` if the value is moved into the enclosing expression, or is dropped there.
     pub(super) fn is_moved(self) -> bool {
         let Some(outer) = self.around().next() else {
             return true;
@@ -207,7 +214,7 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// The word of the source by which people know it.
+    /// Returns the name by which reports refer to this expression.
     pub(super) fn name(self) -> Name {
         match self.form {
             Form::Variable(name) => name.as_written(),

@@ -1,4 +1,5 @@
-//! The events of each node: of bodies, and of the sets of code that types and crates stand for.
+//! Computes the events of each node: of a body, or of the set of code associated with a type or a
+//! crate.
 
 use std::rc::Rc;
 
@@ -39,7 +40,8 @@ const RUNS: [&str; 6] = [
     "Stream",
 ];
 
-/// True if a macro of another crate writes code for the type, which sees its fields.
+/// Returns `true` if the type uses a derive macro of another crate, whose generated code can access
+/// its fields.
 pub(super) fn has_foreign_derive(data: &TypeData) -> bool {
     data.derives
         .iter()
@@ -47,7 +49,7 @@ pub(super) fn has_foreign_derive(data: &TypeData) -> bool {
 }
 
 impl Use {
-    /// True if it may call methods of the trait of that name.
+    /// Returns `true` if this use may call methods of the trait called `name`.
     pub(super) fn calls(self, name: &str) -> bool {
         match self {
             Use::Drop => name == "Drop",
@@ -112,9 +114,10 @@ impl Prover<'_> {
             Node::Initialisers(cell) => self.initialisers(cell),
             Node::AnyStored => self.any_stored(),
             Node::KeptBy(krate) => self.kept_by(krate),
-            // These depend on the callers that a search has met.
+            // These leads depend on the callers that a particular search has found.
             Node::Arguments(..) => Vec::new(),
         };
+
         vec![Event {
             leads,
             ..Event::default()
@@ -184,7 +187,8 @@ impl Prover<'_> {
         leads
     }
 
-    /// True if a use may call the methods of an implementation, under whichever name its trait is imported.
+    /// Returns `true` if `used` may call the methods of an impl, whatever name its trait is
+    /// imported under.
     fn is_called(&self, data: &ImplData, used: Use) -> bool {
         let Some((path, written)) = data.def.of_trait.as_ref().zip(data.trait_name()) else {
             return false;
@@ -203,7 +207,8 @@ impl Prover<'_> {
             && (used != Use::Operate || self.crate_of_trait(data).is_none())
     }
 
-    /// The implementations for a type of a library that take the type, as `impl Mul<Weight> for u32` does.
+    /// Returns the workspace's impls for library types whose methods take `ty`, such as
+    /// `impl Mul<Weight> for u32`.
     fn impls_taking(&self, ty: TypeId) -> impl Iterator<Item = &ImplData> {
         let index = &self.index;
         let takes = move |function: &FnId| {
@@ -259,7 +264,7 @@ impl Prover<'_> {
         leads
     }
 
-    /// The methods of those implementations whose traits other crates can name.
+    /// Returns a lead for each method of those `impls` whose trait other crates can name.
     fn methods<'a>(&self, impls: impl Iterator<Item = &'a ImplData>) -> Vec<Lead> {
         let foreign = impls.filter(|data| {
             data.of_trait
@@ -284,6 +289,7 @@ impl Prover<'_> {
             .filter(|own| self.is_called(own, used))
             .collect();
         let mut leads = self.methods(impls.iter().copied());
+
         for own in impls {
             let made = ["IntoIter", "IntoFuture"]
                 .into_iter()
@@ -298,7 +304,9 @@ impl Prover<'_> {
         if matches!(used, Use::Any | Use::Format) {
             leads.extend(self.named_in_attributes(data));
         }
-        // Fields are private to the workspace: only the compiler's glue and derives come to them.
+
+        // Fields are private to the workspace, so only compiler-generated glue and derives can
+        // access them.
         let derives = |used: &Use| {
             data.derives
                 .iter()
@@ -317,6 +325,7 @@ impl Prover<'_> {
                 .collect(),
             Use::Clone | Use::Format | Use::Run => [used].into_iter().filter(derives).collect(),
         };
+
         let mut scope = TypeScope::of_module(data.module);
         index.declare_params(data.generics(), &mut scope);
         for field in data.fields().filter(|_| !of_fields.is_empty()) {
@@ -341,11 +350,13 @@ impl Prover<'_> {
         leads
     }
 
-    /// The functions that a derive of another crate may call, as for `#[serde(with = "module")]`.
+    /// Returns leads for the functions that a derive of another crate may call, as with
+    /// `#[serde(with = "module")]`.
     fn named_in_attributes(&self, data: &TypeData) -> Vec<Lead> {
         if !has_foreign_derive(data) || self.index.crate_of(data.module).is_model {
             return Vec::new();
         }
+
         let text = self.workspace.digest_text(Span {
             file: self.index.module(data.module).file,
             range: data.range.plain(),
@@ -357,6 +368,7 @@ impl Prover<'_> {
         let values = attributes
             .flat_map(|attribute| attribute.split(['=', ',']).skip(1))
             .map(|value| value.replace([' ', '"'], ""));
+
         let mut leads = Vec::new();
         for value in values {
             let path = value
@@ -392,7 +404,8 @@ impl Prover<'_> {
         leads
     }
 
-    /// The crate without a model that declares the trait of an implementation.
+    /// Returns the crate that declares the impl's trait, if it is a dependency without a library
+    /// model.
     fn crate_of_trait(&self, data: &ImplData) -> Option<&'static str> {
         let found =
             self.index
@@ -412,7 +425,8 @@ impl Prover<'_> {
             .filter(|krate| self.index.crates_named(krate).next().is_none())
     }
 
-    /// The implementations of a crate's traits, and the closures and locks that its functions are given anywhere.
+    /// Returns leads for everything that `krate` may have stored: the impls of its traits, and the
+    /// closures and locks passed to its functions anywhere.
     fn kept_by(&self, krate: Name) -> Vec<Lead> {
         // `serde_json` calls the traits of `serde`.
         let is_related = |own: &str| own.split('_').next() == krate.split('_').next();
@@ -422,7 +436,8 @@ impl Prover<'_> {
                 .iter()
                 .filter(|data| self.crate_of_trait(data).is_some_and(is_related)),
         );
-        // A function that makes a value by its derive is given none.
+
+        // A derived `Deserialize` runs without receiving a value of its type, so include it here.
         let is_made = |data: &&TypeData| {
             is_related("serde") && data.derives.iter().any(|name| name == "Deserialize")
         };
@@ -433,6 +448,7 @@ impl Prover<'_> {
                 .filter(is_made)
                 .flat_map(|data| self.named_in_attributes(data)),
         );
+
         for body in self.workspace.bodies() {
             let mut calls = body.points.iter().filter_map(|point| {
                 if let PointKind::Call(call) = &point.kind {
@@ -444,6 +460,7 @@ impl Prover<'_> {
             if !calls.any(|path| first_segment(&path) == krate) {
                 continue;
             }
+
             let lowered = self.lowered(FnId(body.id.function));
             let is_of_crate = |call: Cursor<'_>| {
                 let chain = std::iter::successors(Some(call), |call| {

@@ -1,4 +1,5 @@
-//! The search for a goal: first to every place where the lock is held, then from there through all that may run.
+//! The search for a goal: first to every location where the lock is held, then from there through
+//! all code that may run.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -16,29 +17,31 @@ use crate::span::Span;
 use crate::types::{FnId, Ty};
 use crate::workspace::Function;
 
-/// The facts about the way to a node that decide what its events mean.
+/// The properties of the path to a node that determine how its events are interpreted.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Hash)]
 struct Context {
-    /// The strongest guard of the lock that callers hold; for a question without a lock, always one.
+    /// The strongest mode in which callers hold the lock. For a query without a lock, code that
+    /// counts is treated as guarded.
     guard: Option<Mode>,
-    /// It may run again and again meanwhile, so that a `try_lock` is a wait.
+    /// `true` if the node may run repeatedly under the guard, which turns a `try_lock` into a wait.
     is_repeated: bool,
-    /// Some step is no resolved call.
+    /// `true` if some step of the path is not a resolved call.
     is_inferred: bool,
-    /// It is one of all types or all closures, met without a guard: it counts only if it comes back to a lock by name.
+    /// `true` if the node was reached without a guard through a catch-all node, such as all types
+    /// or all closures. It then counts only if it acquires exactly the queried lock class.
     is_remote: bool,
 }
 
-/// A node as it is reached.
+/// A node, together with the path by which the search reached it.
 #[derive(Clone, Copy)]
 struct Visit {
     node: Node,
     context: Context,
-    /// The last step of the way there.
+    /// The index of the last step on the path to the node.
     way: Option<usize>,
 }
 
-/// The step of a way that a person is asked to vouch for.
+/// The step of a doubt's path that the user is asked to vouch for.
 #[derive(Clone, Copy)]
 enum Vouch {
     First,
@@ -53,13 +56,15 @@ struct Search<'a> {
     roots: BTreeSet<FnId>,
     open: VecDeque<Visit>,
     seen: HashSet<(Node, Context)>,
-    /// Steps, each with the one before it.
+    /// The steps of all paths, each with the index of its predecessor.
     steps: Vec<(DoubtStep, Option<usize>)>,
-    /// The callers of each function that the search has met.
+    /// The callers of each function that the search has found.
     callers: HashMap<FnId, BTreeSet<FnId>>,
-    /// The functions asked about, and those that acquire the lock on a way which does not show their arguments.
+    /// The functions whose arguments may be anything: the queried functions, and those that acquire
+    /// the lock on a path that does not show their arguments.
     open_to_all: BTreeSet<FnId>,
-    /// Uses of arguments, each with the callers that it was carried to; `None` stands for anybody.
+    /// The uses of arguments, each with the callers it has been propagated to. `None` represents an
+    /// arbitrary caller.
     arguments: Vec<(Visit, BTreeSet<Option<FnId>>)>,
     told: HashSet<(Span, String)>,
     guards: Vec<Arc<Acquisition>>,
@@ -114,7 +119,9 @@ impl<'a> Search<'a> {
             guards: Vec::new(),
             answer: Answer::default(),
         };
-        // Where all that they run counts, the tasks that they start do not. Elsewhere these may hold the lock, too.
+
+        // If all code that the functions run counts, the tasks that they spawn are excluded.
+        // Otherwise those tasks are searched too, since they may hold the lock.
         let counts_all = question.under.is_none()
             && matches!(
                 question.goal,
@@ -131,6 +138,7 @@ impl<'a> Search<'a> {
                 way: None,
             });
         }
+
         while !search.open.is_empty() {
             while let Some(visit) = search.open.pop_front() {
                 search.visit(visit);
@@ -168,10 +176,11 @@ impl<'a> Search<'a> {
             .for_each(|event| self.event(visit, event));
     }
 
-    /// Uses all that anybody may give to a function.
+    /// Applies a use to every value that an arbitrary caller may pass to `function`.
     fn use_any_arguments(&mut self, visit: Visit, function: FnId, used: Use) {
         let (index, data) = (&self.prover.index, self.prover.index.fn_data(function));
         let scope = index.fn_scope(data, None);
+
         let is_code = |ty: &Ty| {
             matches!(ty, Ty::Callable(_) | Ty::Future(_))
                 || (used == Use::Run && matches!(ty, Ty::Dyn(_) | Ty::Param(..)))
@@ -189,6 +198,7 @@ impl<'a> Search<'a> {
             .params
             .iter()
             .any(|param| contains(&index.lower(&param.ty, &scope), &is_code));
+
         let lead = if takes_code && matches!(used, Use::Run | Use::Any) {
             Lead::Stored
         } else {
@@ -205,7 +215,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Carries each use of arguments to the calls that have been met since.
+    /// Propagates each use of arguments to the calls found since the last round.
     fn carry_arguments(&mut self) {
         let prover = self.prover;
         for at in 0..self.arguments.len() {
@@ -216,6 +226,7 @@ impl<'a> Search<'a> {
             if self.open_to_all.contains(&function) && self.arguments[at].1.insert(None) {
                 self.use_any_arguments(visit, function, used);
             }
+
             for caller in self.callers.get(&function).cloned().unwrap_or_default() {
                 if !self.arguments[at].1.insert(Some(caller)) {
                     continue;
@@ -240,7 +251,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// The strongest of some guards that may be of the lock.
+    /// Returns the strongest mode among the `held` guards that may belong to the queried lock.
     fn strongest(&self, held: &[Arc<Acquisition>]) -> Option<Mode> {
         let lock = self.under.as_ref()?;
         held.iter()
@@ -250,7 +261,7 @@ impl<'a> Search<'a> {
     }
 
     fn event(&mut self, visit: Visit, event: &Event) {
-        // To vouch for `Mutex::lock` would be to vouch for every way to the goal.
+        // Vouching for `Mutex::lock` would dismiss every path to the goal.
         let is_goal = !self.is_root(visit)
             && event
                 .leads
@@ -264,6 +275,7 @@ impl<'a> Search<'a> {
         {
             return;
         }
+
         let counts =
             self.is_root(visit) || !matches!(self.question.goal, Goal::CallUnderOwnGuard(_));
         let is_named = |guard: &Arc<Acquisition>| {
@@ -286,6 +298,7 @@ impl<'a> Search<'a> {
         {
             self.open_to_all.extend(own.map(|_| FnId(body.function)));
         }
+
         let is_in_loop = |held: &Vec<_>| visit.context.guard.or(self.strongest(held)).is_some();
         let is_repeated =
             visit.context.is_repeated || event.in_loop.as_ref().is_some_and(is_in_loop);
@@ -304,6 +317,7 @@ impl<'a> Search<'a> {
         if matches!(self.question.goal, Goal::Unread) {
             self.guards.extend(event.held.iter().cloned());
         }
+
         for lead in &event.leads {
             let lead = match (lead, self.question.goal) {
                 (Lead::InTask(inner), Goal::CallInAnyTask(_)) => inner,
@@ -314,7 +328,7 @@ impl<'a> Search<'a> {
                 Lead::May(node) => self.follow(here, *node),
                 Lead::Stored if here.context.guard.is_none() => self.follow(here, Node::AnyStored),
                 _ if here.context.is_remote && !self.is_wanted(lead) => {}
-                // The caller has said which lock it gave.
+                // The caller has already reported which lock it passed.
                 Lead::Acquires(wanted)
                     if own.is_none()
                         && !self.is_root(visit)
@@ -342,7 +356,7 @@ impl<'a> Search<'a> {
         matches!((lead, &self.wanted), (Lead::Acquires(own), Some(lock)) if own.lock.class == lock.acquisition.lock.class)
     }
 
-    /// True if the summary of a body has the lock of the goal.
+    /// Returns `true` if the summary of `body` contains the goal's lock.
     fn acquires_wanted(&self, body: BodyId) -> bool {
         let (workspace, Some(lock)) = (self.prover.workspace, &self.wanted) else {
             return false;
@@ -393,7 +407,7 @@ impl<'a> Search<'a> {
             Node::Type(ty, _) => Some(index.type_data(ty).path),
             _ => None,
         };
-        // Code of another program does not run here.
+        // Code that belongs to another program cannot run here.
         let meets = |item: Name| {
             self.roots.iter().any(|root| {
                 processes
@@ -404,6 +418,7 @@ impl<'a> Search<'a> {
         if !item.is_none_or(meets) {
             return;
         }
+
         let is_closure = matches!(node, Node::Body(body) if body.part > 0);
         let is_any = matches!(node, Node::AnyType(_) | Node::AnyStored | Node::KeptBy(_));
         let is_remote = from.context.is_remote || is_any;
@@ -423,7 +438,7 @@ impl<'a> Search<'a> {
                 });
             }
             None if is_closure => self.reach(Visit { node, ..from }),
-            // It may acquire the lock itself, and then come back to it.
+            // The node may acquire the lock itself, and then try to acquire it again.
             None if self.under.is_some() => {
                 self.reach(Visit {
                     node,
@@ -447,10 +462,12 @@ impl<'a> Search<'a> {
         matches!(visit.node, Node::Body(body) if self.callers.contains_key(&FnId(body.function)))
     }
 
-    /// The doubt that a lead is whether or not a guard is seen to be held.
+    /// Returns the reason for a doubt that `lead` raises whether or not a guard is known to be
+    /// held.
     fn anywhere(&self, here: Visit, lead: &Lead) -> Option<String> {
         let lock = self.under.as_ref();
         let is_own = self.is_root(here) || (lock.is_some() && !here.context.is_inferred);
+
         match (lead, self.question.goal) {
             (Lead::Unread(reason), _) if is_own => Some(reason.to_string()),
             (Lead::LosesFuture, Goal::LostFuture) => {
@@ -479,16 +496,17 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// The doubt that a lead is under a guard.
+    /// Returns the reason for a doubt that `lead` raises while a guard is held.
     fn under_guard(&self, here: Visit, guard: Mode, event: &Event, lead: &Lead) -> Option<String> {
         let goal = self.question.goal;
         let waits = |wanted: &Acquisition| wanted.wait != Wait::Never || here.context.is_repeated;
+
         let reason = match (lead, goal) {
             (Lead::Unread(reason), _) => reason.as_str(),
             (Lead::Stored, _) => {
                 "runs a closure, function pointer or future that was made elsewhere"
             }
-            // The outermost loop of a task that holds nothing is its life.
+            // The outermost loop of a task that holds no lock is its main loop, not a wait.
             (Lead::Polls(true), _) if self.under.is_none() && self.is_root(here) => return None,
             (Lead::Waits | Lead::Polls(_), _) => {
                 "may wait for another task or thread, whose work is not followed"
@@ -525,6 +543,7 @@ impl<'a> Search<'a> {
         let mut steps: Vec<DoubtStep> = back.map(|at| self.steps[at].0.clone()).collect();
         steps.reverse();
         steps.dedup_by_key(|step| step.span);
+
         let last = steps
             .last()
             .expect("each event of a body has a step, and a search begins at bodies");
@@ -534,11 +553,12 @@ impl<'a> Search<'a> {
                 return;
             }
         }
+
         let message = match &last.subject {
             Subject::Call { name, .. } => format!("`{name}` {reason}"),
             Subject::Cfg { predicate, .. } => format!("a build with `cfg({predicate})` {reason}"),
         };
-        // An expression and its point end at the same place.
+        // Deduplicate by the end position, which an expression shares with its point.
         let end = Span {
             range: crate::span::TextRange {
                 start: last.span.range.end,
@@ -560,7 +580,7 @@ impl<'a> Search<'a> {
     }
 }
 
-/// The doubt of a lead that may acquire a lock.
+/// Returns the reason for a doubt if `lead` may acquire `lock`.
 fn may_acquire(lock: &Lock<'_>, lead: &Lead) -> Option<String> {
     let class = &lock.acquisition.lock.class;
     match lead {

@@ -1,4 +1,5 @@
-//! Code that was not read, and the functions and types that it may change: other builds' items, gaps, missing files.
+//! Tracks code that was not analysed, and the functions and types that it may affect: items
+//! disabled by `cfg`, parse gaps and missing files.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -16,29 +17,32 @@ use crate::tokens::{code_tokens, place_of};
 use crate::types::TypeId;
 use crate::workspace::Workspace;
 
-/// Files below a module that is off are read this deep; `#[path]` can lead in a circle.
+/// The maximum depth to which the files of a disabled module are read. `#[path]` attributes can
+/// form a cycle.
 const MAX_DEPTH: u32 = 8;
 
-/// The unread code of a workspace.
+/// The code of a workspace that was not analysed.
 #[derive(Default)]
 pub(super) struct Unread {
     declared: Vec<Declared>,
-    /// Places at which a crate may have any item, with the reason.
+    /// The locations at which a crate may contain arbitrary unknown items, each with the reason.
     holes: Vec<(DoubtStep, Name)>,
-    /// Constants whose type is a function: the initialiser of an associated one is not kept.
+    /// The constants whose type is a function. The initialiser of an associated constant is not
+    /// stored.
     function_constants: BTreeSet<Name>,
 }
 
-/// A name that an item declares whose predicate does not hold.
+/// A name declared by an item whose `cfg` predicate is false.
 #[derive(Clone)]
 struct Declared {
-    /// The item with the predicate; its `item` is the crate.
+    /// The step for the item that carries the predicate. Its `item` field holds the crate's name.
     step: DoubtStep,
     name: Name,
     owner: Owners,
-    /// It is that item itself, not one in a module below it.
+    /// `true` if the item with the predicate declares the name itself, not in a nested module.
     is_direct: bool,
-    /// It is given by `use .. as`, so no twin has it.
+    /// `true` if the name comes from `use .. as`, so that no `cfg` variant of the imported item has
+    /// this name.
     is_alias: bool,
 }
 
@@ -72,6 +76,7 @@ impl Unread {
                         .iter_mut()
                         .for_each(|item| item.cfg = Some(predicate.clone()));
                 }
+
                 unread.add_items((source, id, &file.absolute), &items, Owners::default());
                 unread.add_holes(workspace, source.name, id);
             }
@@ -93,6 +98,7 @@ impl Unread {
                     range: item.range.plain(),
                 },
             );
+
             match (
                 item.cfg.as_ref().filter(|own| !source.cfg.matches(own)),
                 &item.kind,
@@ -141,6 +147,7 @@ impl Unread {
             is_direct: false,
             ..outer.clone()
         };
+
         match &item.kind {
             ItemKind::Use(leaves) if outer.is_direct => {
                 self.declared.extend(leaves.iter().map(|leaf| Declared {
@@ -166,7 +173,7 @@ impl Unread {
                         .items
                         .iter()
                         .for_each(|item| self.declare(&path, item, &inner, depth + 1)),
-                    // Such a build does not compile.
+                    // A build with that configuration would not compile.
                     None if path.is_none() => {}
                     None => self.holes.push((
                         outer.step.clone(),
@@ -179,13 +186,14 @@ impl Unread {
                 .iter()
                 .for_each(|member| self.declare(file, member, &inner, depth)),
         }
+
         self.declared.push(Declared {
             name: item.name,
             ..outer.clone()
         });
     }
 
-    /// Adds the gaps and the `include!`s of a file that stand outside of its functions.
+    /// Adds a file's parse gaps and `include!` calls that are outside of any function.
     fn add_holes(&mut self, workspace: &Workspace, krate: Name, id: FileId) {
         let file = workspace.file(id);
         let is_outside = |range: TextRange| {
@@ -205,6 +213,7 @@ impl Unread {
                 &format!("code stands here: {}", gap.reason),
             );
         }
+
         let text = file.text();
         let constants = text
             .split("const ")
@@ -213,6 +222,7 @@ impl Unread {
         let functions = constants.filter(|(_, ty)| ty.contains("fn(") || ty.contains("Fn("));
         self.function_constants
             .extend(functions.map(|(name, _)| Name::new(name.trim())));
+
         let tokens = text
             .contains("include!")
             .then(|| code_tokens(text))
@@ -275,7 +285,8 @@ impl Prover<'_> {
         self.unread().function_constants.contains(&name)
     }
 
-    /// The gaps of a function, its other builds' twins, and the holes of its crate.
+    /// Returns events for the unanalysed code that affects a function: its parse gaps, its variants
+    /// in other configurations, and the unknown items of its crate.
     pub(super) fn unread_of_function(&self, lowered: &Lowered) -> Vec<Event> {
         let (index, data) = (&self.index, self.index.fn_data(lowered.function));
         let own = match data.owner {
@@ -294,6 +305,7 @@ impl Prover<'_> {
                 .trait_impl_of(lowered.function)
                 .and_then(|data| data.of_trait)
                 .is_some_and(|id| index.is_own_trait(id));
+
         let krate = index.crate_of(data.module).name;
         let text = self.workspace.digest_text(data.span);
         let mut events = self.unread().events(|other| {
@@ -306,12 +318,14 @@ impl Prover<'_> {
             (other.name == data.name && is_twin)
                 || (is_in_scope && text.split(' ').any(|word| other.name == word))
         });
+
         let holes = self
             .unread()
             .holes
             .iter()
             .filter(|(step, _)| step.item == krate);
         events.extend(holes.map(|(step, reason)| unread(step.clone(), reason)));
+
         let gaps = &self.workspace.file(data.span.file).outline.gaps;
         let reasons = [
             (
@@ -334,7 +348,7 @@ impl Prover<'_> {
         events
     }
 
-    /// The implementations that a use of a type runs in other builds.
+    /// Returns events for the impls that a use of `ty` would run in other configurations.
     pub(super) fn unread_of_type(&self, ty: TypeId, used: Use) -> Vec<Event> {
         let path = self.index.type_data(ty).path;
         let name = Name::new(last_segment(&path));
@@ -345,7 +359,7 @@ impl Prover<'_> {
         })
     }
 
-    /// The twins that a static or constant has in other builds.
+    /// Returns events for the variants that a static or constant has in other configurations.
     pub(super) fn unread_of_name(&self, path: Name) -> Vec<Event> {
         self.unread().events(|other| {
             other.name == last_segment(&path) && other.step.item == first_segment(&path)
@@ -353,7 +367,8 @@ impl Prover<'_> {
     }
 }
 
-/// True if only tests and documentation have the code: it is in no program.
+/// Returns `true` if the predicate only holds for tests and documentation, so that the code is not
+/// part of any program.
 pub(super) fn is_for_tests(predicate: &CfgExpr) -> bool {
     let is_test = |part: &CfgExpr| matches!(part, CfgExpr::Flag(flag) if matches!(flag.as_str(), "test" | "doc" | "doctest"));
     predicate.value_given(&is_test) == Some(false)

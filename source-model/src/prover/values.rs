@@ -1,4 +1,5 @@
-//! The code and the locks that a use of a value can come to: by its type, and by its origin where the type does not say.
+//! Finds the code and locks that a use of a value can reach: from its type, or from its origin if
+//! the type is opaque.
 
 use std::sync::Arc;
 
@@ -11,26 +12,26 @@ use crate::prover::lowered::{Cursor, last_segment};
 use crate::prover::waits::is_waited_for;
 use crate::types::{Bound, FnId, Ty, TypeId};
 
-/// The place that a closure, future or trait object comes from whose type does not name its code.
+/// The origin of a closure, future or trait object whose type does not identify its code.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Origin {
-    /// A field: anybody may have put anything there.
+    /// A field, in which any code may have stored any value.
     Stored,
     /// A parameter of the function.
     Given,
-    /// The operands of the expression, or its callee, which are followed themselves.
+    /// The expression's operands or its callee, which are followed separately.
     Operands,
 }
 
-/// A use of a value, followed through its type.
+/// A walk over a value's type that collects the leads of one use.
 #[derive(Clone, Copy)]
 pub(super) struct Walk<'a> {
     pub(super) index: &'a Index,
     pub(super) used: Use,
     pub(super) origin: Origin,
-    /// The function whose type parameters the type may name.
+    /// The function whose type parameters may occur in the type.
     pub(super) function: Option<FnId>,
-    /// The declaration of the value.
+    /// The lock class of the value's declaration.
     pub(super) class: Option<&'a LockClass>,
 }
 
@@ -38,14 +39,14 @@ impl Walk<'_> {
     pub(super) fn through(self, ty: &Ty, leads: &mut Vec<Lead>) {
         match ty {
             Ty::Ref(_) if self.used == Use::Drop => {}
-            // `format_args!` has forgotten the types of its arguments.
+            // `format_args!` erases the types of its arguments.
             Ty::Adt(..) | Ty::Outside(..)
                 if self.used.calls("Display")
                     && self.index.show(ty).ends_with("fmt::Arguments") =>
             {
                 leads.push(Lead::May(Node::AnyType(Use::Format)));
             }
-            // A library compares and hashes the keys that a function gives it.
+            // A library compares and hashes the keys that a key function returns.
             Ty::Callable(callable)
                 if self.used == Use::Operate
                     && callable.body.is_some()
@@ -102,7 +103,7 @@ impl Walk<'_> {
         );
     }
 
-    /// A closure, future or iterator of any code, with any captures.
+    /// Adds the leads for a closure, future or iterator with unknown code and unknown captures.
     fn to_unnamed(self, leads: &mut Vec<Lead>) {
         match self.origin {
             Origin::Stored if self.runs() => leads.push(Lead::Stored),
@@ -117,7 +118,9 @@ impl Walk<'_> {
     fn through_library(self, id: TypeId, ty: &Ty, leads: &mut Vec<Lead>) {
         let (data, known) = (self.index.type_data(id), &self.index.well_known);
         let is_pointer = known.shares(id) || known.lends(id);
-        // `Debug` of a mutex tries it, that of a map waits for each shard.
+
+        // `Debug` for a mutex only tries the lock, whereas `Debug` for a concurrent map waits for
+        // each shard.
         let is_locked = match self.used {
             Use::Any => data.model.family.is_some(),
             Use::Clone | Use::Format | Use::Run | Use::Reach => {
@@ -127,6 +130,7 @@ impl Walk<'_> {
         };
         leads.extend(is_locked.then(|| Lead::Exposes(self.class.cloned(), ty.clone())));
         leads.extend((self.runs() && is_waited_for(data)).then_some(Lead::Waits));
+
         let ends = match self.used {
             Use::Drop => data.model.guard.is_some() || data.model.hollow || known.lends(id),
             Use::Clone => is_pointer || data.model.hollow,
@@ -143,7 +147,7 @@ impl Walk<'_> {
             .for_each(|arg| inner.through(arg, leads));
     }
 
-    /// A trait object or an `impl Trait`.
+    /// Adds the leads for a trait object or an `impl Trait`.
     fn through_object(self, bounds: &[Bound], leads: &mut Vec<Lead>) {
         let index = self.index;
         let named = bounds.iter().flat_map(|bound| {
@@ -152,10 +156,11 @@ impl Walk<'_> {
                 .iter()
                 .chain(bound.bindings.iter().map(|(_, ty)| ty))
         });
-        // To drive an iterator is not to run its items.
+        // Driving an iterator does not run its items.
         named
             .filter(|_| self.used != Use::Run)
             .for_each(|ty| self.through(ty, leads));
+
         let own = bounds
             .iter()
             .filter_map(|bound| bound.of_trait)
@@ -180,21 +185,23 @@ impl Walk<'_> {
 }
 
 impl<'a> Cursor<'a> {
-    /// Adds what a use of its value may come to.
+    /// Adds the leads for a use of this expression's value.
     pub(super) fn used(self, used: Use, leads: &mut Vec<Lead>) {
         self.used_as(&self.value.ty, used, leads);
     }
 
-    /// The same for a part of its value, or for what it points to.
+    /// Adds the leads for a use of a part of this expression's value, or of its pointee, which has
+    /// type `ty`.
     pub(super) fn used_as(self, ty: &Ty, used: Use, leads: &mut Vec<Lead>) {
         if self.is_spawn() {
-            // Whoever waits for this very handle waits for this task.
+            // Waiting on this handle waits for this particular task.
             let task = self
                 .operands()
                 .next_back()
                 .filter(|_| matches!(used, Use::Run | Use::Any));
             return task.into_iter().for_each(|task| task.used(Use::Run, leads));
         }
+
         let (function, class) = (self.lowered.function, self.value.place.class.as_ref());
         let walk = Walk {
             index: self.index(),
@@ -207,6 +214,7 @@ impl<'a> Cursor<'a> {
         if walk.runs() {
             self.deferred(leads);
         }
+
         if !is_opaque(ty) || (used == Use::Drop && matches!(ty, Ty::Ref(_))) {
             return;
         }
@@ -220,17 +228,18 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// Adds a use of all that its value may have been made of.
+    /// Adds the leads for a use of every value that this value may have been built from.
     fn sources(self, used: Use, leads: &mut Vec<Lead>) {
         let function = self.lowered.function;
         if let (Form::Field(name), true) = (&self.form, self.value.ty.is_unknown()) {
             leads.extend((used == Use::Reach).then_some(Lead::May(Node::MapsNamed(*name))));
         }
+
         match &self.form {
             _ if self.acquires.is_some() => {}
             Form::Variable(_) => leads.push(Lead::May(Node::Variables(function, used))),
             Form::Field(_) if !self.value.ty.is_unknown() => {}
-            // The value that a closure yields, and those that it has captured.
+            // The closure's result, and the values that it captures.
             Form::Closure => {
                 let within = (self.at..).zip(self.lowered.trace.within(self.at)).skip(1);
                 let is_part = |part: &Cursor<'_>| {
@@ -254,7 +263,7 @@ impl<'a> Cursor<'a> {
                     .operands()
                     .filter(|operand| !is_own || is_opaque(&operand.value.ty))
                 {
-                    // A type of another crate runs what it was given whenever it likes.
+                    // A type of another crate may run code that is passed to it at any time.
                     let is_code = matches!(operand.value.ty, Ty::Callable(_) | Ty::Future(_));
                     operand.used(
                         if is_foreign && is_code {
@@ -269,7 +278,8 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// Adds what lowering knows to run when its value is polled or driven.
+    /// Adds the calls and acquisitions that lowering knows to happen when this value is polled or
+    /// iterated.
     fn deferred(self, leads: &mut Vec<Lead>) {
         let mut calls: Vec<_> = self.value.chain.iter().collect();
         for pending in self
@@ -286,6 +296,7 @@ impl<'a> Cursor<'a> {
                 }
             }
         }
+
         let targets = calls.into_iter().flat_map(|call| &call.targets);
         let bodies = targets.filter_map(|target| self.prover.workspace.summaries.run_by(*target));
         leads.extend(bodies.map(|body| Lead::May(Node::Body(body))));
@@ -309,7 +320,7 @@ impl<'a> Cursor<'a> {
                 Origin::Operands
             }
             (Form::Variable(_) | Form::Field(_) | Form::Static(_), _) => Origin::Stored,
-            // A value out of a lock or a channel.
+            // A value taken from a lock or a channel.
             _ if self.acquires.is_some() && self.value.pending.is_none() => Origin::Stored,
             (Form::Await, _) if self.operands().any(|future| future.targets().is_empty()) => {
                 Origin::Stored
@@ -318,12 +329,14 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// True for the `impl Iterator` of an adapter: one that is stored stands behind a pointer.
+    /// Returns `true` for the `impl Iterator` of an adapter. A stored iterator would be behind a
+    /// pointer.
     fn is_plain_iterator(self) -> bool {
         matches!(&self.value.ty, Ty::Dyn(bounds) if bounds.iter().any(|bound| bound.path.ends_with("Iterator")))
     }
 
-    /// True if its value goes into a variable or to the caller, and the type there may not say all of it.
+    /// Returns `true` if the value is stored in a variable or returned, and the type at its
+    /// destination may hide part of it.
     pub(super) fn is_kept(self) -> bool {
         let Some(outer) = self.around().next() else {
             return self.body.part == 0 && self.form != Form::Let && self.is_erased();
@@ -347,14 +360,15 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// True for a call that may put one operand into another without a declared type that shows it.
+    /// Returns `true` for a call that may store one operand in another without a declared type
+    /// showing that.
     fn may_mix_operands(self) -> bool {
         let is_plain =
             |data: &FnData| !data.is_model && self.index().all_generics(data).params.is_empty();
         !self.is_spawn() && self.acquires.is_none() && !self.declaration().is_some_and(is_plain)
     }
 
-    /// True if the declared result of its function does not say all of a value.
+    /// Returns `true` if the value's type or its function's declared return type is opaque.
     fn is_erased(self) -> bool {
         let data = self.index().fn_data(self.lowered.function);
         is_opaque(&self.value.ty)
@@ -366,7 +380,7 @@ impl<'a> Cursor<'a> {
     }
 }
 
-/// True if a type, or one within it, passes a test.
+/// Returns `true` if `ty`, or a type nested in it, satisfies `is_it`.
 pub(super) fn contains(ty: &Ty, is_it: &dyn Fn(&Ty) -> bool) -> bool {
     is_it(ty)
         || match ty {
@@ -378,7 +392,7 @@ pub(super) fn contains(ty: &Ty, is_it: &dyn Fn(&Ty) -> bool) -> bool {
         }
 }
 
-/// True if a value of the type may hold code or values that the type does not name.
+/// Returns `true` if a value of the type may hold code or values that the type does not identify.
 pub(super) fn is_opaque(ty: &Ty) -> bool {
     contains(ty, &|ty| {
         matches!(

@@ -1,4 +1,4 @@
-//! Waits for another task or thread, which may need a lock before it answers.
+//! Detects waits for another task or thread, which may itself need a lock before it responds.
 
 use crate::flow::trace::Form;
 use crate::index::TypeData;
@@ -7,7 +7,7 @@ use crate::prover::leads::Lead;
 use crate::prover::lowered::{Cursor, first_segment, last_segment};
 use crate::types::Ty;
 
-/// The beginnings of the names that libraries give to functions which wait for somebody else.
+/// The name prefixes of library functions that wait for another task or thread.
 const WAITING: [&str; 16] = [
     "acquire",
     "blocking_recv",
@@ -27,7 +27,7 @@ const WAITING: [&str; 16] = [
     "par_",
 ];
 
-/// Functions by which a loop lets others go on, or asks whether they are done.
+/// Functions with which a polling loop yields to other tasks, or checks whether they have finished.
 const POLLING: [&str; 8] = [
     "is_finished",
     "sleep",
@@ -39,10 +39,10 @@ const POLLING: [&str; 8] = [
     "yield_now",
 ];
 
-/// The depth to which the callees of a loop are searched for a pause or a flag.
+/// The depth to which the callees of a loop are searched for a pause or a flag check.
 const N_CALLS_DEEP: u32 = 2;
 
-/// Senders that never wait for room.
+/// Path fragments of the senders that never wait for capacity.
 const UNBOUNDED: [&str; 5] = [
     "Unbounded",
     "oneshot",
@@ -51,7 +51,7 @@ const UNBOUNDED: [&str; 5] = [
     "std::sync::mpsc::<Sender>",
 ];
 
-/// True if to poll or iterate a value of the type is to wait for another task.
+/// Returns `true` if polling or iterating a value of the type waits for another task.
 pub(super) fn is_waited_for(data: &TypeData) -> bool {
     let name = last_segment(&data.path);
     data.model.handle
@@ -60,7 +60,7 @@ pub(super) fn is_waited_for(data: &TypeData) -> bool {
         || name == "JoinSet"
 }
 
-/// True for the methods of a cell that wait while another thread fills it.
+/// Returns `true` for the methods of a once-cell that wait while another thread initialises it.
 pub(super) fn is_initialiser(method: &str) -> bool {
     ["get_or_init", "get_or_try_init", "call_once"]
         .iter()
@@ -68,11 +68,12 @@ pub(super) fn is_initialiser(method: &str) -> bool {
 }
 
 impl Cursor<'_> {
-    /// The wait that a call of a library is.
+    /// Returns a `Waits` lead if this is a library call that waits for another task or thread.
     pub(super) fn wait(self) -> Option<Lead> {
         if self.callee.is_none() || self.declaration().is_some_and(|data| !data.is_model) {
             return None;
         }
+
         let (name, path) = (self.name(), self.path().unwrap_or_default());
         let is_awaited = self
             .around()
@@ -85,6 +86,7 @@ impl Cursor<'_> {
             .as_ref()
             .and_then(Ty::head)
             .is_some_and(|id| is_waited_for(self.index().type_data(id)));
+
         let waits = match name.as_str() {
             _ if self.acquires.as_ref().is_some_and(|(own, _)| {
                 own.family == LockFamily::Semaphore && own.wait != Wait::Never
@@ -99,7 +101,7 @@ impl Cursor<'_> {
             "reserve" | "reserve_owned" | "reserve_many" => is_awaited || path.contains("Sender"),
             "iter" | "into_iter" | "shutdown" => is_of_party,
             "next" | "try_next" => is_awaited && self.declaration().is_none(),
-            // A pool runs any job while it waits.
+            // A thread pool may run any job while it waits.
             _ => {
                 WAITING.iter().any(|start| name.starts_with(start))
                     || (first_segment(&path) == "rayon" && !self.is_spawn())
@@ -108,7 +110,8 @@ impl Cursor<'_> {
         waits.then_some(Lead::Waits)
     }
 
-    /// The wait that a loop is which ends when somebody else has done something.
+    /// Returns a `Polls` lead if this is a loop that only ends once another task or thread has
+    /// acted.
     pub(super) fn polling(self) -> Option<Lead> {
         let calls =
             |names: &[&str]| self.calls_within(0, &|call| names.contains(&call.name().as_str()));
@@ -131,8 +134,9 @@ impl Cursor<'_> {
                 .filter_map(|branch| branch.operands().next())
                 .any(asks)
         };
+
         let polls = match self.form {
-            // A loop that drains a queue ends when that is empty.
+            // A loop that drains a queue ends when the queue is empty.
             Form::While { is_let: true } => calls(&POLLING),
             Form::For => calls(&POLLING) && (calls(&["load", "try_recv"]) || ends_by_others()),
             Form::While { .. } => {
@@ -149,6 +153,7 @@ impl Cursor<'_> {
             }
             _ => false,
         };
+
         let has_spawn = || {
             let mut earlier = self
                 .prover
@@ -159,7 +164,8 @@ impl Cursor<'_> {
         polls.then(|| Lead::Polls(self.innermost_loop().is_none() && !has_spawn()))
     }
 
-    /// True for a call whose result another thread changes. To exchange what was just loaded waits for nobody.
+    /// Returns `true` for a call whose result another thread can change. A compare-exchange against
+    /// a value that was just loaded is not a wait.
     fn asks_shared_state(self) -> bool {
         let expects_constant = self
             .operands()
@@ -171,7 +177,8 @@ impl Cursor<'_> {
             || (self.name().starts_with("compare_exchange") && expects_constant)
     }
 
-    /// True if a call within it, or within its callees down to a depth, passes a test.
+    /// Returns `true` if a call in this expression, or in its callees down to `depth`, satisfies
+    /// `is_it`.
     fn calls_within(self, depth: u32, is_it: &dyn Fn(Cursor<'_>) -> bool) -> bool {
         let in_callee = |callee| {
             let lowered = self.prover.lowered(callee);

@@ -1,4 +1,4 @@
-//! Sources with an edit: another text for one file, in memory.
+//! Creates edited sources by replacing the text of one file in memory.
 
 use std::collections::HashMap;
 use std::path::Path;
@@ -9,7 +9,8 @@ use crate::lower::encode_file;
 use crate::span::FileId;
 
 impl Sources {
-    /// These sources with another text for one file. Modules that only the new text names are not loaded.
+    /// Returns these sources with the text of one file replaced. Modules that only the new text
+    /// declares are not loaded.
     #[must_use]
     pub fn with_text(&self, file: FileId, text: String) -> Sources {
         let mut edited = Sources {
@@ -17,6 +18,7 @@ impl Sources {
             ..self.clone()
         };
         edited.read_again(file, text);
+
         let ids: HashMap<&Path, FileId> = self
             .files
             .iter()
@@ -41,10 +43,11 @@ impl Sources {
                 }
             }
         }
+
         edited
     }
 
-    /// Reads the file, and those whose calls may mean its macros.
+    /// Parses the file again, along with the files that may call its macros.
     fn read_again(&mut self, file: FileId, text: String) {
         let path = self.file(file).absolute.clone();
         let before = Arc::clone(&self.macros);

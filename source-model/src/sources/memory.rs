@@ -1,4 +1,5 @@
-//! A workspace of one file that was never on disk: for examples, tests and tools that hold text.
+//! Builds a single-file workspace in memory, for examples, tests and tools that already have the
+//! text.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::PathBuf;
@@ -14,7 +15,7 @@ use crate::project::{Dependency, Edition, Package, Project, TargetKind};
 use crate::span::FileId;
 
 impl Sources {
-    /// A library crate `name` of one file, `src/lib.rs`, with the given text.
+    /// Creates a library crate `name` that consists of one file, `src/lib.rs`, with the given text.
     #[must_use]
     pub fn of_text(name: &str, edition: Edition, text: &str) -> Sources {
         let root = PathBuf::from("/");
@@ -28,6 +29,7 @@ impl Sources {
             key: Key::default(),
             is_kept: false,
         };
+
         let source = CrateSource {
             name: name.into(),
             package: 0,
@@ -38,6 +40,7 @@ impl Sources {
             module_files: HashMap::new(),
             places: HashMap::new(),
         };
+
         Sources {
             project: Arc::new(project(name, root)),
             files: vec![file],
@@ -70,6 +73,7 @@ fn project(name: &str, root: PathBuf) -> Project {
         targets: Vec::new(),
         is_internal: false,
     };
+
     Project {
         target_directory: root.join("target"),
         root,

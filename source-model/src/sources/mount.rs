@@ -1,4 +1,4 @@
-//! Following `mod x;` from crate roots: which file each module is in, as the compiler looks for it.
+//! Follows `mod x;` items from the crate roots to find each module's file, by the compiler's rules.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
@@ -13,12 +13,13 @@ use crate::lower::encode_file;
 use crate::macros::Macros;
 use crate::span::TextRange;
 
-/// Where a file stands in the folders of a module tree.
+/// A file's position in the directory structure of a module tree.
 #[derive(Clone, Debug)]
 pub(super) struct Place {
-    /// The file as the module tree names it: symbolic links are not resolved.
+    /// The file's path as the module tree names it, without resolving symbolic links.
     path: PathBuf,
-    /// Whether its modules are looked for beside it: a crate root, a `mod.rs`, or a file named by `#[path]`.
+    /// `true` if the file's submodules are in its own directory, as for a crate root, a `mod.rs`,
+    /// or a file named by `#[path]`.
     owns_folder: bool,
 }
 
@@ -27,7 +28,7 @@ impl Place {
         self.path.parent().unwrap_or(Path::new(""))
     }
 
-    /// The folder in which `mod x;` is looked for.
+    /// Returns the directory in which `mod x;` is searched for.
     fn modules(&self) -> PathBuf {
         if self.owns_folder {
             self.folder().to_owned()
@@ -37,21 +38,21 @@ impl Place {
     }
 }
 
-/// What a crate mounts.
+/// The module tree of one crate.
 #[derive(Default)]
 pub(super) struct Mounted {
     /// The root file; `None` when it could not be read.
     pub(super) root: Option<PathBuf>,
     /// Declaring file, range of the `mod` item, and the module's file.
     pub(super) links: Vec<(PathBuf, TextRange, PathBuf)>,
-    /// Where each file stands.
+    /// Each file's position in the module tree.
     pub(super) places: HashMap<PathBuf, Place>,
-    /// `mod x;` items whose predicate does not hold.
+    /// The number of `mod x;` items whose `cfg` predicate is false.
     pub(super) n_cfg_skipped: usize,
 }
 
 impl Mounted {
-    /// Whether a file is another one, or mounts it, also through others.
+    /// Returns `true` if `from` is `to`, or includes it as a module directly or indirectly.
     fn reaches(&self, from: &Path, to: &Path) -> bool {
         let mut reached = BTreeSet::from([from]);
         let mut left = vec![from];
@@ -73,7 +74,7 @@ impl Mounted {
     }
 }
 
-/// What a file says.
+/// The result of parsing one file.
 pub(super) struct Parsed {
     pub(super) outline: Outline,
     pub(super) facts: EncodedFile,
@@ -81,17 +82,17 @@ pub(super) struct Parsed {
     pub(super) is_kept: bool,
 }
 
-/// Everything that was read.
+/// The result of loading all crates.
 pub(super) struct Loaded {
     /// Files by their path with symbolic links resolved.
     pub(super) files: BTreeMap<PathBuf, Parsed>,
-    /// What each root mounts, in the order of the roots.
+    /// The module tree of each crate, in the order of the roots.
     pub(super) crates: Vec<Mounted>,
     /// Files that could not be read, with the line and the reason.
     pub(super) unread: Vec<(PathBuf, u32, String)>,
 }
 
-/// A file to mount: by which crate, and what names it.
+/// A file to add to a crate's module tree, with the `mod` item that declares it.
 struct Visit {
     krate: usize,
     /// The declaring file and the range of its `mod` item; `None` for a root.
@@ -99,13 +100,14 @@ struct Visit {
     place: Place,
 }
 
-/// A visit of a file that exists, or why it cannot be found.
+/// A visit, with the file's canonical path or the error from resolving it.
 type Found = (Visit, std::io::Result<PathBuf>);
 
 /// Loads the roots and all modules below them, on the threads of the current pool.
 ///
-/// Level by level: the files of a level are read side by side and mounted in order. So a file with two places in
-/// one crate always has the same one, whichever thread is first.
+/// The tree is loaded breadth-first: the files of one level are read in parallel, then added in a
+/// fixed order. A file that occurs twice in one crate therefore always gets the same position,
+/// whichever thread finishes first.
 pub(super) fn load(roots: Vec<(PathBuf, &CfgSet)>, cache: &Cache, macros: &Macros) -> Loaded {
     let mut crates: Vec<Mounted> = roots.iter().map(|_| Mounted::default()).collect();
     let mut files = Files::default();
@@ -114,6 +116,7 @@ pub(super) fn load(roots: Vec<(PathBuf, &CfgSet)>, cache: &Cache, macros: &Macro
         .enumerate()
         .map(|(krate, (root, _))| visit_root(krate, root))
         .collect();
+
     while !level.is_empty() {
         files.read_level(&level, cache, macros);
         let mut next = Vec::new();
@@ -132,6 +135,7 @@ pub(super) fn load(roots: Vec<(PathBuf, &CfgSet)>, cache: &Cache, macros: &Macro
             .map(|(krate, from, link)| visit_link(krate, from, link))
             .collect();
     }
+
     let parsed = files
         .parsed
         .into_iter()
@@ -178,7 +182,8 @@ fn visit_link(krate: usize, declared_in: PathBuf, link: Link) -> Found {
     )
 }
 
-/// Mounts a file that was read. The modules to mount next, with their crate and declaring file.
+/// Adds a parsed file to the module tree. Returns the submodules to add next, each with its crate
+/// and declaring file.
 fn mount(
     mounted: &mut Mounted,
     cfg: &CfgSet,
@@ -192,6 +197,7 @@ fn mount(
     let Some(Some(parsed)) = files.parsed.get(&real) else {
         return Vec::new();
     };
+
     if let Some((declared_in, _)) = &visit.declared
         && mounted.places.contains_key(&real)
         && mounted.reaches(&real, declared_in)
@@ -203,14 +209,17 @@ fn mount(
         ));
         return Vec::new();
     }
+
     match visit.declared {
         Some((declared_in, range)) => mounted.links.push((declared_in, range, real.clone())),
         None => mounted.root = Some(real.clone()),
     }
-    // Each file is expanded once a crate: this ends cycles of `mod` items and of symbolic links.
+    // Each file is expanded once per crate, which breaks cycles of `mod` items and of symbolic
+    // links.
     if mounted.places.contains_key(&real) {
         return Vec::new();
     }
+
     let found = links(&parsed.outline, &visit.place, cfg);
     mounted.n_cfg_skipped += found.n_cfg_skipped;
     mounted.places.insert(real.clone(), visit.place);
@@ -224,7 +233,7 @@ fn mount(
 /// The files of all crates, each read once.
 #[derive(Default)]
 struct Files {
-    /// By path with symbolic links resolved; `None` for a file that could not be read.
+    /// The parsed files, by canonical path. `None` marks a file that could not be read.
     parsed: BTreeMap<PathBuf, Option<Parsed>>,
     unread: Vec<(PathBuf, u32, String)>,
 }
@@ -249,7 +258,7 @@ impl Files {
         }
     }
 
-    /// Keeps an error as a fact about the path.
+    /// Records an error as the reason why `path` could not be read.
     fn note<T>(&mut self, path: &Path, result: std::io::Result<T>) -> Option<T> {
         result
             .map_err(|error| {
@@ -270,6 +279,7 @@ fn read_and_parse(path: &Path, cache: &Cache, macros: &Macros) -> std::io::Resul
     } else {
         Key::default()
     };
+
     let known = cache.get(&key).map(EncodedFile::from_bytes);
     if let Some((outline, facts)) = known.and_then(|facts| Some((facts.outline()?, facts))) {
         return Ok(Parsed {
@@ -279,6 +289,7 @@ fn read_and_parse(path: &Path, cache: &Cache, macros: &Macros) -> std::io::Resul
             is_kept: true,
         });
     }
+
     let facts = encode_file(&text_of(bytes)?, reachable);
     let outline = facts.outline().unwrap_or_default();
     Ok(Parsed {
@@ -303,14 +314,14 @@ fn text_of(bytes: Vec<u8>) -> std::io::Result<String> {
 }
 
 fn read(path: &Path) -> std::io::Result<Vec<u8>> {
-    // A pipe or device would block or never end.
+    // Reading a pipe or a device could block or never end.
     if !path.metadata()?.is_file() {
         return Err(std::io::Error::other("not a regular file"));
     }
     std::fs::read(path)
 }
 
-/// The line of the first byte that is not UTF-8; 1 for any other error.
+/// Returns the line of the first byte that is not valid UTF-8, or 1 for any other error.
 fn line(error: &std::io::Error) -> u32 {
     let Some(error) = error
         .get_ref()
@@ -333,7 +344,7 @@ fn reason(error: &std::io::Error) -> String {
     }
 }
 
-/// A `mod x;` item and where its file may be, first choice first.
+/// A `mod x;` item with the candidate paths of its file, in order of preference.
 pub(super) struct Link {
     pub(super) range: TextRange,
     pub(super) candidates: Vec<PathBuf>,
@@ -347,7 +358,7 @@ pub(super) struct Links {
     pub(super) n_cfg_skipped: usize,
 }
 
-/// Finds the `mod x;` items of a file that are on.
+/// Finds the `mod x;` items of a file that `cfg` enables.
 pub(super) fn links(outline: &Outline, place: &Place, cfg: &CfgSet) -> Links {
     let mut found = Links::default();
     if outline
@@ -365,12 +376,12 @@ pub(super) fn links(outline: &Outline, place: &Place, cfg: &CfgSet) -> Links {
     found
 }
 
-/// Where the modules of one module are looked for.
+/// The directories in which the submodules of one module are searched for.
 struct Search<'a> {
     cfg: &'a CfgSet,
-    /// `#[path = ".."]` is relative to this folder.
+    /// The directory that `#[path = ".."]` is relative to.
     for_paths: PathBuf,
-    /// `mod x;` is `x.rs` or `x/mod.rs` in this folder.
+    /// The directory in which `mod x;` means `x.rs` or `x/mod.rs`.
     for_names: PathBuf,
 }
 
@@ -399,7 +410,8 @@ impl Search<'_> {
         }
     }
 
-    /// Within an inline module both kinds of names are relative to its own folder.
+    /// Returns the search for an inline module, in which both `#[path]` and plain names are
+    /// relative to the module's own directory.
     fn inline(&self, name: &str, path: Option<&str>) -> Search<'_> {
         let folder = match path {
             Some(path) => self.for_paths.join(path),

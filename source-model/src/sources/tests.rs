@@ -1,4 +1,4 @@
-//! Small trees on disk, and the modules that are found in them.
+//! Tests of module discovery on small directory trees.
 
 use super::*;
 use crate::project::tests::Tree;
@@ -9,7 +9,8 @@ fn load(tree: &Tree) -> Sources {
     Sources::load(&tree.options()).unwrap()
 }
 
-/// One line a link: `declaring file:line -> file`, for all crates, then `? path: reason` for what is unread.
+/// Formats one line per module link of all crates (`declaring file:line -> file`), then
+/// `? path: reason` for each unreadable file.
 fn summary(sources: &Sources) -> String {
     let mut lines = BTreeSet::new();
     for source in &sources.crates {
@@ -128,7 +129,7 @@ fn a_file_mounted_twice_is_expanded_as_its_first_mention_says() {
     let drawn = "//- src/lib.rs\nmod a;\n#[path = \"a.rs\"]\nmod b;\n//- src/a.rs\nmod c;\n//- src/a/c.rs\n//- src/c.rs\n";
     let tree = Tree::new(&format!("{MANIFEST}{drawn}"));
     let project = discover(&tree.options()).unwrap();
-    // Often: the order in which threads come by differs from run to run.
+    // Repeat many times, because thread scheduling differs from run to run.
     for _ in 0..200 {
         let expected =
             "src/a.rs:1 -> src/a/c.rs\nsrc/lib.rs:1 -> src/a.rs\nsrc/lib.rs:2 -> src/a.rs\n";

@@ -1,9 +1,9 @@
-//! What code says of its end: loops that can be left, and errors that nobody is told of.
+//! Analyses how code can end: which loops can be exited, and which errors go unreported.
 
 use crate::ir::{Block, Expr, ExprKind, MacroArgs, Name, StmtKind};
 use crate::walk::{blocks, in_block, parts};
 
-/// Operations of a channel: one that fails or yields nothing says that the other end has gone.
+/// Channel operations. If one fails or returns nothing, the other end has been dropped.
 const CHANNEL: [&str; 16] = [
     "recv",
     "recv_async",
@@ -23,7 +23,7 @@ const CHANNEL: [&str; 16] = [
     "unbounded_send",
 ];
 
-/// Methods that change what an error looks like, and tell nobody.
+/// Methods that convert an error without reporting it.
 const RESHAPES: [&str; 9] = [
     "map_err",
     "context",
@@ -36,13 +36,13 @@ const RESHAPES: [&str; 9] = [
     "into",
 ];
 
-/// Macros that write for people.
+/// Macros that log or print.
 const TELLS: [&str; 12] = [
     "error", "warn", "info", "debug", "trace", "event", "log", "println", "eprintln", "print",
     "eprint", "dbg",
 ];
 
-/// Macros that panic, always or where a condition fails.
+/// Macros that panic, either always or if a condition fails.
 const PANICS: [&str; 6] = [
     "panic",
     "assert",
@@ -52,14 +52,14 @@ const PANICS: [&str; 6] = [
     "unimplemented",
 ];
 
-/// What fails only where another thread has panicked before.
+/// Lock methods that fail only if another thread has panicked (poisoning).
 const OF_LOCKS: [&str; 6] = ["lock", "read", "write", "wait", "wait_while", "into_inner"];
 
 /// Macros that return an error.
 const FAILS: [&str; 2] = ["bail", "ensure"];
 
-/// Whether the body of a loop can leave it other than by a `break` of its own: it returns, goes on with an outer loop,
-/// ends the process, or panics once a channel is closed.
+/// Returns `true` if a loop body can exit the loop other than by its own `break`: it returns, jumps
+/// to an outer loop, exits the process, or panics once a channel is closed.
 pub(crate) fn leaves_loop(body: &Block, own: Option<&Name>) -> bool {
     in_block(body).into_iter().any(|expr| leaves(expr, own))
 }
@@ -76,18 +76,18 @@ fn leaves(expr: &Expr, own: Option<&Name>) -> bool {
             is_of_channel(receiver) || leaves(receiver, own)
         }
         ExprKind::Call { callee, .. } if ends_process(callee) => true,
-        // They run on their own.
+        // Async blocks and closures have their own control flow.
         ExprKind::Async { .. } | ExprKind::Closure(_) => false,
         _ => parts(expr).into_iter().any(|part| leaves(part, own)),
     }
 }
 
-/// Whether the body of a loop can leave it at all, so that a message can end it.
+/// Returns `true` if a loop body can exit the loop in any way, so that a message can end it.
 pub(super) fn ends_by_message(body: &Block) -> bool {
     leaves_loop(body, None) || in_block(body).into_iter().any(breaks)
 }
 
-/// Whether code holds a `break` of the loop around it.
+/// Returns `true` if `expr` contains a `break` of the enclosing loop.
 pub(super) fn breaks(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::Break { .. } => true,
@@ -97,7 +97,7 @@ pub(super) fn breaks(expr: &Expr) -> bool {
     }
 }
 
-/// Whether code panics where something that it is given is not as it expects.
+/// Returns `true` if `code` can panic on an unexpected value.
 pub(super) fn may_panic(code: &Expr) -> bool {
     match &code.kind {
         ExprKind::MethodCall {
@@ -115,7 +115,7 @@ fn is_one_of(name: Option<&Name>, names: &[&str]) -> bool {
     name.is_some_and(|name| names.contains(&name.as_str()))
 }
 
-/// `process::exit(1)`, `std::process::abort()`.
+/// Returns `true` for a callee that ends the process: `process::exit(1)`, `std::process::abort()`.
 fn ends_process(callee: &Expr) -> bool {
     let ExprKind::Path(path) = &callee.kind else {
         return false;
@@ -124,7 +124,8 @@ fn ends_process(callee: &Expr) -> bool {
         if module.name == "process" && is_one_of(Some(&last.name), &["exit", "abort"]))
 }
 
-/// `rx.recv().await`, `tx.send(value)`, with or without a change to its error.
+/// Returns `true` for a channel operation such as `rx.recv().await` or `tx.send(value)`, with or
+/// without an error conversion.
 fn is_of_channel(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::Await(base) => is_of_channel(base),
@@ -138,13 +139,14 @@ fn is_of_channel(expr: &Expr) -> bool {
     }
 }
 
-/// Whether code waits for the messages of a channel.
+/// Returns `true` if `code` receives from a channel.
 pub(super) fn receives(code: &Expr) -> bool {
     let is_it = matches!(&code.kind, ExprKind::MethodCall { method, .. } if CHANNEL[..6].contains(&method.as_str()));
     is_it || parts(code).into_iter().any(receives)
 }
 
-/// Whether code that yields a `Result` can end in an error that it has told nobody of.
+/// Returns `true` if `code`, which yields a `Result`, can end with an error that it has not
+/// reported.
 pub(super) fn loses_error(code: &Expr) -> bool {
     match &code.kind {
         ExprKind::Async { block, .. } => {
@@ -154,8 +156,8 @@ pub(super) fn loses_error(code: &Expr) -> bool {
     }
 }
 
-/// Whether code that yields a `Result` fails only where another end has gone: that of a channel, of a stream that it reads,
-/// or a process that it waits for.
+/// Returns `true` if `code`, which yields a `Result`, fails only when a peer is gone: the other end
+/// of a channel, a stream that it reads, or a process that it waits for.
 pub(super) fn ends_with_others(code: &Expr) -> bool {
     yields_ok(code) && fails_with_others(code)
 }
@@ -171,7 +173,8 @@ fn fails_with_others(code: &Expr) -> bool {
     parts(code).into_iter().all(fails_with_others)
 }
 
-/// `input.read(&mut buffer)`, `child.wait()`.
+/// Returns `true` for reading a stream or waiting for a process: `input.read(&mut buffer)`,
+/// `child.wait()`.
 fn is_of_stream(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::Await(base) => is_of_stream(base),
@@ -184,7 +187,7 @@ fn is_of_stream(expr: &Expr) -> bool {
     }
 }
 
-/// Whether the value of a block is `Ok(..)`, or a `return` of it is.
+/// Returns `true` if `code` is `Ok(..)`, or a block whose value is `Ok(..)`.
 pub(super) fn yields_ok(code: &Expr) -> bool {
     match &code.kind {
         ExprKind::Call { callee, .. } => {
@@ -195,7 +198,7 @@ pub(super) fn yields_ok(code: &Expr) -> bool {
     }
 }
 
-/// Whether a `?`, `return` or `bail!` on the way yields such an error.
+/// Returns `true` if a `?`, `return` or `bail!` in `expr` can return an unreported error.
 fn fails(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::Async { .. } | ExprKind::Closure(_) => false,
@@ -214,7 +217,7 @@ fn fails(expr: &Expr) -> bool {
     }
 }
 
-/// Whether the value of an expression can be such an error.
+/// Returns `true` if the value of `expr` can be an unreported error.
 fn yields_error(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::Call { callee, args } => match &callee.kind {
@@ -243,7 +246,8 @@ fn yields_error(expr: &Expr) -> bool {
     }
 }
 
-/// `{ error!("{e}"); Err(e) }` has told of it; `{ info!("started"); serve().await }` has not.
+/// Returns `true` if the block's value can be an unreported error. `{ error!("{e}"); Err(e) }`
+/// reports its error, but `{ info!("started"); serve().await }` does not.
 fn block_yields_error(block: &Block) -> bool {
     let Some(tail) = block.tail.as_deref() else {
         return false;
@@ -258,7 +262,8 @@ fn block_yields_error(block: &Block) -> bool {
     yields_error(tail) && !(is_known && has_told(block))
 }
 
-/// The code that a call is given to run: `runtime.block_on(async { .. })`, `cancelable(stop, async { .. })`.
+/// Returns the async block passed to a call: `runtime.block_on(async { .. })`,
+/// `cancelable(stop, async { .. })`.
 fn code_in(expr: &Expr) -> Option<&Expr> {
     match &expr.kind {
         ExprKind::Async { .. } => Some(expr),
@@ -271,7 +276,7 @@ fn code_in(expr: &Expr) -> Option<&Expr> {
     }
 }
 
-/// Whether a statement of a block writes for people.
+/// Returns `true` if a statement of `block` logs or prints.
 fn has_told(block: &Block) -> bool {
     block
         .stmts
@@ -283,12 +288,13 @@ fn is_telling(expr: &Expr) -> bool {
     matches!(&expr.kind, ExprKind::Macro(call) if is_one_of(call.path.last(), &TELLS))
 }
 
-/// `.inspect_err(|error| warn!("{error}"))`: a closure on the way writes for people.
+/// Returns `true` if a closure in a method chain reports the error:
+/// `.inspect_err(|error| warn!("{error}"))`.
 fn tells(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::Await(base) => tells(base),
         ExprKind::MethodCall { receiver, args, .. } => {
-            // A closure that does more than make the error tells somebody.
+            // A closure that does more than build the error is assumed to report it.
             let of_closure = |arg: &Expr| match &arg.kind {
                 ExprKind::Closure(def) => {
                     has_telling(&def.body)

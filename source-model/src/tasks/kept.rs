@@ -1,14 +1,17 @@
-//! Handles that an owner keeps in a field: whether anything ends the task when the owner goes.
+//! Analyses task handles stored in a field, to see if anything stops the task when their owner is
+//! dropped.
 
 use crate::ir::{Expr, ExprKind, FnDef, Item, ItemKind, Name, TypeRef};
 use crate::walk::parts;
 
-/// Whether a type keeps task handles in a field, and neither has a `Drop` nor a method that waits for them: dropping it
-/// only detaches the tasks. Its impls are looked for in the file that declares it.
+/// Returns `true` if the type stores task handles in a field but has neither a `Drop` impl nor a
+/// method that joins them, so that dropping it only detaches the tasks. Impls are only searched for
+/// in the file that declares the type.
 pub(super) fn detaches(items: &[Item], of_type: &str) -> bool {
     let mut fields = Vec::new();
     let mut methods = Vec::new();
     let mut has_drop = false;
+
     each_item(items, &mut |item| match &item.kind {
         ItemKind::Struct(def) if item.name == *of_type => {
             fields.extend(
@@ -28,10 +31,11 @@ pub(super) fn detaches(items: &[Item], of_type: &str) -> bool {
         }
         _ => {}
     });
+
     !fields.is_empty() && !has_drop && !methods.iter().any(|method| waits_for(method, &fields))
 }
 
-/// Whether a type keeps task handles in a field.
+/// Returns `true` if the type stores task handles in a field.
 pub(super) fn keeps_handles(items: &[Item], of_type: &str) -> bool {
     let mut keeps = false;
     each_item(items, &mut |item| match &item.kind {
@@ -43,7 +47,7 @@ pub(super) fn keeps_handles(items: &[Item], of_type: &str) -> bool {
     keeps
 }
 
-/// Whether a function gives the handle on to its caller.
+/// Returns `true` if the function returns a task handle to its caller.
 pub(super) fn returns_handle(function: &FnDef) -> bool {
     names_handle(&function.ret)
 }
@@ -76,7 +80,7 @@ fn names_handle(ty: &TypeRef) -> bool {
     }
 }
 
-/// Whether a method joins or awaits something, and names a field with handles.
+/// Returns `true` if the method joins or awaits something, and mentions one of the handle `fields`.
 fn waits_for(method: &FnDef, fields: &[Name]) -> bool {
     let Some(body) = &method.body else {
         return false;
@@ -96,7 +100,8 @@ fn waits_for(method: &FnDef, fields: &[Name]) -> bool {
     any_own(&code, &names_field) && any_own(&code, &waits)
 }
 
-/// Whether it holds of any expression that the function itself evaluates.
+/// Returns `true` if the predicate holds for any expression that the function itself evaluates,
+/// outside async blocks.
 fn any_own(expr: &Expr, holds: &dyn Fn(&Expr) -> bool) -> bool {
     let is_other = matches!(expr.kind, ExprKind::Async { .. });
     !is_other && (holds(expr) || parts(expr).into_iter().any(|part| any_own(part, holds)))

@@ -1,4 +1,5 @@
-//! What a task uses of its owner: the variables of others in its code, and channels that it keeps open itself.
+//! Finds the data that a task uses from its owner: captured variables, and channels that the task
+//! itself keeps open.
 
 use rustc_hash::FxHashSet;
 
@@ -6,7 +7,7 @@ use crate::ir::{Expr, ExprKind, Item, ItemKind, MacroArgs, Name, Pat, StmtKind, 
 use crate::tasks::endings::ends_by_message;
 use crate::walk::{blocks, parts};
 
-/// The variables that code uses and does not bind.
+/// Returns the variables that `code` uses but does not bind.
 pub(super) fn captured(code: &Expr) -> FxHashSet<Name> {
     let (mut used, mut bound) = (FxHashSet::default(), FxHashSet::default());
     collect(code, &mut used, &mut bound);
@@ -25,7 +26,7 @@ fn collect(expr: &Expr, used: &mut FxHashSet<Name>, bound: &mut FxHashSet<Name>)
                 used.insert(only.name);
             }
         }
-        // The name of a function is no variable.
+        // A called function's name is not a variable.
         ExprKind::Call { callee, args } if matches!(callee.kind, ExprKind::Path(_)) => {
             args.iter().for_each(|arg| collect(arg, used, bound));
             return;
@@ -43,6 +44,7 @@ fn collect(expr: &Expr, used: &mut FxHashSet<Name>, bound: &mut FxHashSet<Name>)
         },
         _ => {}
     }
+
     for block in blocks(expr) {
         for stmt in &block.stmts {
             if let StmtKind::Let(binding) = &stmt.kind {
@@ -50,12 +52,13 @@ fn collect(expr: &Expr, used: &mut FxHashSet<Name>, bound: &mut FxHashSet<Name>)
             }
         }
     }
+
     parts(expr)
         .into_iter()
         .for_each(|part| collect(part, used, bound));
 }
 
-/// Whether a written type is a number or the like: `u32`, `bool`.
+/// Returns `true` if `ty` looks like a primitive type, such as `u32` or `bool`.
 pub(super) fn is_plain(ty: &TypeRef) -> bool {
     let TypeRef::Path(path) = ty else {
         return false;
@@ -63,7 +66,7 @@ pub(super) fn is_plain(ty: &TypeRef) -> bool {
     path.segments.len() == 1 && path.segments[0].name.starts_with(char::is_lowercase)
 }
 
-/// Enters the names that a pattern binds.
+/// Adds the names that `pat` binds to `bound`.
 pub(crate) fn bind(pat: &Pat, bound: &mut FxHashSet<Name>) {
     match pat {
         Pat::Bind { name, sub, .. } => {
@@ -82,8 +85,8 @@ pub(crate) fn bind(pat: &Pat, bound: &mut FxHashSet<Name>) {
     }
 }
 
-/// The field of `self` whose messages a loop waits for: `for message in &self.inbox`,
-/// `while let Some(message) = self.inbox.recv().await`. No message ends the loop.
+/// Returns the field of `self` that a loop receives messages from, if no message can end that loop:
+/// `for message in &self.inbox`, `while let Some(message) = self.inbox.recv().await`.
 pub(super) fn read_field(expr: &Expr) -> Option<Name> {
     let read = match &expr.kind {
         ExprKind::For { body, .. } | ExprKind::While { body, .. } if ends_by_message(body) => None,
@@ -115,8 +118,9 @@ fn field_of_self(expr: &Expr) -> Option<Name> {
     }
 }
 
-/// Whether a type keeps the sender of the channel that it receives from in a field: both come from one call, and go into
-/// one value. As long as the value is there, the channel is open.
+/// Returns `true` if the type stores the sender of the channel whose receiver is in the field
+/// `receiver`. Both ends come from one call and go into one value, so the channel stays open as
+/// long as that value exists.
 pub(super) fn keeps_sender(items: &[Item], of_type: &str, receiver: &Name) -> bool {
     let is_receiver = |ty: &TypeRef| matches!(ty, TypeRef::Path(path) if path.segments.last().is_some_and(|last| last.name.ends_with("Receiver")));
     let declares = any_item(items, &mut |item| match &item.kind {
@@ -156,7 +160,7 @@ fn any_item(items: &[Item], holds: &mut dyn FnMut(&Item) -> bool) -> bool {
     })
 }
 
-/// `let (tx, rx) = channel();`: the names of both ends.
+/// Collects the names of both ends from each `let (tx, rx) = channel();`.
 fn channels(code: &Expr, ends: &mut Vec<(Name, Name)>) {
     for stmt in blocks(code).into_iter().flat_map(|block| &block.stmts) {
         if let StmtKind::Let(binding) = &stmt.kind
@@ -174,7 +178,8 @@ fn channels(code: &Expr, ends: &mut Vec<(Name, Name)>) {
         .for_each(|part| channels(part, ends));
 }
 
-/// Whether a literal of the type gets both ends of one channel, the receiver for that field.
+/// Returns `true` if a struct literal of the type receives both ends of one channel, with the
+/// receiving end in the field `receiver`.
 fn makes_both(expr: &Expr, of_type: &str, receiver: &Name, ends: &[(Name, Name)]) -> bool {
     if let ExprKind::Struct { path, fields, .. } = &expr.kind
         && path
@@ -198,6 +203,7 @@ fn makes_both(expr: &Expr, of_type: &str, receiver: &Name, ends: &[(Name, Name)]
             return true;
         }
     }
+
     parts(expr)
         .into_iter()
         .any(|part| makes_both(part, of_type, receiver, ends))

@@ -1,25 +1,25 @@
-//! Branches: bodies that one task runs by turns, as those of a `join!`.
+//! Branches: bodies that one task interleaves, such as the futures of a `join!`.
 
 use rustc_hash::FxHashMap as HashMap;
 
 use crate::facts::{Body, Branch, PointKind};
 use crate::workspace::Workspace;
 
-/// Ways kept for one body.
+/// The maximum number of branches recorded for one body.
 const MAX_WAYS: usize = 8;
 
-/// The branches that bodies run in.
+/// The join branches that each body runs in.
 #[derive(Debug, Default)]
 pub(crate) struct Branches {
     ways: HashMap<usize, Vec<Way>>,
 }
 
-/// A branch, and the position of the body that joins it with others.
+/// The position of the body that contains a join, and one branch of that join.
 type Way = (usize, Branch);
 
 impl Branches {
-    /// Carries each branch to all that it runs, by `callees`. Those that `comes_first` holds of are kept where there are
-    /// too many.
+    /// Propagates each branch along `callees` to all bodies that it runs. If a body has too many
+    /// branches, the joins that satisfy `comes_first` are preferred.
     pub(crate) fn of(
         workspace: &Workspace,
         callees: &[Vec<usize>],
@@ -34,8 +34,9 @@ impl Branches {
             .enumerate()
             .flat_map(of_body)
             .collect();
-        // The last one is taken first.
+        // The list is used as a stack, so preferred joins are sorted last.
         open.sort_by_key(|(_, (joins, _))| comes_first(*joins));
+
         let mut branches = Branches::default();
         while let Some((at, way)) = open.pop() {
             let ways = branches.ways.entry(at).or_default();
@@ -53,7 +54,7 @@ impl Branches {
         branches
     }
 
-    /// Whether two bodies, by their positions, run in two branches of one join.
+    /// Returns `true` if the bodies at the two positions run in different branches of one join.
     pub(crate) fn are_joined(&self, first: usize, second: usize) -> bool {
         let ways = |at| self.ways.get(&at).into_iter().flatten();
         ways(first).any(|(joins, one)| {
@@ -62,7 +63,7 @@ impl Branches {
     }
 }
 
-/// The bodies that a body runs as branches, by their positions.
+/// Returns the positions of the bodies that `body` runs as join branches.
 fn branches<'a>(
     workspace: &'a Workspace,
     body: &'a Body,

@@ -1,4 +1,4 @@
-//! Clones: types whose values have copies, each of which may go to a thread of its own.
+//! Finds the types that can be cloned. Each clone may be moved to a different thread.
 
 use rustc_hash::FxHashSet as HashSet;
 
@@ -7,13 +7,13 @@ use crate::ir::Name;
 use crate::workspace::Workspace;
 
 impl Workspace {
-    /// True if values of a type, by its path, can be cloned.
+    /// Returns `true` if the type with the path `ty` can be cloned.
     pub(crate) fn can_be_cloned(&self, ty: Name) -> bool {
         self.threads.clones.contains(&ty)
     }
 }
 
-/// The paths of the types that derive or implement `Clone`.
+/// Returns the paths of the types that derive or implement `Clone`.
 pub(super) fn clonable(index: &Index) -> HashSet<Name> {
     let is_clone = |data: &&ImplData| data.trait_name().is_some_and(|name| name == "Clone");
     let written = index

@@ -1,4 +1,5 @@
-//! What declarations say about sharing: exclusive receivers, fields that point to something, locks that only read.
+//! Derives facts about sharing from declarations: exclusive receivers, pointer fields and read-only
+//! lock types.
 
 use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
 
@@ -10,31 +11,32 @@ use crate::threads::Exclusive;
 use crate::threads::parts::Parts;
 use crate::types::TypeId;
 
-/// What declarations say about sharing.
+/// The facts about sharing that follow from declarations alone.
 #[derive(Debug, Default)]
 pub(crate) struct Declared {
-    /// Functions with `&mut self`, and the type of that.
+    /// The functions that take `&mut self`, each with its receiver type.
     exclusive: HashMap<u32, Name>,
-    /// Fields that point to what others may point to as well, by their type.
+    /// The fields that are pointers to possibly shared data, as (type, field).
     pointers: HashSet<(Name, Name)>,
-    /// The names of such fields, and of those that may hold anything.
+    /// The names of all pointer fields, and of the generic fields, which may hold anything.
     pointer_names: HashSet<Name>,
-    /// Fields of which a type parameter says what they are.
+    /// The fields whose type is a type parameter.
     open: HashSet<(Name, Name)>,
-    /// Types of locks without an exclusive operation.
+    /// The lock types that have no exclusive operation.
     readers: HashSet<Name>,
-    /// How methods get their object.
+    /// The receiver kind of each method.
     receivers: HashMap<u32, Receiver>,
-    /// Functions that a trait declares: others may call them through it.
+    /// The functions that belong to a trait or a trait impl, which external code may call through
+    /// the trait.
     of_traits: HashSet<u32>,
     pointing: Pointers,
     parts: Parts,
 }
 
-/// How a method gets its object.
+/// The way in which a method takes its receiver.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Receiver {
-    /// `self`, which is no pointer.
+    /// `self` by value, where the type is not a pointer.
     Owned,
     /// `&self`
     Lent,
@@ -48,6 +50,7 @@ impl Declared {
             readers: readers(index),
             ..Declared::default()
         };
+
         for body in bodies.iter().filter(|body| body.id.part == 0) {
             let data = &index.fns[body.id.function as usize];
             if data.def.self_param.as_ref().is_some_and(is_exclusive) {
@@ -56,6 +59,7 @@ impl Declared {
                     .extend(receiver_type(index, data.owner).map(|ty| (body.id.function, ty)));
             }
         }
+
         let pointers = Pointers::of(index);
         for function in bodies
             .iter()
@@ -75,6 +79,7 @@ impl Declared {
                 declared.of_traits.insert(function);
             }
         }
+
         for (at, data) in index.types.iter().enumerate() {
             if index.is_model_type(TypeId(crate::index::position(at))) {
                 continue;
@@ -95,6 +100,7 @@ impl Declared {
                 declared.pointer_names.insert(field.name);
             }
         }
+
         Declared {
             pointing: pointers,
             parts: Parts::of(index),
@@ -102,42 +108,42 @@ impl Declared {
         }
     }
 
-    /// Whether a function is a method.
+    /// Returns `true` if the function is a method.
     pub(crate) fn has_receiver(&self, function: u32) -> bool {
         self.receivers.contains_key(&function)
     }
 
-    /// Whether a method takes its object by value.
+    /// Returns `true` if the method takes `self` by value.
     pub(crate) fn owns_receiver(&self, function: u32) -> bool {
         self.receivers.get(&function) == Some(&Receiver::Owned)
     }
 
-    /// Whether a method takes its object as `&self`.
+    /// Returns `true` if the method takes `&self`.
     pub(crate) fn lends_receiver(&self, function: u32) -> bool {
         self.receivers.get(&function) == Some(&Receiver::Lent)
     }
 
-    /// Whether a trait declares a function.
+    /// Returns `true` if the function belongs to a trait or a trait impl.
     pub(crate) fn is_of_trait(&self, function: u32) -> bool {
         self.of_traits.contains(&function)
     }
 
-    /// Whether a value of a type leads on to what it does not own.
+    /// Returns `true` if a value of type `ty` points to data that it does not exclusively own.
     pub(crate) fn leads_on(&self, ty: &TypeRef) -> bool {
         self.pointing.lead_on(ty)
     }
 
-    /// Whether a value of a type can be a part of one of another type.
+    /// Returns `true` if a value of type `outer` can contain a value of type `inner`.
     pub(crate) fn can_own(&self, outer: Name, inner: Name) -> bool {
         self.parts.can_own(outer, inner)
     }
 
-    /// The type of the receiver, if the function takes it as `&mut self`.
+    /// Returns the receiver's type if the function takes `&mut self`.
     pub(crate) fn exclusive_receiver(&self, function: u32) -> Option<Name> {
         self.exclusive.get(&function).copied()
     }
 
-    /// The exclusive receiver through which a body reaches a lock, if it does.
+    /// Returns the exclusive receiver through which `body` reaches `lock`, if there is one.
     pub(crate) fn exclusive(&self, body: BodyId, lock: &LockRef) -> Option<Exclusive> {
         let path = lock.path.as_ref()?;
         let Root::Param {
@@ -148,7 +154,9 @@ impl Declared {
         else {
             return None;
         };
-        // Branches of a `join!` share what the function borrows exclusively.
+
+        // The branches of a `join!` share the function's exclusive borrow, so only its own body
+        // counts.
         let own = BodyId {
             function: declares.function,
             part: 0,
@@ -156,6 +164,7 @@ impl Declared {
         if *declares != own || body != own {
             return None;
         }
+
         let of = self.exclusive_receiver(own.function)?;
         let points = |at: usize, field: &Name| match at {
             0 => self.points(of, *field) || self.open.contains(&(of, *field)),
@@ -170,13 +179,14 @@ impl Declared {
                 Projection::Guarded | Projection::Element => true,
                 _ => false,
             });
+
         Some(Exclusive {
             of,
             is_part: is_part && !self.is_pointed_to(&lock.class),
         })
     }
 
-    /// Whether a lock is behind a pointer in the field that is its class.
+    /// Returns `true` if the class's field holds the lock behind a pointer.
     pub(crate) fn is_pointed_to(&self, class: &LockClass) -> bool {
         match class {
             LockClass::Field { owner, field } => self.points(*owner, *field),
@@ -186,12 +196,12 @@ impl Declared {
         }
     }
 
-    /// Whether a field points to something.
+    /// Returns `true` if `field` of `owner` is a pointer to possibly shared data.
     pub(crate) fn points(&self, owner: Name, field: Name) -> bool {
         self.pointers.contains(&(owner, field))
     }
 
-    /// Whether any field of that name does.
+    /// Returns `true` if any field with this name may be a pointer to shared data.
     pub(crate) fn may_point(&self, field: Name) -> bool {
         self.pointer_names.contains(&field)
     }
@@ -201,7 +211,7 @@ impl Declared {
     }
 }
 
-/// `&mut self` and `self: Pin<&mut Self>`.
+/// Returns `true` for `&mut self` and `self: Pin<&mut Self>`.
 fn is_exclusive(receiver: &SelfParam) -> bool {
     let is_pinned = || match &receiver.ty {
         Some(TypeRef::Path(path)) => path
@@ -267,7 +277,7 @@ fn alias_name(index: &Index, alias: u32) -> Option<Name> {
         .map(|(name, _)| *name)
 }
 
-/// Names of types whose values share what they point to, and of locks, which own what is within.
+/// The names of the shared pointer types, and of the lock types, which own their contents.
 #[derive(Debug, Default)]
 struct Pointers {
     pointers: HashSet<Name>,
@@ -294,6 +304,7 @@ impl Pointers {
             .map(|(_, data)| last(data))
             .collect();
         let mut all = Pointers { pointers, locks };
+
         let aliases = index
             .aliases
             .iter()
@@ -306,7 +317,7 @@ impl Pointers {
         all
     }
 
-    /// Whether a value of the type leads on to what it does not own.
+    /// Returns `true` if a value of type `ty` points to data that it does not exclusively own.
     fn lead_on(&self, ty: &TypeRef) -> bool {
         match ty {
             TypeRef::Ref(_) => true,

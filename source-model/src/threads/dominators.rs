@@ -1,4 +1,4 @@
-//! Dominators: near callers that every call path to a body passes through.
+//! Dominators: the nearby callers that every call path to a body passes through.
 
 use std::sync::Arc;
 
@@ -9,15 +9,17 @@ use crate::locks::BodyId;
 use crate::threads::roots::ThreadRoot;
 use crate::workspace::Workspace;
 
-/// Calls between a dominator and the body. One further up is a server's dispatcher as a rule, which many threads run.
+/// The maximum number of calls between a dominator and the body. A more distant dominator is
+/// usually a server's dispatcher, which many threads run.
 const MAX_CALLS: usize = 4;
-/// Bodies looked at above one body.
+/// The maximum number of transitive callers examined for one body.
 const MAX_BODIES: usize = 64;
 
 impl Workspace {
-    /// True if one function is, or leads to, both bodies on its own thread, and nobody comes to either past it. They meet only
-    /// if that function runs twice at once. One that only outside code calls, or that is spawned in a loop, does
-    /// not count: any number of threads run it.
+    /// Returns `true` if one function dominates both bodies: every call path to either passes
+    /// through it, on the same thread. The bodies can then only overlap if that function runs twice
+    /// concurrently. A function that only external code calls, or that is spawned in a loop, does
+    /// not count, because any number of threads may run it.
     #[must_use]
     pub fn have_common_dominator(&self, first: BodyId, second: BodyId) -> bool {
         if !self.asks_for(Condition::Threads) || self.are_joined(first, second) {
@@ -33,10 +35,10 @@ impl Workspace {
         })
     }
 
-    /// The body and its near dominators, innermost first.
+    /// Returns the body and its nearby dominators, innermost first.
     fn dominators(&self, body: BodyId) -> Arc<[BodyId]> {
         self.threads.dominators.get(body, || {
-            // A dominator lies on every path, so on the first one too.
+            // A dominator lies on every call path, so it is enough to check the first path.
             let path = std::iter::successors(Some(body), |below| {
                 self.callers_of(*below).find(|up| up != below)
             });
@@ -61,7 +63,7 @@ impl Workspace {
         true
     }
 
-    /// True if a thread of control may begin at a body.
+    /// Returns `true` if a thread of control may start at `body`.
     fn is_entry(&self, body: BodyId) -> bool {
         self.callers_of(body).all(|caller| caller == body)
             || self.is_spawned(body)

@@ -1,4 +1,5 @@
-//! Making: code that only runs while an object is made, before a thread is started that could have it.
+//! Finds code that only runs while an object is being constructed, before any thread that could
+//! access the object is spawned.
 
 use std::sync::Arc;
 
@@ -14,27 +15,28 @@ use crate::span::Span;
 use crate::threads::roots::ThreadRoot;
 use crate::workspace::Workspace;
 
-/// Bodies looked at on the ways up from a place.
+/// The maximum number of bodies examined on the call paths up from one location.
 const MAX_BODIES: usize = 64;
 
-/// Who makes objects of each type, and who starts threads, by position.
+/// The bodies that construct each type and the bodies that spawn threads, by position.
 #[derive(Debug)]
 pub(super) struct Making {
-    /// The bodies that come to something.
+    /// The bodies that reach each construction or spawn, memoized.
     callers: Memo<Asked, Arc<HashSet<usize>>>,
-    /// True for a body that only the makers of a type run, or `main` before it starts a thread.
+    /// `true` for a body that is only run by the constructors of a type, or by `main` before it
+    /// spawns a thread.
     only_makers: Memo<(BodyId, Option<Name>), bool>,
     starts_threads: HashSet<usize>,
-    /// Who starts each thread.
+    /// The bodies that spawn each thread.
     starters: HashMap<BodyId, Vec<usize>>,
 }
 
-/// What bodies may come to.
+/// An event whose transitive callers are looked up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Asked {
     /// A struct expression of a type.
     Object(Name),
-    /// The start of a thread, by its body.
+    /// The spawn of a thread, identified by the thread's body.
     Thread(BodyId),
 }
 
@@ -50,6 +52,7 @@ impl Making {
         };
         let direct = bodies.iter().enumerate().filter(|(_, body)| starts(body));
         let starts_threads = workspace.and_callers(direct.map(|(at, _)| at).collect());
+
         let mut starters: HashMap<BodyId, Vec<usize>> = HashMap::default();
         for (at, body) in bodies.iter().enumerate() {
             for point in &body.points {
@@ -61,6 +64,7 @@ impl Making {
                 }
             }
         }
+
         Making {
             callers: Memo::default(),
             only_makers: Memo::default(),
@@ -71,8 +75,9 @@ impl Making {
 }
 
 impl Workspace {
-    /// Whether a body uses a lock at a place only while the object that has it is made: each way there begins in a function
-    /// that makes such an object and has started no thread since. For a static that is the `main` of a program.
+    /// Returns `true` if `body` uses the lock at `at` only while the lock's owner is being
+    /// constructed: every call path to it starts in a function that has created such an object and
+    /// spawned no thread since. For a static, that function must be a program's `main`.
     #[must_use]
     pub fn is_in_making(&self, body: BodyId, at: Span, class: &LockClass) -> bool {
         let owner = match class {
@@ -98,8 +103,8 @@ impl Workspace {
         })
     }
 
-    /// Whether a body only runs before a thread is started: each way there begins in a function that starts it later, or in
-    /// that thread itself.
+    /// Returns `true` if `body` only runs before `thread` is spawned: every call path to it starts
+    /// in a function that spawns the thread later, or in that thread itself.
     pub(super) fn is_before(&self, body: BodyId, thread: BodyId) -> bool {
         let starts = |point: &Point| matches!(&point.kind, PointKind::Spawn(spawn) if spawn.body == Some(thread));
         if !self.is_started_once(thread) {
@@ -114,7 +119,8 @@ impl Workspace {
         })
     }
 
-    /// Whether one place starts a thread, in a function that at most one place calls.
+    /// Returns `true` if `thread` is spawned at a single location, in a function with at most one
+    /// call site.
     fn is_started_once(&self, thread: BodyId) -> bool {
         let [starter] = self
             .making()
@@ -133,7 +139,8 @@ impl Workspace {
         points.filter(|point| calls(point)).count() <= 1
     }
 
-    /// Whether each way up from a body leads to a call, by its function and position there, of which `begins` holds.
+    /// Returns `true` if every call path up from `body` reaches a call that satisfies `begins`,
+    /// which receives the caller and the call's position in it.
     fn each_way_begins(&self, body: BodyId, begins: impl Fn(BodyId, usize) -> bool) -> bool {
         let mut seen: HashSet<BodyId> = HashSet::default();
         let mut open = vec![body];
@@ -159,7 +166,8 @@ impl Workspace {
         true
     }
 
-    /// Whether a thread may begin at a point that acquires something.
+    /// Returns `true` if `point` may start a thread: it is a spawn, or passes code that acquires a
+    /// lock to an external function.
     fn starts_thread(&self, point: &Point) -> bool {
         match &point.kind {
             PointKind::Spawn(_) => true,
@@ -171,7 +179,7 @@ impl Workspace {
         }
     }
 
-    /// Whether a call may run one of some bodies, by position.
+    /// Returns `true` if `point` is a call that may run one of `bodies`, given by position.
     fn comes_to(&self, point: &Point, bodies: &HashSet<usize>) -> bool {
         match &point.kind {
             PointKind::Call(call) => call
@@ -182,7 +190,8 @@ impl Workspace {
         }
     }
 
-    /// Whether a function has made an object of its own when it comes to one of its points, and started no thread since.
+    /// Returns `true` if, on reaching the point `at`, the function has created its object and has
+    /// spawned no thread since.
     fn makes_before(&self, body: BodyId, at: usize, makers: Option<&HashSet<usize>>) -> bool {
         let points = &self.body(body).points;
         let made_at = match makers {
@@ -203,17 +212,18 @@ impl Workspace {
         made_at.is_some_and(|made_at| !points[made_at..=at].iter().any(starts))
     }
 
-    /// Whether a body is the `main` of a program.
+    /// Returns `true` if `body` is the `main` function of a program.
     fn is_main(&self, body: BodyId) -> bool {
         let roots = self.roots().of_body(self.position(body));
         body.part == 0 && matches!(roots, [ThreadRoot::Main(main)] if *main == self.body(body).item)
     }
 
-    /// Whether a function returns a new object of its own type, and is given none of them.
+    /// Returns `true` if the function returns its own type and takes no value of that type.
     fn is_constructor(&self, body: BodyId) -> bool {
         if body.part != 0 || self.threads.declared.has_receiver(body.function) {
             return false;
         }
+
         let owner = self
             .body(body)
             .item
@@ -225,6 +235,7 @@ impl Workspace {
         let Some(def) = self.function_of(body) else {
             return false;
         };
+
         let (mut returned, mut given) = (Vec::new(), Vec::new());
         names_in(&def.ret, &mut returned);
         for param in &def.params {
@@ -235,10 +246,11 @@ impl Workspace {
             };
             names_in(lent, &mut given);
         }
+
         returned.iter().any(is_own) && !given.iter().any(is_own)
     }
 
-    /// The positions of all bodies that come to something.
+    /// Returns the positions of all bodies that reach the given construction or spawn.
     fn all_who_come_to(&self, asked: Asked) -> Arc<HashSet<usize>> {
         let making = self.making();
         making.callers.get(asked, || {
@@ -255,7 +267,8 @@ impl Workspace {
         self.threads.making.get_or_init(|| Making::of(self))
     }
 
-    /// Some bodies, and all that come to them on their own thread, by position.
+    /// Returns the positions of the given bodies and of their transitive callers on the same
+    /// thread.
     fn and_callers(&self, mut open: Vec<usize>) -> HashSet<usize> {
         let mut found: HashSet<usize> = HashSet::default();
         while let Some(at) = open.pop() {

@@ -1,4 +1,4 @@
-//! Parts: which types own values of which others, behind no pointer that may have further owners.
+//! Computes which types own values of which other types, without a shared pointer in between.
 
 use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
 
@@ -7,10 +7,11 @@ use crate::infer::TypeScope;
 use crate::ir::Name;
 use crate::types::{Ty, TypeId};
 
-/// Parts of parts are followed this far.
+/// The maximum depth to which nested parts are followed.
 const MAX_DEPTH: usize = 4;
 
-/// The types and traits in the fields of each type, and the types behind each trait, by path.
+/// Maps each type to the types and traits in its fields, and each trait to its implementing types,
+/// all by path.
 #[derive(Debug, Default)]
 pub(super) struct Parts {
     parts: HashMap<Name, Vec<Name>>,
@@ -32,6 +33,7 @@ impl Parts {
                 parts.entry(data.path).or_default().extend(own);
             }
         }
+
         for data in &index.impls {
             if let (Some(of), Some(ty)) = (data.of_trait, data.self_type)
                 && !index.is_model_type(ty)
@@ -42,10 +44,11 @@ impl Parts {
                     .push(index.type_data(ty).path);
             }
         }
+
         Parts { parts }
     }
 
-    /// Whether a value of a type can be a part of one of another type.
+    /// Returns `true` if a value of type `outer` can contain a value of type `inner`.
     pub(super) fn can_own(&self, outer: Name, inner: Name) -> bool {
         let mut seen = HashSet::from_iter([outer]);
         let mut level = vec![outer];

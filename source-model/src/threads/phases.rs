@@ -1,4 +1,5 @@
-//! Phases: code that is over before a signal is given, for which others wait before they go on.
+//! Phases: code that finishes before a signal is sent, which other tasks wait for before they
+//! continue.
 
 use std::collections::BTreeSet;
 
@@ -6,14 +7,14 @@ use crate::facts::{Body, BodyKind, Point, PointKind};
 use crate::locks::LockClass;
 use crate::workspace::Workspace;
 
-/// Callers followed upwards from a body.
+/// The maximum number of caller levels followed up from a body.
 const MAX_DEPTH: u32 = 4;
 
-/// Which bodies are over before a signal, by position.
+/// For each body, by position, whether it finishes before a signal is sent.
 #[derive(Debug)]
 pub(super) struct Phases(Vec<bool>);
 
-/// The kind of signal that each body gives or looks at first itself, by position.
+/// For each body, by position, the kind of the first signal that it sends or checks directly.
 type Signals = [Option<&'static str>];
 
 impl Phases {
@@ -29,7 +30,8 @@ impl Phases {
                 .any(|point| workspace.signal(point, &own).is_some())
         };
         let signals: Vec<bool> = bodies.iter().map(signals).collect();
-        // Those who run a body and give no signal afterwards, unless nobody runs it.
+
+        // The callers of a body that send no signal afterwards, or `None` if it has no callers.
         let silent = |at: usize| {
             let callers = workspace.roots().callers(at);
             let gives = |caller: usize| {
@@ -42,6 +44,7 @@ impl Phases {
             (!callers.is_empty()).then(|| silent.collect())
         };
         let silent: Vec<Option<Vec<usize>>> = (0..bodies.len()).map(silent).collect();
+
         let mut ends_before = vec![false; bodies.len()];
         for _ in 0..MAX_DEPTH {
             let ends = |silent: &Option<Vec<usize>>| {
@@ -51,19 +54,21 @@ impl Phases {
             };
             ends_before = silent.iter().map(ends).collect();
         }
+
         Phases(ends_before)
     }
 }
 
 impl Workspace {
-    /// Whether one of two bodies, by their positions, is over before a signal and the other one is not: a type that has a
-    /// method which only awaits that signal has one for whoever comes after.
+    /// Returns `true` if exactly one of the bodies at these positions finishes before a signal. A
+    /// method that only awaits that signal suggests that the other body is meant to run afterwards.
     pub(crate) fn are_phases(&self, first: usize, second: usize) -> bool {
         let Phases(ends_before) = self.threads.phases.get_or_init(|| Phases::of(self));
         ends_before[first] != ends_before[second]
     }
 
-    /// Whether a body, when it has called another, gives a signal that a method of its type only awaits.
+    /// Returns `true` if, after calling `callee`, `caller` sends a signal for which its type has a
+    /// method that only awaits it.
     fn signals_after(&self, caller: usize, callee: usize, own: &Signals) -> bool {
         let (body, callee) = (&self.bodies[caller], self.bodies[callee].id);
         let calls = |point: &Point| matches!(&point.kind, PointKind::Call(call) if call.targets.contains(&callee));
@@ -83,7 +88,8 @@ impl Workspace {
             .any(|method| self.awaits_only(method, &signals, &flags, own))
     }
 
-    /// Whether an `async fn` waits once, and does nothing else but to look at the signal or the flag that goes with it.
+    /// Returns `true` if `body` is an `async fn` that waits once, and otherwise only checks the
+    /// signal or its associated flag.
     fn awaits_only(
         &self,
         body: &Body,
@@ -105,7 +111,8 @@ impl Workspace {
             && touched.iter().all(|is_about_it| *is_about_it)
     }
 
-    /// The kind of signal that a point gives or looks at, itself or in a function that it calls.
+    /// Returns the kind of signal that `point` sends or checks, directly or in the function that it
+    /// calls.
     fn signal(&self, point: &Point, own: &Signals) -> Option<&'static str> {
         let PointKind::Call(call) = &point.kind else {
             return signal_at(point);
@@ -118,7 +125,7 @@ impl Workspace {
         })
     }
 
-    /// The functions of a type.
+    /// Returns the bodies of the functions of the type `owner`.
     fn methods<'a>(&'a self, owner: &'a str) -> impl Iterator<Item = &'a Body> {
         let functions = self.functions();
         let start = functions.partition_point(|function| &*function.path < owner);
@@ -130,7 +137,7 @@ impl Workspace {
     }
 }
 
-/// Library types and modules that are there to tell others that something is done.
+/// Library types and modules used to notify other tasks that something has finished.
 const SIGNALS: [&str; 6] = [
     "event_listener::",
     "std::sync::Barrier",
@@ -146,7 +153,7 @@ fn signal_at(point: &Point) -> Option<&'static str> {
         PointKind::Call(call) => call.path?,
         _ => return None,
     };
-    // Methods of a type are `tokio::sync::<Notify>::notified`.
+    // Method paths have the form `tokio::sync::<Notify>::notified`.
     let is_of = |signal: &&str| {
         let mut path = path.bytes().filter(|byte| !b"<>".contains(byte));
         signal.bytes().all(|byte| path.next() == Some(byte))

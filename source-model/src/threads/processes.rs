@@ -1,18 +1,18 @@
-//! Processes: which crates can be parts of one program, and so meet in one run.
+//! Determines which crates can be linked into one program, and so can run in the same process.
 
 use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
 
 use crate::ir::Name;
 use crate::project::{Package, TargetKind};
 
-/// The processes that each crate can be a part of.
+/// The processes that each crate can be part of.
 #[derive(Debug, Default)]
 pub(crate) struct Processes {
     by_crate: HashMap<Name, ProcessSet>,
     all: ProcessSet,
 }
 
-/// A set of processes, a bit for each.
+/// A bit set of processes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ProcessSet(Vec<u64>);
 
@@ -25,7 +25,7 @@ impl ProcessSet {
         self.0[word] |= 1 << bit;
     }
 
-    /// Whether any process is in both sets.
+    /// Returns `true` if the two sets have a process in common.
     pub(crate) fn meets(&self, other: &ProcessSet) -> bool {
         self.0
             .iter()
@@ -33,7 +33,7 @@ impl ProcessSet {
             .any(|(own, other)| own & other != 0)
     }
 
-    /// Adds the processes of another set; says whether there are more now.
+    /// Adds the processes of `other`. Returns `true` if the set grew.
     pub(crate) fn extend(&mut self, other: &ProcessSet) -> bool {
         if self.0.len() < other.0.len() {
             self.0.resize(other.0.len(), 0);
@@ -48,13 +48,15 @@ impl ProcessSet {
 }
 
 impl Processes {
-    /// Every binary, test, bench and example is a process with all libraries below it. Somebody else's program may have all
-    /// libraries that others can depend on, and so may it have those that no program here has.
+    /// Computes the processes. Each binary, test, bench and example forms one, with the libraries
+    /// that it depends on. Two more represent external programs: one with all libraries that others
+    /// can depend on, and one with the libraries that no workspace binary uses.
     pub(crate) fn of(packages: &[Package]) -> Processes {
         let by_library = packages
             .iter()
             .filter_map(|package| Some((package.library()?, package)))
             .collect();
+
         let mut processes: Vec<HashSet<Name>> = Vec::new();
         let mut in_programs: HashSet<Name> = HashSet::default();
         for package in packages {
@@ -77,6 +79,7 @@ impl Processes {
                     .collect()
             }));
         }
+
         processes.push(below(
             &by_library,
             packages
@@ -93,6 +96,7 @@ impl Processes {
             &by_library,
             packages.iter().filter(is_apart).collect(),
         ));
+
         let mut found = Processes::default();
         for (at, crates) in processes.iter().enumerate() {
             found.all.add(at);
@@ -103,7 +107,8 @@ impl Processes {
         found
     }
 
-    /// The processes that an item can be a part of, by its path: all if its crate is not known.
+    /// Returns the processes that the item at `path` can be part of, or all processes if its crate
+    /// is unknown.
     pub(crate) fn of_item(&self, path: &str) -> &ProcessSet {
         let name = path.split("::").next().and_then(Name::find);
         name.and_then(|name| self.by_crate.get(&name))
@@ -111,7 +116,7 @@ impl Processes {
     }
 }
 
-/// The libraries of some packages and of all that they depend on.
+/// Returns the libraries of the given packages and of their transitive dependencies.
 fn below<'a>(by_library: &HashMap<&str, &'a Package>, mut open: Vec<&'a Package>) -> HashSet<Name> {
     let mut seen: HashSet<&str> = HashSet::default();
     let mut libraries: HashSet<Name> = HashSet::default();

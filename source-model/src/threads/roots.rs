@@ -1,4 +1,5 @@
-//! Roots: where threads begin, and from which of them each body is reached.
+//! Finds the roots at which threads of control start, and the roots from which each body is
+//! reached.
 
 use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
 
@@ -11,23 +12,26 @@ use crate::threads::branches::Branches;
 use crate::threads::processes::{ProcessSet, Processes};
 use crate::workspace::Workspace;
 
-/// Roots kept for one body. Of others only the processes are known that they run in.
+/// The maximum number of roots stored for one body. For further roots only their processes are
+/// recorded.
 const MAX_ROOTS: usize = 4;
 
-/// Where a thread of control begins.
+/// The start of a thread of control.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum ThreadRoot {
     /// The `main` of a program, by its path.
     Main(Name),
-    /// A function of a program that starts no thread, which only code from outside can call: on the first thread, as a rule.
+    /// A function that only external code can call, in a program that spawns no thread. It usually
+    /// runs on the main thread.
     First(BodyId),
     /// A test.
     Test(BodyId),
     /// A body that is spawned.
     Spawned(BodyId),
-    /// Functions that take a type as `&mut self`, and that others call: one after the other on each object.
+    /// The externally called functions that take a type as `&mut self`. They run one at a time on
+    /// each object.
     Receiver(Name),
-    /// A function that others call.
+    /// A function that is only called from outside the workspace.
     Function(BodyId),
 }
 
@@ -36,16 +40,16 @@ pub(crate) enum ThreadRoot {
 struct Reached {
     roots: Vec<ThreadRoot>,
     others: Option<Box<Others>>,
-    /// Something outside of the workspace may run it, on any thread.
+    /// `true` if code outside the workspace may run the body, on any thread.
     is_handed: bool,
 }
 
-/// The processes of roots that are not kept one by one.
+/// The processes of the roots that are not stored individually.
 #[derive(Clone, Debug, Default)]
 struct Others {
-    /// Of a `main` or a test, which nothing runs beside but what is spawned.
+    /// The processes of `main` and test roots, which run concurrently only with spawned bodies.
     first: ProcessSet,
-    /// Of all others.
+    /// The processes of all other roots.
     beside: ProcessSet,
 }
 
@@ -55,20 +59,21 @@ pub(crate) struct Roots {
     processes: Processes,
     /// The spawned bodies that are threads, not tasks.
     threads: HashSet<BodyId>,
-    /// The bodies that something outside is given to run.
+    /// The bodies that are passed to external code to run.
     handed: HashSet<BodyId>,
-    /// The functions of the bodies that are roots.
+    /// The path of the function that contains each root body.
     items: HashMap<BodyId, Name>,
     reached: Vec<Reached>,
-    /// Who runs a body on his own thread, outside tests.
+    /// The non-test callers of each body that run it on their own thread.
     callers: Vec<Vec<u32>>,
-    /// The bodies that run in a loop, or are run by what does.
+    /// The bodies that run in a loop, directly or through their callers.
     repeated: HashSet<BodyId>,
     branches: Branches,
 }
 
 impl Roots {
-    /// Carries each root to all that it runs. A body is visited once for each root that it keeps.
+    /// Propagates each root to all bodies that it runs. A body is visited once for each root that
+    /// it stores.
     pub(crate) fn of(workspace: &Workspace) -> Roots {
         let bodies = workspace.bodies();
         let spawned = spawned(bodies);
@@ -88,6 +93,7 @@ impl Roots {
             repeated,
             ..Roots::default()
         };
+
         let mut open = Vec::new();
         for (at, body) in bodies.iter().enumerate() {
             if spawned.binary_search(&body.id).is_ok() {
@@ -112,6 +118,7 @@ impl Roots {
                 open.push(at);
             }
         }
+
         while let Some(at) = open.pop() {
             let from = roots.reached[at].clone();
             for callee in &callees[at] {
@@ -120,13 +127,14 @@ impl Roots {
                 }
             }
         }
+
         roots.branches = Branches::of(workspace, &callees, |at| {
             roots.beside(at, at) != Beside::Surely
         });
         roots
     }
 
-    /// Whether two bodies, by their positions, can run at the same time.
+    /// Determines whether the bodies at two positions can run concurrently.
     pub(crate) fn beside(&self, first: usize, second: usize) -> Beside {
         let at = (first, second);
         let (Some(first), Some(second)) = (self.reached.get(first), self.reached.get(second))
@@ -140,7 +148,7 @@ impl Roots {
             .roots
             .iter()
             .flat_map(|one| second.roots.iter().map(move |other| (one, other)));
-        // What nobody is known to run may run anywhere.
+        // A body without any known root may run anywhere.
         let beside = pairs
             .map(|(one, other)| self.beside_each_other(*one, *other))
             .max()
@@ -152,7 +160,8 @@ impl Roots {
         }
     }
 
-    /// Whether a root of one body that is not kept runs beside one of the other body.
+    /// Returns `true` if a root of one body that is not stored individually can run concurrently
+    /// with a root of the other body.
     fn are_others_beside(&self, first: &Reached, second: &Reached) -> bool {
         let kept = |others: &Others, reached: &Reached| {
             reached.roots.iter().any(|root| {
@@ -171,7 +180,7 @@ impl Roots {
             || other.is_some_and(|others| kept(others, first))
     }
 
-    /// The processes in which a root can run.
+    /// Returns the processes in which a root can run.
     fn processes_of(&self, root: ThreadRoot) -> &ProcessSet {
         let path = match root {
             ThreadRoot::Main(path) | ThreadRoot::Receiver(path) => Some(path),
@@ -184,34 +193,36 @@ impl Roots {
             .of_item(path.as_ref().map_or("", Name::as_str))
     }
 
-    /// Whether two bodies, by their positions, run in two branches of one `join!` or the like.
+    /// Returns `true` if the bodies at two positions run in different branches of one `join!` or
+    /// similar.
     pub(crate) fn are_joined(&self, first: usize, second: usize) -> bool {
         self.branches.are_joined(first, second)
     }
 
-    /// Whether a body runs in a loop, or is run by what does: it may run several times.
+    /// Returns `true` if `body` may run several times, because it or a transitive caller runs in a
+    /// loop.
     pub(crate) fn is_repeated(&self, body: BodyId) -> bool {
         self.repeated.contains(&body)
     }
 
-    /// Whether something outside may run a body, by its position.
+    /// Returns `true` if external code may run the body at position `at`.
     pub(crate) fn is_handed(&self, at: usize) -> bool {
         self.reached
             .get(at)
             .is_some_and(|reached| reached.is_handed)
     }
 
-    /// True if something outside is given this very body.
+    /// Returns `true` if `body` itself is passed to external code.
     pub(crate) fn is_handed_itself(&self, body: BodyId) -> bool {
         self.handed.contains(&body)
     }
 
-    /// Whether a spawned body is a thread, not a task.
+    /// Returns `true` if a spawned body is a thread, not a task.
     pub(crate) fn is_thread(&self, body: BodyId) -> bool {
         self.threads.contains(&body)
     }
 
-    /// The roots of a body that are kept.
+    /// Returns the individually stored roots of the body at position `at`.
     pub(crate) fn of_body(&self, at: usize) -> &[ThreadRoot] {
         self.reached
             .get(at)
@@ -219,7 +230,7 @@ impl Roots {
             .unwrap_or_default()
     }
 
-    /// Who runs a body on his own thread, outside tests.
+    /// Returns the non-test callers that run the body at position `at` on their own thread.
     pub(crate) fn callers(&self, at: usize) -> &[u32] {
         self.callers.get(at).map(Vec::as_slice).unwrap_or_default()
     }
@@ -244,11 +255,13 @@ impl Roots {
         }
     }
 
-    /// Adds the roots of a caller to those of its callee; says whether there are more now.
+    /// Adds the roots of a caller to those of its callee. Returns `true` if the callee's roots
+    /// grew.
     fn carry(&mut self, from: &Reached, callee: usize) -> bool {
         let mut to = std::mem::take(&mut self.reached[callee]);
         let mut has_more = from.is_handed && !to.is_handed;
         to.is_handed |= from.is_handed;
+
         for root in from
             .roots
             .iter()
@@ -269,23 +282,25 @@ impl Roots {
                 has_more |= set.extend(self.processes_of(root));
             }
         }
+
         if let Some(from) = &from.others {
             let others = to.others.get_or_insert_default();
             has_more |= others.first.extend(&from.first) | others.beside.extend(&from.beside);
         }
+
         self.reached[callee] = to;
         has_more
     }
 }
 
 impl ThreadRoot {
-    /// Whether it is the first thread of a process.
+    /// Returns `true` if this root is the initial thread of a process.
     fn is_first(self) -> bool {
         matches!(self, ThreadRoot::Main(_) | ThreadRoot::Test(_))
     }
 }
 
-/// The programs that start no thread or task themselves.
+/// Returns the binaries that spawn no thread or task themselves.
 fn single_threaded<'a>(workspace: &'a Workspace, spawned: &[BodyId]) -> HashSet<&'a str> {
     let crates = &workspace.sources.crates;
     let programs = crates.iter().filter(|one| one.kind == TargetKind::Bin);
@@ -310,7 +325,7 @@ fn crate_name(body: &Body) -> &str {
     body.item.split("::").next().unwrap_or_default()
 }
 
-/// The bodies that are spawned, sorted.
+/// Returns the bodies that are spawned, sorted.
 fn spawned(bodies: &[Body]) -> Vec<BodyId> {
     let mut spawned: Vec<BodyId> = bodies
         .iter()
@@ -322,7 +337,7 @@ fn spawned(bodies: &[Body]) -> Vec<BodyId> {
     spawned
 }
 
-/// The bodies that only run on threads of their own, or on those that a runtime has for blocking work.
+/// Returns the bodies that only run on dedicated threads or on a runtime's blocking pool.
 fn threads(bodies: &[Body]) -> HashSet<BodyId> {
     let (mut threads, mut tasks) = (HashSet::default(), HashSet::default());
     for point in bodies.iter().flat_map(|body| &body.points) {
@@ -347,7 +362,7 @@ fn spawned_at(point: &Point) -> Option<BodyId> {
     }
 }
 
-/// The bodies that something outside is given to run, outside tests.
+/// Returns the bodies that non-test code passes to external code to run.
 fn handed(bodies: &[Body]) -> HashSet<BodyId> {
     let points = bodies
         .iter()
@@ -360,7 +375,7 @@ fn handed(bodies: &[Body]) -> HashSet<BodyId> {
     handed.flatten().copied().collect()
 }
 
-/// The bodies that are called or spawned in a loop, or by what is.
+/// Returns the bodies that are called or spawned in a loop, directly or transitively.
 fn repeated(workspace: &Workspace, callees: &[Vec<usize>]) -> HashSet<BodyId> {
     let bodies = workspace.bodies();
     let mut open: Vec<usize> = Vec::new();
@@ -379,6 +394,7 @@ fn repeated(workspace: &Workspace, callees: &[Vec<usize>]) -> HashSet<BodyId> {
             );
         }
     }
+
     let mut repeated = HashSet::default();
     while let Some(at) = open.pop() {
         if let Some(body) = bodies.get(at).filter(|body| repeated.insert(body.id)) {
@@ -394,7 +410,8 @@ fn repeated(workspace: &Workspace, callees: &[Vec<usize>]) -> HashSet<BodyId> {
     repeated
 }
 
-/// The callees, turned round. What only tests call is called by others, who are not here.
+/// Inverts `callees`. Calls from tests are ignored, so that a function that only tests call counts
+/// as externally called.
 fn callers(bodies: &[Body], callees: &[Vec<usize>]) -> Vec<Vec<u32>> {
     let mut callers: Vec<Vec<u32>> = vec![Vec::new(); bodies.len()];
     for (at, callees) in callees.iter().enumerate() {
@@ -408,7 +425,8 @@ fn callers(bodies: &[Body], callees: &[Vec<usize>]) -> Vec<Vec<u32>> {
     callers
 }
 
-/// What each body runs on its own thread, by position: calls, and the closures and blocks in it that nobody spawns.
+/// Returns, by position, the bodies that each body runs on its own thread: its callees, and its
+/// closures and async blocks that are not spawned.
 fn callees(workspace: &Workspace, spawned: &[BodyId]) -> Vec<Vec<usize>> {
     let bodies = workspace.bodies();
     let mut callees: Vec<Vec<usize>> = vec![Vec::new(); bodies.len()];
@@ -429,6 +447,7 @@ fn callees(workspace: &Workspace, spawned: &[BodyId]) -> Vec<Vec<usize>> {
             callees[workspace.position(parent)].push(at);
         }
     }
+
     for callees in &mut callees {
         callees.sort_unstable();
         callees.dedup();
@@ -437,7 +456,7 @@ fn callees(workspace: &Workspace, spawned: &[BodyId]) -> Vec<Vec<usize>> {
 }
 
 impl Workspace {
-    /// The root that a function is which nobody in the workspace calls.
+    /// Classifies a function that nothing in the workspace calls as a thread root.
     fn entry(&self, body: &Body) -> ThreadRoot {
         if body.is_test {
             return ThreadRoot::Test(body.id);
