@@ -1,4 +1,5 @@
-//! The table of scenarios, `docs/engine/scenarios.md`, against the scenarios themselves and the bugs that they catch.
+//! Checks that every scenario id has a test and every mutation is caught, and compares
+//! `engine/tests/tables/scenarios.tsv` with the scenarios in the source.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -6,8 +7,16 @@ use std::path::{Path, PathBuf};
 
 use interlock_engine::mutation::{MISSED, Mutation};
 
-/// Scenarios that are tests of their own, with sockets, processes or seeds: id, file, test, the bug that it catches.
-const TESTS_OF_THEIR_OWN: &[(&str, &str, &str, Option<&str>)] = &[
+/// A scenario that is a plain `#[test]` because it needs sockets, processes or seeds: its id, its
+/// file, its function, and the id of the mutation that it catches.
+type PlainTest = (
+    &'static str,
+    &'static str,
+    &'static str,
+    Option<&'static str>,
+);
+
+const PLAIN_TESTS: &[PlainTest] = &[
     (
         "S-106",
         "sockets/start",
@@ -28,86 +37,28 @@ const TESTS_OF_THEIR_OWN: &[(&str, &str, &str, Option<&str>)] = &[
     ),
     ("S-113", "simulation", "no_seed_breaks_a_promise", None),
 ];
-/// Set, it has the columns of the table written that come from the scenarios.
-const BLESS: &str = "INTERLOCK_BLESS";
 
-/// Beside [`BLESS`]: a file with what a run of the tests said, from which the verdicts are written.
+/// The environment variable that makes the test rewrite the table's generated columns.
+const BLESS: &str = "INTERLOCK_BLESS";
+/// The environment variable that names a log of `cargo test`, from which verdicts are taken.
 const RUN: &str = "INTERLOCK_RUN";
-/// The verdict of a row whose tests changed since the run that the verdicts are of.
+/// The verdict of a row whose tests all passed, both unmodified and with each mutation.
+const PASSED: &str = "passed";
+/// The verdict of a row whose tests have changed since the last recorded run.
 const NOT_RUN: &str = "not run";
 
-/// A `scenario!` as it stands in its file.
+/// The results in a test log: `true` for each test that passed, keyed by the test's name.
+type Results<'a> = BTreeMap<&'a str, bool>;
+
+/// A scenario as declared in the source.
 #[derive(Debug, PartialEq)]
 struct Scenario {
     id: String,
-    test: String,
-    mutations: Vec<String>,
-}
-
-/// What the table says of an id in the columns that come from the scenarios.
-#[derive(Clone, Debug, Default, PartialEq)]
-struct Row {
-    tests: String,
-    mutations: String,
-    /// The lines that a run must have.
-    lines: Vec<String>,
-}
-
-impl Row {
-    /// What a run says, if it had all of its tests: it holds where each does, as shipped and with each bug.
-    fn verdict(&self, run: &BTreeMap<&str, bool>) -> Option<String> {
-        let found: Vec<(&String, Option<&bool>)> = self
-            .lines
-            .iter()
-            .map(|line| (line, run.get(line.as_str())))
-            .collect();
-        let failed: Vec<String> = found
-            .iter()
-            .filter(|(_, is_ok)| *is_ok == Some(&false))
-            .map(|(line, _)| format!("`{line}`"))
-            .collect();
-        if !failed.is_empty() {
-            return Some(format!("fails: {}", failed.join(", ")));
-        }
-        let is_whole = !found.is_empty() && found.iter().all(|(_, is_ok)| is_ok.is_some());
-        let verdict = if self.mutations.is_empty() {
-            "holds"
-        } else {
-            "holds, and fails with each bug"
-        };
-        is_whole.then(|| verdict.to_owned())
-    }
-}
-
-/// The tests of a run and whether each was well.
-fn results(run: &str) -> BTreeMap<&str, bool> {
-    let lines = run
-        .lines()
-        .filter_map(|line| line.strip_prefix("test ")?.split_once(" ... "));
-    lines
-        .map(|(name, said)| (name, said.starts_with("ok")))
-        .collect()
-}
-
-impl Scenario {
-    /// What a run calls its tests: one as shipped and one for each bug; a test of its own is one.
-    fn lines(&self) -> Vec<String> {
-        if let Some((_, file, test, _)) = TESTS_OF_THEIR_OWN
-            .iter()
-            .find(|(_, _, test, _)| self.test.ends_with(test))
-        {
-            let module = file
-                .split_once('/')
-                .map(|(_, module)| format!("{module}::"))
-                .unwrap_or_default();
-            return vec![format!("{module}{test}")];
-        }
-        let bugs = self.mutations.iter().map(|bug| bug.replace('-', ""));
-        std::iter::once("shipped".to_owned())
-            .chain(bugs)
-            .map(|last| format!("{}::{last}", self.test))
-            .collect()
-    }
+    /// The module and name that the table shows.
+    path: String,
+    mutations: Vec<Mutation>,
+    /// The names of the scenario's tests in a test log.
+    test_names: Vec<String>,
 }
 
 fn root() -> PathBuf {
@@ -117,7 +68,11 @@ fn root() -> PathBuf {
         .to_owned()
 }
 
-/// The ids of the specification, in its order; S-115 is for a client of another project.
+fn mutation(id: &str) -> Mutation {
+    id.parse().unwrap()
+}
+
+/// Returns all scenario ids, in the order of the table.
 fn ids() -> Vec<String> {
     let mut ids = Vec::new();
     for number in 1..=114 {
@@ -129,280 +84,268 @@ fn ids() -> Vec<String> {
     ids
 }
 
-/// Reads the declarations of a file: name, id, and the ids of the mutations in the brackets.
-fn parse(module: &str, text: &str) -> Vec<Scenario> {
-    let mut found = Vec::new();
-    for declaration in text.split("\nscenario!(").skip(1) {
-        let (name, rest) = declaration.split_once(',').unwrap();
-        let id = rest.split('"').nth(1).unwrap().to_owned();
-        // Without what is in quotes: a symptom may say anything.
-        let unquoted: String = rest.split('"').step_by(2).collect();
-        let brackets = unquoted
-            .split_once('[')
-            .unwrap()
-            .1
-            .split_once(']')
-            .unwrap()
-            .0;
-        let words = brackets.split(|c: char| !c.is_alphanumeric());
-        let numbers = words
-            .filter_map(|word| word.strip_prefix('M'))
-            .filter(|digits| digits.parse::<u16>().is_ok());
-        let mutations = numbers.map(|number| format!("M-{number}")).collect();
-        found.push(Scenario {
-            id,
-            test: format!("{module}::{}", name.trim()),
-            mutations,
-        });
-    }
-    found
-}
-
-/// A test of its own: it has to be in its file, and to put its bug back.
-fn test_of_its_own((id, file, test, mutation): &(&str, &str, &str, Option<&str>)) -> Scenario {
-    let places = [
-        format!("engine/tests/{file}.rs"),
-        format!("engine/tests/{file}/main.rs"),
-    ];
-    let text = places
-        .iter()
-        .find_map(|place| std::fs::read_to_string(root().join(place)).ok())
-        .unwrap();
-    let body = text
-        .split_once(&format!("fn {test}()"))
-        .unwrap_or_else(|| panic!("{file}.rs has no test {test}"))
-        .1;
-    let body = body.split("\n}\n").next().unwrap();
-    let puts_back = |bug: &str| body.contains(bug) || body.contains(&bug.replace('-', ""));
-    assert!(
-        mutation.is_none_or(puts_back),
-        "{test} does not put {mutation:?} back"
-    );
-    let test = format!("{}::{test}", file.replace('/', "::"));
-    Scenario {
-        id: (*id).to_owned(),
-        test,
-        mutations: mutation.iter().map(|bug| (*bug).to_owned()).collect(),
-    }
-}
-
-fn scenarios() -> Vec<Scenario> {
-    let folder = root().join("engine/tests/scenarios");
-    let mut paths: Vec<PathBuf> = std::fs::read_dir(folder)
-        .unwrap()
-        .map(|entry| entry.unwrap().path())
-        .collect();
-    paths.sort();
-    let of = |path: &PathBuf| {
-        let module = path.file_stem().unwrap().to_string_lossy().into_owned();
-        parse(&module, &std::fs::read_to_string(path).unwrap())
+/// Parses the `scenario!` declarations in the source `text` of `module`.
+fn parse_scenarios(module: &str, text: &str) -> Vec<Scenario> {
+    let variant = |word: &str| {
+        let mut all = Mutation::ALL.iter().copied();
+        all.find(|mutation| format!("{mutation:?}") == word)
     };
-    paths
-        .iter()
-        .flat_map(of)
-        .chain(TESTS_OF_THEIR_OWN.iter().map(test_of_its_own))
+
+    let parse = |declaration: &str| {
+        let (name, rest) = declaration.split_once(',').unwrap();
+        let path = format!("{module}::{}", name.trim());
+        let id = rest.split('"').nth(1).unwrap().to_owned();
+
+        // Skip the string literals, because a symptom may contain brackets or a variant's name.
+        let unquoted: String = rest.split('"').step_by(2).collect();
+        let list = unquoted.split(['[', ']']).nth(1).unwrap();
+        let words = list.split(|c: char| !c.is_alphanumeric());
+        let mutations: Vec<Mutation> = words.filter_map(variant).collect();
+
+        // The macro generates one test of the unmodified engine and one test per mutation.
+        let mut test_names = vec![format!("{path}::shipped")];
+        test_names.extend(mutations.iter().map(|bug| format!("{path}::{bug:?}")));
+        Scenario {
+            id,
+            path,
+            mutations,
+            test_names,
+        }
+    };
+    text.split("\nscenario!(").skip(1).map(parse).collect()
+}
+
+/// Converts a plain test to a scenario. Panics unless the test exists and enables its mutation.
+fn plain_scenario(&(id, file, test, mutation_id): &PlainTest) -> Scenario {
+    let read = |path: String| std::fs::read_to_string(root().join("engine/tests").join(path));
+    let text = read(format!("{file}.rs"))
+        .or_else(|_| read(format!("{file}/main.rs")))
+        .unwrap();
+    let Some((_, rest)) = text.split_once(&format!("fn {test}()")) else {
+        panic!("{file} has no test {test}");
+    };
+
+    let body = rest.split("\n}\n").next().unwrap();
+    let bug = mutation_id.map(mutation);
+    if let Some(bug) = bug {
+        let is_enabled = body.contains(bug.id()) || body.contains(&format!("{bug:?}"));
+        assert!(is_enabled, "{test} does not enable {bug}");
+    }
+
+    // A test log omits the first segment of the path, which is the test binary.
+    let path = format!("{}::{test}", file.replace('/', "::"));
+    let test_name = path.split_once("::").unwrap().1.to_owned();
+    Scenario {
+        id: id.to_owned(),
+        path,
+        mutations: bug.into_iter().collect(),
+        test_names: vec![test_name],
+    }
+}
+
+/// Returns all scenarios: the declared ones in file order, followed by the plain tests.
+fn scenarios() -> Vec<Scenario> {
+    let entries = std::fs::read_dir(root().join("engine/tests/scenarios")).unwrap();
+    let paths: BTreeSet<PathBuf> = entries.map(|entry| entry.unwrap().path()).collect();
+
+    let declared = paths.iter().flat_map(|path| {
+        let module = path.file_stem().unwrap().to_string_lossy();
+        parse_scenarios(&module, &std::fs::read_to_string(path).unwrap())
+    });
+    declared
+        .chain(PLAIN_TESTS.iter().map(plain_scenario))
         .collect()
 }
 
-fn rows() -> BTreeMap<String, Row> {
-    let mut rows: BTreeMap<String, Row> = BTreeMap::new();
-    for scenario in scenarios() {
-        let lines = scenario.lines();
-        let row = rows.entry(scenario.id).or_default();
-        let append = |column: &mut String, text: String| {
-            if !column.contains(&text) {
-                column.push_str(if column.is_empty() { "" } else { ", " });
-                column.push_str(&text);
-            }
-        };
-        append(&mut row.tests, format!("`{}`", scenario.test));
-        row.lines.extend(lines);
-        for mutation in scenario.mutations {
-            append(&mut row.mutations, mutation);
-        }
-    }
-    rows
+fn parse_results(log: &str) -> Results<'_> {
+    log.lines()
+        .filter_map(|line| line.strip_prefix("test ")?.split_once(" ... "))
+        .map(|(name, result)| (name, result.starts_with("ok")))
+        .collect()
 }
 
-/// The table with the columns that come from the scenarios; what else is on the page stays. A verdict that the run says
-/// nothing of stays as long as its tests do.
-fn with_columns(
-    page: &str,
-    rows: &BTreeMap<String, Row>,
-    run: Option<&BTreeMap<&str, bool>>,
-) -> String {
-    let mut lines = Vec::new();
-    for line in page.lines() {
-        let cells: Vec<&str> = line.split('|').map(str::trim).collect();
-        match cells.as_slice() {
-            ["", id, what, tests, mutations, verdict, ""] if id.starts_with("S-") => {
-                let row = rows.get(*id).cloned().unwrap_or_default();
-                let or_dash = |column: &str| {
-                    if column.is_empty() {
-                        "–".to_owned()
-                    } else {
-                        column.to_owned()
-                    }
-                };
-                let columns = [or_dash(&row.tests), or_dash(&row.mutations)];
-                let stays = if columns == [*tests, *mutations] {
-                    *verdict
-                } else {
-                    NOT_RUN
-                };
-                let verdict = run
-                    .and_then(|run| row.verdict(run))
-                    .unwrap_or_else(|| stays.to_owned());
-                lines.push(format!(
-                    "| {id} | {what} | {} | {verdict} |",
-                    columns.join(" | ")
-                ));
-            }
-            _ => lines.push(line.to_owned()),
-        }
+/// Returns the verdict on the scenarios of one row, or `None` if no test failed but some have no
+/// result.
+fn verdict(scenarios: &[&Scenario], results: &Results<'_>) -> Option<String> {
+    let names = || scenarios.iter().flat_map(|scenario| &scenario.test_names);
+
+    let failed: Vec<&str> = names()
+        .map(String::as_str)
+        .filter(|name| results.get(name) == Some(&false))
+        .collect();
+    if !failed.is_empty() {
+        return Some(format!("failed: {}", failed.join(", ")));
     }
-    lines.join("\n") + "\n"
+
+    let all_ran = names().all(|name| results.contains_key(name.as_str()));
+    (all_ran && !scenarios.is_empty()).then(|| PASSED.to_owned())
+}
+
+/// Returns a cell that lists each distinct item once, or a dash if there are no items.
+fn list_cell<'a>(items: impl Iterator<Item = &'a str>) -> String {
+    let mut seen = BTreeSet::new();
+    let distinct: Vec<&str> = items.filter(|item| seen.insert(*item)).collect();
+    if distinct.is_empty() {
+        "-".to_owned()
+    } else {
+        distinct.join(", ")
+    }
+}
+
+/// Returns `row` with its generated columns updated. Without new results, the row keeps its
+/// verdict as long as its tests and mutations are unchanged.
+fn updated_row(row: &str, scenarios: &[Scenario], results: &Results<'_>) -> String {
+    let cells: Vec<&str> = row.split('\t').collect();
+    let [id, situation, expected, old_tests, old_bugs, old_verdict] = cells[..] else {
+        panic!("expected six columns: {row}");
+    };
+
+    let of_row: Vec<&Scenario> = scenarios.iter().filter(|each| each.id == id).collect();
+    let tests = list_cell(of_row.iter().map(|scenario| scenario.path.as_str()));
+    let mutations = of_row.iter().flat_map(|scenario| &scenario.mutations);
+    let bugs = list_cell(mutations.map(|bug| bug.id()));
+
+    let is_unchanged = tests == old_tests && bugs == old_bugs;
+    let fallback = if is_unchanged { old_verdict } else { NOT_RUN };
+    let verdict = verdict(&of_row, results).unwrap_or_else(|| fallback.to_owned());
+    [id, situation, expected, &tests, &bugs, &verdict].join("\t")
 }
 
 #[test]
 fn every_id_has_a_scenario() {
-    let present: BTreeSet<String> = scenarios()
-        .into_iter()
-        .map(|scenario| scenario.id)
-        .collect();
-    let missing: Vec<String> = ids()
-        .into_iter()
-        .filter(|id| !present.contains(id))
-        .collect();
-    assert!(missing.is_empty(), "without a scenario: {missing:?}");
-    let known: BTreeSet<String> = ids().into_iter().chain(["S-00".to_owned()]).collect();
-    // What tests a section of the specification and no row of its table has the number of the section.
-    let unknown: Vec<&String> = present
+    let declared: BTreeSet<String> = scenarios().into_iter().map(|each| each.id).collect();
+    let mut known: BTreeSet<String> = ids().into_iter().collect();
+
+    let missing: Vec<&String> = known.difference(&declared).collect();
+    assert!(missing.is_empty(), "ids without a scenario: {missing:?}");
+
+    // A scenario without a row is labelled `S-00`, or has a label that does not start with `S-`.
+    known.insert("S-00".to_owned());
+    let unknown: Vec<&String> = declared
         .difference(&known)
         .filter(|id| id.starts_with("S-"))
         .collect();
-    assert!(unknown.is_empty(), "no such ids: {unknown:?}");
+    assert!(unknown.is_empty(), "unknown ids: {unknown:?}");
 }
 
 #[test]
 fn every_bug_is_caught_by_each_scenario_that_it_names() {
     let scenarios = scenarios();
-    let catches = |bug: Mutation, id: &str| {
-        scenarios
-            .iter()
-            .any(|scenario| scenario.id == id && scenario.mutations.iter().any(|of| of == bug.id()))
+    let catches = |id: &str, bug: &Mutation| {
+        let mut with_id = scenarios.iter().filter(|scenario| scenario.id == id);
+        with_id.any(|scenario| scenario.mutations.contains(bug))
     };
-    let pairs = |bug: &Mutation| bug.caught_by().map(|id| (*bug, id)).collect::<Vec<_>>();
-    let mut must = Mutation::ALL.iter().flat_map(pairs);
-    assert_eq!(
-        must.find(|(bug, id)| !catches(*bug, id)),
-        None,
-        "the scenario does not catch the bug that names it"
-    );
+
+    for bug in Mutation::ALL {
+        assert!(bug.caught_by().next().is_some(), "{bug} has no scenario");
+        for id in bug.caught_by() {
+            assert!(
+                catches(id, bug),
+                "{bug} names {id}, which does not catch it"
+            );
+        }
+    }
+
     for (bug, id, _) in MISSED {
-        assert!(
-            bug.names().any(|named| named == *id),
-            "{bug} does not name {id}"
-        );
-        assert!(
-            !catches(*bug, id),
-            "{id} catches {bug}, and is listed among those that do not"
-        );
+        let is_named = bug.names().any(|named| named == *id);
+        assert!(is_named, "{bug} does not name {id}");
+        assert!(!catches(id, bug), "{id} catches {bug}, but is in MISSED");
     }
 }
 
 #[test]
-fn the_table_is_that_of_the_scenarios() {
-    let path = root().join("docs/engine/scenarios.md");
-    let page = std::fs::read_to_string(&path).unwrap();
-    let run = std::env::var_os(RUN).map(|file| std::fs::read_to_string(file).unwrap());
-    let current = with_columns(&page, &rows(), run.as_deref().map(results).as_ref());
+fn the_table_matches_the_scenarios() {
+    let path = root().join("engine/tests/tables/scenarios.tsv");
+    let table = std::fs::read_to_string(&path).unwrap();
+    let (header, rows) = table.split_once('\n').unwrap();
+
+    let log = std::env::var_os(RUN).map(|file| std::fs::read_to_string(file).unwrap());
+    let results = parse_results(log.as_deref().unwrap_or_default());
+    let scenarios = scenarios();
+    let update = |row| updated_row(row, &scenarios, &results);
+
     if std::env::var_os(BLESS).is_some() {
-        std::fs::write(&path, &current).unwrap();
+        let rows: Vec<String> = rows.lines().map(update).collect();
+        std::fs::write(&path, format!("{header}\n{}\n", rows.join("\n"))).unwrap();
         return;
     }
-    let stale = page
+
+    for row in rows.lines() {
+        assert_eq!(
+            row,
+            update(row),
+            "run `{BLESS}=1 cargo test -p interlock-engine --test catalogue` and review the diff"
+        );
+        assert!(
+            row.ends_with(&format!("\t{PASSED}")),
+            "bless again with `{RUN}` set to the log of a passing test run: {row}"
+        );
+    }
+
+    let listed: Vec<&str> = rows
         .lines()
-        .zip(current.lines())
-        .find(|(old, new)| old != new);
-    assert_eq!(
-        stale, None,
-        "run `{BLESS}=1 cargo test -p interlock-engine --test catalogue` and read what changes"
-    );
-    let is_bad = |line: &&str| {
-        line.starts_with("| S-") && !line.ends_with("| holds |") && !line.ends_with("bug |")
-    };
-    assert_eq!(
-        page.lines().find(is_bad),
-        None,
-        "its verdict; `{RUN}` names the output of a run of the tests"
-    );
-    let in_table = page
-        .lines()
-        .filter_map(|line| line.strip_prefix("| S-")?.split(' ').next());
-    let in_table: Vec<String> = in_table.map(|number| format!("S-{number}")).collect();
-    assert_eq!(in_table, ids(), "the rows of the table");
+        .filter_map(|row| row.split('\t').next())
+        .collect();
+    assert_eq!(listed, ids(), "the ids in the table");
 }
 
 #[test]
-fn a_declaration_is_read() {
-    let text = "
-scenario!(s_1, \"S-01\", [], async {
-    Ok(())
-});
-scenario!(s_2_b, \"S-02\", [
-    M30 => \"the [M31] => of it\",
-    M44 => \"gone\",
-], async { Ok(()) });
-";
-    let scenario = |id: &str, test: &str, mutations: &[&str]| Scenario {
-        id: id.to_owned(),
-        test: test.to_owned(),
-        mutations: mutations.iter().map(|id| (*id).to_owned()).collect(),
-    };
+fn declarations_are_parsed() {
+    let [first, quoted, second] = ["M-30", "M-31", "M-44"].map(mutation);
+    let text = format!(
+        r#"
+scenario!(s_1, "S-01", [], async {{ Ok(()) }});
+scenario!(s_2_b, "S-02", [
+    {first:?} => "the [{quoted:?}] => of it",
+    {second:?} => "gone",
+], async {{ Ok(()) }});
+"#
+    );
+
     let expected = [
-        scenario("S-01", "x::s_1", &[]),
-        scenario("S-02", "x::s_2_b", &["M-30", "M-44"]),
+        Scenario {
+            id: "S-01".to_owned(),
+            path: "x::s_1".to_owned(),
+            mutations: Vec::new(),
+            test_names: vec!["x::s_1::shipped".to_owned()],
+        },
+        Scenario {
+            id: "S-02".to_owned(),
+            path: "x::s_2_b".to_owned(),
+            mutations: vec![first, second],
+            test_names: vec![
+                "x::s_2_b::shipped".to_owned(),
+                format!("x::s_2_b::{first:?}"),
+                format!("x::s_2_b::{second:?}"),
+            ],
+        },
     ];
-    assert_eq!(parse("x", text), expected);
+    assert_eq!(parse_scenarios("x", &text), expected);
 }
 
 #[test]
-fn a_stale_column_is_replaced_and_a_row_without_a_scenario_is_shown() {
-    let page = "# Page\n| id | what | test | catches | verdict |\n| S-01 | a remap | old | M-99 | holds |\n| S-02 | another | old | | |\n";
-    let lines = ["x::s_1::shipped", "x::s_1::M01"]
-        .map(str::to_owned)
-        .to_vec();
-    let row = Row {
-        tests: "`x::s_1`".to_owned(),
-        mutations: "M-01".to_owned(),
-        lines,
-    };
-    let rows = BTreeMap::from([("S-01".to_owned(), row)]);
-    let with_verdict = |verdict: &str| {
-        format!(
-            "# Page\n| id | what | test | catches | verdict |\n| S-01 | a remap | `x::s_1` | M-01 | {verdict} |\n\
-             | S-02 | another | – | – | not run |\n"
-        )
-    };
-    let stale = with_columns(page, &rows, None);
-    assert_eq!(stale, with_verdict("not run"));
-    let ran = results("running 2 tests\ntest x::s_1::shipped ... ok\ntest x::s_1::M01 ... ok\n");
-    let whole = with_columns(&stale, &rows, Some(&ran));
-    assert_eq!(whole, with_verdict("holds, and fails with each bug"));
-    assert_eq!(
-        with_columns(&whole, &rows, None),
-        whole,
-        "a verdict stays as long as its tests do"
-    );
-    let failed = results("test x::s_1::shipped ... ok\ntest x::s_1::M01 ... FAILED\n");
-    assert_eq!(
-        with_columns(&whole, &rows, Some(&failed)),
-        with_verdict("fails: `x::s_1::M01`")
-    );
-    let in_part = results("test x::s_1::shipped ... ok\n");
-    assert_eq!(
-        with_columns(&stale, &rows, Some(&in_part)),
-        with_verdict("not run")
-    );
+fn a_verdict_needs_all_results_and_lasts_until_the_tests_change() {
+    let scenarios = [Scenario {
+        id: "S-01".to_owned(),
+        path: "x::s_1".to_owned(),
+        mutations: vec![mutation("M-01")],
+        test_names: vec!["x::s_1::shipped".to_owned(), "x::s_1::bug".to_owned()],
+    }];
+    let update = |row: &str, log: &str| updated_row(row, &scenarios, &parse_results(log));
+    let row = |verdict: &str| format!("S-01\ta\tb\tx::s_1\tM-01\t{verdict}");
+
+    // Changed tests clear the verdict, and unchanged tests keep it.
+    assert_eq!(update("S-01\ta\tb\told\tM-99\tpassed", ""), row(NOT_RUN));
+    assert_eq!(update(&row(PASSED), ""), row(PASSED));
+
+    let partial = "running 2 tests\ntest x::s_1::shipped ... ok\n";
+    let passing = format!("{partial}test x::s_1::bug ... ok\n");
+    let failing = format!("{partial}test x::s_1::bug ... FAILED\n");
+    assert_eq!(update(&row(NOT_RUN), partial), row(NOT_RUN));
+    assert_eq!(update(&row(NOT_RUN), &passing), row(PASSED));
+    assert_eq!(update(&row(PASSED), &failing), row("failed: x::s_1::bug"));
+
+    // A row without a scenario never passes.
+    let orphan = update("S-02\ta\tb\told\t-\tpassed", &passing);
+    assert_eq!(orphan, "S-02\ta\tb\t-\t-\tnot run");
 }

@@ -1,5 +1,8 @@
-//! The tables of `docs/engine` against the source: columns that come from it are written from it, and an id that is cited
-//! anywhere has its row.
+//! Checks the tables in `engine/tests/tables/` against the source, and checks that every cited id
+//! has a row.
+//!
+//! Each table is tab-separated, with a header line. `INTERLOCK_BLESS=1` rewrites the generated
+//! columns. `catalogue.rs` does the same for `scenarios.tsv`.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -7,24 +10,28 @@ use std::path::{Path, PathBuf};
 
 use interlock_engine::core::assignment::{Placement, RaftGroup, plan};
 use interlock_engine::core::names::{GroupName, ServerId};
-use interlock_engine::mutation::{MISSED, Mutation};
+use interlock_engine::mutation::Mutation;
 
-/// Set, it has the pages written.
+/// The environment variable that makes the tests rewrite the tables.
 const BLESS: &str = "INTERLOCK_BLESS";
-/// Pages whose last column says where the source cites the row.
-const CITED: &[&str] = &[
-    "orderings.md",
-    "gaps.md",
-    "invariants.md",
-    "write-errors.md",
-];
-/// Files whose own tests make ids up.
-const OF_TABLES: &[&str] = &[
+/// The directory of the tables, relative to the workspace root.
+const TABLES: &str = "engine/tests/tables";
+/// The tables of rules that the engine's source must cite. The last column lists the citing files.
+const RULES: [&str; 3] = ["orderings.tsv", "gaps.tsv", "write-errors.tsv"];
+/// The files whose own tests use invented ids.
+const WITH_INVENTED_IDS: &[&str] = &[
     "engine/src/mutation/catalogue.rs",
     "engine/tests/catalogue.rs",
     "engine/tests/scenarios/harness.rs",
     "engine/tests/tables.rs",
 ];
+/// The text of a cell whose list is empty.
+const NONE: &str = "-";
+
+/// File contents, keyed by the path relative to the workspace root.
+type Files = BTreeMap<String, String>;
+/// The cells of one line of a table.
+type Row = Vec<String>;
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -33,37 +40,103 @@ fn root() -> PathBuf {
         .to_owned()
 }
 
-fn docs() -> PathBuf {
-    root().join("docs/engine")
-}
+/// Reads all files with the given extension in `directory` and its subdirectories.
+fn read_files(directory: &str, extension: &str) -> Files {
+    let mut files = Files::new();
+    let mut directories = vec![root().join(directory)];
 
-fn page(name: &str) -> String {
-    std::fs::read_to_string(docs().join(name)).unwrap()
-}
-
-/// All Rust files below a folder, by their paths.
-fn sources(folder: &str) -> BTreeMap<String, String> {
-    let mut files = BTreeMap::new();
-    let mut folders = vec![root().join(folder)];
-    while let Some(next) = folders.pop() {
+    while let Some(next) = directories.pop() {
         for entry in std::fs::read_dir(next).unwrap() {
             let path = entry.unwrap().path();
             if path.is_dir() {
-                folders.push(path);
-            } else if path.extension().is_some_and(|extension| extension == "rs") {
-                let name = path
-                    .strip_prefix(root())
-                    .unwrap()
-                    .to_string_lossy()
-                    .into_owned();
-                files.insert(name, std::fs::read_to_string(path).unwrap());
+                directories.push(path);
+            } else if path.extension().is_some_and(|found| found == extension) {
+                let name = path.strip_prefix(root()).unwrap().to_string_lossy();
+                files.insert(name.into_owned(), std::fs::read_to_string(&path).unwrap());
             }
         }
     }
     files
 }
 
-/// Whether a text has this id, and not only a longer one.
+/// Reads the engine's source and tests, except the files that use invented ids.
+fn code() -> Files {
+    let mut files = read_files("engine/src", "rs");
+    files.extend(read_files("engine/tests", "rs"));
+    files.retain(|name, _| !WITH_INVENTED_IDS.contains(&name.as_str()));
+    files
+}
+
+/// Reads the pages of the manual and the tables.
+fn documents() -> Files {
+    let mut files = read_files("docs/engine", "md");
+    files.extend(read_files(TABLES, "tsv"));
+    files
+}
+
+/// Returns a cell that lists the files whose text satisfies `matches`.
+fn files_cell(files: &Files, matches: impl Fn(&str) -> bool) -> String {
+    let names: Vec<&str> = files
+        .iter()
+        .filter(|(_, text)| matches(text))
+        .map(|(name, _)| name.as_str())
+        .collect();
+
+    if names.is_empty() {
+        NONE.to_owned()
+    } else {
+        names.join(", ")
+    }
+}
+
+/// Splits a table into rows, without the header.
+fn parse_rows(text: &str) -> Vec<Row> {
+    let cells = |line: &str| line.split('\t').map(str::to_owned).collect();
+    text.lines().skip(1).map(cells).collect()
+}
+
+fn read_table(table: &str) -> String {
+    std::fs::read_to_string(root().join(TABLES).join(table)).unwrap()
+}
+
+/// Asserts that `table` has exactly these rows. With [`BLESS`] set, writes the rows instead.
+fn check_table(table: &str, rows: &[Row]) {
+    let written = read_table(table);
+    let header = written.lines().next().unwrap();
+
+    let mut current = format!("{header}\n");
+    for row in rows {
+        assert_eq!(row.len(), header.split('\t').count(), "{table}: {row:?}");
+        current += &(row.join("\t") + "\n");
+    }
+
+    if std::env::var_os(BLESS).is_some() {
+        // Other tests read the table concurrently, so leave an unchanged file alone.
+        if current != written {
+            std::fs::write(root().join(TABLES).join(table), current).unwrap();
+        }
+        return;
+    }
+
+    let hint = format!(
+        "{table} is stale: run `{BLESS}=1 cargo test -p interlock-engine --test tables` and \
+         review the diff"
+    );
+    let mut lines = written.lines().zip(current.lines());
+    assert_eq!(lines.find(|(old, new)| old != new), None, "{hint}");
+    assert_eq!(written.lines().count(), current.lines().count(), "{hint}");
+}
+
+/// Checks a table whose last column is generated by `last_cell` from the rest of the row.
+fn check_last_column(table: &str, last_cell: impl Fn(&Row) -> String) {
+    let mut rows = parse_rows(&read_table(table));
+    for row in &mut rows {
+        *row.last_mut().unwrap() = last_cell(row);
+    }
+    check_table(table, &rows);
+}
+
+/// Returns `true` if `text` contains `id` as a whole word.
 fn cites(text: &str, id: &str) -> bool {
     let is_part = |c: Option<char>| c.is_some_and(|c| c.is_alphanumeric() || c == '-');
     text.match_indices(id).any(|(at, _)| {
@@ -71,45 +144,14 @@ fn cites(text: &str, id: &str) -> bool {
     })
 }
 
-/// `a, b` with each in backticks; a dash where there is none.
-fn listed<'a>(names: impl IntoIterator<Item = &'a str>) -> String {
-    let names: Vec<String> = names.into_iter().map(|name| format!("`{name}`")).collect();
-    if names.is_empty() {
-        "–".to_owned()
-    } else {
-        names.join(", ")
-    }
-}
-
-/// Files that have something.
-fn files_with(sources: &BTreeMap<String, String>, has: impl Fn(&str) -> bool) -> Vec<&str> {
-    sources
-        .iter()
-        .filter(|(_, text)| has(text))
-        .map(|(name, _)| name.as_str())
-        .collect()
-}
-
-fn cells(line: &str) -> Vec<&str> {
-    let inner = line
-        .strip_prefix("| ")
-        .and_then(|line| line.strip_suffix(" |"));
-    inner.map_or_else(Vec::new, |inner| inner.split(" | ").collect())
-}
-
-fn row(cells: &[&str]) -> String {
-    format!("| {} |", cells.join(" | "))
-}
-
-/// Whether a word is an id of a kind that has tables: `S-45b`, `O-14`, `G-2`, `M-101`, `I-S21`, `W7`.
+/// Returns `true` if `word` is an id such as `S-45b`, `O-14`, `G-2`, `M-101`, `I-S21` or `W7`.
 fn is_id(word: &str) -> bool {
-    let numbered = |kind: &&str| word.strip_prefix(*kind);
-    let Some(number) = ["I-S", "I-L", "S-", "O-", "G-", "M-", "W"]
-        .iter()
-        .find_map(numbered)
-    else {
+    let prefixes = ["I-S", "I-L", "S-", "O-", "G-", "M-", "W"];
+    let Some(number) = prefixes.iter().find_map(|prefix| word.strip_prefix(prefix)) else {
         return false;
     };
+
+    // A scenario id has at least two digits and may end in one letter.
     let digits = number.trim_end_matches(|c: char| c.is_ascii_lowercase());
     let is_scenario = word.starts_with("S-");
     let is_number =
@@ -117,288 +159,170 @@ fn is_id(word: &str) -> bool {
     is_number && number.len() - digits.len() <= usize::from(is_scenario)
 }
 
-/// The ids that the pages have rows for.
-fn rows() -> BTreeSet<String> {
-    let mut ids = BTreeSet::new();
-    for entry in std::fs::read_dir(docs()).unwrap() {
-        let text = std::fs::read_to_string(entry.unwrap().path()).unwrap();
-        let firsts = text
-            .lines()
-            .filter_map(|line| cells(line).first().copied())
-            .filter(|cell| is_id(cell));
-        ids.extend(firsts.map(str::to_owned));
-    }
-    ids
-}
-
-fn ids_in(text: &str) -> BTreeSet<String> {
+fn ids_in(text: &str) -> BTreeSet<&str> {
     let words = text.split(|c: char| !(c.is_alphanumeric() || c == '-'));
-    words
-        .filter(|word| is_id(word))
-        .map(str::to_owned)
+    words.filter(|word| is_id(word)).collect()
+}
+
+/// Returns the words of `text` that are paths relative to the workspace root.
+fn paths_in(text: &str) -> Vec<&str> {
+    let prefixes = ["engine/", "tests/", "sync/"];
+    text.split(|c: char| c.is_whitespace() || "`,;".contains(c))
+        .filter(|word| prefixes.iter().any(|prefix| word.starts_with(prefix)))
         .collect()
 }
 
-/// A page with its columns and tables written from the source.
-fn current(name: &str) -> String {
-    let text = page(name);
-    match name {
-        "mutations.md" => with_table(
-            &with_table(&text, "| id |", &mutations()),
-            "| named |",
-            &missed(),
-        ),
-        "hooks.md" => with_table(&text, "| point |", &points()),
-        "constants.md" => with_rows(&text, |cells| {
-            let [constant, file, _, bounds] = cells else {
-                return None;
-            };
-            let value = constant_of(file.trim_matches('`'), constant.trim_matches('`'))?;
-            Some(row(&[constant, file, &format!("`{value}`"), bounds]))
-        }),
-        "transitions.md" => with_rows(&text, |cells| {
-            let [change, _] = cells else { return None };
-            Some(row(&[change, &steps_of(change)?]))
-        }),
-        _ => {
-            let sources = sources("engine/src");
-            let of_tests = sources_of_tests(name);
-            with_rows(&text, |cells| {
-                let (_, rest) = cells.split_last()?;
-                let id = rest.first().filter(|id| is_id(id))?;
-                let mut files = files_with(&sources, |text| cites(text, id));
-                files.extend(files_with(&of_tests, |text| cites(text, id)));
-                Some(row(&[rest, &[listed(files).as_str()]].concat()))
-            })
-        }
+/// Returns the expression that `file` assigns to `constant`.
+fn constant_value(file: &str, constant: &str) -> Option<String> {
+    let text = std::fs::read_to_string(root().join(file)).ok()?;
+    let declaration = text.split(&format!("const {constant}: ")).nth(1)?;
+    let value = declaration.split_once('=')?.1.split(';').next()?;
+    Some(value.trim().trim_start_matches("Duration::").to_owned())
+}
+
+#[test]
+fn each_rule_is_cited_by_the_listed_files() {
+    let sources = read_files("engine/src", "rs");
+    for table in RULES {
+        check_last_column(table, |row| {
+            let files = files_cell(&sources, |text| cites(text, &row[0]));
+            assert_ne!(files, NONE, "no source file cites {}", row[0]);
+            files
+        });
     }
 }
 
-/// Invariants are looked at by tests too.
-fn sources_of_tests(name: &str) -> BTreeMap<String, String> {
-    let mut tests = if name == "invariants.md" {
-        sources("engine/tests")
-    } else {
-        BTreeMap::new()
-    };
-    tests.retain(|name, _| !OF_TABLES.contains(&name.as_str()));
-    tests
+#[test]
+fn each_invariant_lists_the_files_that_cite_it() {
+    let code = code();
+    check_last_column("invariants.tsv", |row| {
+        files_cell(&code, |text| cites(text, &row[0]))
+    });
 }
 
-/// A page with each row replaced for which there is another one.
-fn with_rows(text: &str, other: impl Fn(&[&str]) -> Option<String>) -> String {
-    let lines = text
-        .lines()
-        .map(|line| other(&cells(line)).unwrap_or_else(|| line.to_owned()));
-    lines.collect::<Vec<_>>().join("\n") + "\n"
+#[test]
+fn each_constant_has_the_listed_value() {
+    check_last_column("constants.tsv", |row| {
+        let (constant, file) = (&row[0], &row[1]);
+        constant_value(file, constant)
+            .unwrap_or_else(|| panic!("{file} does not define {constant}: edit constants.tsv"))
+    });
 }
 
-/// A page with the rows of one table replaced.
-fn with_table(text: &str, head: &str, rows: &[String]) -> String {
-    let (mut lines, mut is_inside) = (Vec::new(), false);
-    for line in text.lines() {
-        is_inside = if is_inside {
-            line.starts_with('|')
-        } else {
-            line.starts_with(head)
-        };
-        let is_head = line.starts_with(head) || line.starts_with("| ---");
-        if !is_inside || is_head {
-            lines.push(line);
-        }
-        if is_inside && line.starts_with("| ---") {
-            lines.extend(rows.iter().map(String::as_str));
-        }
-    }
-    lines.join("\n") + "\n"
-}
-
-fn mutations() -> Vec<String> {
-    let sources = sources("engine/src");
-    let of = |mutation: &Mutation| {
+#[test]
+fn each_mutation_has_its_switch_in_the_listed_files() {
+    let sources = read_files("engine/src", "rs");
+    let row = |mutation: &Mutation| {
         let switch = format!("mutant!({mutation:?})");
-        let files = listed(files_with(&sources, |text| text.contains(&switch)));
-        let scenarios: Vec<&str> = mutation.caught_by().collect();
-        row(&[mutation.id(), mutation.bug(), &files, &scenarios.join(", ")])
+        let files = files_cell(&sources, |text| text.contains(&switch));
+        assert_ne!(files, NONE, "no source file has {switch}");
+        vec![mutation.id().to_owned(), files]
     };
-    Mutation::ALL.iter().map(of).collect()
+
+    let rows: Vec<Row> = Mutation::ALL.iter().map(row).collect();
+    check_table("mutations.tsv", &rows);
 }
 
-fn missed() -> Vec<String> {
-    MISSED
-        .iter()
-        .map(|(bug, scenario, why)| row(&[scenario, bug.id(), why]))
-        .collect()
-}
-
-/// The named points, with the tests that know of them.
-fn points() -> Vec<String> {
-    let (mut sources, tests) = (sources("engine/src"), sources("engine/tests"));
-    // Its comment has an example.
+#[test]
+fn each_failpoint_is_listed_with_its_tests() {
+    let mut sources = read_files("engine/src", "rs");
+    let tests = read_files("engine/tests", "rs");
+    // The failpoint in this file is only an example in a comment.
     sources.remove("engine/src/failpoint.rs");
+
     let mut names = BTreeSet::new();
     for text in sources.values() {
         for call in ["failpoint!(\"", "reach!(self, \""] {
-            names.extend(
-                text.split(call)
-                    .skip(1)
-                    .filter_map(|rest| rest.split('"').next()),
-            );
+            let arguments = text.split(call).skip(1);
+            names.extend(arguments.filter_map(|rest| rest.split('"').next()));
         }
     }
-    let of = |name: &&str| {
+
+    let row = |name: &str| {
         let quoted = format!("\"{name}\"");
-        let in_files = |files| listed(files_with(files, |text| text.contains(&quoted)));
-        row(&[&format!("`{name}`"), &in_files(&sources), &in_files(&tests)])
+        let cell = |files| files_cell(files, |text| text.contains(&quoted));
+        vec![name.to_owned(), cell(&sources), cell(&tests)]
     };
-    names.iter().map(of).collect()
+    let rows: Vec<Row> = names.into_iter().map(row).collect();
+    check_table("failpoints.tsv", &rows);
 }
 
-/// The value of a constant, as the source has it.
-fn constant_of(file: &str, constant: &str) -> Option<String> {
-    let text = std::fs::read_to_string(root().join(file)).ok()?;
-    let declared = text.split(&format!("const {constant}: ")).nth(1)?;
-    let value = declared.split_once("= ")?.1.split(';').next()?;
-    Some(value.trim_start_matches("Duration::").to_owned())
-}
-
-/// What this server, 1, does about a change.
-fn steps_of(change: &str) -> Option<String> {
+#[test]
+fn each_assignment_change_has_the_listed_plan() {
     let group = |name: &str, peers: &[u64]| {
-        RaftGroup::fresh(
-            GroupName::new(name),
-            peers.iter().copied().map(ServerId).collect(),
-        )
+        let peers = peers.iter().copied().map(ServerId).collect();
+        RaftGroup::fresh(GroupName::new(name), peers)
     };
     let (one, three) = (group("a", &[1]), group("a", &[1, 2, 3]));
     let (next_one, next_three) = (group("b", &[1]), group("b", &[1, 2, 3]));
+    let elsewhere = group("a", &[2, 3, 4]);
     let founded = RaftGroup {
         founders: vec![ServerId(1)],
         ..three.clone()
     };
-    let elsewhere = group("a", &[2, 3, 4]);
+
+    // Each change has the old and the new placement, and is planned for server 1.
     let at = |group, created_ns| Some(Placement { group, created_ns });
-    let (old, new, exists) = match change {
-        "created with one replica" => (None, at(&one, 1), false),
-        "created with three replicas" => (None, at(&three, 1), false),
-        "created on the server whose data the group begins with" => (None, at(&founded, 1), false),
-        "created elsewhere" => (None, at(&elsewhere, 1), false),
-        "another configuration" => (at(&three, 1), at(&three, 1), true),
-        "remap: the group has another name" => (at(&three, 1), at(&next_three, 1), true),
-        "one replica to three" => (at(&one, 1), at(&next_three, 1), true),
-        "three replicas to one, which stays here" => (at(&three, 1), at(&next_one, 1), true),
-        "this server is no member any more" => (at(&three, 1), at(&elsewhere, 1), true),
-        "deleted" => (at(&three, 1), None, true),
-        "deleted and created again under the name" => (at(&three, 1), at(&next_one, 2), true),
-        _ => return None,
-    };
-    let steps = plan(ServerId(1), old, new, exists);
-    let words: Vec<String> = steps.iter().map(|step| format!("{step:?}")).collect();
-    Some(if words.is_empty() {
-        "none".to_owned()
-    } else {
-        words.join(" → ")
-    })
+    let changes = [
+        ("created with one replica", None, at(&one, 1)),
+        ("created with three replicas", None, at(&three, 1)),
+        ("created with this server as founder", None, at(&founded, 1)),
+        ("created on other servers", None, at(&elsewhere, 1)),
+        ("configuration changed", at(&three, 1), at(&three, 1)),
+        ("remapped", at(&three, 1), at(&next_three, 1)),
+        ("one replica to three", at(&one, 1), at(&next_three, 1)),
+        ("three replicas to one", at(&three, 1), at(&next_one, 1)),
+        ("this server removed", at(&three, 1), at(&elsewhere, 1)),
+        ("deleted", at(&three, 1), None),
+        ("deleted and recreated", at(&three, 1), at(&next_one, 2)),
+    ];
+
+    let rows = changes.map(|(change, old, new)| {
+        let exists = old.is_some();
+        let steps = plan(ServerId(1), old, new, exists);
+        vec![change.to_owned(), format!("{steps:?}")]
+    });
+    check_table("plans.tsv", &rows);
 }
 
 #[test]
-fn the_pages_are_those_of_the_source() {
-    let generated = ["mutations.md", "hooks.md", "constants.md", "transitions.md"];
-    for name in generated.iter().chain(CITED) {
-        let (text, current) = (page(name), current(name));
-        if std::env::var_os(BLESS).is_some() {
-            std::fs::write(docs().join(name), current).unwrap();
-            continue;
-        }
-        let n_lines = (text.lines().count(), current.lines().count());
-        let stale = text
-            .lines()
-            .zip(current.lines())
-            .find(|(old, new)| old != new);
-        let how = "run `INTERLOCK_BLESS=1 cargo test -p interlock-engine --test tables` and read what changes";
-        assert_eq!(stale, None, "{name}: {how}");
-        assert_eq!(n_lines.0, n_lines.1, "{name}: {how}");
-    }
-}
+fn each_cited_id_has_a_row() {
+    let tables = read_files(TABLES, "tsv");
+    let rows = tables.values().flat_map(|text| parse_rows(text));
+    let mut defined: BTreeSet<String> = rows.map(|row| row[0].clone()).collect();
+    // `S-00` marks the scenarios that have no id.
+    defined.insert("S-00".to_owned());
 
-#[test]
-fn no_column_from_the_source_is_empty() {
-    let with_dash = |name: &str| {
-        let text = page(name);
-        let is_empty = |line: &&str| {
-            let cells = cells(line);
-            cells.first().is_some_and(|id| is_id(id)) && cells.last() == Some(&"–")
-        };
-        text.lines()
-            .filter(is_empty)
-            .map(|line| cells(line)[0].to_owned())
-            .collect::<Vec<_>>()
-    };
-    for name in ["orderings.md", "gaps.md", "write-errors.md"] {
-        assert_eq!(
-            with_dash(name),
-            Vec::<String>::new(),
-            "{name}: rows that no source file cites"
-        );
-    }
-}
-
-#[test]
-fn an_id_that_is_cited_has_a_row() {
-    let mut rows = rows();
-    // What has no id, and what is for a client of another project.
-    rows.extend(["S-00", "S-115"].map(str::to_owned));
     let mut dangling = Vec::new();
-    let mut files = sources("engine/src");
-    files.append(&mut sources("engine/tests"));
-    for entry in std::fs::read_dir(docs()).unwrap() {
-        let path = entry.unwrap().path();
-        files.insert(
-            path.to_string_lossy().into_owned(),
-            std::fs::read_to_string(&path).unwrap(),
-        );
-    }
-    for (name, text) in files
-        .iter()
-        .filter(|(name, _)| !OF_TABLES.contains(&name.as_str()))
-    {
-        dangling.extend(
-            ids_in(text)
-                .into_iter()
-                .filter(|id| !rows.contains(id))
-                .map(|id| format!("{name}: {id}")),
-        );
+    for (name, text) in code().iter().chain(&documents()) {
+        let undefined = ids_in(text).into_iter().filter(|id| !defined.contains(*id));
+        dangling.extend(undefined.map(|id| format!("{name}: {id}")));
     }
     assert_eq!(dangling, Vec::<String>::new());
 }
 
 #[test]
-fn a_file_that_a_page_names_is_there() {
-    let root = root();
-    for entry in std::fs::read_dir(docs()).unwrap() {
-        let path = entry.unwrap().path();
-        let text = std::fs::read_to_string(&path).unwrap();
-        let named = text
-            .split('`')
-            .skip(1)
-            .step_by(2)
-            .filter(|code| is_path(code));
-        let missing: Vec<&str> = named.filter(|code| !root.join(code).exists()).collect();
-        assert_eq!(missing, Vec::<&str>::new(), "{}", path.display());
+fn each_path_in_a_page_or_table_exists() {
+    for (name, text) in documents() {
+        let mut missing = paths_in(&text);
+        missing.retain(|path| !root().join(path).exists());
+        assert_eq!(missing, Vec::<&str>::new(), "{name}");
     }
 }
 
-fn is_path(code: &str) -> bool {
-    ["engine/", "tests/", "sync/"]
-        .iter()
-        .any(|folder| code.starts_with(folder))
-        && !code.contains([' ', '*', '<'])
+#[test]
+fn only_whole_ids_are_recognised() {
+    let text = "S-45b and O-14, not O-1; (I-S21) `M-101` W2 S- 7 GS-1 S-12abc W12b M61 Worker S-1";
+    let expected = ["I-S21", "M-101", "O-1", "O-14", "S-45b", "W2"];
+    assert_eq!(ids_in(text), expected.into());
+
+    assert!(cites("kept (O-1)", "O-1"));
+    assert!(!cites("kept (O-14)", "O-1"));
+    assert!(!cites("I-S1", "S1"));
 }
 
 #[test]
-fn ids_are_found_and_told_apart() {
-    let text = "S-45b and O-14, not O-1; (I-S21) `M-101` W2 S- 7 GS-1 S-12abc W12b M61 Worker S-1";
-    let expected = ["I-S21", "M-101", "O-1", "O-14", "S-45b", "W2"];
-    assert_eq!(ids_in(text), expected.map(str::to_owned).into());
-    assert!(cites("kept (O-1)", "O-1") && !cites("kept (O-14)", "O-1") && !cites("I-S1", "S1"));
+fn paths_are_recognised_in_pages_and_tables() {
+    let text = "See `engine/a.rs`, not [b](../engine/b.md).\nW1\tS-01; tests/c.rs, sync/d.rs\n";
+    assert_eq!(paths_in(text), ["engine/a.rs", "tests/c.rs", "sync/d.rs"]);
 }
