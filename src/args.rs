@@ -1,4 +1,4 @@
-//! The command line.
+//! The command-line arguments.
 
 mod levels;
 mod model;
@@ -18,7 +18,8 @@ const EXIT_CODES: &str = "Exit codes: 0 clean · 1 findings at or above the thre
 2 usage or configuration · 3 a claim refuted · 4 a claim inconclusive or not run, a model not explored as asked · \
 5 nothing analysed, no model found · 70 internal error · 101 could not complete";
 
-/// Finds and documents concurrency bugs in Rust workspaces; all but `model` without compiling them.
+/// Finds and documents concurrency bugs in Rust workspaces. Every command except `model` works
+/// without compiling them.
 #[derive(Debug, Parser)]
 #[command(name = "cargo interlock", bin_name = "cargo interlock", version, about, after_help = EXIT_CODES)]
 #[command(args_conflicts_with_subcommands = true)]
@@ -33,29 +34,32 @@ pub(crate) struct Cli {
 pub(crate) enum Command {
     /// Run the lints over the workspace (the default)
     Check {
-        /// Report only findings with a place in these folders or files; a file of no package is read alone
+        /// Report only findings located in these directories or files; a file that belongs to no
+        /// package is analysed on its own
         #[arg(value_name = "PATH")]
         paths: Vec<PathBuf>,
         #[command(flatten)]
         args: CheckArgs,
     },
-    /// Accept today's findings, so that `check` reports only new ones; later, remove those that are mended
+    /// Accept the current findings, so that `check` reports only new ones; when run again, remove
+    /// those that are fixed
     Baseline(BaselineArgs),
     /// Print the lock-order graph
     Graph(GraphArgs),
-    /// Decide the claims of an audit manifest, and put each bug back to see the checks fail
+    /// Verify the claims of an audit manifest, and put each bug back to confirm that the checks
+    /// fail
     Audit(AuditArgs),
     /// Build the workspace's models, and list, run or replay them: this runs code of the workspace
     Model(ModelArgs),
-    /// Print what a lint finds, why it matters, and where its limits are
+    /// Print what a lint finds, why it matters, and its limits
     Explain(ExplainArgs),
     /// List the lints
     Lints,
-    /// Write a first interlock.toml
+    /// Create an initial interlock.toml
     Init(RootArgs),
     /// Print the configuration, and where each value comes from
     Config {
-        /// Print it (the default)
+        /// Print the configuration (the default)
         #[arg(long)]
         show: bool,
         #[command(flatten)]
@@ -70,7 +74,7 @@ pub(crate) enum Command {
     Man,
 }
 
-/// The choice of a workspace.
+/// The option that selects a workspace.
 #[derive(Args, Debug)]
 pub(crate) struct RootArgs {
     /// The workspace's Cargo.toml; by default the nearest above the current directory
@@ -82,48 +86,50 @@ pub(crate) struct RootArgs {
 pub(crate) struct BaselineArgs {
     #[command(flatten)]
     pub(crate) workspace: WorkspaceArgs,
-    /// The file; by default interlock.baseline beside the workspace's Cargo.toml
+    /// The baseline file; by default interlock.baseline next to the workspace's Cargo.toml
     #[arg(long, value_name = "FILE")]
     pub(crate) baseline: Option<PathBuf>,
-    /// Write it anew, with the findings that it lacks
+    /// Rewrite the baseline, adding the findings that it lacks
     #[arg(long)]
     pub(crate) accept_new: bool,
 }
 
-/// What is read, and how.
+/// The options that select the code to analyse.
 #[derive(Args, Clone, Debug, Default)]
 pub(crate) struct WorkspaceArgs {
     /// The workspace's Cargo.toml; by default the nearest above the current directory
     #[arg(long, value_name = "PATH")]
     pub(crate) manifest_path: Option<PathBuf>,
-    /// Features to turn on, space or comma separated
+    /// Features to enable, space or comma separated
     #[arg(long, short = 'F', value_name = "FEATURES", value_delimiter = ',')]
     pub(crate) features: Vec<String>,
-    /// Turn all features on
+    /// Enable all features
     #[arg(long)]
     pub(crate) all_features: bool,
-    /// Do not turn the default features on, nor those that binaries require
+    /// Do not enable the default features, nor those that binaries require
     #[arg(long)]
     pub(crate) no_default_features: bool,
-    /// Turn a custom cfg on, such as `loom` or `key="value"`
+    /// Enable a custom cfg, such as `loom` or `key="value"`
     #[arg(long = "cfg", value_name = "CFG")]
     pub(crate) cfgs: Vec<String>,
     /// Analyse tests, benches and examples too
     #[arg(long)]
     pub(crate) all_targets: bool,
-    /// As for cargo
+    /// Same as cargo's `--locked`
     #[arg(long)]
     pub(crate) locked: bool,
-    /// As for cargo
+    /// Same as cargo's `--offline`
     #[arg(long)]
     pub(crate) offline: bool,
-    /// Neither use nor write the facts of earlier runs (`interlock/facts*.pack` in the target directory)
+    /// Do not read or write the cache of earlier runs (`interlock/facts*.pack` in the target
+    /// directory)
     #[arg(long)]
     pub(crate) no_cache: bool,
-    /// Leave out a condition that a deadlock has to meet, to see what it is worth (docs/objects-and-threads.md)
+    /// Disable one of the conditions that a deadlock must meet, to measure its effect
+    /// (docs/objects-and-threads.md)
     #[arg(long, value_name = "CONDITION", value_delimiter = ',', value_parser = condition, hide = true)]
     pub(crate) without: Vec<Condition>,
-    /// No progress on stderr
+    /// Do not print progress to stderr
     #[arg(long, short)]
     pub(crate) quiet: bool,
 }
@@ -154,7 +160,7 @@ impl WorkspaceArgs {
             locked: self.locked,
             offline: self.offline,
             use_cache: !self.no_cache,
-            // Relative to here; cargo is asked from elsewhere.
+            // Make the path absolute, because cargo is run from a different directory.
             target_directory: std::env::var_os("CARGO_TARGET_DIR")
                 .filter(|dir| !dir.is_empty())
                 .map(|dir| here.join(dir)),
@@ -166,24 +172,27 @@ impl WorkspaceArgs {
 pub(crate) struct CheckArgs {
     #[command(flatten)]
     pub(crate) workspace: WorkspaceArgs,
-    /// Report only findings of this package (the whole workspace is read all the same)
+    /// Report only findings in this package (the whole workspace is still analysed)
     #[arg(long = "package", short, value_name = "PACKAGE")]
     pub(crate) packages: Vec<String>,
-    /// Leave findings of this package out of the report
+    /// Exclude findings in this package from the report
     #[arg(long, value_name = "PACKAGE")]
     pub(crate) exclude: Vec<String>,
-    /// Report on the whole workspace, also in a member's folder
+    /// Report on the whole workspace, even when run in a member's directory
     #[arg(long = "workspace")]
     pub(crate) whole_workspace: bool,
     #[command(flatten)]
     pub(crate) levels: LevelArgs,
-    /// Report only what has come since this branch left a git revision, uncommitted changes included
+    /// Report only findings introduced since this branch diverged from a git revision, including
+    /// uncommitted changes
     #[arg(long, value_name = "REV")]
     pub(crate) since: Option<String>,
-    /// Report only what a unified diff has brought, which the tree already has; `-` is stdin
+    /// Report only findings introduced by a unified diff that is already applied to the tree; `-`
+    /// is stdin
     #[arg(long, value_name = "FILE", conflicts_with = "since")]
     pub(crate) in_diff: Option<PathBuf>,
-    /// Leave out the findings of this baseline; by default interlock.baseline, if the workspace has one
+    /// Exclude the findings of this baseline; by default interlock.baseline, if the workspace has
+    /// one
     #[arg(long, value_name = "FILE")]
     pub(crate) baseline: Option<PathBuf>,
     /// Report the findings of the baseline, too
@@ -199,7 +208,8 @@ pub(crate) struct CheckArgs {
     /// The lowest level that makes the command fail: note, warn or deny (the default)
     #[arg(long, value_name = "LEVEL")]
     pub(crate) fail_on: Option<String>,
-    /// Print on stderr which receivers and calls were resolved, and the causes of the others with counts and places
+    /// Print to stderr which receivers and calls were resolved, and why the others were not, with
+    /// counts and locations
     #[arg(long)]
     pub(crate) stats: bool,
     /// Colour in human output
@@ -209,7 +219,7 @@ pub(crate) struct CheckArgs {
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Color {
-    /// When the output is a terminal
+    /// Only if the output is a terminal
     #[default]
     Auto,
     /// Always
@@ -222,7 +232,7 @@ pub(crate) enum Color {
 pub(crate) struct GraphArgs {
     #[command(flatten)]
     pub(crate) workspace: WorkspaceArgs,
-    /// The document to print
+    /// The output format
     #[arg(long, value_enum, default_value_t)]
     pub(crate) format: GraphFormat,
     /// Only this lock and its neighbours (a symbol such as `Cluster::raft_node`)
@@ -247,28 +257,30 @@ pub(crate) enum GraphFormat {
 
 #[derive(Args, Debug)]
 pub(crate) struct AuditArgs {
-    /// The audit manifest, or its folder
+    /// The audit manifest, or its directory
     #[arg(value_name = "MANIFEST", default_value = "audit.toml")]
     pub(crate) manifest: PathBuf,
-    /// A local tree of the target, where the manifest names a repository
+    /// A local checkout of the target, if the manifest names a repository
     #[arg(long, value_name = "DIR")]
     pub(crate) target: Option<PathBuf>,
-    /// Write report.md there instead of to stdout
+    /// Write report.md to this directory instead of to stdout
     #[arg(long, value_name = "DIR")]
     pub(crate) out: Option<PathBuf>,
-    /// Features to turn on in every build, beside those of the manifest; space or comma separated
+    /// Features to enable in every build, in addition to those of the manifest; space or comma
+    /// separated
     #[arg(long, short = 'F', value_name = "FEATURES", value_delimiter = ',')]
     pub(crate) features: Vec<String>,
-    /// Turn a cfg on in every build, such as `loom` or `key="value"`; `not(debug_assertions)` turns one off
+    /// Enable a cfg in every build, such as `loom` or `key="value"`; `not(debug_assertions)`
+    /// disables one
     #[arg(long = "cfg", value_name = "CFG")]
     pub(crate) cfgs: Vec<String>,
-    /// Decide the claims only; no claim can be VERIFIED then
+    /// Check the claims without running their controls; no claim can be VERIFIED then
     #[arg(long)]
     pub(crate) no_controls: bool,
     /// Do not fail for claims that are NOT RUN
     #[arg(long)]
     pub(crate) allow_not_run: bool,
-    /// No progress on stderr
+    /// Do not print progress to stderr
     #[arg(long, short)]
     pub(crate) quiet: bool,
 }

@@ -16,7 +16,7 @@ use crate::input::read_text;
 use crate::output::{complain, print, progress, write_file};
 use crate::provenance::{Checkout, command_line, today};
 
-/// Decides the claims of a manifest and writes the report.
+/// Checks the claims of an audit manifest and writes the report.
 pub(crate) fn run(args: &AuditArgs) -> anyhow::Result<Outcome> {
     let file = manifest_file(&args.manifest);
     ensure!(
@@ -37,6 +37,7 @@ pub(crate) fn run(args: &AuditArgs) -> anyhow::Result<Outcome> {
         );
         build.cfgs.extend(args.cfgs.iter().cloned());
     }
+
     let builds = manifest
         .builds
         .iter()
@@ -45,6 +46,7 @@ pub(crate) fn run(args: &AuditArgs) -> anyhow::Result<Outcome> {
     if builds[0].coverage().n_bodies == 0 {
         return Ok(Outcome::NothingAnalysed);
     }
+
     let mode = if args.no_controls {
         ControlMode::Skip
     } else {
@@ -57,8 +59,10 @@ pub(crate) fn run(args: &AuditArgs) -> anyhow::Result<Outcome> {
         mode,
         &mut tell,
     );
+
     let checkout = Checkout::of(&builds, commit_of(&manifest));
-    // The lines of another tree are not those of the manifest's commit.
+    // Link to the local tree if it differs from the manifest's commit, because the line numbers
+    // would not match.
     let local = args
         .target
         .as_ref()
@@ -80,11 +84,12 @@ pub(crate) fn run(args: &AuditArgs) -> anyhow::Result<Outcome> {
         Some(folder) => write_file(&folder.join("report.md"), &report)?,
         None => print(&report)?,
     }
+
     summarise(&audit);
     Ok(outcome(&audit, args))
 }
 
-/// A folder stands for the `audit.toml` in it.
+/// Returns the manifest's path. A directory means the `audit.toml` in it.
 fn manifest_file(given: &Path) -> PathBuf {
     if given.is_dir() {
         given.join("audit.toml")
@@ -145,7 +150,7 @@ fn described(at: &Progress<'_>) -> String {
     }
 }
 
-/// One line a claim on stderr, so that a log shows the verdicts without the report.
+/// Prints one line per claim to stderr, so that a log shows the verdicts without the report.
 fn summarise(audit: &Audit) {
     audit
         .reading
@@ -171,6 +176,7 @@ fn summarise(audit: &Audit) {
             }
             _ => String::new(),
         };
+
         complain(&format!(
             "{word:<12} {id} ({n_sites} sites examined, {} controls){why}",
             result.controls.len()

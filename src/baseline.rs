@@ -11,10 +11,10 @@ use crate::input::read_optional;
 use crate::levels::Levels;
 use crate::output::{complain, write_file};
 
-/// The name of the baseline in a workspace's root.
+/// The file name of the baseline in a workspace's root.
 pub(crate) const FILE: &str = "interlock.baseline";
 
-/// Writes a first baseline, or removes what is mended from the one that is there.
+/// Writes a new baseline, or removes the fixed findings from the existing one.
 pub(crate) fn run(args: &BaselineArgs) -> anyhow::Result<Outcome> {
     let start = Instant::now();
     let (sources, settings) = crate::run::read(&args.workspace.options())?;
@@ -24,11 +24,13 @@ pub(crate) fn run(args: &BaselineArgs) -> anyhow::Result<Outcome> {
         .unwrap_or_else(|| sources.project.root.join(FILE));
     let old = if args.accept_new { None } else { read(&file)? };
     let levels = Levels::of(&sources, &settings, &LevelArgs::default())?;
+
     let workspace = crate::run::analyse(sources, &settings, &args.workspace, start);
     if workspace.coverage().n_bodies == 0 {
         complain("nothing was analysed, so no baseline is written");
         return Ok(Outcome::NothingAnalysed);
     }
+
     let mut baseline = Baseline::of(&workspace, &levels.run_by_place(&workspace).findings);
     let (gaps, mut n_new) = (&workspace.coverage().unparsed, 0);
     crate::run::note_gaps(&workspace);
@@ -38,7 +40,7 @@ pub(crate) fn run(args: &BaselineArgs) -> anyhow::Result<Outcome> {
             .iter()
             .filter(|position| position.is_none())
             .count();
-        // A function that is missing may be in what was not read.
+        // A missing function may be in code that could not be parsed.
         let is_unread =
             |at: &usize| !gaps.is_empty() && !baseline.has_functions_of(&old.entries[*at]);
         let stays = |at: &usize| {
@@ -49,9 +51,10 @@ pub(crate) fn run(args: &BaselineArgs) -> anyhow::Result<Outcome> {
             .filter(stays)
             .map(|at| old.entries[at].clone())
             .collect();
+
         let mut positions = positions.into_iter();
         baseline.entries.retain_mut(|entry| {
-            // A finding that has become louder stays new.
+            // Keep the old level, so that a finding whose level has risen still counts as new.
             let known = positions
                 .next()
                 .flatten()
@@ -60,6 +63,7 @@ pub(crate) fn run(args: &BaselineArgs) -> anyhow::Result<Outcome> {
         });
         baseline.entries.extend(kept);
     }
+
     write_file(&file, &baseline.to_string())?;
     let n_kept = baseline.entries.len();
     let before = old
@@ -79,7 +83,7 @@ pub(crate) fn run(args: &BaselineArgs) -> anyhow::Result<Outcome> {
     Ok(Outcome::Clean)
 }
 
-/// The baseline of a file, if that exists.
+/// Reads the baseline from a file. Returns `None` if the file does not exist.
 pub(crate) fn read(file: &Path) -> anyhow::Result<Option<Baseline>> {
     let Some(text) = read_optional(file)? else {
         return Ok(None);
@@ -100,7 +104,7 @@ pub(crate) fn read(file: &Path) -> anyhow::Result<Option<Baseline>> {
     Ok(Some(baseline))
 }
 
-/// `1 place`, `2 places`.
+/// Formats a count as `1 place` or `2 places`.
 pub(crate) fn places(n_places: usize) -> String {
     format!("{n_places} place{}", if n_places == 1 { "" } else { "s" })
 }

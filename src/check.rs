@@ -22,7 +22,7 @@ use formats::{Checked, FORMATS, Format};
 use known::Known;
 use scope::Scope;
 
-/// Runs the lints and writes the documents that were asked for.
+/// Runs the lints and writes the requested documents.
 pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome> {
     let start = Instant::now();
     let targets = targets(&args.message_format, &FORMATS)?;
@@ -96,7 +96,7 @@ fn outcome(report: &Report, fail_on: Level) -> Outcome {
     }
 }
 
-/// The commands that a reader is likely to need next.
+/// Returns hints on the commands that the user is likely to need next.
 fn advice(report: &Report, fail_on: Level, known: &Known) -> Vec<String> {
     let mut advice = Vec::new();
     if report
@@ -106,6 +106,7 @@ fn advice(report: &Report, fail_on: Level, known: &Known) -> Vec<String> {
     {
         advice.push("see every finding in full: --message-format full".to_owned());
     }
+
     let loudest = report.findings.iter().max_by_key(|finding| finding.level);
     if let Some(lint) = loudest
         .filter(|finding| finding.level >= fail_on)
@@ -122,5 +123,6 @@ fn advice(report: &Report, fail_on: Level, known: &Known) -> Vec<String> {
             }),
         );
     }
+
     advice
 }

@@ -1,5 +1,5 @@
-//! `interlock.toml`, or `[workspace.metadata.interlock]`: levels, the threshold, models of the user's own libraries, and
-//! which tests `cargo interlock model` runs.
+//! The configuration in `interlock.toml` or `[workspace.metadata.interlock]`: lint levels, the
+//! failure threshold, the user's library models, and the tests that `cargo interlock model` runs.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -13,18 +13,18 @@ use toml::Spanned;
 use crate::exit_code::UsageError;
 use crate::input::{read_optional, read_text};
 
-/// What the user configured.
+/// The user's configuration.
 #[derive(Debug)]
 pub(crate) struct Settings {
     pub(crate) lints: Config,
     pub(crate) fail_on: Level,
-    /// The file that holds the configuration, if one does.
+    /// The file that holds the configuration, if any.
     pub(crate) file: Option<PathBuf>,
-    /// The threshold is written there.
+    /// `true` if the configuration sets `fail-on` explicitly.
     pub(crate) has_fail_on: bool,
-    /// `lints-as-of`, with the lints that it lowers to notes.
+    /// The value of `lints-as-of`, with the lints that it lowers to notes.
     pub(crate) as_of: Option<(String, Vec<&'static str>)>,
-    /// The levels of single packages, by their names.
+    /// The lint levels of individual packages, by package name.
     pub(crate) packages: BTreeMap<String, BTreeMap<String, Level>>,
     pub(crate) models: Vec<UserModel>,
     pub(crate) suites: Vec<Suite>,
@@ -46,7 +46,7 @@ struct Written {
     package: BTreeMap<String, WrittenPackage>,
 }
 
-/// `[package.NAME]`.
+/// A `[package.NAME]` table.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct WrittenPackage {
@@ -54,7 +54,8 @@ struct WrittenPackage {
     lints: BTreeMap<String, String>,
 }
 
-/// `[[model-suite]]`: test targets that `cargo interlock model` builds and runs, and how.
+/// A `[[model-suite]]` table: test targets that `cargo interlock model` builds and runs, with their
+/// build options.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 struct WrittenSuite {
@@ -69,11 +70,11 @@ struct WrittenSuite {
     test: Vec<String>,
     #[serde(default)]
     lib: bool,
-    /// Whether every test is a model: by default where a cfg is given.
+    /// `true` if every test is a model. Defaults to `true` if a cfg is given.
     own_tests: Option<bool>,
 }
 
-/// `[[model]]`: declarations of a crate, here or in files.
+/// A `[[model]]` table: the library model of a crate, inline or in files.
 #[derive(Debug, Deserialize)]
 struct WrittenModel {
     #[serde(rename = "crate")]
@@ -119,12 +120,14 @@ const SUITE_KEYS: [&str; 7] = [
 ];
 const MODEL_KEYS: [&str; 3] = ["crate", "source", "files"];
 
-/// Reads the configuration of a workspace. An unknown key, lint or attribute is an error with a suggestion.
+/// Reads the configuration of a workspace. An unknown key, lint or attribute is an error with a
+/// suggestion.
 pub(crate) fn load(root: &Path) -> anyhow::Result<Settings> {
     let own = file_in(root);
     if let Some(text) = read_optional(&own)? {
         return settings(&text, &own);
     }
+
     let manifest = root.join("Cargo.toml");
     let text = std::fs::read_to_string(&manifest).unwrap_or_default();
     let table: toml::Table = text.parse().unwrap_or_default();
@@ -141,6 +144,7 @@ pub(crate) fn load(root: &Path) -> anyhow::Result<Settings> {
             ..of_written(Written::default(), "", &manifest)?
         });
     };
+
     check_keys(written, &manifest)?;
     let parsed: Manifest =
         toml::from_str(&text).map_err(|error| bad(&manifest, &error.to_string()))?;
@@ -149,7 +153,8 @@ pub(crate) fn load(root: &Path) -> anyhow::Result<Settings> {
     of_written(written.unwrap_or_default(), &text, &manifest)
 }
 
-/// The workspace's `interlock.toml`, in any letter case, as macOS and Windows find it.
+/// Returns the path of the workspace's `interlock.toml`, matched case-insensitively as on macOS and
+/// Windows.
 pub(crate) fn file_in(root: &Path) -> PathBuf {
     let plain = root.join("interlock.toml");
     let entries = std::fs::read_dir(root).into_iter().flatten().flatten();
@@ -161,7 +166,7 @@ pub(crate) fn file_in(root: &Path) -> PathBuf {
         .unwrap_or(plain)
 }
 
-/// The settings of an `interlock.toml`.
+/// Parses the text of an `interlock.toml`.
 fn settings(text: &str, file: &Path) -> anyhow::Result<Settings> {
     let table: toml::Table = text
         .parse()
@@ -181,6 +186,7 @@ fn check_keys(table: &toml::Table, file: &Path) -> Result<(), UsageError> {
     if let Some(key) = table.keys().find(|key| !KEYS.contains(&key.as_str())) {
         return Err(unknown(key, &KEYS));
     }
+
     for (list, known) in [
         ("model", MODEL_KEYS.as_slice()),
         ("model-suite", SUITE_KEYS.as_slice()),
@@ -218,6 +224,7 @@ fn of_written(written: Written, text: &str, file: &Path) -> anyhow::Result<Setti
         Some(level) => parse_level(&level).map_err(|error| bad(file, &error.0))?,
         None => Level::Deny,
     };
+
     let mut models = Vec::new();
     for model in &written.model {
         models.extend(read_model(model, text, file)?);
@@ -225,6 +232,7 @@ fn of_written(written: Written, text: &str, file: &Path) -> anyhow::Result<Setti
     for model in &models {
         check_model(model)?;
     }
+
     let suites = written.suites.into_iter().map(suite).collect();
     Ok(Settings {
         lints: Config { levels },
@@ -238,7 +246,7 @@ fn of_written(written: Written, text: &str, file: &Path) -> anyhow::Result<Setti
     })
 }
 
-/// The levels of `[package.metadata.interlock.lints]` in the manifest of a member.
+/// Reads the levels in `[package.metadata.interlock.lints]` of a member's manifest.
 pub(crate) fn levels_of_member(manifest: &Path) -> Result<BTreeMap<String, Level>, UsageError> {
     let text = std::fs::read_to_string(manifest)
         .ok()
@@ -277,7 +285,7 @@ fn levels_of(
     Ok(levels)
 }
 
-/// Makes notes of the lints that came after a release, unless they have a level.
+/// Lowers the lints that were added after `release` to notes, unless they have an explicit level.
 fn lower_newer_lints(
     release: String,
     levels: &mut BTreeMap<String, Level>,
@@ -295,6 +303,7 @@ fn lower_newer_lints(
             &format!("`lints-as-of = \"{release}\"` names no release: write it as \"0.1\""),
         ));
     };
+
     let newer: Vec<_> = lints_after((major, minor))
         .filter(|lint| !levels.contains_key(lint.id))
         .collect();
@@ -322,6 +331,7 @@ fn suite(written: WrittenSuite) -> Suite {
     } else {
         ModelKind::Interlock
     };
+
     Suite {
         package,
         features,
@@ -334,7 +344,7 @@ fn suite(written: WrittenSuite) -> Suite {
     }
 }
 
-/// A model's text, or texts, with the files and lines that messages name.
+/// Reads the texts of a library model, each with its file and line for error messages.
 fn read_model(model: &WrittenModel, text: &str, file: &Path) -> anyhow::Result<Vec<UserModel>> {
     let krate = model.krate.replace('-', "_");
     let mut models = Vec::new();
@@ -353,6 +363,7 @@ fn read_model(model: &WrittenModel, text: &str, file: &Path) -> anyhow::Result<V
             text,
         });
     }
+
     for name in &model.files {
         let path = file.parent().unwrap_or(Path::new("")).join(name);
         let text = read_text(&path).map_err(|error| {
@@ -371,6 +382,7 @@ fn read_model(model: &WrittenModel, text: &str, file: &Path) -> anyhow::Result<V
             text,
         });
     }
+
     if models.is_empty() {
         let hint = "give it `source = \"\"\"..\"\"\"` or `files = [..]`";
         return Err(bad(
@@ -404,7 +416,7 @@ fn bad(file: &Path, what: &str) -> UsageError {
     UsageError(format!("{}: {what}", file.display()))
 }
 
-/// A level by its name.
+/// Parses a level from its name.
 pub(crate) fn parse_level(text: &str) -> Result<Level, UsageError> {
     Level::of_name(text).ok_or_else(|| {
         UsageError(format!(
@@ -413,9 +425,9 @@ pub(crate) fn parse_level(text: &str) -> Result<Level, UsageError> {
     })
 }
 
-/// "; did you mean ..", when something known is near.
+/// Returns "; did you mean .." if a known word is similar to `word`, and otherwise an empty string.
 pub(crate) fn suggestion(word: &str, known: &[&str]) -> String {
-    // Symbols are paths: what was typed may be the end of one.
+    // Symbols are paths, and the user may have typed only the last segments.
     let score = |candidate: &str| {
         let n_segments = word.split("::").count();
         let tail: Vec<&str> = candidate.rsplit("::").take(n_segments).collect();

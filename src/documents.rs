@@ -1,4 +1,4 @@
-//! Which documents are written, and where: `--message-format FORMAT[=PATH]`.
+//! The output documents and their destinations: `--message-format FORMAT[=PATH]`.
 
 use std::path::PathBuf;
 
@@ -9,7 +9,7 @@ use crate::output::{print, write_file};
 /// A document to write.
 pub(crate) struct Target<F> {
     pub(crate) format: F,
-    /// Where; without it, stdout.
+    /// The output file, or `None` for stdout.
     pub(crate) path: Option<PathBuf>,
 }
 
@@ -22,7 +22,7 @@ impl<F> Target<F> {
     }
 }
 
-/// The documents that were asked for; by default the first of those that are known.
+/// Parses the requested documents. The default is the first known format, on stdout.
 pub(crate) fn targets<F: Copy>(
     asked: &[String],
     known: &[(&str, F)],
@@ -50,6 +50,7 @@ fn target<F: Copy>(text: &str, known: &[(&str, F)]) -> Result<Target<F>, UsageEr
         Some((name, path)) => (name, Some(PathBuf::from(path))),
         None => (text, None),
     };
+
     let found = known
         .iter()
         .find(|(known, _)| known.eq_ignore_ascii_case(name));

@@ -1,31 +1,33 @@
-//! Exit codes as data.
+//! The outcomes of a command, and their exit codes.
 
 use std::process::ExitCode;
 
 use interlock_source::LoadError;
 
-/// How a command ended.
+/// The outcome of a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Outcome {
-    /// Nothing at or above the threshold; every claim verified; every model explored as asked, every twin caught.
+    /// No findings at or above the threshold; every claim verified; every model explored as
+    /// requested and every twin caught.
     Clean,
     /// Findings at or above the threshold; a failed model, or a twin that was not caught.
     Findings,
-    /// Wrong arguments, configuration or audit manifest.
+    /// Invalid arguments, configuration or audit manifest.
     Usage,
     /// A claim is refuted.
     Refuted,
-    /// A claim is stale, inconclusive or not run; a model was neither complete nor sampled as asked.
+    /// A claim is stale, inconclusive or not run; or a model was not explored or sampled as
+    /// requested.
     Undecided,
     /// Nothing was analysed; no model was found.
     NothingAnalysed,
-    /// A bug of this tool.
+    /// A bug in this tool.
     Internal,
-    /// The command could not complete: no manifest, nothing to read or write, a build that failed.
+    /// The command could not complete: a missing manifest, an I/O error or a failed build.
     Incomplete,
 }
 
-/// The code of each outcome, the gravest first.
+/// The exit code of each outcome, most severe first.
 const CODES: [(Outcome, u8); 8] = [
     (Outcome::Internal, 70),
     (Outcome::Incomplete, 101),
@@ -47,7 +49,7 @@ impl From<Outcome> for ExitCode {
     }
 }
 
-/// An error of the user's making: it ends with the usage code.
+/// An error caused by the user's input. The command exits with the usage code.
 #[derive(Debug)]
 pub(crate) struct UsageError(pub(crate) String);
 
@@ -59,7 +61,7 @@ impl std::fmt::Display for UsageError {
 
 impl std::error::Error for UsageError {}
 
-/// What an error means for the caller.
+/// Returns the outcome for an error.
 pub(crate) fn of_error(error: &anyhow::Error) -> Outcome {
     let is_usage = error.chain().any(|cause| cause.is::<UsageError>());
     let is_empty = error

@@ -20,7 +20,7 @@ pub(crate) fn explain(id: &str) -> anyhow::Result<Outcome> {
     Ok(Outcome::Clean)
 }
 
-/// Lists the lints, one a line.
+/// Lists the lints, one per line.
 pub(crate) fn list() -> anyhow::Result<Outcome> {
     let mut text = String::new();
     for lint in lints() {

@@ -1,22 +1,22 @@
-//! Questions to git. None of them changes a repository.
+//! Read-only git queries.
 
 use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, ensure};
 
-/// The nearest folder at or above `folder` that is the root of a checkout.
+/// Returns the nearest directory at or above `folder` that is the root of a checkout.
 pub(crate) fn repository_root(folder: &Path) -> Option<&Path> {
     folder.ancestors().find(|above| above.join(".git").exists())
 }
 
-/// A git command in a folder.
+/// Creates a git command that runs in `folder`.
 pub(crate) fn command(folder: &Path) -> Command {
     let mut command = Command::new("git");
     command
         .args(["--no-optional-locks", "-c", "core.fsmonitor=false"])
         .current_dir(folder);
-    // Within a hook these name the repository of the hook.
+    // Inside a git hook, these variables point to the hook's repository.
     command
         .env_remove("GIT_DIR")
         .env_remove("GIT_WORK_TREE")
@@ -24,7 +24,7 @@ pub(crate) fn command(folder: &Path) -> Command {
     command
 }
 
-/// The output of a command; the error has git's own message.
+/// Runs a command and returns its stdout. The error contains git's own message.
 pub(crate) fn output(command: &mut Command) -> anyhow::Result<Vec<u8>> {
     let output = command.output().context("failed to start git")?;
     ensure!(
@@ -38,7 +38,7 @@ pub(crate) fn output(command: &mut Command) -> anyhow::Result<Vec<u8>> {
     Ok(output.stdout)
 }
 
-/// The output of a command as text, if it succeeds.
+/// Runs git and returns its output as text, if it succeeds.
 pub(crate) fn git(folder: &Path, args: &[&str]) -> Option<String> {
     Some(
         String::from_utf8_lossy(&output(command(folder).args(args)).ok()?)
@@ -47,7 +47,7 @@ pub(crate) fn git(folder: &Path, args: &[&str]) -> Option<String> {
     )
 }
 
-/// The commit that a revision names.
+/// Resolves a revision to a commit id.
 pub(crate) fn commit_of(folder: &Path, revision: &str) -> Option<String> {
     git(
         folder,

@@ -9,7 +9,7 @@ use crate::config::suggestion;
 use crate::exit_code::{Outcome, UsageError};
 use crate::output::print;
 
-/// Prints the lock-order graph, or the part of it that was asked for.
+/// Prints the lock-order graph, or the requested part of it.
 pub(crate) fn run(args: &GraphArgs) -> anyhow::Result<Outcome> {
     let start = std::time::Instant::now();
     let (sources, settings) = crate::run::read(&args.workspace.options())?;
@@ -50,7 +50,7 @@ fn selected(
     Ok(graph)
 }
 
-/// The nodes that a lock's symbol names.
+/// Returns the nodes that match a lock's symbol.
 fn nodes(
     graph: &LockGraph,
     workspace: &Workspace,

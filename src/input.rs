@@ -1,4 +1,4 @@
-//! Text files as people save them: UTF-8 or UTF-16, with any line ends.
+//! Reads text files in UTF-8 or UTF-16, with any line endings.
 
 use std::path::Path;
 
@@ -6,7 +6,7 @@ use anyhow::Context;
 
 use crate::exit_code::UsageError;
 
-/// The text of a file, with `\n` for each line end.
+/// Reads a text file, normalising line endings to `\n`.
 pub(crate) fn read_text(path: &Path) -> anyhow::Result<String> {
     let bytes =
         std::fs::read(path).with_context(|| format!("failed to read {}", path.display()))?;
@@ -24,7 +24,8 @@ pub(crate) fn read_text(path: &Path) -> anyhow::Result<String> {
     }
 }
 
-/// The same for a file that is read wherever it exists; a pipe in its place would block.
+/// Reads a text file if it exists. Anything but a regular file is an error, because reading a pipe
+/// would block.
 pub(crate) fn read_optional(path: &Path) -> anyhow::Result<Option<String>> {
     match path.symlink_metadata() {
         Err(_) => Ok(None),
@@ -33,7 +34,7 @@ pub(crate) fn read_optional(path: &Path) -> anyhow::Result<Option<String>> {
     }
 }
 
-/// The bytes without a byte order mark, and decoded where they are UTF-16.
+/// Removes a byte order mark, and converts UTF-16 to UTF-8.
 pub(crate) fn as_utf8(bytes: Vec<u8>) -> Vec<u8> {
     let unit = match bytes[..] {
         [0xef, 0xbb, 0xbf, ..] => return bytes[3..].to_vec(),

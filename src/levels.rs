@@ -1,4 +1,5 @@
-//! The levels of the lints in each package: the workspace's, then the package's own, then the command line's.
+//! The lint levels of each package. The package's own settings override the workspace's, and the
+//! command line overrides both.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -11,10 +12,10 @@ use crate::args::LevelArgs;
 use crate::config::{Settings, levels_of_member, suggestion};
 use crate::exit_code::UsageError;
 
-/// Levels by package and lint, each with the file that sets it.
+/// Lint levels by package and lint, each with the file that sets it.
 pub(crate) type PackageLevels = BTreeMap<String, BTreeMap<String, (Level, PathBuf)>>;
 
-/// The configurations of one run.
+/// The lint configurations of one run.
 pub(crate) struct Levels {
     common: Config,
     by_package: BTreeMap<String, Config>,
@@ -39,6 +40,7 @@ impl Levels {
                     .collect(),
             }
         };
+
         let by_package = of_packages(sources, settings)?
             .into_iter()
             .map(|(name, own)| (name, with(own)))
@@ -49,14 +51,15 @@ impl Levels {
         })
     }
 
-    /// The configuration of the package that has a finding's primary place.
+    /// Returns the configuration of the package that contains a finding's primary location.
     pub(crate) fn config_of(&self, workspace: &Workspace, finding: &Finding) -> &Config {
         self.by_package
             .get(workspace.owner_of(finding.primary.span.file).package)
             .unwrap_or(&self.common)
     }
 
-    /// Runs the lints once for each configuration, and keeps the places of its packages.
+    /// Runs the lints once for each distinct configuration, and keeps the findings in the packages
+    /// that use it.
     pub(crate) fn run_by_place(&self, workspace: &Workspace) -> Report {
         let (graph, mut all) = (LockGraph::build(workspace), Report::default());
         let configs: BTreeMap<_, _> = self
@@ -83,7 +86,8 @@ impl Levels {
     }
 }
 
-/// The levels that members set in their manifests, and those that the workspace sets for them, which come last.
+/// Returns the levels that members set in their manifests, overridden by those that the workspace
+/// sets for them.
 pub(crate) fn of_packages(
     sources: &Sources,
     settings: &Settings,
@@ -107,9 +111,10 @@ pub(crate) fn of_packages(
             suggestion(name, &names)
         )));
     }
+
     let mut all = PackageLevels::new();
     for package in packages {
-        // The root's table is the workspace's configuration.
+        // The root package's table is already the workspace's configuration.
         let is_member = package.manifest.parent() != Some(&sources.project.root);
         let own = is_member
             .then(|| levels_of_member(&package.manifest))

@@ -1,4 +1,5 @@
-//! `cargo interlock`: arguments in, exit code out. The work is done by the libraries.
+//! The entry point of `cargo interlock`. It parses the arguments and returns an exit code; the
+//! libraries do the work.
 
 mod args;
 mod audit;
@@ -29,7 +30,7 @@ use crate::args::{Cli, Command};
 use crate::exit_code::{Outcome, of_error};
 
 fn main() -> ExitCode {
-    // A panic is our bug: say so, and leave with the code that means it.
+    // A panic is a bug in this tool, so exit with the code for an internal error.
     let outcome = std::panic::catch_unwind(|| run(&arguments()));
     match outcome {
         Ok(outcome) => outcome.into(),
@@ -37,7 +38,8 @@ fn main() -> ExitCode {
     }
 }
 
-/// Cargo calls `cargo-interlock interlock ..`; called directly, the word is missing.
+/// Returns the arguments without the word `interlock`, which cargo inserts when it runs
+/// `cargo-interlock interlock ..`.
 fn arguments() -> Vec<std::ffi::OsString> {
     let mut arguments: Vec<_> = std::env::args_os().collect();
     if arguments.get(1).is_some_and(|word| word == "interlock") {
@@ -50,7 +52,7 @@ fn run(arguments: &[std::ffi::OsString]) -> Outcome {
     let cli = match Cli::try_parse_from(arguments) {
         Ok(cli) => cli,
         Err(error) => {
-            // Clap writes help to stdout and errors to stderr; a closed pipe is no error of ours.
+            // Clap writes help to stdout and errors to stderr. A closed pipe is not an error.
             let _ = error.print();
             return if error.use_stderr() {
                 Outcome::Usage
@@ -59,6 +61,7 @@ fn run(arguments: &[std::ffi::OsString]) -> Outcome {
             };
         }
     };
+
     let result = match cli.command {
         None => check::run(&cli.check, &[]),
         Some(Command::Check { paths, args }) => check::run(&args, &paths),
@@ -73,6 +76,7 @@ fn run(arguments: &[std::ffi::OsString]) -> Outcome {
         Some(Command::Completions { shell }) => setup::completions(shell),
         Some(Command::Man) => setup::man(),
     };
+
     result.unwrap_or_else(|error| {
         output::complain(&format!("error: {error:#}"));
         of_error(&error)

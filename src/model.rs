@@ -1,4 +1,4 @@
-//! `cargo interlock model`: list, run, replay, and joining the shards of a run.
+//! `cargo interlock model`: lists, runs and replays models, and merges the shards of a run.
 
 use std::fs::File;
 use std::path::Path;
@@ -26,7 +26,8 @@ use crate::model_overlay;
 use crate::model_progress::{ModelProgress, explain_nothing};
 use crate::output::wants_color;
 
-/// Where models' processes write their lines, below the target folder.
+/// The directory, under the target directory, in which the models' processes write their protocol
+/// lines.
 const LINES_FOLDER: &str = "lines";
 
 #[derive(Clone, Copy)]
@@ -46,7 +47,7 @@ const FORMATS: [(&str, Format); 5] = [
     ("markdown", Format::Markdown),
 ];
 
-/// Lists, runs, joins or replays models.
+/// Lists, runs, merges or replays models.
 pub(crate) fn run(args: &ModelArgs) -> anyhow::Result<Outcome> {
     match &args.command {
         ModelCommand::List(args) => list(args),
@@ -56,17 +57,17 @@ pub(crate) fn run(args: &ModelArgs) -> anyhow::Result<Outcome> {
     }
 }
 
-/// A workspace whose models are built.
+/// A workspace whose models have been built.
 pub(crate) struct Built {
     pub(crate) workspace: ModelWorkspace,
     discovery: Discovery,
-    /// Which tests were looked for.
+    /// The kind of test that was searched for.
     kind: ModelKind,
-    /// What is to be said of how it was built.
+    /// Notes on the build, for the report.
     notes: Vec<String>,
-    /// What keeps other runs off an overlay's files.
+    /// The lock that keeps other runs from using an overlay's files.
     _lock: Option<File>,
-    /// The workspace's, where it is not an overlay.
+    /// The workspace's configuration, or `None` for an overlay.
     pub(crate) settings: Option<Settings>,
 }
 
@@ -91,9 +92,10 @@ fn run_models(args: &ModelRunArgs) -> anyhow::Result<Outcome> {
     let mut built = build(&args.build)?;
     built.discovery.models = chosen(&built.discovery, &args.names)?;
     if !args.names.is_empty() && !built.discovery.models.is_empty() {
-        // What was asked for is there.
+        // The requested models exist, so binaries without models are not an error.
         built.discovery.empty.clear();
     }
+
     let options = options(
         &built,
         &args.limits,
@@ -109,12 +111,13 @@ fn run_models(args: &ModelRunArgs) -> anyhow::Result<Outcome> {
         told.hear(event);
     });
     failures.error.map_or(Ok(()), Err)?;
+
     let mut report = report(&built, &options, Done::Run);
     (report.runs, report.elsewhere) = (result.runs, result.elsewhere);
     finish(&report, &built, &documents)
 }
 
-/// The models that the names mean; all of them where there are none.
+/// Returns the models that `names` select, or all models if `names` is empty.
 fn chosen(discovery: &Discovery, names: &[String]) -> Result<Vec<FoundModel>, UsageError> {
     if names.is_empty() || discovery.models.is_empty() {
         return Ok(discovery.models.clone());
@@ -167,6 +170,7 @@ fn replay_failure(args: &ModelReplayArgs) -> anyhow::Result<Outcome> {
     let unread =
         || UsageError("this is no replay token: it has the form NAME=.. or NAME+BUG=..".to_owned());
     let token = ReplayToken::parse(&text).ok_or_else(unread)?;
+
     let built = build(&args.build)?;
     let found = matching(&built.discovery.models, &token.name);
     let model = match found.as_slice() {
@@ -174,6 +178,7 @@ fn replay_failure(args: &ModelReplayArgs) -> anyhow::Result<Outcome> {
         [] => return Err(no_model(&built.discovery, &token.name).into()),
         [..] => return Err(several_models(&found, &token.name).into()),
     };
+
     let options = options(&built, &args.limits, None, Shard::WHOLE);
     let mut run = replay(model, token.bug.as_deref(), &token.token, &options);
     let mut failures = Failures::new(&built, &args.build, true);
@@ -183,6 +188,7 @@ fn replay_failure(args: &ModelReplayArgs) -> anyhow::Result<Outcome> {
         run.notes
             .push("the failure did not happen again".to_owned());
     }
+
     let report = ModelReport {
         runs: vec![run],
         empty: Vec::new(),
@@ -208,7 +214,7 @@ fn join(args: &ModelRunArgs) -> anyhow::Result<Outcome> {
     Ok(outcome(&report))
 }
 
-/// A package that does not exist is the caller's mistake; anything else is not.
+/// Converts a suite error. A nonexistent package is a usage error; other errors are not.
 pub(crate) fn usage(error: SuiteError) -> anyhow::Error {
     match &error {
         SuiteError::NoPackage { name, known } => {
@@ -219,7 +225,7 @@ pub(crate) fn usage(error: SuiteError) -> anyhow::Error {
     }
 }
 
-/// Builds what is asked for, and looks for the models in it.
+/// Builds the requested suites and discovers their models.
 fn build(args: &ModelBuildArgs) -> anyhow::Result<Built> {
     let options = BuildOptions {
         locked: args.locked,
@@ -229,6 +235,7 @@ fn build(args: &ModelBuildArgs) -> anyhow::Result<Built> {
     if args.overlay {
         return model_overlay::build(args, &explicit(args), options);
     }
+
     let workspace = ModelWorkspace::load(args.manifest_path.as_deref()).map_err(usage)?;
     let settings = config::load(&workspace.root)?;
     let request = SuiteRequest {
@@ -236,6 +243,7 @@ fn build(args: &ModelBuildArgs) -> anyhow::Result<Built> {
         explicit: explicit(args),
     };
     let suites = suites(&workspace, &request, &settings.suites).map_err(usage)?;
+
     let discovery = discover(&workspace, &suites, options)?;
     Ok(Built {
         settings: Some(settings),
@@ -250,7 +258,8 @@ fn build(args: &ModelBuildArgs) -> anyhow::Result<Built> {
 }
 
 impl Built {
-    /// What was built, and the folder in which its processes write their lines.
+    /// Wraps a finished build, and creates the directory in which its processes write their
+    /// protocol lines.
     pub(crate) fn new(
         workspace: ModelWorkspace,
         discovery: Discovery,
@@ -272,7 +281,7 @@ impl Built {
     }
 }
 
-/// The suite that the arguments name; the default one where they name none.
+/// Returns the suite that the arguments describe, which is the default suite if they set nothing.
 fn explicit(args: &ModelBuildArgs) -> Suite {
     let split = |list: &[String]| {
         list.iter()
@@ -313,7 +322,7 @@ fn options(built: &Built, limits: &ModelLimitArgs, jobs: Option<u16>, shard: Sha
     }
 }
 
-/// A report without its runs.
+/// Creates a report that has no runs yet.
 fn report(built: &Built, options: &RunOptions, command: Done) -> ModelReport {
     let unwatched = "the memory of processes is not watched on this system".to_owned();
     ModelReport {
@@ -333,11 +342,11 @@ fn report(built: &Built, options: &RunOptions, command: Done) -> ModelReport {
     }
 }
 
-/// What is written at the end, and how.
+/// The output documents of the command, and their options.
 struct Documents {
     targets: Vec<Target<Format>>,
     color: Color,
-    /// Whether the steps of twins that were caught are printed, too.
+    /// `true` if the steps of caught twins are printed too.
     with_twins: bool,
 }
 
@@ -352,7 +361,7 @@ impl Documents {
     }
 }
 
-/// Writes the documents, and says what to do where there was nothing to run.
+/// Writes the documents, and prints advice if there was nothing to run.
 fn finish(report: &ModelReport, built: &Built, documents: &Documents) -> anyhow::Result<Outcome> {
     let Discovery {
         models,

@@ -1,5 +1,5 @@
-//! What is done with a failed model as soon as its process has ended: its locks get their names, and what is too long to
-//! be printed or kept goes into files.
+//! Post-processes a failed model as soon as its process exits: names its locks, and moves output
+//! that is too long to print or keep in memory to files.
 
 use std::path::{Path, PathBuf};
 
@@ -11,19 +11,19 @@ use crate::args::ModelBuildArgs;
 use crate::model::Built;
 use crate::output::write_file;
 
-/// A token that is longer than this is put into a file.
+/// The maximum length of a printed replay token. A longer one is written to a file.
 const TOKEN_CHARACTERS_MAX: usize = 160;
 
-/// The failures of a run.
+/// The post-processor for the failures of a run.
 pub(crate) struct Failures {
     concerns: Concerns,
-    /// The folder of tokens and tables.
+    /// The directory for replay token files and step tables.
     folder: PathBuf,
     /// The options that the models were built with.
     options: Vec<String>,
-    /// Whether the failures of twins that were caught are told, too.
+    /// `true` if the failures of caught twins are reported too.
     with_twins: bool,
-    /// The first file that could not be written.
+    /// The error for the first file that could not be written.
     pub(crate) error: Option<anyhow::Error>,
 }
 
@@ -39,6 +39,7 @@ impl Failures {
             target_directory: Some(built.workspace.target.clone()),
             ..LoadOptions::default()
         };
+
         let settings = built
             .settings
             .as_ref()
@@ -49,6 +50,7 @@ impl Failures {
             models,
             lints,
         });
+
         Failures {
             concerns,
             folder: built.workspace.target.join("replay"),
@@ -58,10 +60,10 @@ impl Failures {
         }
     }
 
-    /// Settles what a run leaves behind.
+    /// Post-processes a finished run: names its locks and writes its long output to files.
     pub(crate) fn settle(&mut self, run: &mut ModelRun) {
         run.replay_options = self.options.clone();
-        // The steps of an overlaid test name no object that the analysis knows.
+        // The steps of an overlaid test do not refer to objects that the analysis knows.
         if run.kind != ModelKind::Overlaid && (self.with_twins || !run.is_fine()) {
             self.concerns.name(run);
         }
@@ -73,7 +75,7 @@ impl Failures {
     }
 }
 
-/// A long token goes into a file, whose name is printed instead.
+/// Writes a long replay token to a file, whose name is then printed instead.
 fn keep_long_token(run: &mut ModelRun, folder: &Path) -> anyhow::Result<()> {
     let Some(token) = run
         .replay_token()
@@ -87,7 +89,7 @@ fn keep_long_token(run: &mut ModelRun, folder: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// A long table goes into a file, and only the steps that matter are kept for the results.
+/// Writes a long step table to a file, and keeps only the most relevant steps in the results.
 fn keep_long_table(run: &mut ModelRun, folder: &Path) -> anyhow::Result<()> {
     let Some(table) = model_steps_text(run) else {
         return Ok(());
@@ -101,7 +103,8 @@ fn keep_long_table(run: &mut ModelRun, folder: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// The model's name, and its bug's, as far as files may have them.
+/// Returns the names of the model and its bug, with characters that are unsafe in file names
+/// replaced.
 fn file_name(run: &ModelRun) -> String {
     let bug = run
         .twin

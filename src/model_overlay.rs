@@ -1,4 +1,4 @@
-//! `model --overlay`: the tests of a crate that knows nothing of models.
+//! `model --overlay`: runs the ordinary tests of an unchanged crate as models.
 
 use interlock_model_runner::{
     BuildOptions, ModelKind, OverlayError, OverlayLibrary, OverlayRequest, Suite, discover, overlay,
@@ -9,10 +9,10 @@ use crate::exit_code::UsageError;
 use crate::model::{Built, usage};
 use crate::output::complain;
 
-// `MANIFEST` and `FILES`.
+// Defines `MANIFEST` and `FILES`.
 include!(concat!(env!("OUT_DIR"), "/overlay_library.rs"));
 
-/// Lays the overlay, builds it, and looks for the tests in it.
+/// Creates the overlay, builds it, and discovers its tests.
 pub(crate) fn build(
     args: &ModelBuildArgs,
     suite: &Suite,
@@ -41,11 +41,13 @@ pub(crate) fn build(
         | OverlayError::WhosePackage => UsageError(error.to_string()).into(),
         OverlayError::File { .. } | OverlayError::Library(_) => error.into(),
     })?;
+
     let mut suite = suite.clone();
     if suite.tests.is_empty() && !suite.lib {
-        // Who brings a test means that one.
+        // A user who adds a test file wants to run just that file.
         suite.tests.clone_from(&laid.added_tests);
     }
+
     let suites = laid.suites(&suite);
     let discovery = discover(&laid.workspace, &suites, options)?;
     Built::new(
@@ -57,7 +59,7 @@ pub(crate) fn build(
     )
 }
 
-/// The packages that overlaid crates are built with, as this command carries them.
+/// Returns the embedded sources of the packages that overlaid crates are built with.
 fn library() -> OverlayLibrary {
     let files = FILES
         .iter()

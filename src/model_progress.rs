@@ -1,6 +1,8 @@
-//! What is told on stderr while models run: the bound, executions, their rate, the time against the budget.
+//! Progress output on stderr while models run: the bound, the executions and their rate, and the
+//! elapsed time against the budget.
 //!
-//! No percentage: the parts of a search differ too much in size for one to be true.
+//! There is no percentage, because the parts of a search differ too much in size for one to be
+//! accurate.
 
 use std::collections::BTreeMap;
 use std::io::{IsTerminal, Write};
@@ -10,15 +12,16 @@ use interlock_model_runner::{ModelKind, ModelRun, RunEvent};
 
 use crate::output::{complain, progress, width};
 
-/// How often a model at work is told of where lines cannot be drawn over.
+/// The interval between progress lines for a running model when stderr is not a terminal.
 const TELL_EVERY: Duration = Duration::from_secs(10);
 
-/// The models at work, and what was said of them.
+/// The progress display for the running models.
 pub(crate) struct ModelProgress {
     quiet: bool,
     is_terminal: bool,
     budget: Duration,
-    /// Each with its last words, and when they were said.
+    /// The running models, each with its latest progress text and the time when progress was last
+    /// printed.
     at_work: BTreeMap<String, (String, Instant)>,
 }
 
@@ -34,7 +37,7 @@ impl ModelProgress {
         }
     }
 
-    /// Takes up what has happened.
+    /// Updates the display for an event.
     pub(crate) fn hear(&mut self, event: RunEvent<'_>) {
         match event {
             RunEvent::Started { name } => {
@@ -96,7 +99,7 @@ impl ModelProgress {
         self.at_work.remove(&name);
     }
 
-    /// One line for all that are at work, drawn over the last one.
+    /// Draws one status line for all running models, overwriting the previous one.
     fn draw(&self) {
         if self.is_terminal {
             let words: Vec<&str> = self
@@ -122,7 +125,7 @@ impl ModelProgress {
     }
 }
 
-/// What to do where there are no models.
+/// Prints advice for the case that no models were found.
 pub(crate) fn explain_nothing(n_binaries: usize, kind: ModelKind) {
     let what = match (n_binaries, kind) {
         (0, _) => {

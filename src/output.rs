@@ -1,4 +1,4 @@
-//! Where text goes: results to stdout or files, everything else to stderr.
+//! Output helpers. Results go to stdout or to files, and everything else to stderr.
 
 use std::fs::{File, Permissions};
 use std::io::{IsTerminal, Write};
@@ -8,7 +8,7 @@ use anyhow::Context;
 
 use crate::args::Color;
 
-/// Prints a result. A reader that has closed the pipe has read enough.
+/// Prints a result to stdout. A closed pipe is not an error.
 pub(crate) fn print(text: &str) -> anyhow::Result<()> {
     match std::io::stdout().lock().write_all(text.as_bytes()) {
         Err(error) if error.kind() != std::io::ErrorKind::BrokenPipe => {
@@ -18,7 +18,7 @@ pub(crate) fn print(text: &str) -> anyhow::Result<()> {
     }
 }
 
-/// Says something on stderr.
+/// Prints a line to stderr.
 pub(crate) fn complain(text: &str) {
     // There is nowhere left to report a failure of stderr.
     let _ = writeln!(
@@ -28,15 +28,15 @@ pub(crate) fn complain(text: &str) {
     );
 }
 
-/// Says how far a long run is, unless the user wants quiet.
+/// Prints a progress message, unless `quiet` is set or the command runs in CI.
 pub(crate) fn progress(quiet: bool, text: &str) {
     if !quiet && std::env::var_os("CI").is_none() {
         complain(&format!("{text:>12}", text = text));
     }
 }
 
-/// Writes a file as a whole: beside first, then renamed, so that no reader meets half of it. A link, pipe or device stays
-/// what it is, and is written into.
+/// Writes a file atomically, through a temporary file and a rename, so that no reader sees half of
+/// it. A link, pipe or device is not replaced, but written to directly.
 pub(crate) fn write_file(path: &Path, text: &str) -> anyhow::Result<()> {
     let written = match path.symlink_metadata() {
         Ok(old) if !old.is_file() => std::fs::write(path, text),
@@ -65,7 +65,7 @@ fn replace(path: &Path, text: &str, permissions: Option<Permissions>) -> std::io
     Ok(())
 }
 
-/// Whether stdout gets colour.
+/// Returns `true` if stdout should use colour.
 pub(crate) fn wants_color(color: Color) -> bool {
     let set =
         |name: &str| std::env::var_os(name).is_some_and(|value| !value.is_empty() && value != "0");
@@ -82,7 +82,7 @@ pub(crate) fn wants_color(color: Color) -> bool {
     }
 }
 
-/// The columns that `COLUMNS` names, or that the terminal of stdout has; else 100.
+/// Returns the output width: `COLUMNS` if it is set, else the width of stdout's terminal, else 100.
 pub(crate) fn width() -> usize {
     let given = std::env::var("COLUMNS")
         .ok()

@@ -1,4 +1,4 @@
-//! The circumstances of an audit: the commit that the target is at, the day, the command.
+//! The provenance of an audit: the target's commit, the date and the command line.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, SystemTime};
@@ -8,14 +8,14 @@ use interlock_source::Workspace;
 use crate::args::AuditArgs;
 use crate::git::{commit_of, git};
 
-/// The first second of the year 10000, which has no date of four digits.
+/// The first second of the year 10000, whose date does not fit a four-digit year.
 const SECONDS_MAX: u64 = 253_402_300_800;
 
-/// The state of the target as git has it.
+/// The git state of the target.
 pub(crate) struct Checkout {
-    /// `None` where git is missing, or knows nothing of the target.
+    /// The checked-out commit, or `None` if git is missing or does not track the target.
     pub(crate) commit: Option<String>,
-    /// The ways in which what was read is not that commit, or not the manifest's.
+    /// The differences between the analysed source and that commit, or the manifest's commit.
     pub(crate) differences: Vec<String>,
 }
 
@@ -26,6 +26,7 @@ impl Checkout {
         let tracked =
             git(root, &["ls-tree", "-r", "-z", "--name-only", "HEAD"]).unwrap_or_default();
         let commit = resolved("HEAD").filter(|_| !tracked.is_empty());
+
         let mut differences = Vec::new();
         match (&commit, wanted) {
             (None, Some(wanted)) => differences.push(format!(
@@ -43,6 +44,7 @@ impl Checkout {
                 .as_ref()
                 .and_then(|_| uncommitted(builds, &tracked.split('\0').collect())),
         );
+
         Checkout {
             commit,
             differences,
@@ -50,7 +52,7 @@ impl Checkout {
     }
 }
 
-/// The sentence about files that were read and are not as the commit has them.
+/// Describes the analysed files that differ from the commit, if there are any.
 fn uncommitted(builds: &[Workspace], tracked: &BTreeSet<&str>) -> Option<String> {
     let diff = [
         "diff",
@@ -65,6 +67,7 @@ fn uncommitted(builds: &[Workspace], tracked: &BTreeSet<&str>) -> Option<String>
     let Some(changed) = git(builds[0].root(), &diff) else {
         return Some("git could not say whether the tree is dirty".to_owned());
     };
+
     let read: BTreeSet<&str> = builds
         .iter()
         .flat_map(Workspace::files)
@@ -78,6 +81,7 @@ fn uncommitted(builds: &[Workspace], tracked: &BTreeSet<&str>) -> Option<String>
         .filter(is_input)
         .chain(read.difference(tracked).copied())
         .collect();
+
     let more = if dirty.len() > 1 {
         format!(" and {} more", dirty.len() - 1)
     } else {
@@ -89,7 +93,7 @@ fn uncommitted(builds: &[Workspace], tracked: &BTreeSet<&str>) -> Option<String>
     ))
 }
 
-/// The day in UTC: that of `SOURCE_DATE_EPOCH`, or today.
+/// Returns the UTC date of `SOURCE_DATE_EPOCH`, or else today's.
 pub(crate) fn today() -> String {
     let given = std::env::var("SOURCE_DATE_EPOCH")
         .ok()
@@ -109,7 +113,7 @@ pub(crate) fn today() -> String {
         .collect()
 }
 
-/// The command with every option that changes a verdict.
+/// Returns the command line, with every option that affects a verdict.
 pub(crate) fn command_line(args: &AuditArgs) -> String {
     let quoted = |word: &str| match word
         .chars()
@@ -118,6 +122,7 @@ pub(crate) fn command_line(args: &AuditArgs) -> String {
         true => word.to_owned(),
         false => format!("'{}'", word.replace('\'', r"'\''")),
     };
+
     let mut words = vec![format!(
         "cargo interlock audit {}",
         quoted(&args.manifest.to_string_lossy())

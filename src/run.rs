@@ -1,4 +1,4 @@
-//! The first step of most commands: the workspace, read and analysed.
+//! The first step of most commands: loading and analysing the workspace.
 
 use std::time::Instant;
 
@@ -9,14 +9,14 @@ use crate::args::WorkspaceArgs;
 use crate::config::{self, Settings};
 use crate::output::{complain, progress};
 
-/// The files of the workspace that the options name, and its configuration.
+/// Loads the files and the configuration of the workspace that the options select.
 pub(crate) fn read(options: &LoadOptions) -> anyhow::Result<(Sources, Settings)> {
     let sources = Sources::load(options).context("failed to load the workspace")?;
     let settings = config::load(&sources.project.root)?;
     Ok((sources, settings))
 }
 
-/// Analyses files, and says how long the run has taken since `start`.
+/// Analyses the sources, and reports the time elapsed since `start`.
 pub(crate) fn analyse(
     sources: Sources,
     settings: &Settings,
@@ -31,6 +31,7 @@ pub(crate) fn analyse(
     for note in workspace.cache_notes() {
         complain(&format!("note: {note}"));
     }
+
     let coverage = workspace.coverage();
     let (name, ms) = (workspace.name(), start.elapsed().as_millis());
     progress(
@@ -43,7 +44,7 @@ pub(crate) fn analyse(
     workspace
 }
 
-/// Names on stderr what could not be read.
+/// Prints the code that could not be read to stderr.
 pub(crate) fn note_gaps(workspace: &Workspace) {
     for gap in &workspace.coverage().unparsed {
         crate::output::complain(&format!(

@@ -21,7 +21,8 @@ const RELEASE: &str = concat!(
     env!("CARGO_PKG_VERSION_MINOR")
 );
 
-/// Writes a configuration that changes nothing today, and keeps later lints from failing a run.
+/// Writes a configuration that changes nothing now, but keeps lints from later releases from
+/// failing a run.
 pub(crate) fn init(args: &RootArgs) -> anyhow::Result<Outcome> {
     let (sources, settings) = read(args)?;
     if let Some(file) = settings.file {
@@ -57,6 +58,7 @@ pub(crate) fn show_config(args: &RootArgs) -> anyhow::Result<Outcome> {
     let line = |key: &str, value: &dyn std::fmt::Display, origin: &str| {
         format!("{:<44}# {origin}\n", format!("{key} = \"{value}\""))
     };
+
     let mut text = line(
         "fail-on",
         &settings.fail_on,
@@ -70,6 +72,7 @@ pub(crate) fn show_config(args: &RootArgs) -> anyhow::Result<Outcome> {
         Some((release, _)) => line("lints-as-of", release, &file),
         None => line("lints-as-of", &RELEASE, "default: the release that runs"),
     };
+
     text += "\n[lints]\n";
     for lint in lints() {
         let origin = match &settings.as_of {
@@ -87,6 +90,7 @@ pub(crate) fn show_config(args: &RootArgs) -> anyhow::Result<Outcome> {
                 .map(|(lint, (level, origin))| line(lint, level, &name(origin))),
         );
     }
+
     text += &format!(
         "\n# baseline: {}\n",
         if root.join(baseline::FILE).exists() {
@@ -114,17 +118,18 @@ pub(crate) fn show_config(args: &RootArgs) -> anyhow::Result<Outcome> {
     print(&visible(&text)).map(|()| Outcome::Clean)
 }
 
-/// Prints a script for the shell.
+/// Prints the completion script for a shell.
 pub(crate) fn completions(shell: clap_complete::Shell) -> anyhow::Result<Outcome> {
     let mut script = Vec::new();
     clap_complete::generate(shell, &mut Cli::command().name(BINARY), BINARY, &mut script);
     print(&String::from_utf8_lossy(&script)).map(|()| Outcome::Clean)
 }
 
-/// Prints one page for all subcommands.
+/// Prints one man page that covers all subcommands.
 pub(crate) fn man() -> anyhow::Result<Outcome> {
     let mut command = Cli::command().name(BINARY).disable_help_subcommand(true);
     command.build();
+
     let (top, mut page) = (Man::new(command.clone()), Vec::new());
     for section in [
         Man::render_title,
@@ -135,6 +140,7 @@ pub(crate) fn man() -> anyhow::Result<Outcome> {
         section(&top, &mut page)?;
     }
     let mut page = String::from_utf8_lossy(&page).replace(".SH EXTRA", ".SH \"EXIT STATUS\"");
+
     for own in command
         .get_subcommands()
         .flat_map(|own| std::iter::once(own).chain(own.get_subcommands()))

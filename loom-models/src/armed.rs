@@ -1,15 +1,16 @@
-//! The bug that this process has put back.
+//! The bug that is enabled in this process, if it runs a twin.
 
 use std::sync::OnceLock;
 
 static ARMED: OnceLock<String> = OnceLock::new();
 
-/// Whether this process runs the twin that puts this bug back. A process runs one model, with one bug or none.
+/// Returns `true` if this process runs the twin that enables `bug`. A process runs one model, with
+/// at most one bug enabled.
 pub fn armed(bug: &str) -> bool {
     ARMED.get().is_some_and(|armed| armed == bug)
 }
 
-/// Puts a bug back for the rest of the process. The first one stays.
+/// Enables a bug for the rest of the process. Only the first call has an effect.
 #[cfg(any(feature = "model-shuttle", feature = "model-loom"))]
 pub(crate) fn arm(bug: &str) {
     let _ = ARMED.set(bug.to_owned());

@@ -1,4 +1,5 @@
-//! The child's side of the protocol: one model, one request, lines to a file.
+//! The child process's side of the model protocol: it handles one request for one model and appends
+//! JSON lines to a file.
 
 use std::path::Path;
 use std::time::Duration;
@@ -13,7 +14,8 @@ use crate::request::{Asked, Request};
 use crate::token::{Engine, Origin, Token};
 use crate::{armed, session, source};
 
-/// Answers a request. What is wrong with it is a panic: the harness then fails, and prints why.
+/// Handles a request. An invalid request causes a panic, so the test harness fails and prints the
+/// reason.
 pub(crate) fn answer(model: &Model, body: Body, out: &Path, request: &str) {
     let request = Request::read(request).unwrap_or_else(|error| panic!("{error}"));
     let twin = request.twin.as_deref().map(|bug| {
@@ -21,13 +23,16 @@ pub(crate) fn answer(model: &Model, body: Body, out: &Path, request: &str) {
             .twin(bug)
             .unwrap_or_else(|| panic!("the model {} has no twin `{bug}`", model.name))
     });
+
     let search = request.search(model, twin);
     let engine = engine(search);
     let source = source::digest(Path::new(model.package));
     let origin = Origin::new(engine, model, request.twin.as_deref(), &source);
     let lines = Lines::open(out, origin.clone())
         .unwrap_or_else(|error| panic!("{}: {error}", out.display()));
-    // Who replays a failure wants to see all of it.
+
+    // Panic output is only suppressed in a search: a user who replays a failure wants to see all of
+    // it.
     session::open(lines, request.asked == Asked::Run);
     session::write(&model_value(
         model,
@@ -38,12 +43,14 @@ pub(crate) fn answer(model: &Model, body: Body, out: &Path, request: &str) {
     if request.asked == Asked::Describe {
         return;
     }
+
     if let Some(twin) = twin {
         armed::arm(twin.bug);
         if let Some(arm) = model.arm {
             arm(twin.bug);
         }
     }
+
     let budget = request
         .budget
         .unwrap_or(Duration::from_millis(model.limits.budget_ms));
@@ -65,7 +72,7 @@ pub(crate) fn answer(model: &Model, body: Body, out: &Path, request: &str) {
     }
 }
 
-/// What runs a search.
+/// Returns the model checker that runs a search.
 pub(crate) fn engine(search: Search) -> Engine {
     match search {
         Search::Bounded { .. } | Search::Delays { .. } | Search::Portfolio { .. } => {
@@ -81,7 +88,8 @@ fn run(plan: &Plan, body: Body) {
 }
 
 fn end(plan: &Plan, outcome: &Outcome) {
-    // The hook has written the failure when it came; here it is with its steps.
+    // The panic hook already wrote the failure when it happened. Write it again, now with its
+    // steps.
     if let Some(failure) = outcome
         .failure
         .as_ref()
@@ -92,7 +100,8 @@ fn end(plan: &Plan, outcome: &Outcome) {
     session::write(&end_value(outcome, plan.shard));
 }
 
-/// Replays a token, or refuses it: a line `refused` with the reason, no `end`, and a test that fails.
+/// Replays a replay token. If it is invalid or does not match, writes a `refused` line with the
+/// reason and no `end` line, and fails the test.
 fn replay(plan: &Plan, origin: &Origin, token: &str, body: &Body) {
     let token = Token::read(token);
     let refusal = match &token {

@@ -1,9 +1,12 @@
-//! `model!`: a model becomes a module with one test, so that `--list` of any test binary shows it.
+//! The `model!` macro. It expands a model to a module with one test, so that `--list` of any test
+//! binary shows the model.
 
-/// Declares a model: a module that holds one test, `interlock_model`. The crate's documentation has an example.
+/// Declares a model: a module that holds one test, `interlock_model`. The crate's documentation has
+/// an example.
 ///
-/// The doc comment is the question. The fields are those of [`Model`](crate::Model); what is left out is its default.
-/// The body is run once for each execution, and may be called whatever its author likes.
+/// The doc comment is the model's question, which reports print. The fields are those of
+/// [`Model`](crate::Model); omitted fields take their defaults. The body function runs once per
+/// execution and may have any name.
 #[cfg(any(feature = "model-shuttle", feature = "model-loom"))]
 #[macro_export]
 macro_rules! model {
@@ -39,7 +42,7 @@ macro_rules! model {
     };
 }
 
-/// Says which feature is missing.
+/// Fails to compile with a message that names the missing feature.
 #[cfg(not(any(feature = "model-shuttle", feature = "model-loom")))]
 #[macro_export]
 macro_rules! model {

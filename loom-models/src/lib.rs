@@ -1,8 +1,9 @@
-//! Models of concurrent code: the shipped source, run under every schedule up to a stated bound.
+//! Models of concurrent code: tests that run the production source under every schedule up to a
+//! stated bound.
 //!
-//! A model is a body that is run once for each schedule, on [shuttle] (tasks, threads, async code) or [loom] (a few
-//! threads, atomics, weak memory), with a question, a property, and *twins*: bugs put back, each of which the model must
-//! find with its named symptom.
+//! A model is a function that runs once per schedule, on [shuttle] (tasks, threads, async code) or
+//! [loom] (a few threads, atomics, weak memory). It has a question, a property, and *twins*: runs
+//! with a known bug put back, each of which must fail with its stated symptom.
 //!
 //! ```text
 //! interlock_models::model! {
@@ -17,22 +18,26 @@
 //! }
 //! ```
 //!
-//! It is a test of the module `two_updates`. Under plain `cargo test` it is searched, its executions are compared with
-//! the pinned number, and each twin must be caught; every one of these runs in a process of its own. `cargo interlock model`
-//! runs the same test over `docs/model-protocol.md`.
+//! This declares a test in the module `two_updates`. Plain `cargo test` runs the search, compares
+//! the number of executions with the pinned number, and checks that each twin is caught. The search
+//! and each twin run in their own process. `cargo interlock model` runs the same test through the
+//! protocol in `docs/model-protocol.md`.
 //!
-//! Models are built with one of the features `model-shuttle` and `model-loom`, and those who run them turn it on; no
-//! manifest of this workspace does. Without, this crate is its types. A test target with models says
-//! `required-features = ["model-shuttle"]`, and is run by
+//! Models need one of the features `model-shuttle` and `model-loom`. The command that runs them
+//! enables it; no manifest of this workspace does. Without either feature, this crate only provides
+//! its types. A test target with models declares `required-features = ["model-shuttle"]`, and is
+//! run with
 //!
 //! ```console
 //! $ INTERLOCK_MODEL_BUILD=1 cargo test -p interlock-models --features model-shuttle
 //! ```
 //!
-//! Without optimisation a model of the engine runs some hundred executions a second, and a large one is cut off by its
-//! budget: add `--release`, as `cargo interlock model` does in its own way.
+//! Without optimisation, a model of the engine runs a few hundred executions per second, and a
+//! large one exceeds its time budget. Add `--release`; `cargo interlock model` also builds with
+//! optimisation.
 //!
-//! The bounded search is ours; [`Search`] tells what there is, and [`Verdict`] what each may claim.
+//! This crate implements the bounded search itself. [`Search`] lists the search strategies, and
+//! [`Verdict`] what each can conclude.
 //!
 //! [shuttle]: https://docs.rs/shuttle
 //! [loom]: https://docs.rs/loom

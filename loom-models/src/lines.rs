@@ -1,4 +1,5 @@
-//! The lines of the protocol (`docs/model-protocol.md`): one JSON object each, appended and flushed at once.
+//! The output lines of the protocol (`docs/model-protocol.md`). Each is one JSON object, appended
+//! and flushed immediately.
 
 use std::fs::{File, OpenOptions};
 use std::io::Write;
@@ -14,7 +15,7 @@ use crate::token::{Engine, Origin};
 /// The version of the protocol.
 pub(crate) const PROTOCOL: u64 = 1;
 
-/// A file that lines are appended to.
+/// The output file that protocol lines are appended to.
 pub(crate) struct Lines {
     file: File,
     folder: PathBuf,
@@ -32,20 +33,20 @@ impl Lines {
         })
     }
 
-    /// Appends a line. One call, so that lines of two processes do not mix. Nobody is there to hear of an error: a
-    /// reader that finds no `end` knows enough.
+    /// Appends a line with a single write, so that lines from two processes do not interleave.
+    /// Errors are ignored: the reader notices the missing `end` line.
     pub(crate) fn write(&mut self, line: &Value) {
         let _ = self.file.write_all(format!("{line}\n").as_bytes());
     }
 
-    /// Appends the line of a failure.
+    /// Appends a `failure` line.
     pub(crate) fn write_failure(&mut self, failure: &Failure) {
         let token = self.origin.token(failure, &self.folder);
         self.write(&failure_value(failure, &token));
     }
 }
 
-/// The first line: what the model is.
+/// Builds the `model` line, which comes first and describes the model.
 pub(crate) fn model_value(model: &Model, search: Search, engine: Engine, source: &str) -> Value {
     let twin = |twin: &crate::Twin| json!({"bug": twin.bug, "symptom": twin.symptom, "found_within": twin.found_within});
     json!({
@@ -63,7 +64,7 @@ pub(crate) fn model_value(model: &Model, search: Search, engine: Engine, source:
     })
 }
 
-/// What a search is, for a reader.
+/// Converts a search strategy to JSON.
 fn search_value(search: Search) -> Value {
     match search {
         Search::Bounded { preemptions } => json!({"kind": "bounded", "preemptions": preemptions}),
@@ -73,13 +74,13 @@ fn search_value(search: Search) -> Value {
     }
 }
 
-/// The line of a bound that is complete. What it counts is the name of its number.
+/// Builds the `bound` line for a completed bound. The bound's key is `preemptions` or `delays`.
 pub(crate) fn bound_value(bound: Bound, executions: u64, is_bounded: bool) -> Value {
     let (word, number) = (bound.word(), bound.number());
     json!({"line": "bound", word: number, "executions": executions, "bounded": is_bounded})
 }
 
-/// The line of a failure. Delays are told where they are counted.
+/// Builds a `failure` line. It includes delays only if the search counts them.
 fn failure_value(failure: &Failure, token: &str) -> Value {
     let mut value = json!({
         "line": "failure",
@@ -99,7 +100,7 @@ fn failure_value(failure: &Failure, token: &str) -> Value {
     value
 }
 
-/// A step. What is not known is left out.
+/// Converts a step to JSON, omitting unknown fields.
 fn step_value(step: &Step) -> Value {
     let mut value =
         json!({"step": step.number, "task": step.task, "what": step.what, "object": step.object});
@@ -127,7 +128,7 @@ fn holder_value(holder: &Holder) -> Value {
     json!({"task": holder.task, "operation": holder.operation, "file": file, "line": line})
 }
 
-/// The last line.
+/// Builds the `end` line, which comes last.
 pub(crate) fn end_value(outcome: &Outcome, shard: Shard) -> Value {
     json!({
         "line": "end",

@@ -1,36 +1,41 @@
-//! What a model is: its question, its property, how it is searched, and the twins that show it can fail.
+//! The definition of a model: its question, its property, its search strategy, and the twins that
+//! show that it can fail.
 
-/// One model. The macro [`model!`](crate::model!) fills in what the source says by itself: name, question and places.
+/// The definition of a model. The macro [`model!`](crate::model!) fills in the name, the question
+/// and the locations from the source.
 #[derive(Clone, Copy, Debug)]
 pub struct Model {
     /// The name of the model's module.
     pub name: &'static str,
-    /// What the model answers: the text of its doc comment.
+    /// The question that the model answers: the text of its doc comment.
     pub question: &'static str,
-    /// The module's path, its crate first.
+    /// The module's full path, including the crate name.
     pub module: &'static str,
-    /// The file that the model stands in.
+    /// The file that contains the model.
     pub file: &'static str,
-    /// The folder of the package that the model belongs to.
+    /// The directory of the package that contains the model.
     pub package: &'static str,
-    /// What holds in every execution, said so that a failure of it can be recognised.
+    /// The property that must hold in every execution, phrased so that a violation can be
+    /// recognised.
     pub property: &'static str,
-    /// How the model is searched, at the size that each run of the tests can pay.
+    /// The default search, small enough for every test run.
     pub search: Search,
-    /// How it is searched where there is more time; `None` is the same search.
+    /// The search at full scale, for runs with more time. `None` means the same as `search`.
     pub full: Option<Search>,
     /// The bugs that the model must find.
     pub twins: &'static [Twin],
-    /// How many executions the search at the small size takes. A model that explores less than it did is noticed.
+    /// The expected number of executions of the default search. It detects a model that explores
+    /// less than it used to.
     pub pinned: Option<u64>,
-    /// Puts a twin's bug back, once before the search begins; [`armed`](crate::armed) answers with or without it.
+    /// A hook that enables a twin's bug, called once before the search. [`armed`](crate::armed)
+    /// works with or without it.
     pub arm: Option<fn(&str)>,
-    /// Where a search ends that would not end by itself.
+    /// The limits that stop a search which would not finish by itself.
     pub limits: Limits,
 }
 
 impl Model {
-    /// A model of nothing, for the fields that a model does not name.
+    /// The default values for the fields that a model omits.
     pub const DEFAULT: Model = Model {
         name: "",
         question: "",
@@ -46,65 +51,71 @@ impl Model {
         limits: Limits::DEFAULT,
     };
 
-    /// The twin that puts this bug back.
+    /// Returns the twin that enables `bug`.
     pub fn twin(&self, bug: &str) -> Option<&'static Twin> {
         self.twins.iter().find(|twin| twin.bug == bug)
     }
 }
 
-/// How a model is searched.
+/// The search strategy of a model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Search {
-    /// Every schedule with at most this many preemptions, on shuttle; bounds 0, 1, 2, .. in turn.
+    /// Explores every schedule with at most this many preemptions, on shuttle, at bounds 0, 1, 2,
+    /// .. in turn.
     Bounded {
-        /// The last bound.
+        /// The highest bound.
         preemptions: u32,
     },
-    /// Every schedule with at most this many delays, on shuttle; bounds 0, 1, 2, .. in turn. For models of so many tasks
-    /// that the free choice of who follows one that blocks is too much: one order is set for all of it, and each
-    /// task that is passed over where its turn has come is a delay.
+    /// Explores every schedule with at most this many delays, on shuttle, at bounds 0, 1, 2, .. in
+    /// turn. Meant for models with so many tasks that trying every successor of a blocked task is
+    /// too expensive. The tasks run in one round-robin order, and each skipped turn is a delay.
     Delays {
-        /// The last bound.
+        /// The highest bound.
         delays: u32,
     },
-    /// Sampled schedules on shuttle: random, PCT of depth 1 to 4 and uniform random walk in turn. Then the bounded
-    /// search, for as many executions again at most.
+    /// Samples schedules on shuttle, alternating between random, PCT of depth 1 to 4 and uniform
+    /// random walk. Then runs the bounded search for at most the same number of executions.
     Portfolio {
-        /// How many schedules are sampled.
+        /// The number of schedules to sample.
         schedules: u64,
     },
-    /// Loom: every order, and every value that the memory model lets a thread read; bounds 0, 1, 2, .. in turn.
+    /// Explores every interleaving on loom, and every value that the memory model lets a thread
+    /// read, at bounds 0, 1, 2, .. in turn.
     Loom {
-        /// The last bound; `None` is one search without any.
+        /// The highest bound. `None` runs a single unbounded search.
         preemptions: Option<u32>,
     },
 }
 
-/// A bug put back, which the model must find.
+/// A second run of a model with a known bug put back, which the model must find.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Twin {
-    /// The bug's name: what [`Model::arm`] and [`armed`](crate::armed) are told.
+    /// The bug's name, as passed to [`Model::arm`] and [`armed`](crate::armed).
     pub bug: &'static str,
-    /// What the failure's text contains.
+    /// Text that the failure message must contain.
     pub symptom: &'static str,
-    /// Within what it must be found: preemptions or delays, as the search counts, and for a portfolio sampled schedules.
+    /// The bound within which the bug must be found: preemptions or delays, depending on the
+    /// search, or sampled schedules for a portfolio.
     pub found_within: u32,
 }
 
-/// Where a search ends that would not end by itself. Each limit that is reached is said in the verdict.
+/// The limits that stop a search which would not finish by itself. The verdict reports each limit
+/// that was reached.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// Scheduling steps of one execution (loom: branches). A longer one ends the search as cut off.
+    /// The maximum number of scheduling steps per execution (branches, under loom). A longer
+    /// execution cuts the search off.
     pub steps: u32,
-    /// Executions of the whole search.
+    /// The maximum number of executions in the whole search.
     pub executions: u64,
-    /// How often a task that could run may be passed over by tasks that yield, before it runs.
+    /// The number of times that yielding tasks may skip a runnable task before it must run.
     pub passed_over: u32,
-    /// Schedules that are run twice before the search, to see whether the model depends on its schedule alone.
+    /// The number of schedules that are run twice before the search, to check that the model is
+    /// deterministic.
     pub checked_twice: u64,
-    /// The stack of each task. What is not touched costs no memory.
+    /// The stack size of each task. Untouched pages use no memory.
     pub stack_bytes: usize,
-    /// How long the search may take where nobody asks for another time.
+    /// The time budget of the search, unless the request sets another.
     pub budget_ms: u64,
 }
 

@@ -1,28 +1,29 @@
-//! What a search has found, and how much of all executions it has seen.
+//! The result of a search: its findings and how much of the schedule space it covered.
 
 use std::fmt;
 
-/// What is known after a search.
+/// The result of a search.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Outcome {
-    /// The answer.
+    /// The verdict of the search.
     pub verdict: Verdict,
-    /// Executions of this search, of all its bounds; without those of `prefixes`.
+    /// The number of executions across all bounds, excluding those counted in `prefixes`.
     pub executions: u64,
-    /// Executions that only showed which part of the search belongs to another shard.
+    /// The number of executions that only served to identify the parts of the search that belong to
+    /// other shards.
     pub prefixes: u64,
-    /// Each bound that is complete, with the executions that it took.
+    /// Each completed bound, with its number of executions.
     pub bounds: Vec<(Bound, u64)>,
     /// The first execution that failed.
     pub failure: Option<Failure>,
-    /// What limits the verdict: one sentence each.
+    /// Caveats on the verdict, one sentence each.
     pub notes: Vec<String>,
-    /// How long it took.
+    /// The duration of the search, in milliseconds.
     pub elapsed_ms: u64,
 }
 
 impl Outcome {
-    /// An outcome of which nothing but the verdict is known yet.
+    /// Creates an outcome with the given verdict and all other fields empty.
     #[cfg(any(feature = "model-shuttle", feature = "model-loom"))]
     pub(crate) fn of(verdict: Verdict) -> Outcome {
         Outcome {
@@ -37,24 +38,25 @@ impl Outcome {
     }
 }
 
-/// How far a search goes. What one of them counts is not what the other does.
+/// The bound of a search. Preemption bounds and delay bounds are not comparable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Bound {
-    /// So many times a task that could go on is made to wait, and whoever follows one that cannot is free.
+    /// The maximum number of switches away from a task that could continue. Any task may follow a
+    /// blocked one at no cost.
     Preemptions(u32),
-    /// So many times a task is passed over whose turn has come.
+    /// The maximum number of times that a task is skipped when its turn has come.
     Delays(u32),
 }
 
 impl Bound {
-    /// How many.
+    /// Returns the number of preemptions or delays.
     pub fn number(self) -> u32 {
         match self {
             Bound::Preemptions(number) | Bound::Delays(number) => number,
         }
     }
 
-    /// Another number of the same.
+    /// Returns a bound of the same kind with a different number.
     #[cfg(feature = "model-shuttle")]
     pub(crate) fn of_same(self, number: u32) -> Bound {
         match self {
@@ -63,7 +65,7 @@ impl Bound {
         }
     }
 
-    /// What is counted, in the protocol.
+    /// Returns the protocol's name for the unit of the bound.
     pub fn word(self) -> &'static str {
         match self {
             Bound::Preemptions(_) => "preemptions",
@@ -82,54 +84,55 @@ impl fmt::Display for Bound {
     }
 }
 
-/// The answer of a search. None of them says more than was looked at.
+/// The conclusion of a search. No verdict claims more than was explored.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
     /// Every execution was explored, without a bound.
     Complete,
     /// Every execution within this bound was explored.
     CompleteUpTo {
-        /// The last complete bound.
+        /// The highest completed bound.
         bound: Bound,
-        /// The limit on passing over, where the search met it: executions beyond it were not explored.
+        /// The fairness limit, if the search reached it. Executions beyond that limit were not
+        /// explored.
         passed_over: Option<u32>,
     },
-    /// As many schedules were drawn, and none failed.
+    /// Schedules were sampled at random, and none failed.
     Sampled {
-        /// How many.
+        /// The number of sampled schedules.
         schedules: u64,
     },
-    /// The search ended before its end.
+    /// The search stopped before it was finished.
     CutOff {
-        /// What ended it.
+        /// The limit that stopped the search.
         reason: Cut,
-        /// The last bound that was complete.
+        /// The highest completed bound.
         done: Option<Bound>,
     },
     /// An execution failed.
     Failed,
-    /// The same schedule led to something else.
+    /// The same schedule produced different executions.
     NotDeterministic {
-        /// What was seen, and what it is likely to come from.
+        /// The observed difference and its likely causes.
         cause: String,
     },
-    /// There was nothing to explore: no execution, or never a choice of who runs.
+    /// There was nothing to explore: no execution ran, or the scheduler never had a choice.
     NothingExplored,
 }
 
-/// What ended a search early.
+/// The limit that stopped a search early.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Cut {
-    /// The time.
+    /// The time budget ran out.
     Budget,
-    /// The number of executions.
+    /// The limit on executions was reached.
     Executions,
-    /// An execution that did not end within its steps.
+    /// An execution exceeded the step limit.
     Steps,
 }
 
 impl Cut {
-    /// The word for it in the protocol.
+    /// Returns the name used in the protocol.
     pub fn word(self) -> &'static str {
         match self {
             Cut::Budget => "budget",
@@ -140,13 +143,13 @@ impl Cut {
 }
 
 impl Verdict {
-    /// Whether nothing has failed as far as the search went.
+    /// Returns `true` if the search found neither a failure nor non-determinism.
     #[cfg(feature = "model-shuttle")]
     pub(crate) fn is_without_failure(&self) -> bool {
         !matches!(self, Verdict::Failed | Verdict::NotDeterministic { .. })
     }
 
-    /// The kind's word in the protocol.
+    /// Returns the protocol's name for this kind of verdict.
     pub fn word(&self) -> &'static str {
         match self {
             Verdict::Complete => "complete",
@@ -198,60 +201,63 @@ impl fmt::Display for Verdict {
 /// An execution that failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Failure {
-    /// The first panic, or what got stuck.
+    /// The message of the first panic, or a description of the deadlock.
     pub message: String,
-    /// Which execution it was, from 1.
+    /// The number of the failing execution, starting at 1.
     pub execution: u64,
-    /// How many preemptions it took, where they are counted.
+    /// The number of preemptions in the execution, if they are counted.
     pub preemptions: Option<u32>,
-    /// How many delays it took, where the search counts them.
+    /// The number of delays in the execution, if the search counts them.
     pub delays: Option<u32>,
-    /// Who chose the schedule: `bounded`, `delays`, `random`, `pct-3`, `urw`, `loom`.
+    /// The scheduler that produced the schedule: `bounded`, `delays`, `random`, `pct-3`, `urw` or
+    /// `loom`.
     pub scheduler: String,
-    /// The way to it: what a replay follows.
+    /// The encoded schedule, which a replay follows.
     pub way: String,
-    /// What happened, in order. Empty until it was replayed. Of a very long execution, what is stuck and what came last.
+    /// The steps in order; empty until the execution is replayed. For a very long execution, only
+    /// the stuck steps and the last ones are kept.
     pub steps: Vec<Step>,
-    /// How many steps there were, with those that are left out.
+    /// The total number of steps, including omitted ones.
     pub n_steps: u64,
-    /// How many of them were taken where the model runs in one order.
+    /// The number of steps that ran without exploration, in one fixed order.
     pub n_quiet: u64,
-    /// The lock classes that it is about, as far as the recorder knows them.
+    /// The lock classes involved in the failure, as far as the recorder knows them.
     pub classes: Vec<String>,
 }
 
-/// One line of the table of a failure.
+/// One row of a failure's step table.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Step {
-    /// Its number in the execution, from 1.
+    /// The step's number in the execution, starting at 1.
     pub number: u64,
-    /// Whether it was taken where the model runs in one order.
+    /// `true` if the step ran without exploration, in one fixed order.
     pub is_quiet: bool,
-    /// Who.
+    /// The name of the task.
     pub task: String,
-    /// Where in the source, if that is known.
+    /// The source location of the step, if known.
     pub place: Option<(String, u32)>,
-    /// What it did: `takes`, `waits`, `got`, `goes on`, `leaves`, `frees`, `does`, `fires`, `STUCK` where it waits to the end;
-    /// `runs` and `interrupts` where there is no record but of who ran.
+    /// The action: `takes`, `waits`, `got`, `goes on`, `leaves`, `frees`, `does`, `fires`, or
+    /// `STUCK` for a wait that never ends. If only context switches were recorded, `runs` or
+    /// `interrupts`.
     pub what: String,
-    /// The operation and what it was done to.
+    /// The operation and the object that it acts on.
     pub object: String,
-    /// Where that was made, if that is known.
+    /// The source location where the object was created, if known.
     pub made: Option<(String, u32)>,
-    /// Who had it, where that is why it waits.
+    /// The holders of the object as text, if they are the reason why the task waits.
     pub held_by: Option<String>,
-    /// The same, each for itself, where the recorder knows.
+    /// The holders of the object as structured data, if the recorder knows them.
     pub holders: Vec<Holder>,
 }
 
-/// Who holds something, and since where.
+/// A task that holds an object, with the location of the acquisition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Holder {
-    /// The task.
+    /// The name of the task.
     pub task: String,
-    /// By which operation.
+    /// The operation that acquired the object.
     pub operation: String,
-    /// Where it took it.
+    /// The source location of the acquisition.
     pub place: (String, u32),
 }
 

@@ -1,4 +1,5 @@
-//! A test of a crate that does not know of models, run as one: what an overlay's `#[test]` and `#[tokio::test]` call.
+//! Runs an ordinary test of an unchanged crate as a model. An overlay's `#[test]` and
+//! `#[tokio::test]` call this.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -10,23 +11,25 @@ use crate::model::{Limits, Model, Search};
 use crate::plan::Plan;
 use crate::request::{OUT, REQUEST};
 
-/// A test says nothing of how far it is to be searched, so it is sampled, and then searched in order. What is small is
-/// thereby complete.
+/// The default search. An ordinary test states no bound, so it is sampled and then searched
+/// systematically, which fully explores a small test.
 const SEARCH: Search = Search::Portfolio { schedules: 1_000 };
 const FULL_SEARCH: Search = Search::Portfolio { schedules: 20_000 };
 
-/// Frames of code that was not written to be modelled may be large.
+/// Larger limits, because code that was not written for a model checker may have large stack
+/// frames.
 const LIMITS: Limits = Limits {
     steps: 100_000,
     stack_bytes: 0x40_0000,
     ..Limits::DEFAULT
 };
 
-/// Timers of code that was not written to be modelled: one that only waits for time is told so in the end.
+/// The limit on fired timers for overlaid code. A test that only waits for time eventually fails
+/// with a message that says so.
 const TIMERS_MAX: usize = 1_000;
 
-/// Runs a test's body under every schedule that the search takes, and panics where one of them fails: by a panic of the
-/// test, or by a deadlock.
+/// Runs a test's body under every schedule that the search explores. Panics if the test panics or
+/// deadlocks under any of them.
 pub fn overlaid(body: impl Fn() + Send + Sync + 'static) {
     let name = test_name().leak();
     let body = move || {
@@ -51,7 +54,8 @@ pub fn overlaid(body: impl Fn() + Send + Sync + 'static) {
     }
 }
 
-/// Whether the run's notes name something of the code that is not the checker's: then nothing is complete.
+/// Returns `true` if the run's notes name code that the checker does not control. No search counts
+/// as complete in that case.
 pub(crate) fn is_partly_real() -> bool {
     std::env::var_os("INTERLOCK_OVERLAY_PARTLY_REAL").is_some()
 }
@@ -68,7 +72,8 @@ fn model(name: &'static str) -> Model {
     }
 }
 
-/// What the harness calls the test: it runs it on a thread of that name, or alone and by that argument.
+/// Returns the test's name. The harness either runs the test on a thread of that name, or runs it
+/// alone with the name after `--exact`.
 fn test_name() -> String {
     let thread = std::thread::current();
     let of_thread = thread

@@ -1,4 +1,4 @@
-//! A model under plain `cargo test`: its search and each of its twins, each in a process of its own.
+//! Runs a model under plain `cargo test`: the search and each twin in a separate process.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -14,8 +14,8 @@ use crate::lines::PROTOCOL;
 use crate::model::{Model, Twin};
 use crate::request::{OUT, REQUEST};
 
-/// What the test of a model does: it answers the parent's request where there is one, and else checks the model and its
-/// twins by itself.
+/// The entry point of a model's test. Handles the parent process's request if there is one;
+/// otherwise checks the model and its twins itself.
 pub fn run_test(model: &'static Model, body: fn()) {
     match (std::env::var_os(OUT), std::env::var(REQUEST)) {
         (Some(out), Ok(request)) => child::answer(model, Arc::new(body), Path::new(&out), &request),
@@ -23,7 +23,7 @@ pub fn run_test(model: &'static Model, body: fn()) {
     }
 }
 
-/// Runs the model and its twins, and panics with what is not as it must be.
+/// Runs the model and its twins, and panics with a description of any unexpected result.
 fn check(model: &Model) {
     let shipped = ask(model, None);
     let complaint = complaint_of_shipped(model, &shipped);
@@ -82,10 +82,10 @@ fn complaint_of_twin(twin: &Twin, answer: &Answer) -> Option<String> {
     })
 }
 
-/// What a child wrote, and how it ended.
+/// The output and exit status of a child process.
 struct Answer {
     lines: Vec<Value>,
-    /// `None` where it was killed because its time was up.
+    /// The exit status, or `None` if the child was killed after a timeout.
     status: Option<ExitStatus>,
     stderr: String,
 }
@@ -95,7 +95,7 @@ impl Answer {
         self.line("end").unwrap_or(&Value::Null)
     }
 
-    /// The last failure that was written, the one with the steps, unless it was taken back.
+    /// Returns the last `failure` line, which is the one with the steps, unless it was retracted.
     fn failure(&self) -> Option<&Value> {
         let of_failures = |line: &&Value| line["line"] == "failure" || line["line"] == "taken-back";
         self.lines
@@ -117,7 +117,7 @@ impl Answer {
         }
     }
 
-    /// What a reader needs to know of it.
+    /// Formats the child's result for the test's failure message.
     fn story(&self) -> String {
         let mut story = String::new();
         if let Some(failure) = self.failure() {
@@ -161,12 +161,13 @@ fn step_text(step: &Value) -> String {
     )
 }
 
-/// Runs this executable once more for one request.
+/// Runs this executable as a child process with one request.
 fn ask(model: &Model, twin: Option<&Twin>) -> Answer {
     let [out, err] = ["jsonl", "stderr"].map(temporary);
     let request = json!({"protocol": PROTOCOL, "ask": "run", "twin": twin.map(|twin| twin.bug), "scale": "ci",
         "budget_ms": model.limits.budget_ms});
     let executable = std::env::current_exe().expect("a test knows its executable");
+
     let mut command = Command::new(executable);
     command.args([
         "--exact",
@@ -178,11 +179,14 @@ fn ask(model: &Model, twin: Option<&Twin>) -> Answer {
     command.stdin(Stdio::null()).stdout(Stdio::null());
     command.stderr(File::create(&err).map_or_else(|_| Stdio::null(), Stdio::from));
     let mut child = command.spawn().expect("a test can run its executable");
-    // A search ends with its budget; what does not is stuck where no scheduler can see it.
+
+    // A search stops when its budget runs out. A child that runs much longer is stuck outside the
+    // scheduler's control.
     let status = wait(
         &mut child,
         Duration::from_millis(model.limits.budget_ms) * 2 + Duration::from_secs(30),
     );
+
     let text = std::fs::read_to_string(&out).unwrap_or_default();
     let lines = text
         .lines()
@@ -190,7 +194,7 @@ fn ask(model: &Model, twin: Option<&Twin>) -> Answer {
         .collect();
     let stderr = last_part(&err);
     for file in [out, err] {
-        // It may not have been made.
+        // The file may not exist.
         let _ = std::fs::remove_file(file);
     }
     Answer {
@@ -200,13 +204,13 @@ fn ask(model: &Model, twin: Option<&Twin>) -> Answer {
     }
 }
 
-/// The test's name within its executable: the path of its module without the crate.
+/// Returns the test's name within its executable: its module path without the crate name.
 fn test_path(model: &Model) -> String {
     let within = model.module.split_once("::").map_or("", |(_, rest)| rest);
     format!("{within}::interlock_model")
 }
 
-/// Waits for a child to end, and kills it when its time is up.
+/// Waits for a child to exit, and kills it after `limit`.
 fn wait(child: &mut Child, limit: Duration) -> Option<ExitStatus> {
     let since = Instant::now();
     while since.elapsed() < limit {
@@ -230,7 +234,7 @@ fn temporary(kind: &str) -> PathBuf {
     ))
 }
 
-/// The end of a file that may be long.
+/// Returns the tail of a possibly long file.
 fn last_part(path: &Path) -> String {
     let bytes = std::fs::read(path).unwrap_or_default();
     String::from_utf8_lossy(&bytes[bytes.len().saturating_sub(8_192)..]).into_owned()

@@ -1,4 +1,4 @@
-//! What is to be searched, and how far.
+//! The parameters of a search, and the dispatch to a model checker.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,26 +7,27 @@ use crate::model::{Limits, Search};
 use crate::outcome::{Cut, Failure, Outcome, Verdict};
 use crate::shard::Shard;
 
-/// The body of a model: run once for each execution.
+/// The body of a model, run once per execution.
 pub(crate) type Body = Arc<dyn Fn() + Send + Sync>;
 
-/// A search of one body.
+/// The parameters for searching one model body.
 #[derive(Clone, Debug)]
 pub struct Plan {
-    /// The model's name. Sampled schedules are those of its name, in any process and on any machine.
+    /// The model's name. It seeds the sampled schedules, so they are the same in every process and
+    /// on every machine.
     pub name: String,
-    /// How it is searched.
+    /// The search strategy.
     pub search: Search,
-    /// Where it ends that would not end by itself.
+    /// The limits that stop a search which would not finish by itself.
     pub limits: Limits,
-    /// Which part of it.
+    /// The shard of the search to run.
     pub shard: Shard,
-    /// How long it may take.
+    /// The time budget.
     pub budget: Duration,
 }
 
 impl Plan {
-    /// A whole search with the usual limits.
+    /// Creates a plan for an unsharded search with the default limits.
     pub fn new(name: &str, search: Search) -> Plan {
         let limits = Limits::DEFAULT;
         Plan {
@@ -38,8 +39,8 @@ impl Plan {
         }
     }
 
-    /// Searches in this process, on this thread. A model that aborts takes the process with it; `model!` runs each in a
-    /// process of its own.
+    /// Runs the search on the current thread. A model that aborts takes the process down with it,
+    /// which is why `model!` uses one process per model.
     pub fn run(&self, body: impl Fn() + Send + Sync + 'static) -> Outcome {
         self.run_body(Arc::new(body))
     }
@@ -57,7 +58,7 @@ impl Plan {
         }
     }
 
-    /// Runs the one execution that a way leads through.
+    /// Runs the single execution that an encoded schedule describes.
     pub(crate) fn replay(&self, way: &str, scheduler: &str, body: &Body) -> Outcome {
         let again = match self.search {
             #[cfg(feature = "model-shuttle")]
@@ -73,13 +74,13 @@ impl Plan {
     }
 }
 
-/// One execution again.
+/// The result of replaying one execution.
 pub(crate) struct Again {
-    /// What failed, with its steps.
+    /// The failure, with its steps.
     pub(crate) failure: Option<Failure>,
-    /// Why this is not the same execution, if it is not.
+    /// The reason why the replay differs from the original execution, if it does.
     pub(crate) other: Option<String>,
-    /// What ended it before its end.
+    /// The limit that stopped the replay early, if any.
     pub(crate) cut: Option<Cut>,
 }
 
@@ -100,7 +101,7 @@ impl Again {
     }
 }
 
-/// The outcome of a search whose engine is not in this build.
+/// Returns the outcome for a search whose model checker is not part of this build.
 #[cfg(not(all(feature = "model-shuttle", feature = "model-loom")))]
 fn without_engine(search: Search) -> Outcome {
     let feature = match search {

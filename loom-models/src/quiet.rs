@@ -1,4 +1,5 @@
-//! Stretches of an execution that are run in one order: how a model begins, and how it ends.
+//! Sections of an execution that run in one fixed order, without exploration: a model's set-up and
+//! teardown.
 
 use std::cell::Cell;
 
@@ -9,18 +10,20 @@ thread_local! {
     static EVER: Cell<bool> = const { Cell::new(false) };
 }
 
-/// As long as this lives, nobody is preempted and the order of the tasks is one. Values are chosen as ever.
+/// A guard that disables exploration while it lives: no task is preempted, and tasks run in one
+/// fixed order. Value choices are still explored.
 #[derive(Debug)]
 pub struct Quiet(());
 
-/// Runs what follows in one order, until the answer is dropped.
+/// Runs the following code in one fixed order, until the returned guard is dropped.
 ///
-/// What a model needs before its question begins (a node that leads, a stream with messages) has far more orders than the
-/// question itself. A search that leaves them out says so in its notes, and finds nothing that only they would show.
+/// A model's set-up (electing a leader, filling a stream) has far more interleavings than the code
+/// under test. A search that skips them says so in its notes, and misses any bug that only they
+/// would reveal.
 pub fn quiet() -> Quiet {
     set_depth(DEPTH.get() + 1);
     EVER.set(true);
-    // Loom panics where it is told twice.
+    // Loom panics if exploration is stopped twice.
     #[cfg(feature = "model-loom")]
     if DEPTH.get() == 1 {
         loom::stop_exploring();
@@ -30,7 +33,7 @@ pub fn quiet() -> Quiet {
 
 impl Drop for Quiet {
     fn drop(&mut self) {
-        // An execution that failed may have been left before this.
+        // Saturating, because a failed execution may have been abandoned before this drop.
         set_depth(DEPTH.get().saturating_sub(1));
         #[cfg(feature = "model-loom")]
         if DEPTH.get() == 0 && !std::thread::panicking() {
@@ -39,23 +42,23 @@ impl Drop for Quiet {
     }
 }
 
-/// Whether there is one order now.
+/// Returns `true` if exploration is currently disabled.
 #[cfg(feature = "model-shuttle")]
 pub(crate) fn is_on() -> bool {
     DEPTH.get() > 0
 }
 
-/// Whether there was one order in any execution of the search.
+/// Returns `true` if exploration was disabled in any execution of the search.
 pub(crate) fn was_on() -> bool {
     EVER.get()
 }
 
-/// A search begins.
+/// Resets the state for a new search.
 pub(crate) fn forget() {
     EVER.set(false);
 }
 
-/// An execution begins.
+/// Resets the state for a new execution.
 pub(crate) fn restart() {
     set_depth(0);
 }
@@ -65,7 +68,7 @@ fn set_depth(depth: u32) {
     recorder::set_quiet(depth > 0);
 }
 
-/// What a verdict is to be read with, if anything was run in one order.
+/// Returns the caveat for the verdict, if any part ran without exploration.
 pub(crate) fn note() -> Option<String> {
     was_on().then(|| "what the model does quietly was run in one order".to_owned())
 }

@@ -1,4 +1,4 @@
-//! What the parent asks of a child: the request in the environment (`docs/model-protocol.md`).
+//! The parent process's request to a child, passed in the environment (`docs/model-protocol.md`).
 
 use std::time::Duration;
 
@@ -8,12 +8,12 @@ use crate::lines::PROTOCOL;
 use crate::model::{Model, Search, Twin};
 use crate::shard::Shard;
 
-/// The file that lines go to.
+/// The environment variable that names the output file.
 pub(crate) const OUT: &str = "INTERLOCK_MODEL_OUT";
-/// The request.
+/// The environment variable that holds the request, as JSON.
 pub(crate) const REQUEST: &str = "INTERLOCK_MODEL_REQUEST";
 
-/// What is asked.
+/// The action that a request asks for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Asked {
     Describe,
@@ -21,7 +21,7 @@ pub(crate) enum Asked {
     Replay,
 }
 
-/// A request, read.
+/// A parsed request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Request {
     pub(crate) asked: Asked,
@@ -33,7 +33,8 @@ pub(crate) struct Request {
 }
 
 impl Request {
-    /// Reads the JSON. What is missing has its default; what is unknown is not looked at.
+    /// Parses a request from JSON. Missing fields take their defaults, and unknown fields are
+    /// ignored.
     pub(crate) fn read(text: &str) -> Result<Request, String> {
         let value: Value = serde_json::from_str(text)
             .map_err(|error| format!("{REQUEST} is not JSON: {error}"))?;
@@ -43,6 +44,7 @@ impl Request {
                 value["protocol"]
             ));
         }
+
         let asked = match value["ask"].as_str() {
             Some("describe") => Asked::Describe,
             Some("run") => Asked::Run,
@@ -54,6 +56,7 @@ impl Request {
                 ));
             }
         };
+
         let text = |key: &str| value[key].as_str().map(str::to_owned);
         Ok(Request {
             asked,
@@ -65,7 +68,8 @@ impl Request {
         })
     }
 
-    /// How the model is searched for this request. A twin is searched as far as it must be found.
+    /// Returns the search for this request. A twin is searched up to the bound within which it must
+    /// be found.
     pub(crate) fn search(&self, model: &Model, twin: Option<&Twin>) -> Search {
         let search = if self.is_full {
             model.full.unwrap_or(model.search)

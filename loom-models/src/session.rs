@@ -1,7 +1,7 @@
-//! The model that this thread runs: where its lines go, and who hears its first panic.
+//! Per-thread state of the running model: its output file, and the capture of its first panic.
 //!
-//! The first panic of a search is written down by the panic hook, before anything unwinds: the process may abort while it
-//! does. Later panics of the same search are noise, and are not heard.
+//! The panic hook records the first panic of a search before unwinding starts, because the process
+//! may abort while unwinding. Later panics of the same search are noise and are suppressed.
 
 use std::any::Any;
 use std::cell::RefCell;
@@ -15,19 +15,21 @@ use serde_json::{Value, json};
 use crate::lines::{Lines, bound_value};
 use crate::outcome::{Bound, Failure};
 
-/// Makes the failure of a panic: its way, its steps, from what is known at that moment. `None` if it is no failure.
+/// A callback that builds the failure for a panic, including its schedule and steps, from the state
+/// at that moment. Returns `None` if the panic is not a failure.
 type Describe = Box<dyn Fn(String) -> Option<Failure>>;
 
-/// What a thread knows of the model that it runs.
+/// The per-thread state of the running model.
 struct Session {
     lines: Option<Lines>,
     since: Instant,
     describe: Option<Describe>,
     failure: Option<Failure>,
     is_unheard: bool,
-    /// Whether failures are kept and not written.
+    /// `true` if failures are stored but not written.
     is_muted: bool,
-    /// Whether a panic is printed without its backtrace, which takes longer to make than most failures to find.
+    /// `true` if panics are printed without a backtrace, which takes longer to generate than most
+    /// failures take to find.
     is_brief: bool,
 }
 
@@ -45,7 +47,7 @@ thread_local! {
 
 static HOOK: Once = Once::new();
 
-/// Writes this thread's lines to a file from here on.
+/// Sends this thread's protocol lines to `lines` from now on.
 pub(crate) fn open(lines: Lines, is_brief: bool) {
     SESSION.with_borrow_mut(|session| {
         session.lines = Some(lines);
@@ -54,7 +56,7 @@ pub(crate) fn open(lines: Lines, is_brief: bool) {
     });
 }
 
-/// Writes a line, if anyone reads them.
+/// Writes a line, if an output file is open.
 pub(crate) fn write(line: &Value) {
     SESSION.with_borrow_mut(|session| {
         if let Some(lines) = &mut session.lines {
@@ -63,7 +65,7 @@ pub(crate) fn write(line: &Value) {
     });
 }
 
-/// Writes the line of a failure.
+/// Writes a `failure` line.
 pub(crate) fn write_failure(failure: &Failure) {
     SESSION.with_borrow_mut(|session| {
         if let Some(lines) = &mut session.lines {
@@ -72,26 +74,27 @@ pub(crate) fn write_failure(failure: &Failure) {
     });
 }
 
-/// Milliseconds since the lines were opened.
+/// Returns the milliseconds since the output was opened.
 pub(crate) fn elapsed_ms() -> u64 {
     SESSION.with_borrow(|session| {
         u64::try_from(session.since.elapsed().as_millis()).unwrap_or(u64::MAX)
     })
 }
 
-/// Tells that the search goes on.
+/// Writes a `progress` line.
 pub(crate) fn progress(bound: Option<u32>, executions: u64) {
     write(
         &json!({"line": "progress", "bound": bound, "executions": executions, "elapsed_ms": elapsed_ms()}),
     );
 }
 
-/// Tells that a bound is complete, and whether it kept anything out of this part of the search.
+/// Reports that a bound is complete, and whether it excluded any schedule of this shard.
 pub(crate) fn bound(bound: Bound, executions: u64, is_bounded: bool) {
     write(&bound_value(bound, executions, is_bounded));
 }
 
-/// An execution begins, so what panicked in the one before was caught, and no failure.
+/// Marks the start of an execution. Any panic in the previous execution must have been caught, so
+/// its failure is retracted.
 pub(crate) fn begins() {
     if SESSION
         .with_borrow_mut(|session| session.failure.take())
@@ -101,21 +104,21 @@ pub(crate) fn begins() {
     }
 }
 
-/// Takes the failure back that was told last: its execution went on, and ended well.
+/// Retracts the last reported failure, because its execution continued and succeeded.
 pub(crate) fn take_back() {
     if SESSION.with_borrow(|session| !session.is_muted) {
         write(&json!({"line": "taken-back"}));
     }
 }
 
-/// Tells that schedules that were run twice did the same.
+/// Reports that the determinism check passed.
 #[cfg(feature = "model-shuttle")]
 pub(crate) fn checked(executions: u64) {
     write(&json!({"line": "checked", "executions": executions}));
 }
 
-/// Runs something while the first panic of this thread becomes a failure. The hook is set before shuttle sets its own,
-/// which calls it.
+/// Runs `run` and captures this thread's first panic as a failure. The panic hook is installed
+/// before shuttle's, which calls it.
 pub(crate) fn listen<T>(
     describe: impl Fn(String) -> Option<Failure> + 'static,
     run: impl FnOnce() -> T,
@@ -140,7 +143,7 @@ pub(crate) fn listen<T>(
     (result, failure)
 }
 
-/// Runs something whose panics are not the model's.
+/// Runs `run` and ignores its panics, which are not the model's.
 #[cfg(feature = "model-shuttle")]
 pub(crate) fn unheard<T>(run: impl FnOnce() -> T) -> T {
     SESSION.with_borrow_mut(|session| session.is_unheard = true);
@@ -149,13 +152,13 @@ pub(crate) fn unheard<T>(run: impl FnOnce() -> T) -> T {
     result
 }
 
-/// Panics without being heard, for whoever started the search to catch.
+/// Unwinds without running the panic hook. The code that started the search catches the payload.
 #[cfg(feature = "model-loom")]
 pub(crate) fn unheard_panic(payload: impl Any + Send) -> ! {
     std::panic::resume_unwind(Box::new(payload))
 }
 
-/// Runs something that is known to fail: its failure is kept, and neither written nor printed.
+/// Runs code that is known to fail. Its failure is stored, but neither written nor printed.
 pub(crate) fn muted<T>(run: impl FnOnce() -> T) -> T {
     SESSION.with_borrow_mut(|session| session.is_muted = true);
     let result = run();
@@ -163,9 +166,11 @@ pub(crate) fn muted<T>(run: impl FnOnce() -> T) -> T {
     result
 }
 
-/// Takes a panic down. Whether it is to be printed: the first of a search, and those that are no model's.
+/// Records a panic. Returns `true` if the previous hook should print it: for the first panic of a
+/// search, and for panics outside a model.
 fn heard(info: &PanicHookInfo<'_>) -> bool {
-    // The hook must not panic: a session that is borrowed right now, or gone, prints as any thread does.
+    // The hook must not panic. If the session is borrowed or destroyed, the panic is printed as
+    // usual.
     let is_first = SESSION.try_with(|session| {
         let Ok(mut session) = session.try_borrow_mut() else {
             return true;
@@ -179,21 +184,23 @@ fn heard(info: &PanicHookInfo<'_>) -> bool {
         let Some(failure) = describe(text_of(info)) else {
             return true;
         };
+
         let is_told = !session.is_muted;
         if let Some(lines) = session.lines.as_mut().filter(|_| is_told) {
             lines.write_failure(&failure);
         }
         if is_told && session.is_brief {
-            // Nobody is there to hear of an error.
+            // There is nowhere to report a write error.
             let _ = writeln!(std::io::stderr(), "panicked: {}", failure.message);
         }
+
         session.failure = Some(failure);
         is_told && !session.is_brief
     });
     is_first.unwrap_or(true)
 }
 
-/// The panic's text, and where it is, unless that is within a library.
+/// Returns the panic's message, with its location unless that is inside a library.
 fn text_of(info: &PanicHookInfo<'_>) -> String {
     let text = payload_text(info.payload());
     let is_library =
@@ -204,7 +211,7 @@ fn text_of(info: &PanicHookInfo<'_>) -> String {
     }
 }
 
-/// The text that a panic carries.
+/// Returns the message in a panic payload.
 pub(crate) fn payload_text(payload: &(dyn Any + Send)) -> String {
     let text = payload.downcast_ref::<String>().cloned();
     let text = text.or_else(|| {

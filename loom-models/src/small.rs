@@ -1,8 +1,9 @@
-//! Searches on loom: small cores of a few threads, with atomics and what weak memory lets them read.
+//! Searches on loom, for small pieces of code with a few threads, including atomics and weak-memory
+//! reads.
 //!
-//! Loom says nothing where its time or its executions are used up: it returns as it does when it is done. So executions
-//! are counted here, and it is made to look at its limits often. What it panics with where a model is too large for it is
-//! no failure of the model.
+//! Loom does not report running out of time or executions: it returns as if it had finished. This
+//! module therefore counts executions itself, and makes loom check its limits often. A panic that
+//! says the model is too large for loom is not a failure of the model.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
@@ -17,29 +18,31 @@ use crate::outcome::{Bound, Cut, Failure, Outcome, Verdict};
 use crate::plan::{Again, Body, Plan};
 use crate::{quiet, session};
 
-/// How many executions loom runs before it looks at its limits.
+/// The number of executions between loom's checks of its limits.
 const INTERVAL: u64 = 256;
-/// Who chooses the schedule of a failure that loom finds.
+/// The scheduler name for failures that loom finds.
 const SCHEDULER: &str = "loom";
-/// What loom says of a program that branches more often than it may.
+/// Loom's panic message for a program that exceeds the branch limit.
 const TOO_MANY_BRANCHES: &str = "Model exceeded maximum number of branches";
-/// What it says of a path that it cannot follow again.
+/// Loom's panic message for a path that it cannot reproduce.
 const OTHER_PATH: &str = "Is the model fully deterministic?";
-/// The assertion that one thread too many runs into.
+/// The loom assertion that fails when a model starts too many threads.
 const TOO_MANY_THREADS: &str = "self.threads.len() < self.max()";
 
-/// Runs a search: bounds in turn, or once without one.
+/// Runs a search at increasing bounds, or once without a bound.
 pub(crate) fn run(plan: &Plan, preemptions: Option<u32>, body: &Body) -> Outcome {
     let started = Instant::now();
     let mut outcome = Outcome::of(Verdict::Complete);
     quiet::forget();
-    // Loom's reduction is lost where its search is split, so the first part does all of it.
+    // Splitting the search would defeat loom's partial-order reduction, so the first shard runs all
+    // of it.
     if plan.shard.index > 0 {
         outcome
             .notes
             .push("loom's searches are not split: the first part does all of this one".to_owned());
         return outcome;
     }
+
     let bounds = match preemptions {
         None => vec![None],
         Some(last) => (0..=last).map(Some).collect(),
@@ -53,6 +56,7 @@ pub(crate) fn run(plan: &Plan, preemptions: Option<u32>, body: &Body) -> Outcome
             break;
         }
     }
+
     let is_one_order = preemptions != Some(0)
         && outcome
             .bounds
@@ -70,6 +74,7 @@ pub(crate) fn run(plan: &Plan, preemptions: Option<u32>, body: &Body) -> Outcome
             .notes
             .push("loom saw one order only: no two threads touched the same thing".to_owned());
     }
+
     outcome.notes.extend(quiet::note());
     if started.elapsed() < plan.budget / 2 {
         follow_the_failure(plan, body, &mut outcome);
@@ -93,11 +98,13 @@ fn search(
     if left.is_zero() {
         return cut(Cut::Budget);
     }
+
     let since = Instant::now();
     let mut builder = builder(plan, bound);
     builder.checkpoint_interval = index(INTERVAL);
     builder.max_duration = Some(left);
     builder.max_permutations = Some(index(allowed));
+
     let count = Arc::new(AtomicU64::new(0));
     let (failure, message) = check(&builder, &count, bound, None, body);
     let executions = count.load(Ordering::SeqCst);
@@ -106,7 +113,9 @@ fn search(
         outcome.failure = failure;
         return verdict_of(&message, done);
     }
-    // Loom looks at its limits before executions whose number the interval divides; it may be done there all the same.
+
+    // Loom checks its limits before each execution whose number is a multiple of the interval. It
+    // may also have finished normally at that point.
     let is_looking = (executions + 1).is_multiple_of(INTERVAL);
     if is_looking && since.elapsed() >= left {
         return cut(Cut::Budget);
@@ -114,6 +123,7 @@ fn search(
     if is_looking && executions + 1 >= allowed {
         return cut(Cut::Executions);
     }
+
     match bound {
         None => Verdict::Complete,
         Some(preemptions) => {
@@ -128,7 +138,7 @@ fn search(
     }
 }
 
-/// What a panic means.
+/// Returns the verdict for a panic message.
 fn verdict_of(message: &str, done: Option<Bound>) -> Verdict {
     if message.contains(TOO_MANY_BRANCHES) {
         return Verdict::CutOff {
@@ -145,7 +155,8 @@ fn verdict_of(message: &str, done: Option<Bound>) -> Verdict {
 }
 
 fn builder(plan: &Plan, bound: Option<u32>) -> Builder {
-    // Each field that the environment could set is set here: the same search whoever runs it.
+    // Set every field that environment variables could affect, so that the search is the same for
+    // all users.
     let mut builder = Builder::new();
     builder.max_branches = plan.limits.steps as usize;
     builder.preemption_bound = bound.map(|bound| bound as usize);
@@ -161,10 +172,11 @@ fn index(number: u64) -> usize {
     usize::try_from(number).unwrap_or(usize::MAX)
 }
 
-/// The panic that ends a run before its end, where no more is wanted of it.
+/// The panic payload that stops loom early, once no more executions are needed.
 struct Enough;
 
-/// Runs loom. The failure that was heard and the panic's text, if there was one; `upto` ends it before that execution.
+/// Runs loom and returns the captured failure and the panic message, if any. `upto` stops the run
+/// before that execution.
 fn check(
     builder: &Builder,
     count: &Arc<AtomicU64>,
@@ -188,11 +200,13 @@ fn check(
         }
         body();
     };
+
     let describe = move |message: String| failure(message, told.load(Ordering::SeqCst), bound);
     let again = describe.clone();
     let (result, heard) = session::listen(describe, || {
         catch_unwind(AssertUnwindSafe(|| builder.check(each)))
     });
+
     match result {
         Ok(()) => {
             if heard.is_some() {
@@ -211,7 +225,8 @@ fn check(
     }
 }
 
-/// The failure of a panic; `None` where the panic says that the model is too large.
+/// Builds the failure for a panic. Returns `None` if the panic says that the model is too large or
+/// not deterministic.
 fn failure(message: String, execution: u64, bound: Option<u32>) -> Option<Failure> {
     if message.contains(TOO_MANY_BRANCHES) || message.contains(OTHER_PATH) {
         return None;
@@ -224,6 +239,7 @@ fn failure(message: String, execution: u64, bound: Option<u32>) -> Option<Failur
     } else {
         message
     };
+
     let table = crate::table::recorded().unwrap_or_default();
     let bound_text = bound.map_or_else(|| "none".to_owned(), |bound| bound.to_string());
     Some(Failure {
@@ -240,7 +256,7 @@ fn failure(message: String, execution: u64, bound: Option<u32>) -> Option<Failur
     })
 }
 
-/// Runs the failing execution again, for its steps.
+/// Replays the failing execution to record its steps.
 fn follow_the_failure(plan: &Plan, body: &Body, outcome: &mut Outcome) {
     let Some(failure) = &mut outcome.failure else {
         return;
@@ -261,7 +277,8 @@ fn follow_the_failure(plan: &Plan, body: &Body, outcome: &mut Outcome) {
     }
 }
 
-/// Replays an execution by its number: loom goes there once more, writes its path to a file, and is started from that.
+/// Replays an execution by its number. Loom searches up to that execution again, writes its path to
+/// a checkpoint file, and is restarted from that file.
 pub(crate) fn replay(way: &str, scheduler: &str, plan: &Plan, body: &Body) -> Again {
     let Some((bound, execution)) = read(way).filter(|_| scheduler == SCHEDULER) else {
         return Again {
@@ -270,6 +287,7 @@ pub(crate) fn replay(way: &str, scheduler: &str, plan: &Plan, body: &Body) -> Ag
             cut: None,
         };
     };
+
     let path = Scratch::new();
     let mut first = builder(plan, bound);
     first.checkpoint_file = Some(path.0.clone());
@@ -285,14 +303,16 @@ pub(crate) fn replay(way: &str, scheduler: &str, plan: &Plan, body: &Body) -> Ag
             cut: None,
         };
     }
+
     let mut second = builder(plan, bound);
     second.checkpoint_file = Some(path.0.clone());
     second.checkpoint_interval = usize::MAX;
     second.location = true;
     recorder::start();
     let (failure, _) = check(&second, &Arc::default(), bound, Some(2), body);
-    // Where nothing failed, nobody has taken what was recorded.
+    // Stop the recording. If nothing failed, it has not been taken yet.
     drop(recorder::take());
+
     let other = failure
         .is_none()
         .then(|| "the execution did not fail".to_owned());
@@ -320,7 +340,7 @@ fn read(way: &str) -> Option<(Option<u32>, u64)> {
     ))
 }
 
-/// A file that is gone with its owner.
+/// A temporary file that is removed on drop.
 struct Scratch(PathBuf);
 
 impl Scratch {
@@ -337,7 +357,7 @@ impl Scratch {
 
 impl Drop for Scratch {
     fn drop(&mut self) {
-        // It may not have been made.
+        // The file may not exist.
         let _ = std::fs::remove_file(&self.0);
     }
 }

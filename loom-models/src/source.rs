@@ -1,15 +1,15 @@
-//! A digest of the source that a model is made of: its package, and the packages that this one depends on by path.
+//! A digest of a model's source: its package and that package's path dependencies.
 //!
-//! It says whether a token is of this source, on any machine and in any folder. A dependency that is not seen here (one of
-//! a registry, or a form of manifest that is not read) can only make a token look valid that is not; then the replay
-//! notices that it goes another way.
+//! The digest shows whether a replay token belongs to this source, on any machine and in any
+//! directory. A dependency that is missed (from a registry, or declared in an unsupported manifest
+//! form) can only make a stale replay token look valid. The replay then notices that it diverges.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use toml::{Table, Value};
 
-/// Crates whose version decides what a schedule means.
+/// The crates whose versions determine the meaning of a schedule.
 const ENGINES: [&str; 6] = [
     "generator",
     "loom",
@@ -19,7 +19,8 @@ const ENGINES: [&str; 6] = [
     "shuttle-std",
 ];
 
-/// The digest of the package in this folder, as text. Without its source at hand, that of the executable.
+/// Returns the digest of the package in this directory, as text. If the source is not available,
+/// returns the digest of the executable.
 pub(crate) fn digest(package: &Path) -> String {
     let mut packages = BTreeSet::new();
     collect(package, &mut packages);
@@ -29,6 +30,7 @@ pub(crate) fn digest(package: &Path) -> String {
             .unwrap_or_default();
         return format!("exe-{:016x}", add(START, &executable));
     }
+
     let mut sum = START;
     for folder in &packages {
         let mut files = Vec::new();
@@ -44,10 +46,11 @@ pub(crate) fn digest(package: &Path) -> String {
             sum = add(sum, &std::fs::read(&file).unwrap_or_default());
         }
     }
+
     format!("{:016x}", add(sum, engines(package).as_bytes()))
 }
 
-/// Adds the package in a folder and those it depends on by path.
+/// Adds the package in `folder` and, recursively, its path dependencies.
 fn collect(folder: &Path, packages: &mut BTreeSet<PathBuf>) {
     let Ok(folder) = folder.canonicalize() else {
         return;
@@ -58,6 +61,7 @@ fn collect(folder: &Path, packages: &mut BTreeSet<PathBuf>) {
     if !packages.insert(folder.clone()) {
         return;
     }
+
     for kind in ["dependencies", "dev-dependencies", "build-dependencies"] {
         let Some(dependencies) = manifest.get(kind).and_then(Value::as_table) else {
             continue;
@@ -81,7 +85,7 @@ fn manifest(folder: &Path) -> Option<Table> {
         .ok()
 }
 
-/// The folder of a dependency that the workspace above names by path.
+/// Returns the directory of a path dependency that is inherited from the enclosing workspace.
 fn inherited(folder: &Path, name: &str) -> Option<PathBuf> {
     let of = |root: &Path| {
         let manifest = manifest(root)?;
@@ -91,7 +95,7 @@ fn inherited(folder: &Path, name: &str) -> Option<PathBuf> {
     folder.ancestors().find_map(of)
 }
 
-/// The Rust files below a folder that are the package's own.
+/// Collects the package's Rust files below a directory, skipping `target` and nested packages.
 fn list(folder: &Path, files: &mut Vec<PathBuf>) {
     let Ok(entries) = std::fs::read_dir(folder) else {
         return;
@@ -111,7 +115,7 @@ fn list(folder: &Path, files: &mut Vec<PathBuf>) {
     }
 }
 
-/// Names and versions of the engines in the lock file above.
+/// Returns the names and versions of the model checker crates in the nearest lock file.
 fn engines(package: &Path) -> String {
     let lock = package
         .ancestors()
@@ -134,7 +138,8 @@ fn engines(package: &Path) -> String {
 
 const START: u64 = 0xcbf2_9ce4_8422_2325;
 
-/// FNV-1a. It tells two sources apart; it is no proof against anyone.
+/// Adds bytes to an FNV-1a hash. The hash distinguishes sources, but is not cryptographically
+/// secure.
 fn add(sum: u64, bytes: &[u8]) -> u64 {
     let length = (bytes.len() as u64).to_le_bytes();
     bytes.iter().chain(&length).fold(sum, |sum, byte| {

@@ -1,35 +1,37 @@
-//! The table of a failure: what each task did, in order, with places and holders.
+//! The step table of a failure: each task's operations in order, with source locations and lock
+//! holders.
 
 use interlock_sync::model::recorder::{self, Kind, Object, Record, Spot};
 
 use crate::outcome::{Holder, Step};
 
-/// Steps that are told of one failure, at most: about 25 MB of its line.
+/// The maximum number of steps reported for one failure, about 25 MB of JSON.
 const STEPS_MAX: usize = 100_000;
 
-/// The table of a failure.
+/// The step table of a failure.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Table {
     pub(crate) steps: Vec<Step>,
-    /// With those that are left out.
+    /// The total number of steps, including omitted ones.
     pub(crate) n_steps: u64,
     pub(crate) n_quiet: u64,
 }
 
-/// A switch between tasks, for the table where the recorder has nothing.
+/// A context switch. The table shows these if the recorder has no events.
 #[cfg(feature = "model-shuttle")]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Switch {
     pub(crate) task: String,
-    /// Whether the task before it could have gone on.
+    /// `true` if the previous task could have continued.
     pub(crate) preempts: bool,
 }
 
-/// One line for each stretch of a task.
+/// Builds a table with one row for each uninterrupted run of a task.
 #[cfg(feature = "model-shuttle")]
 pub(crate) fn of_switches(switches: &[Switch]) -> Table {
     let mut table = Table::default();
     let mut rest = switches;
+
     while let Some(first) = rest.first() {
         let length = rest
             .iter()
@@ -52,12 +54,13 @@ pub(crate) fn of_switches(switches: &[Switch]) -> Table {
         });
         rest = &rest[length..];
     }
+
     table.shorten();
     table
 }
 
 impl Table {
-    /// Of steps as they were seen, none of them quiet.
+    /// Builds a table from the steps observed in an overlay. All of them count as explored.
     #[cfg(feature = "model-overlay")]
     pub(crate) fn of_seen(mut steps: Vec<Step>) -> Table {
         for (step, number) in steps.iter_mut().zip(1..) {
@@ -73,7 +76,7 @@ impl Table {
         table
     }
 
-    /// Leaves the first steps out where there are too many.
+    /// Drops the earliest steps if there are too many.
     #[cfg(feature = "model-shuttle")]
     fn shorten(&mut self) {
         let n_surplus = self.steps.len().saturating_sub(STEPS_MAX);
@@ -81,7 +84,7 @@ impl Table {
     }
 }
 
-/// Ends the recording and makes the table of it. `None` where nothing was recorded.
+/// Stops the recording and builds its table. Returns `None` if nothing was recorded.
 pub(crate) fn recorded() -> Option<Table> {
     let record = recorder::take()?;
     (!record.events.is_empty()).then(|| of_record(&record, STEPS_MAX))
@@ -92,7 +95,8 @@ fn of_record(record: &Record, max: usize) -> Table {
     let n_steps = recorded.len() as u64;
     let n_quiet = recorded.iter().filter(|step| step.event.is_quiet).count() as u64;
     let is_kept = kept(&recorded, max);
-    // Where a task is stuck, who has the object at the end tells why; it may not be who had it when the waiting began.
+    // For a stuck task, show the object's holders at the end, which may differ from those when the
+    // wait began.
     let mut blocked = record.blocked().into_iter();
     let steps =
         recorded
@@ -112,8 +116,8 @@ fn of_record(record: &Record, max: usize) -> Table {
     }
 }
 
-/// Which steps are told where there are more than that: those that are stuck, then the last ones; those of a quiet
-/// stretch only where there is room.
+/// Selects at most `max` steps to report: first the stuck ones, then the latest. Steps that ran
+/// without exploration are kept only if there is room.
 fn kept(steps: &[recorder::Step], max: usize) -> Vec<bool> {
     let mut order: Vec<usize> = (0..steps.len()).collect();
     order.sort_by_key(|idx| (steps[*idx].is_stuck, !steps[*idx].event.is_quiet, *idx));
@@ -133,6 +137,7 @@ fn of_step(record: &Record, number: u64, step: &recorder::Step) -> Step {
     let object = record.objects.get(event.object);
     let holders: Vec<Holder> = held_by.iter().map(|holder| held(record, holder)).collect();
     let words: Vec<String> = holders.iter().map(ToString::to_string).collect();
+
     Step {
         number,
         is_quiet: event.is_quiet,

@@ -1,4 +1,5 @@
-//! A replay token: which model, which engine, which source, and the way to the failure. One word, safe in a shell.
+//! Replay tokens. Each encodes the model, the model checker, the source digest and the failing
+//! schedule as one shell-safe word.
 
 use std::fmt;
 use std::path::Path;
@@ -6,21 +7,21 @@ use std::path::Path;
 use crate::model::Model;
 use crate::outcome::Failure;
 
-/// The form of tokens.
+/// The format version that every replay token starts with.
 const FORM: &str = "im1";
-/// The engines that this crate is pinned to (`Cargo.toml` of the workspace).
+/// The model checker versions that this crate is pinned to in the workspace's `Cargo.toml`.
 const SHUTTLE: &str = "0.9.9";
 const LOOM: &str = "0.7.2";
-/// A way that is longer goes to a file.
+/// The maximum length of a schedule in a replay token. A longer one is written to a file.
 const WAY_MAX: usize = 2_000;
 
-/// All of a token but the scheduler and the way.
+/// The parts of a replay token other than the scheduler and the schedule.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Origin {
-    /// `shuttle-0.9.9-0.1.0`: engine, its version, that of this crate.
+    /// The model checker, its version and this crate's version, such as `shuttle-0.9.9-0.1.0`.
     pub(crate) engine: String,
     pub(crate) model: String,
-    /// The bug that was put back, or nothing.
+    /// The enabled bug, or an empty string.
     pub(crate) twin: String,
     /// The digest of the source.
     pub(crate) source: String,
@@ -38,7 +39,8 @@ impl Origin {
         }
     }
 
-    /// The token of a failure. A long way is written beside the lines, and the token names the file.
+    /// Returns the replay token of a failure. A long schedule is written to a file in `folder`, and
+    /// the replay token names that file.
     pub(crate) fn token(&self, failure: &Failure, folder: &Path) -> String {
         let Origin {
             engine,
@@ -58,7 +60,8 @@ impl Origin {
     }
 }
 
-/// Writes a way to a file and names it. Where that fails, the way is in the token after all.
+/// Writes a schedule to a file and returns a reference to the file. If writing fails, returns the
+/// schedule itself.
 fn filed(failure: &Failure, model: &str, folder: &Path) -> String {
     let path = folder.join(format!(
         "{model}-{}-{}.way",
@@ -70,7 +73,7 @@ fn filed(failure: &Failure, model: &str, folder: &Path) -> String {
     }
 }
 
-/// What runs a model.
+/// The model checker that runs a model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Engine {
     Shuttle,
@@ -78,7 +81,7 @@ pub(crate) enum Engine {
 }
 
 impl Engine {
-    /// Its name in the protocol.
+    /// Returns the name used in the protocol.
     pub(crate) fn word(self) -> &'static str {
         match self {
             Engine::Shuttle => "shuttle",
@@ -96,7 +99,7 @@ impl fmt::Display for Engine {
     }
 }
 
-/// A token, read.
+/// A parsed replay token.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Token {
     pub(crate) origin: Origin,
@@ -105,7 +108,7 @@ pub(crate) struct Token {
 }
 
 impl Token {
-    /// Reads a token, and the file that it names.
+    /// Parses a replay token, and reads its schedule file if it names one.
     pub(crate) fn read(text: &str) -> Result<Token, String> {
         let parts: Vec<&str> = text.trim().splitn(7, ':').collect();
         let [FORM, engine, model, twin, source, scheduler, way] = parts[..] else {
@@ -131,7 +134,7 @@ impl Token {
         })
     }
 
-    /// Why this token cannot be replayed here, if it cannot.
+    /// Returns the reason why this replay token does not match the current build, if it does not.
     pub(crate) fn refusal(&self, here: &Origin) -> Option<String> {
         let pairs = [
             ("model", &self.origin.model, &here.model),

@@ -1,4 +1,5 @@
-//! The table of a failure of code without a recorder, from the stacks of its tasks and what was told of semaphores.
+//! Builds a failure's step table for code that does not use the recorder, from the tasks' stack
+//! traces and shuttle's semaphore trace.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,40 +7,42 @@ use crate::explore::stack::Call;
 use crate::explore::told::{Event, Told};
 use crate::outcome::Step;
 
-/// A stretch of a task: it begins with what it was about to do.
+/// A task's run between two scheduling decisions. It begins with the call that the task was about
+/// to make.
 #[derive(Clone, Debug)]
 pub(crate) struct Stretch {
     pub(crate) task: u32,
     pub(crate) call: Option<Call>,
 }
 
-/// Something that a task has of an object.
+/// A task's acquisition of an object that has not been released yet.
 struct Hold {
     object: usize,
     task: u32,
     place: Option<(String, u32)>,
 }
 
-/// A table that is being made.
+/// A step table under construction.
 struct Table<'a> {
     names: &'a BTreeMap<u32, String>,
     steps: Vec<Step>,
     /// Objects, numbered in the order in which they were first used.
     objects: BTreeMap<usize, usize>,
     holds: Vec<Hold>,
-    /// Objects that are given back by others than took them: nobody holds those.
+    /// The objects that were released by a different task than acquired them. They are not shown as
+    /// having holders.
     passed_on: BTreeSet<usize>,
-    /// What each task waits for: its step, and the object if there is one.
+    /// Each task's pending wait: the index of its step, and the object if there is one.
     waits: BTreeMap<u32, (usize, Option<usize>)>,
     ended: BTreeSet<u32>,
 }
 
-/// The function of an operation.
+/// Returns the function name of a `Type::function` operation.
 fn verb(operation: &str) -> &str {
     operation.rsplit("::").next().unwrap_or_default()
 }
 
-/// The task that shuttle blames for a deadlock with itself: `deadlock! task NAME(NUMBER) tried to ..`.
+/// Parses the task from shuttle's self-deadlock message: `deadlock! task NAME(NUMBER) tried to ..`.
 fn blames(failure: &str) -> Option<u32> {
     let (task, _) = failure
         .strip_prefix("deadlock! task ")?
@@ -47,7 +50,8 @@ fn blames(failure: &str) -> Option<u32> {
     task.rsplit('(').next()?.parse().ok()
 }
 
-/// The steps of an execution that failed. `stood` is where each task was when it ended.
+/// Returns the steps of a failed execution. `stood` holds each task's position when the execution
+/// ended.
 pub(crate) fn steps(
     stretches: &[Stretch],
     stood: &[Option<Call>],
@@ -64,12 +68,14 @@ pub(crate) fn steps(
         waits: BTreeMap::new(),
         ended: BTreeSet::new(),
     };
+
     let nothing = Vec::new();
     for (at, stretch) in stretches.iter().enumerate() {
         table.add(stretch, told.stretches.get(at).unwrap_or(&nothing));
     }
+
     if failure.contains("deadlock") {
-        // This one has not ended, but was taken down.
+        // The self-deadlocked task did not finish; it was torn down.
         table.ended.retain(|task| Some(*task) != blames(failure));
         table.end(stood, blames(failure));
     }
@@ -77,7 +83,7 @@ pub(crate) fn steps(
 }
 
 impl Table<'_> {
-    /// Adds what happened in a stretch; where nothing was told, the call itself.
+    /// Adds the events of a time slice. If it has none, adds the call itself.
     fn add(&mut self, stretch: &Stretch, events: &[(u32, Event)]) {
         let before = self.steps.len();
         for (task, event) in events {
@@ -96,7 +102,8 @@ impl Table<'_> {
         }
     }
 
-    /// Whether the task's last step is of this very call: one that offers a switch more than once.
+    /// Returns `true` if the task's last step belongs to this same call, which then has several
+    /// scheduling points.
     fn is_repeated(&self, task: u32, call: &Call) -> bool {
         let name = self.name(task);
         let last = self.steps.iter().rev().find(|step| step.task == name);
@@ -137,7 +144,7 @@ impl Table<'_> {
         }
     }
 
-    /// A task that waited has what it waited for, in somebody else's stretch.
+    /// Adds the step in which a waiting task acquires its object, during another task's time slice.
     fn got(&mut self, object: usize, waiter: u32) {
         let waited = self.waits.remove(&waiter).map(|(step, _)| step);
         let place = waited.and_then(|step| self.steps[step].place.clone());
@@ -177,12 +184,12 @@ impl Table<'_> {
         }
     }
 
-    /// A step on an object: its operation, and the object's number.
+    /// Adds a step on an object, labelled with the operation and the object's number.
     fn used(&mut self, task: u32, what: &str, object: usize, call: Option<&Call>) {
         let next = self.objects.len() + 1;
         let number = *self.objects.entry(object).or_insert(next);
         let verb = call.map(|call| verb(&call.operation)).unwrap_or_default();
-        // The end of a guard says no more than that it is one.
+        // For a release, the operation is just the guard's drop, so it is omitted.
         let text = if what == "frees" {
             format!("#{number}")
         } else {
@@ -211,7 +218,7 @@ impl Table<'_> {
         });
     }
 
-    /// What nobody can go on from: a task that did not end waits for something.
+    /// Adds a `STUCK` step for each unfinished task of a deadlock.
     fn end(&mut self, stood: &[Option<Call>], blamed: Option<u32>) {
         for task in (0..)
             .take(stood.len())
@@ -235,7 +242,8 @@ impl Table<'_> {
                         .as_ref()
                         .map(|call| verb(&call.operation))
                         .unwrap_or_default();
-                    // What a task waits for that is no semaphore is not told: it is known where it was last.
+                    // Waits on anything other than a semaphore are not traced, so only the task's
+                    // last position is known.
                     let text = if blamed == Some(task) {
                         verb.to_owned()
                     } else {
@@ -247,7 +255,7 @@ impl Table<'_> {
         }
     }
 
-    /// Who has an object, and since where.
+    /// Formats the holders of an object, with the location of each acquisition.
     fn holders(&self, object: usize) -> Option<String> {
         if self.passed_on.contains(&object) {
             return None;

@@ -1,4 +1,4 @@
-//! Staged batches (`engine/src/batches.rs`): the last message against the timer.
+//! Models of staged batches (`engine/src/batches.rs`): the last message races with the timeout.
 
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
@@ -31,7 +31,7 @@ fn message(seq: u32, commit: bool) -> Publish {
 }
 
 interlock_models::model! {
-    /// Does a batch end once where its last message comes as its time is over?
+    /// Does a batch end exactly once if its last message arrives just as it times out?
     mod commit_races_timer = Model {
         property: "it is committed or timed out, never both and never neither, and is cleaned up once",
         search: Search::Bounded { preemptions: 2 },
@@ -51,6 +51,7 @@ interlock_models::model! {
             };
             let disk = Disk::in_place(Arc::new(SimulatedDisk::default()));
             let opened = Batches::open(disk, PathBuf::from("/s/batches"), Places::default(), tell).await;
+
             let (batches, quit) = (Arc::new(opened.expect("the disk is well")), Token::new());
             let watcher = spawn({
                 let (batches, quit) = (batches.clone(), quit.clone());
@@ -59,10 +60,12 @@ interlock_models::model! {
                     batches.watch(quit).await;
                 }
             });
+
             batches.message(message(1, false)).await;
             let is_complete = matches!(batches.message(message(2, true)).await, Outcome::Complete(_));
             quit.cancel();
             watcher.await.expect("it does not panic");
+
             let n_told = told.lock().expect("nobody panics in it").len();
             let n_ends = n_told + usize::from(is_complete);
             assert!(n_ends <= 1, "the batch ended twice");

@@ -1,4 +1,5 @@
-//! The bounded search explores each schedule once: its counts are those of a recursion over an abstract machine.
+//! Checks that the bounded search explores each schedule exactly once, by comparing its counts with
+//! a recursive count on an abstract machine.
 
 mod programs;
 
@@ -16,6 +17,7 @@ fn check(program: &Program, bound: Bound) {
             "{bound} of {program:?}"
         );
     }
+
     let last = outcome
         .bounds
         .last()
@@ -27,6 +29,7 @@ fn check(program: &Program, bound: Bound) {
         .map(|(_, executions)| executions)
         .sum();
     assert_eq!(outcome.executions, executions);
+
     let all = counted(program, Bound::Preemptions(1_000));
     match outcome.verdict {
         Verdict::Complete => assert_eq!(counted(program, last), all),
@@ -58,12 +61,14 @@ fn two_tasks_of_n_steps() {
     }
 }
 
-/// Two tasks that main waits for, after a bound that keeps main out: interleavings of runs of a and b steps.
+/// Two tasks with a and b steps, which main only waits for, have a binomial number of
+/// interleavings.
 #[test]
 fn without_a_bound_two_tasks_have_as_many_orders_as_a_binomial() {
     let binomial = |n: u64, k: u64| (1..=k).fold(1, |so_far, i| so_far * (n - k + i) / i);
-    // Main takes no part once both are spawned and it waits for the first; what it does before and after is counted by
-    // the machine, which is compared with the closed form where main has no step left.
+    // Main takes no part once it has spawned both tasks and waits for the first. The abstract
+    // machine counts main's steps before and after that; the closed form applies when main has no
+    // steps left.
     let alone = |a: u64, b: u64| binomial(a + b, a);
     assert_eq!(alone(2, 2), 6);
     check_preemptions(&steps(&[2, 2]), 20);
@@ -129,7 +134,8 @@ fn delays_of_sixty_drawn_programs() {
     }
 }
 
-/// What a bound on preemptions does not limit: five tasks that block have 120 orders, and one without a delay.
+/// A preemption bound does not limit forced switches: five tasks that block have 120 orders, but
+/// only one without a delay.
 #[test]
 fn delays_also_limit_who_follows_a_task_that_ends() {
     let program = steps(&[0, 0, 0, 0, 0]);
@@ -138,7 +144,7 @@ fn delays_also_limit_who_follows_a_task_that_ends() {
     check_delays(&program, 2);
 }
 
-/// Enough delays leave nothing out.
+/// With enough delays, the search covers every schedule.
 #[test]
 fn without_a_bound_delays_are_all_schedules() {
     check_delays(&steps(&[2, 1]), 100);
@@ -166,7 +172,8 @@ fn shards_add_up() {
     }
 }
 
-/// Each part runs the executions without a delay, its own or not: a failure there has a number in each of them.
+/// Every shard runs the executions without delays, even those that it does not own, so a failure
+/// among them has an execution number in each shard.
 #[test]
 fn what_always_fails_is_the_first_execution_of_each_part() {
     let fails = || {
@@ -208,7 +215,8 @@ fn check_shards(program: &Program, bound: Bound, count: u32) {
     }
 }
 
-/// The first delays of a search are dealt out one by one, so that no part has most of it.
+/// The first delays of a search are assigned to shards one by one, so that no shard gets most of
+/// the work.
 #[test]
 fn parts_of_a_search_by_delays_are_alike() {
     let program = steps(&[12, 12]);

@@ -1,4 +1,4 @@
-//! Models that are declared with `model!`: under plain `cargo test`, and asked over the protocol.
+//! Tests of models declared with `model!`, both under plain `cargo test` and through the protocol.
 
 use std::path::PathBuf;
 use std::process::{Command, Output};
@@ -66,7 +66,7 @@ interlock_models::model! {
     }
 }
 
-/// A second panic, while the first one unwinds: the process aborts.
+/// Panics on drop. If that happens while another panic unwinds, the process aborts.
 struct PanicsWhenDropped;
 
 impl Drop for PanicsWhenDropped {
@@ -77,7 +77,7 @@ impl Drop for PanicsWhenDropped {
 
 mod deep {
     interlock_models::model! {
-        /// Is a model in a module of a module found by its path?
+        /// Is a model in a nested module found by its path?
         mod down = Model {
             property: "each value below three is chosen",
             search: Search::Bounded { preemptions: 0 },
@@ -91,7 +91,7 @@ mod deep {
     }
 }
 
-/// A scratch folder of a test.
+/// Creates a temporary directory for a test.
 fn folder(name: &str) -> PathBuf {
     let folder =
         std::env::temp_dir().join(format!("interlock-declared-{}-{name}", std::process::id()));
@@ -99,7 +99,7 @@ fn folder(name: &str) -> PathBuf {
     folder
 }
 
-/// Asks a model of this executable.
+/// Sends a request to a model of this executable, and returns its lines and the process output.
 fn ask(model: &str, request: &Value) -> (Vec<Value>, Output) {
     static NUMBER: std::sync::atomic::AtomicU32 = std::sync::atomic::AtomicU32::new(0);
     let number = NUMBER.fetch_add(1, std::sync::atomic::Ordering::SeqCst);
@@ -181,6 +181,7 @@ fn a_run_tells_of_each_bound_and_ends() {
             (&json!(3), &json!(false))
         ]
     );
+
     let end = lines.last().expect("there are six");
     assert_eq!(end["verdict"], json!({"kind": "complete"}));
     assert_eq!(

@@ -1,8 +1,9 @@
-//! The whole engine: servers with their meta layer, streams and raft nodes, on simulated disks and a simulated network.
+//! Models of the whole engine: servers with their meta layer, streams and raft nodes, on simulated
+//! disks and a simulated network.
 //!
-//! These models have so many tasks that a bound on preemptions leaves too much: they are searched by delays. What leads up
-//! to the question is run in one order, and the keys of the servers' maps are all in one shard, where a task that holds it
-//! meets every other.
+//! These models have too many tasks for a preemption bound, so their searches are bounded by
+//! delays. The set-up runs in one fixed order. All keys of a server's map share one shard, so a
+//! task that holds the shard contends with every other task.
 
 use std::time::Duration;
 
@@ -23,7 +24,7 @@ fn put_back(bug: &str) {
     ));
 }
 
-/// An engine takes many steps, and its timers fire as long as it lives.
+/// Larger limits, because an engine takes many steps and its timers fire as long as it runs.
 const LIMITS: Limits = Limits {
     steps: 2_000_000,
     checked_twice: 2,
@@ -42,7 +43,7 @@ fn begin() {
 
 const SOON: Duration = Duration::from_secs(15);
 
-/// A cluster of three with a stream of three replicas that has a message.
+/// Starts a cluster of three servers, with a replicated stream that holds one message.
 async fn with_stream(replicas: u8) -> World {
     let world = World::start(3, 7).await;
     world
@@ -56,7 +57,8 @@ async fn with_stream(replicas: u8) -> World {
     world
 }
 
-/// Whether one task drives the stream on this server, on the node of its assignment.
+/// Returns `true` if exactly one task drives the stream on this server, using the raft node of the
+/// current assignment.
 fn is_monitored(world: &World, id: ServerId) -> bool {
     let (Some(engine), Some(stream)) = (world.engine(id), world.stream(id, "T")) else {
         return false;
@@ -79,12 +81,13 @@ async fn end(mut world: World) {
     for id in world.ids().to_vec() {
         world.stop(id).await;
     }
-    // What tests may hold outlives no execution.
+    // Failpoints must not carry over to the next execution.
     failpoint::clear();
 }
 
 interlock_models::model! {
-    /// Is a stream monitored on each server after a remap, in whatever order old monitors leave and new ones come?
+    /// Is a stream monitored on each server after a remap, in whatever order the old monitors stop
+    /// and the new ones start?
     mod engine_remap = Model {
         property: "each server's stream is driven by one task, on the new group's node",
         search: Search::Delays { delays: 1 },
@@ -112,7 +115,8 @@ interlock_models::model! {
 }
 
 interlock_models::model! {
-    /// Does the server that keeps a stream drive it alone after a downgrade to one replica?
+    /// After a downgrade to one replica, does the server that keeps the stream drive it
+    /// unreplicated?
     mod engine_downgrade = Model {
         property: "one copy is left, one task drives it, and it has all messages",
         search: Search::Delays { delays: 1 },
@@ -147,7 +151,7 @@ interlock_models::model! {
     }
 }
 
-/// A consumer that goes when nobody uses it for five seconds.
+/// Returns the configuration of a consumer that is removed after five seconds of inactivity.
 fn ephemeral() -> ConsumerConfig {
     ConsumerConfig {
         name: "C".to_owned(),
@@ -171,7 +175,7 @@ fn is_assigned(world: &World, id: ServerId) -> bool {
 }
 
 interlock_models::model! {
-    /// Is a consumer that nobody uses removed only once the cluster has agreed?
+    /// Is an unused consumer removed only after the cluster has agreed?
     mod engine_inactivity = Model {
         property: "where it is assigned it is, until it is assigned nowhere; and then it is nowhere",
         search: Search::Delays { delays: 1 },
@@ -206,7 +210,7 @@ interlock_models::model! {
 }
 
 interlock_models::model! {
-    /// Does a full disk that two streams run into take the engine down, and once?
+    /// If two streams run into a full disk, does the engine shut down, and only once?
     mod engine_full_disk = Model {
         property: "the handler of that class runs once, the engine goes down, and the other servers keep what was acknowledged on the first stream",
         search: Search::Delays { delays: 1 },
@@ -230,11 +234,13 @@ interlock_models::model! {
             let via = leaders[0].expect("somebody leads");
             world.disk(full).fail(Fault::always(Operation::Write, "streams/", 28));
             drop(begins);
+
             let (of_one, of_other) = interlock_sync::join!(
                 world.publish(via, "T.a", b"two"),
                 world.publish(via, "U.a", b"two")
             );
             assert!(of_one.is_ok() && of_other.is_ok(), "two of three are enough: {of_one:?}, {of_other:?}");
+
             let server = world.server(full).expect("it runs");
             let is_down = world.until(SOON, |world| world.engine(full).is_none()).await;
             let n_told = server.context().events.matching(|event| matches!(event, Event::OutOfSpace { .. })).len();

@@ -1,4 +1,4 @@
-//! The table of a failure, from the facade's recorder under shuttle.
+//! Tests the step table of a failure, built from the facade's recorder under shuttle.
 
 mod opposite;
 

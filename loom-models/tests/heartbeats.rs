@@ -1,5 +1,5 @@
-//! Heartbeats (`engine/src/heartbeat`): the sweep of the table against frames that come in, and elections against the
-//! loop that holds the raft node.
+//! Models of heartbeats (`engine/src/heartbeat`): the table sweep races with incoming frames, and
+//! elections race with the loop that holds the raft node.
 
 use std::collections::BTreeSet;
 use std::future::Future;
@@ -28,7 +28,7 @@ fn partition(topic: &str) -> Partition {
     Partition::new(topic, 0)
 }
 
-/// What waits in the queue.
+/// Drains the queue and returns its partitions.
 async fn queued(mut queue: TriggerQueue) -> BTreeSet<Partition> {
     let mut waiting = BTreeSet::new();
     loop {
@@ -44,7 +44,8 @@ async fn queued(mut queue: TriggerQueue) -> BTreeSet<Partition> {
 }
 
 interlock_models::model! {
-    /// Does a sweep of the table that frames race with end, and forget only who was silent and is being elected for?
+    /// Does a table sweep that races with incoming frames terminate, and remove only silent
+    /// partitions whose election is triggered?
     mod sweep_races_frames = Model {
         property: "who was heard of is watched, and who was silent is watched or has a trigger",
         search: Search::Bounded { preemptions: 2 },
@@ -67,7 +68,8 @@ interlock_models::model! {
             for known in [&heard, &silent, &other] {
                 table.refresh(known, started);
             }
-            // A queue of one: the second of the silent partitions finds no room.
+
+            // The queue has a capacity of one, so the second silent partition does not fit.
             let (sender, queue) = triggers(1);
             let monitor = TimeoutMonitor::new(table.clone(), sender, timing);
             let frames = spawn({
@@ -78,8 +80,10 @@ interlock_models::model! {
                     table.refresh(&partition("new"), later);
                 }
             });
+
             monitor.scan(later).await;
             frames.await.expect("it does not panic");
+
             for known in [&heard, &partition("new")] {
                 assert_eq!(table.last_seen(known), Some(later), "{known} was heard of, and not watched");
             }
@@ -93,7 +97,8 @@ interlock_models::model! {
     }
 }
 
-/// An elector as a broker has it: what it proposes goes through the raft node, whose lock it takes.
+/// An elector like a broker's: it proposes through the raft node, and takes the node's lock to do
+/// so.
 struct ThroughNode(Arc<AsyncMutex<usize>>);
 
 impl Elector for ThroughNode {
@@ -109,7 +114,8 @@ impl Elector for ThroughNode {
 }
 
 interlock_models::model! {
-    /// Can the loop that holds the raft node and the monitor that has elections held wait for each other?
+    /// Can the loop that holds the raft node and the monitor that triggers elections wait for each
+    /// other?
     mod election_through_the_node = Model {
         property: "loop, monitor and worker go on",
         search: Search::Bounded { preemptions: 2 },
@@ -125,6 +131,7 @@ interlock_models::model! {
             let (table, elector) = (Arc::new(Table::default()), Arc::new(ThroughNode(node.clone())));
             table.refresh(&partition("a"), Instant::now());
             let (sender, queue) = triggers(1);
+
             let worker = ElectionWorker::new(elector.clone(), table.clone(), timing);
             let worker = spawn({
                 let quit = quit.clone();
@@ -133,7 +140,8 @@ interlock_models::model! {
                     worker.run(queue, quit).await;
                 }
             });
-            // A frame comes in as the partition is found to be silent.
+
+            // A frame arrives just as the partition is found to be silent.
             let driver = spawn({
                 let table = table.clone();
                 async move {
@@ -144,6 +152,7 @@ interlock_models::model! {
                 }
             });
             TimeoutMonitor::new(table, sender, timing).knowing(elector).scan(later).await;
+
             driver.await.expect("it does not panic");
             quit.cancel();
             worker.await.expect("it does not panic");

@@ -1,11 +1,13 @@
-//! The sweep of the heartbeat table on loom: the locks of a map's shard, two threads and an iteration.
+//! A model of the heartbeat table sweep on loom: the lock of a map shard, two threads and an
+//! iteration.
 
 mod bodies;
 
 use bodies::slot::put_back;
 
 interlock_models::model! {
-    /// Does a sweep end that frames race with, and forget only whom it may?
+    /// Does a sweep that races with incoming frames terminate, and remove only the partitions that
+    /// it may remove?
     mod loom_sweep_races_frames = Model {
         property: "nobody waits for itself, who was heard of is watched, and who was silent is not",
         search: Search::Loom { preemptions: None },

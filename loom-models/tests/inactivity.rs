@@ -1,7 +1,7 @@
-//! Consumers that nobody uses (`engine/src/consumer/idle.rs`): the timer, the asking and the back-off, against the meta
-//! layer, a client and a shutdown.
+//! Models of unused consumers (`engine/src/consumer/idle.rs`): the inactivity timer, the removal
+//! proposal and its back-off race with the meta layer, a client and a shutdown.
 //!
-//! The engine is one server's, with a consumer of one replica; the meta layer is the model.
+//! The engine runs on one server, with a single-replica consumer. The model plays the meta layer.
 
 mod bodies;
 
@@ -26,37 +26,39 @@ fn put_back(bug: &str) {
     ));
 }
 
-/// What the setting up needs.
+/// The default limits, with the larger stack that the set-up needs.
 const LIMITS: Limits = Limits {
     stack_bytes: 0x10_0000,
     ..Limits::DEFAULT
 };
 
-/// The creation times of the consumer and of another one of its name.
+/// The creation times of the original consumer and of a later one with the same name.
 const FIRST: u64 = 10;
 const SECOND: u64 = 20;
 
-/// From here on a timer may fire while somebody is at work: once.
+/// From now on, allows one timer to fire while a task is still runnable.
 async fn let_a_timer_be_early() {
     configure(Config {
         time: TimeMode::DeadlineOrder,
         max_early: 1,
         ..Config::default()
     });
-    // The clock looks at that when a timer is set.
+    // The clock picks up the new configuration when a timer is set.
     sleep(Duration::from_millis(1)).await;
 }
 
-/// The question is answered: what follows takes no more time than it says, and has one order.
+/// Ends the part under test. From here on, timers fire only when no task can run, and tasks run in
+/// one fixed order.
 fn conclude() -> Quiet {
     configure(Config::default());
     quiet()
 }
 
-/// Shortly before the timer fires for the first time.
+/// A time shortly before the inactivity timer first fires.
 const NEARLY: Duration = Duration::from_secs(4);
 
-/// A consumer that goes when nobody uses it for five seconds; the other one of its name stays.
+/// Returns the assignment of a consumer. The first consumer is removed after five seconds of
+/// inactivity; the second, with the same name, is durable.
 fn assigned(created_ns: u64) -> MetaChange {
     let name = format!("c{created_ns}");
     let config = ConsumerConfig {
@@ -66,7 +68,7 @@ fn assigned(created_ns: u64) -> MetaChange {
     MetaChange::AssignConsumer(consumer(config, created_ns, group(&name, &[ME])))
 }
 
-/// An engine with a stream, and a consumer that goes when nobody uses it for five seconds.
+/// Starts an engine with a stream and a consumer that is removed after five seconds of inactivity.
 async fn with_consumer() -> (Bare, Arc<Consumer>) {
     let bare = Bare::new();
     bare.follow_meta().await;
@@ -82,7 +84,7 @@ async fn with_consumer() -> (Bare, Arc<Consumer>) {
     (bare, consumer)
 }
 
-/// What drives the stream is not asked about, and its timers would be steps.
+/// Stops the stream's driver. It is not under test, and its timers would add scheduling steps.
 async fn still(bare: &Bare) {
     bare.engine
         .stream("T")
@@ -93,7 +95,7 @@ async fn still(bare: &Bare) {
         .await;
 }
 
-/// Of each removal that was proposed: how many were before.
+/// Returns, for each proposed removal, the number of proposals that preceded it.
 fn proposals(bare: &Bare) -> Vec<u64> {
     let told = bare
         .engine
@@ -129,7 +131,8 @@ fn identity(bare: &Bare) -> Identity {
 }
 
 interlock_models::model! {
-    /// Is a consumer that nobody uses removed once the cluster has agreed, and not before, also where a proposal is lost?
+    /// Is an unused consumer removed once the cluster has agreed, and not before, even if a
+    /// proposal is lost?
     mod an_unused_consumer_goes = Model {
         property: "it stays until its removal is committed, and then it goes, once",
         search: Search::Bounded { preemptions: 2 },
@@ -149,6 +152,7 @@ interlock_models::model! {
             let leadership = consumer.member().leadership().expect("it leads");
             sleep(NEARLY).await;
             drop(begins);
+
             // The first proposal is lost.
             for n_earlier in 0..2 {
                 let proposed = select! {
@@ -161,8 +165,10 @@ interlock_models::model! {
                 assert_eq!((proposals(&bare).len(), n_deleted(&bare)), (n_earlier + 1, 0), "proposed, and deleted");
                 assert!(bare.engine.consumer(&key()).is_some(), "gone before its removal was committed");
             }
+
             bare.engine.decide(MetaChange::RemoveConsumer(identity(&bare))).await;
             assert!(bare.engine.consumer(&key()).is_none() && n_deleted(&bare) == 1, "it stays");
+
             let _ends = quiet();
             drop(consumer);
             bare.end().await;
@@ -170,8 +176,8 @@ interlock_models::model! {
     }
 }
 
-/// Has the consumer deliver the stream's one message, which then waits for its acknowledgement for longer than the
-/// consumer may be unused.
+/// Makes the consumer deliver the stream's only message. The message's acknowledgement wait is
+/// longer than the consumer's inactivity threshold.
 async fn deliver(bare: &Bare) {
     let stored = bare.publish().await;
     assert!(matches!(stored, Response::Published(_)), "{stored:?}");
@@ -194,7 +200,7 @@ async fn deliver(bare: &Bare) {
 }
 
 interlock_models::model! {
-    /// Does the timer find a consumer idle while an acknowledgement is worked on?
+    /// Does the timer find a consumer idle while an acknowledgement is being processed?
     mod an_acknowledgement_meets_the_timer = Model {
         property: "what waits for its acknowledgement holds the consumer until that counts as its use",
         search: Search::Bounded { preemptions: 2 },
@@ -216,7 +222,7 @@ interlock_models::model! {
             let acked = bare.engine.handle(Request::Ack { stream, consumer: name, seq: 1, kind: AckKind::Ack }).await;
             assert_eq!(acked, Response::Done);
             let _ends = conclude();
-            // The timer fires in between, if it has not.
+            // The timer fires during this sleep, if it has not fired yet.
             sleep(Duration::from_secs(3)).await;
             assert!(proposals(&bare).is_empty(), "an active consumer was to be removed");
             drop(consumer);
@@ -226,7 +232,7 @@ interlock_models::model! {
 }
 
 interlock_models::model! {
-    /// Whose removal is proposed where the consumer is made anew as its timer fires?
+    /// If the consumer is recreated just as its timer fires, which consumer's removal is proposed?
     mod made_anew_as_the_timer_fires = Model {
         property: "nothing is proposed against the new consumer, and it runs",
         search: Search::Bounded { preemptions: 2 },
@@ -243,10 +249,13 @@ interlock_models::model! {
             sleep(NEARLY).await;
             let_a_timer_be_early().await;
             drop(begins);
-            // The server learns both at once, and acts on it later.
+
+            // The server learns of both changes at once, and applies them later.
             let changed = bare.engine.learn(vec![MetaChange::RemoveConsumer(identity(&bare)), assigned(SECOND)]);
+
             let _ends = conclude();
-            // What was proposed has arrived, and the new one is not unused for long enough.
+            // Any proposal has arrived by then, and the new consumer has not been idle for long
+            // enough.
             sleep(Duration::from_secs(1)).await;
             let proposed = select! {
                 biased;
@@ -254,6 +263,7 @@ interlock_models::model! {
                 () = std::future::ready(()) => None,
             };
             bare.engine.carry_out_all(changed).await;
+
             let is_of_new = proposed.is_some_and(|proposed| proposed.created_ns == SECOND);
             assert!(!is_of_new, "the new consumer was to be removed");
             assert_eq!(bare.engine.consumer(&key()).map(|new| new.created_ns()), Some(SECOND), "it does not run");
@@ -264,7 +274,8 @@ interlock_models::model! {
 }
 
 interlock_models::model! {
-    /// What does the loop that waits for the next proposal do about another consumer of the name?
+    /// What does the loop that waits to repeat its proposal do about a new consumer with the same
+    /// name?
     mod made_anew_in_the_back_off = Model {
         property: "the old consumer is neither proposed again nor deleted by its own loop, and the new one runs",
         search: Search::Bounded { preemptions: 2 },
@@ -284,10 +295,10 @@ interlock_models::model! {
             let proposed = bare.proposed.recv().await.expect("the engine lives");
             let_a_timer_be_early().await;
             drop(begins);
-            // The server learns both at once, and acts on it much later.
+            // The server learns of both changes at once, and applies them much later.
             let changed = bare.engine.learn(vec![MetaChange::RemoveConsumer(proposed), assigned(SECOND)]);
             let _ends = conclude();
-            // The loop may have looked just before.
+            // The loop may have checked just before the change, so allow one more proposal.
             let n_allowed = proposals(&bare).len() + 1;
             sleep(Duration::from_secs(400)).await;
             assert!(proposals(&bare).len() <= n_allowed, "the old consumer was proposed again");
@@ -301,7 +312,7 @@ interlock_models::model! {
 }
 
 interlock_models::model! {
-    /// Does the loop of a leadership end with it, also where the next one begins at once?
+    /// Does a leadership's loop end with that leadership, even if the next one begins immediately?
     mod leadership_ends_in_the_back_off = Model {
         property: "one loop asks for the removal, and it is the last leadership's",
         search: Search::Bounded { preemptions: 2 },
@@ -334,7 +345,7 @@ interlock_models::model! {
 }
 
 interlock_models::model! {
-    /// What does the loop do where the engine quits?
+    /// What does the back-off loop do when the engine quits?
     mod a_quit_in_the_back_off = Model {
         property: "all tasks end, nothing is deleted, and what the consumer has stays on the disk",
         search: Search::Bounded { preemptions: 2 },

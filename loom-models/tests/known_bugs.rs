@@ -1,4 +1,4 @@
-//! Bugs that are known to be there, and the bound at which each is found.
+//! Tests with known bugs, and the bound at which each is found.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -53,7 +53,8 @@ fn lost_update() {
     assert_eq!(count.load(Ordering::SeqCst), 2, "an update is lost");
 }
 
-/// The other task must stop after `x` and see `y` before it goes on: 1, then 2 within it, then back.
+/// A bug that needs two preemptions. The first task is preempted after setting `x` to 1, and the
+/// second task is preempted between its two writes to `y`.
 fn needs_two() {
     let (x, y) = (Arc::new(AtomicU32::new(0)), Arc::new(AtomicU32::new(0)));
     let (other_x, other_y) = (x.clone(), y.clone());
@@ -196,6 +197,7 @@ fn a_search_that_is_cut_off_says_so() {
         cut.verdict
     );
     assert_eq!(cut.executions, 30);
+
     let plan = Plan {
         budget: Duration::ZERO,
         ..Plan::new("known", Search::Bounded { preemptions: 1 })
@@ -260,7 +262,7 @@ fn a_model_that_depends_on_more_than_its_schedule_is_not_deterministic() {
     );
 }
 
-/// Two tasks that wait for a third by yielding could leave it out for ever.
+/// Two tasks wait for a third by yielding, and could starve it forever.
 fn waits_by_yielding() {
     let flag = Arc::new(AtomicU32::new(0));
     let waiting = (0..2).map(|_| {
@@ -292,6 +294,7 @@ fn who_is_left_out_by_yields_runs_after_all() {
         }
         .run(waits_by_yielding)
     };
+
     let outcome = run(4);
     assert_eq!(
         outcome.verdict,
@@ -300,6 +303,7 @@ fn who_is_left_out_by_yields_runs_after_all() {
             passed_over: Some(4)
         }
     );
+
     assert!(
         run(6).executions > outcome.executions,
         "a higher limit explores more"
@@ -308,7 +312,7 @@ fn who_is_left_out_by_yields_runs_after_all() {
     assert_eq!(outcome.verdict.to_string(), text);
 }
 
-/// Each has its turn, so that no limit keeps anything out.
+/// Round-robin order gives every task a turn, so no fairness limit excludes any schedule.
 #[test]
 fn delays_leave_nobody_out() {
     let limits = Limits {
@@ -330,7 +334,7 @@ fn delays_leave_nobody_out() {
     assert_eq!(outcome.verdict.to_string(), "complete up to 2 delays");
 }
 
-/// Tasks that wait for each other by parking leave nobody out for ever: they block.
+/// Tasks that wait for each other by parking do block, so they cannot starve another task.
 #[test]
 fn who_parks_does_not_yield() {
     let outcome = bounded(0, || {
@@ -350,6 +354,7 @@ fn who_parks_does_not_yield() {
             .into_iter()
             .for_each(|task| task.join().expect("it does not panic"));
     });
+
     assert_eq!(
         outcome.verdict,
         Verdict::CompleteUpTo {
@@ -391,6 +396,7 @@ fn a_draw_without_a_range_is_one_stream_and_makes_no_search_complete() {
         let mine = shuttle::rand::thread_rng().next_u64();
         assert_ne!(mine, other.join().expect("it does not panic"));
     });
+
     assert!(
         matches!(
             outcome.verdict,
@@ -412,7 +418,7 @@ fn a_draw_without_a_range_is_one_stream_and_makes_no_search_complete() {
     );
 }
 
-/// Three tasks in one order of many: a bug of depth three.
+/// The bug needs three tasks to run in one particular order, so it has depth three.
 #[test]
 fn a_portfolio_finds_an_order() {
     let plan = Plan::new("order", Search::Portfolio { schedules: 5_000 });
@@ -438,7 +444,8 @@ fn a_portfolio_finds_an_order() {
     assert!(!failure.steps.is_empty());
 }
 
-/// What is left of the first execution makes the second one fail: a schedule does not say it.
+/// State left over from the first execution makes the second one fail, so the schedule alone does
+/// not reproduce the failure.
 #[test]
 fn a_failure_that_does_not_come_again_is_said_to_be_one() {
     static FAILED: std::sync::atomic::AtomicBool = std::sync::atomic::AtomicBool::new(false);
@@ -465,7 +472,7 @@ fn what_is_quiet_has_one_order_and_the_verdict_says_so() {
     let outcome = bounded(2, || {
         let begins = interlock_models::quiet();
         lost_update();
-        // Each of those who yield has its turn.
+        // Every yielding task gets its turn.
         let ends = Arc::new(AtomicU32::new(0));
         let waiting = (0..3).map(|n| {
             let ends = ends.clone();
@@ -481,10 +488,12 @@ fn what_is_quiet_has_one_order_and_the_verdict_says_so() {
             .into_iter()
             .for_each(|task| task.join().expect("it does not panic"));
         drop(begins);
+
         let other = thread::spawn(|| AtomicU32::new(0).store(1, Ordering::SeqCst));
         AtomicU32::new(0).store(1, Ordering::SeqCst);
         other.join().expect("it does not panic");
     });
+
     assert_eq!(
         outcome.verdict,
         Verdict::CompleteUpTo {

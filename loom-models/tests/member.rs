@@ -1,4 +1,5 @@
-//! A server's part in an entity (`engine/src/member.rs`): who follows its assignment, and those who change it.
+//! A model of a server's membership in an entity (`engine/src/member.rs`): one task follows the
+//! assignment while others change it.
 
 use std::sync::{Arc, Mutex};
 
@@ -22,7 +23,7 @@ fn group(name: &str) -> RaftGroup {
 }
 
 interlock_models::model! {
-    /// Does who follows an assignment see the last of two changes, however they fall together?
+    /// Does a task that follows an assignment see the last of two changes, however they interleave?
     mod two_changes_one_follower = Model {
         property: "who has been told of everything has read the last assignment",
         search: Search::Bounded { preemptions: 3 },
@@ -48,13 +49,15 @@ interlock_models::model! {
                                 quits = true;
                                 continue;
                             }
-                            // Everything was changed before the quit, and what was told is looked at first.
+                            // All changes precede the quit, and the biased select handles pending
+                            // notifications first.
                             () = std::future::ready(()), if quits => return,
                         }
                         *seen.lock().expect("nobody panics in it") = Some(member.group().name);
                     }
                 }
             });
+
             let other = spawn({
                 let member = member.clone();
                 async move {
@@ -63,9 +66,11 @@ interlock_models::model! {
                 }
             });
             member.link(group("g2"), None);
+
             other.await.expect("it does not panic");
             quit.cancel();
             follower.await.expect("it does not panic");
+
             let seen = seen.lock().expect("nobody panics in it").clone();
             assert_eq!(seen, Some(member.group().name), "the last assignment was not seen");
         });

@@ -1,7 +1,8 @@
-//! Monitors of a replicated stream (`engine/src/generation.rs`, `engine/src/stream/monitor.rs`): a second one, a shutdown,
-//! and a disk that fails.
+//! Models of a replicated stream's monitors (`engine/src/generation.rs`,
+//! `engine/src/stream/monitor.rs`): a second monitor, a shutdown, and a failing disk.
 //!
-//! The engine is one server's, which leads the stream's group of two; the other member is the model, and answers at once.
+//! The engine runs on one server, which leads the stream's two-member group. The model plays the
+//! other member, and replies immediately.
 
 mod bodies;
 
@@ -22,16 +23,16 @@ fn put_back(bug: &str) {
     ));
 }
 
-/// What the setting up needs.
+/// The default limits, with the larger stack that the set-up needs.
 const LIMITS: Limits = Limits {
     stack_bytes: 0x10_0000,
     ..Limits::DEFAULT
 };
-/// Passes when nobody can go on.
+/// A short sleep, which ends only once no task is runnable.
 const AT_REST: Duration = Duration::from_millis(1);
 
 interlock_models::model! {
-    /// Does a monitor that is turned away leave the one that runs alone?
+    /// Does a rejected second monitor leave the running one undisturbed?
     mod a_second_monitor = Model {
         property: "one monitor drives the stream, on the node that it had",
         search: Search::Bounded { preemptions: 2 },
@@ -48,7 +49,7 @@ interlock_models::model! {
             let node = stream.member().node().expect("it has a group");
             drop(begins);
             bare.engine.spawn_second_monitor(&stream).await;
-            // What the running one is told meanwhile.
+            // Meanwhile, the running monitor is notified of an assignment update.
             stream.member().link(stream.member().group(), None);
             sleep(AT_REST).await;
             let _ends = quiet();
@@ -105,7 +106,8 @@ interlock_models::model! {
 }
 
 interlock_models::model! {
-    /// Does a leader whose disk fails before a snapshot hand its leadership over before its node ends?
+    /// Does a leader whose disk fails before a snapshot hand over its leadership before its node
+    /// stops?
     mod a_failing_flush_before_a_snapshot = Model {
         property: "another is told to lead, and this one observes, before the node is closed",
         search: Search::Bounded { preemptions: 2 },
@@ -129,7 +131,8 @@ interlock_models::model! {
             sleep(every - Duration::from_millis(10)).await;
             bare.disk.fail(Fault::always(Operation::Sync, "1.blk", 5));
             drop(begins);
-            // The snapshot is due, fails, and what follows is done when nobody can go on.
+            // The snapshot falls due and fails. The sleep ends only after all resulting work is
+            // done.
             sleep(Duration::from_secs(3)).await;
             let _ends = quiet();
             assert!(bare.was_told(MessageType::MsgTimeoutNow), "leadership was not handed over");

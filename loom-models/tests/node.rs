@@ -1,5 +1,6 @@
-//! The raft node (`engine/src/raft`): a change of members under the loop's own guard, and snapshots that overtake each
-//! other, meet the end of their group, or come from the leader.
+//! Models of the raft node (`engine/src/raft`): a membership change under the loop's own guard, and
+//! snapshots that overtake each other, race with the deletion of their group, or arrive from the
+//! leader.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -26,7 +27,7 @@ fn put_back(bug: &str) {
     ));
 }
 
-/// A group of one sends nothing, and nobody reacts.
+/// A no-op network and event handler. A single-member group sends nothing.
 struct Nobody;
 
 impl Network for Nobody {
@@ -37,7 +38,7 @@ impl Reactions for Nobody {
     fn on_write_error(&self, _group: &GroupName, _error: &WriteError) {}
 }
 
-/// A group of this server alone, which leads it.
+/// Starts a single-member group and makes this server its leader.
 async fn leader(host: NodeHost) -> (Node, ApplyQueue) {
     let (name, me) = (GroupName::new("g"), ServerId(1));
     let timing = Timing {
@@ -56,6 +57,7 @@ async fn leader(host: NodeHost) -> (Node, ApplyQueue) {
         network: Arc::new(Nobody),
         reactions: Arc::new(Nobody),
     };
+
     let (node, queue) = Node::start(options, context)
         .await
         .expect("the disk is well");
@@ -77,7 +79,8 @@ fn a_learner() -> ConfChangeV2 {
 }
 
 interlock_models::model! {
-    /// Does the loop that holds the node go on when a change of members is committed in its hands?
+    /// Does the loop that holds the node make progress if a membership change commits while it
+    /// holds the node?
     mod members_change_under_the_guard = Model {
         property: "the change and a proposal beside it are answered",
         search: Search::Bounded { preemptions: 2 },
@@ -108,7 +111,7 @@ interlock_models::model! {
     }
 }
 
-/// A leader that has applied one entry, of which a snapshot was begun, and then another.
+/// Starts a leader, applies one entry, begins a snapshot of it, and then applies a second entry.
 async fn with_a_snapshot_begun() -> (Node, ApplyQueue, interlock_engine::raft::Checkpoint, u64) {
     let (node, queue) = leader(NodeHost::Actor).await;
     let mut last = 0;
@@ -132,7 +135,7 @@ async fn with_a_snapshot_begun() -> (Node, ApplyQueue, interlock_engine::raft::C
 }
 
 interlock_models::model! {
-    /// Which of two snapshots stands, where the earlier one is written slowly?
+    /// Which of two snapshots remains installed if the earlier one is written slowly?
     mod snapshots_overtake = Model {
         property: "the later one is installed, and stands",
         search: Search::Bounded { preemptions: 2 },
@@ -145,6 +148,7 @@ interlock_models::model! {
             let begins = quiet();
             let (node, queue, early, last) = with_a_snapshot_begun().await;
             drop(begins);
+
             let slow = spawn(async move {
                 name_task("early snapshot");
                 early.install(Bytes::from_static(b"early")).await
@@ -156,11 +160,13 @@ interlock_models::model! {
                     node.install_forced(Bytes::from_static(b"last")).await
                 }
             });
+
             let _early = slow.await.expect("it does not panic");
             let installed = forced.await.expect("it does not panic");
             assert_eq!(installed, Ok(true), "the last one is installed");
             let stands = node.status().snapshot_index;
             assert_eq!(stands, last, "stale snapshot");
+
             let _ends = quiet();
             node.stop().await;
             drop(queue);
@@ -169,7 +175,8 @@ interlock_models::model! {
 }
 
 interlock_models::model! {
-    /// Is a snapshot that is still written when its group is deleted an error of anybody's?
+    /// Does a snapshot that is still being written when its group is deleted cause an error
+    /// anywhere?
     mod a_snapshot_meets_the_end = Model {
         property: "the deletion succeeds, and the node ends without a write error",
         search: Search::Bounded { preemptions: 2 },
@@ -202,7 +209,7 @@ interlock_models::model! {
     }
 }
 
-/// A member of a group of two that follows the other one, and never asks for votes.
+/// Starts a follower in a two-member group. It never requests votes.
 async fn follower() -> (Node, ApplyQueue) {
     let (name, me) = (GroupName::new("g"), ServerId(1));
     let timing = Timing {
@@ -225,7 +232,7 @@ async fn follower() -> (Node, ApplyQueue) {
         .expect("the disk is well")
 }
 
-/// Entries of the first term found the group: one for each member.
+/// The number of bootstrap entries in the first term: one for each member.
 const FOUNDED: u64 = 2;
 const LEADERS_TERM: u64 = 2;
 
@@ -236,7 +243,7 @@ fn from_leader(kind: MessageType) -> Message {
     message
 }
 
-/// The leader's entries from this index on, all of which are committed.
+/// Builds an append message with `n` committed entries, starting at index `first`.
 fn entries(first: u64, n: u64) -> Message {
     let mut message = from_leader(MessageType::MsgAppend);
     (message.index, message.log_term) = (
@@ -259,7 +266,7 @@ fn entries(first: u64, n: u64) -> Message {
     message
 }
 
-/// The leader's snapshot of everything up to this index.
+/// Builds a message with the leader's snapshot up to `index`.
 fn snapshot(index: u64) -> Message {
     let mut message = from_leader(MessageType::MsgSnapshot);
     let snapshot = message.mut_snapshot();
@@ -270,7 +277,7 @@ fn snapshot(index: u64) -> Message {
     message
 }
 
-/// Applies what comes, up to an index: a state machine that has begun.
+/// Runs a state machine that has applied up to `applied`, until it reaches index `last`.
 async fn machine(node: Node, mut queue: ApplyQueue, mut applied: u64, last: u64) -> ApplyQueue {
     name_task("state machine");
     while applied < last {
@@ -293,7 +300,8 @@ async fn machine(node: Node, mut queue: ApplyQueue, mut applied: u64, last: u64)
 }
 
 interlock_models::model! {
-    /// What does the state machine get where the leader's snapshot comes as it takes one of its own?
+    /// What does the state machine receive if the leader's snapshot arrives while it is taking its
+    /// own?
     mod a_snapshot_comes_as_one_is_taken = Model {
         property: "it gets each entry once, or a snapshot of it, and the leader's snapshot stands",
         search: Search::Bounded { preemptions: 2 },
@@ -312,6 +320,7 @@ interlock_models::model! {
             let queue = machine(node.clone(), queue, 0, 4).await;
             let own = node.checkpoint(false).expect("there is something to be kept");
             drop(begins);
+
             let machine = spawn(machine(node.clone(), queue, 4, 8));
             let own = spawn(async move {
                 name_task("own snapshot");
@@ -320,11 +329,13 @@ interlock_models::model! {
             for message in [entries(5, 1), snapshot(7), entries(8, 1)] {
                 node.step(message);
             }
+
             let applied = timeout(Duration::from_secs(5), machine).await;
             let queue = applied.expect("does not follow the log").expect("it does not panic");
             let _installed_or_not = own.await.expect("it does not panic");
             assert_eq!(node.status().snapshot_index, 7, "stale snapshot");
             assert!(node.write_error().is_none(), "a false write error");
+
             let _ends = quiet();
             node.stop().await;
             drop(queue);

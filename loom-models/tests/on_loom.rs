@@ -1,4 +1,5 @@
-//! Searches on loom: what is found at which bound, and what is said where loom itself says nothing.
+//! Tests of searches on loom: the bound at which each bug is found, and the verdicts for cases that
+//! loom itself does not report.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,7 +10,7 @@ use loom::sync::atomic::{AtomicU32, Ordering};
 use loom::thread;
 
 interlock_models::model! {
-    /// Does whoever sees the flag see the value?
+    /// Does a thread that sees the flag also see the value?
     mod flag_after_value = Model {
         property: "the value is seen with the flag",
         search: Search::Loom { preemptions: None },
@@ -118,7 +119,7 @@ fn a_deadlock_is_told_and_replayed() {
     assert_found(&outcome, "deadlock", Some(1));
 }
 
-/// Four threads that write one number: far more executions than the limit.
+/// Four threads write to one atomic, which gives far more executions than the limit.
 fn many_orders() {
     let count = Arc::new(AtomicU32::new(0));
     let threads = (0..4).map(|_| {
@@ -149,6 +150,7 @@ fn a_search_that_loom_leaves_is_cut_off() {
             done: None
         }
     );
+
     let outcome = Plan {
         budget: Duration::from_millis(50),
         ..plan(None)
@@ -161,6 +163,7 @@ fn a_search_that_loom_leaves_is_cut_off() {
             done: None
         }
     );
+
     let outcome = Plan {
         budget: Duration::ZERO,
         ..plan(None)

@@ -1,11 +1,13 @@
-//! The monitor slot (`engine/src/slot.rs`): who replaces a monitor waits until it is gone, and then runs.
+//! Models of the monitor slot (`engine/src/slot.rs`): a monitor's replacement waits until the old
+//! monitor has exited, and then runs.
 
 mod bodies;
 
 use bodies::slot::put_back;
 
 interlock_models::model! {
-    /// Does the successor of each monitor that was stopped run, and alone?
+    /// Does the successor of each stopped monitor run, with no other monitor running at the same
+    /// time?
     mod hand_off_one_remap = Model {
         property: "one monitor at a time, each generation runs, and each stop ends",
         search: Search::Bounded { preemptions: 3 },
@@ -23,7 +25,8 @@ interlock_models::model! {
 }
 
 interlock_models::model! {
-    /// The same where two changes follow each other.
+    /// With two changes in a row, does the successor of each stopped monitor run, with no other
+    /// monitor running at the same time?
     mod hand_off_two_remaps = Model {
         property: "one monitor at a time, each generation runs, and each stop ends",
         search: Search::Bounded { preemptions: 3 },
@@ -41,7 +44,8 @@ interlock_models::model! {
 }
 
 interlock_models::model! {
-    /// The same where five changes follow each other, searched by delays.
+    /// With five changes in a row, searched by delays, does the successor of each stopped monitor
+    /// run, with no other monitor running at the same time?
     mod hand_off_five_remaps = Model {
         property: "one monitor at a time, each generation runs, and each stop ends",
         search: Search::Delays { delays: 3 },
@@ -60,7 +64,7 @@ interlock_models::model! {
 }
 
 interlock_models::model! {
-    /// May somebody start a monitor while another one is being stopped?
+    /// Is it safe to start a monitor while another one is being stopped?
     mod start_races_stop = Model {
         property: "who stops sees the slot empty, waits for no later generation, and that one is not stopped with it",
         search: Search::Bounded { preemptions: 3 },
@@ -74,7 +78,7 @@ interlock_models::model! {
 }
 
 interlock_models::model! {
-    /// Does a monitor that is started while its entity is closed end?
+    /// Does a monitor exit if it is started while its entity is being closed?
     mod start_races_close = Model {
         property: "whoever starts on a closed entity finds a cancelled token",
         search: Search::Bounded { preemptions: 3 },
@@ -90,7 +94,7 @@ interlock_models::model! {
 }
 
 interlock_models::model! {
-    /// Does the monitor that a remap starts end where the entity is deleted meanwhile?
+    /// Does the monitor that a remap starts exit if the entity is deleted concurrently?
     mod deletion_meets_remap = Model {
         property: "both monitors end, whoever comes first, and nobody is left",
         search: Search::Bounded { preemptions: 3 },

@@ -1,11 +1,12 @@
-//! The monitor slot on loom: the same programs, with every value that the memory model lets a thread read.
+//! Models of the monitor slot on loom: the same programs as on shuttle, with every value that the
+//! memory model lets a thread read.
 
 mod bodies;
 
 use bodies::slot::put_back;
 
 interlock_models::model! {
-    /// Does the successor of a monitor that was stopped run, and alone?
+    /// Does the successor of a stopped monitor run, with no other monitor running at the same time?
     mod loom_hand_off_one_remap = Model {
         property: "one monitor at a time, each generation runs, and each stop ends",
         search: Search::Loom { preemptions: None },
@@ -22,7 +23,8 @@ interlock_models::model! {
 }
 
 interlock_models::model! {
-    /// The same where two changes follow each other.
+    /// With two changes in a row, does the successor of a stopped monitor run, with no other
+    /// monitor running at the same time?
     mod loom_hand_off_two_remaps = Model {
         property: "one monitor at a time, each generation runs, and each stop ends",
         search: Search::Loom { preemptions: Some(3) },
@@ -36,7 +38,7 @@ interlock_models::model! {
 }
 
 interlock_models::model! {
-    /// Does a monitor that is started while its entity is closed end?
+    /// Does a monitor exit if it is started while its entity is being closed?
     mod loom_start_races_close = Model {
         property: "whoever starts on a closed entity finds a cancelled token",
         search: Search::Loom { preemptions: None },
@@ -50,7 +52,7 @@ interlock_models::model! {
 }
 
 interlock_models::model! {
-    /// May somebody start a monitor while another one is being stopped?
+    /// Is it safe to start a monitor while another one is being stopped?
     mod loom_start_races_stop = Model {
         property: "who stops sees the slot empty, waits for no later generation, and that one is not stopped with it",
         search: Search::Loom { preemptions: Some(2) },

@@ -1,4 +1,5 @@
-//! The store (`engine/src/store`): calls that meet a failing write, a pass, a removal or each other.
+//! Models of the store (`engine/src/store`): calls that race with a failing write, a sync pass, a
+//! removal or each other.
 
 use std::sync::Arc;
 
@@ -27,7 +28,7 @@ fn options(disk: &SimulatedDisk, sync: SyncPolicy) -> StoreOptions {
     }
 }
 
-/// A store with messages 1 to `n`, flushed. A block has three of them.
+/// Creates a flushed store with messages 1 to `n`. Each block holds three messages.
 fn filled(sync: SyncPolicy, n: u64) -> (SimulatedDisk, Arc<Store>) {
     let disk = SimulatedDisk::default();
     let store = Store::open(options(&disk, sync), None).expect("the disk is well");
@@ -50,7 +51,7 @@ fn append(store: &Store, seq: u64) -> Result<(), StoreError> {
     })
 }
 
-/// Makes a call on a task of its own.
+/// Calls the store on a new task.
 fn call<T: Send + 'static>(
     name: &'static str,
     store: &Arc<Store>,
@@ -72,7 +73,8 @@ fn told<T>(result: &Result<T, StoreError>) -> Option<String> {
 }
 
 interlock_models::model! {
-    /// Is a message that was accepted while a write fails stored, and does everybody learn the same error?
+    /// Is a message that was accepted during a failing write stored, and do all callers get the
+    /// same error?
     mod writers_meet_a_failed_write = Model {
         property: "what is acknowledged is on the disk after a power loss, and the first error is everybody's",
         search: Search::Bounded { preemptions: 2 },
@@ -83,7 +85,7 @@ interlock_models::model! {
     fn body() {
         block_on(async {
             let (disk, store) = filled(SyncPolicy::Always, 1);
-            // The second write of the two fails.
+            // The second of the two writes fails.
             disk.fail(Fault::always(Operation::Write, "1.blk", EIO).nth(2));
             let first = call("writer", &store, |store| append(store, 2));
             let second = call("syncer", &store, Store::flush);
@@ -106,7 +108,7 @@ interlock_models::model! {
 }
 
 interlock_models::model! {
-    /// Does anything change behind a flush that has failed?
+    /// Does anything change after a flush has failed?
     mod a_call_meets_a_failed_flush = Model {
         property: "a call that begins behind the error changes nothing, and says so",
         search: Search::Bounded { preemptions: 2 },
@@ -134,7 +136,7 @@ interlock_models::model! {
 }
 
 interlock_models::model! {
-    /// May blocks go while a pass looks at them?
+    /// Is it safe to remove blocks while a sync pass examines them?
     mod a_pass_meets_a_removal = Model {
         property: "no error latches on a disk that failed no write, and no message is lost",
         search: Search::Bounded { preemptions: 2 },
@@ -145,7 +147,8 @@ interlock_models::model! {
     fn body() {
         block_on(async {
             let disk = SimulatedDisk::default();
-            // A replica's: what was removed above the floor stays in its block until the pass.
+            // A replica's store: messages removed above the reclaim floor stay in their block until
+            // the sync pass.
             let store = Store::open(options(&disk, SyncPolicy::Always), Some(0)).expect("the disk is well");
             for seq in 1..=4 {
                 append(&store, seq).expect("the disk is well");
@@ -166,7 +169,8 @@ interlock_models::model! {
 }
 
 interlock_models::model! {
-    /// What becomes of a message that two remove, and of one that comes in while everything is removed?
+    /// What happens to a message that two tasks remove, and to one that arrives while everything is
+    /// being removed?
     mod removals_meet = Model {
         property: "a message is removed once, a race is no error, and what came in is not purged",
         search: Search::Bounded { preemptions: 2 },
@@ -194,7 +198,8 @@ interlock_models::model! {
 }
 
 interlock_models::model! {
-    /// What do a publisher, two that remove one message, and a reader make of a flush that fails?
+    /// What do a publisher, two tasks that remove the same message, and a reader observe when a
+    /// flush fails?
     mod three_writers_meet_a_failed_flush = Model {
         property: "only the disk's error latches, everybody learns the same one, and nothing changes behind it",
         search: Search::Bounded { preemptions: 2 },
@@ -230,7 +235,7 @@ interlock_models::model! {
 }
 
 interlock_models::model! {
-    /// Is what is written as a sync ends synced by the next one?
+    /// Is data that is written just as a sync finishes synced by the next one?
     mod a_write_meets_a_sync = Model {
         property: "what was accepted before a flush is on the disk after it",
         search: Search::Bounded { preemptions: 2 },
@@ -251,7 +256,7 @@ interlock_models::model! {
             done(writer).await.expect("the disk is well");
             done(syncer).await.expect("the disk is well");
             store.flush().expect("the disk is well");
-            // What was not synced may survive: one of the draws loses it.
+            // Unsynced data may survive a power loss, so try several seeds: at least one loses it.
             disk.power_off(&mut Random::from_seed(choose(8) as u64));
             disk.power_on();
             let restarted = Store::open(options(&disk, SyncPolicy::OnFlush), None).expect("the disk is well");
@@ -263,7 +268,7 @@ interlock_models::model! {
 }
 
 interlock_models::model! {
-    /// Can a block whose write failed in the background be read, whoever learns of the error?
+    /// Can a block whose background write failed still be read, whichever task sees the error?
     mod a_reader_meets_a_failed_write = Model {
         property: "the publisher is refused or waits for nobody, and the reader reads",
         search: Search::Bounded { preemptions: 2 },

@@ -1,18 +1,19 @@
-//! How far a search goes, and what is counted.
+//! The bound of a search, and its unit.
 
 use serde::Deserialize;
 
-/// How far a search goes. What one of them counts is not what the other does, and so neither answers for the other.
+/// The bound of a search. Preemption bounds and delay bounds are not comparable, so one cannot
+/// satisfy a request for the other.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Bound {
-    /// So many times a task that could go on is made to wait.
+    /// The maximum number of switches away from a task that could continue.
     Preemptions(u32),
-    /// So many times a task is passed over whose turn has come.
+    /// The maximum number of times that a task is skipped when its turn has come.
     Delays(u32),
 }
 
 impl Bound {
-    /// How many.
+    /// Returns the number of preemptions or delays.
     #[must_use]
     pub fn number(self) -> u32 {
         match self {
@@ -20,7 +21,7 @@ impl Bound {
         }
     }
 
-    /// What is counted.
+    /// Returns the unit of the bound.
     #[must_use]
     pub fn counted(self) -> Counted {
         match self {
@@ -29,7 +30,7 @@ impl Bound {
         }
     }
 
-    /// The number as the two fields of JSON: preemptions, and delays.
+    /// Returns the bound as its two JSON fields: preemptions and delays.
     #[must_use]
     pub fn fields(self) -> (Option<u32>, Option<u32>) {
         match self {
@@ -38,7 +39,7 @@ impl Bound {
         }
     }
 
-    /// The bound that these fields tell: exactly one of them.
+    /// Builds a bound from its two JSON fields. Returns `None` unless exactly one is set.
     pub(crate) fn of_fields(preemptions: Option<u32>, delays: Option<u32>) -> Option<Bound> {
         match (preemptions, delays) {
             (Some(number), None) => Some(Bound::Preemptions(number)),
@@ -54,7 +55,7 @@ impl std::fmt::Display for Bound {
     }
 }
 
-/// What a bound is counted in.
+/// The unit of a bound.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Counted {
     /// Preemptions.
@@ -62,12 +63,12 @@ pub enum Counted {
     Preemptions,
     /// Delays.
     Delays,
-    /// Schedules that were drawn.
+    /// Sampled schedules.
     Schedules,
 }
 
 impl Counted {
-    /// So many of it, in words.
+    /// Formats `n` with this unit, such as `2 preemptions`.
     #[must_use]
     pub fn words(self, n: u64) -> String {
         let one = match self {
@@ -79,19 +80,20 @@ impl Counted {
     }
 }
 
-/// A bound that was searched to its end.
+/// A bound that was searched completely.
 #[derive(Clone, Copy, Debug, Deserialize, PartialEq, Eq)]
 #[serde(try_from = "BoundFields")]
 pub struct BoundDone {
     /// The bound.
     pub bound: Bound,
-    /// Executions that count for it.
+    /// The number of executions at this bound.
     pub executions: u64,
-    /// Whether it kept anything out: where it did not, there is nothing beyond it.
+    /// `true` if the bound excluded any schedule. If not, a higher bound has nothing more to
+    /// explore.
     pub is_bounded: bool,
 }
 
-/// The same as it is written.
+/// The JSON form of [`BoundDone`].
 #[derive(Deserialize)]
 struct BoundFields {
     preemptions: Option<u32>,
@@ -101,7 +103,8 @@ struct BoundFields {
     bounded: bool,
 }
 
-/// A bound keeps something out unless it is said not to.
+/// The default of `bounded`: a bound is assumed to exclude schedules unless the line says
+/// otherwise.
 fn yes() -> bool {
     true
 }

@@ -1,4 +1,4 @@
-//! Building a suite's test binaries, with cargo, in a folder of their own.
+//! Builds a suite's test binaries with cargo, in a separate target directory.
 
 use std::io::BufReader;
 use std::path::PathBuf;
@@ -8,44 +8,46 @@ use cargo_metadata::{Message, Package};
 
 use crate::suite::{ModelWorkspace, Suite, SuiteError};
 
-/// Says to the libraries that a model is being built, so that no production build slips into it.
+/// The environment variable that confirms a model build to the libraries, so that model features
+/// cannot slip into a production build.
 pub(crate) const BUILD_VARIABLE: &str = "INTERLOCK_MODEL_BUILD";
 
-/// Optimised, with assertions, overflow checks and line tables, where the workspace's manifest does not have a profile of
-/// this name; an overlay's has none. It inherits from `dev`: what a workspace has put into its release profile (abort,
-/// link-time optimisation) is not for tests.
+/// The default build profile: optimised, with assertions, overflow checks and line tables. It is
+/// used unless the workspace's manifest defines a profile of this name, which an overlay's never
+/// does. It inherits from `dev`, because a workspace's release settings (abort on panic, link-time
+/// optimisation) do not suit tests.
 const PROFILE: [&str; 3] = [
     "profile.interlock-model.inherits=\"dev\"",
     "profile.interlock-model.opt-level=3",
     "profile.interlock-model.debug=\"line-tables-only\"",
 ];
 
-/// How cargo is to behave.
+/// The options passed to cargo.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct BuildOptions {
     /// `--locked`.
     pub locked: bool,
     /// `--offline`.
     pub offline: bool,
-    /// Nothing on stderr but errors.
+    /// `true` if only errors are printed to stderr.
     pub quiet: bool,
 }
 
-/// A failure to build.
+/// An error while building a suite.
 #[derive(Debug, thiserror::Error)]
 pub enum BuildError {
-    /// The package is gone.
+    /// The package no longer exists.
     #[error(transparent)]
     Suite(#[from] SuiteError),
-    /// Cargo cannot be started or heard.
+    /// Cargo cannot be started, or its output cannot be read.
     #[error("failed to run cargo: {0}")]
     Cargo(#[from] std::io::Error),
-    /// Cargo has said on stderr why.
+    /// The build failed. Cargo has printed the reason to stderr.
     #[error("failed to build the tests of `{package}`{label}: cargo ended with {status}")]
     Failed {
         /// The package.
         package: String,
-        /// How it was built.
+        /// The features and cfgs of the build.
         label: String,
         /// Cargo's exit status.
         status: String,
@@ -60,7 +62,8 @@ pub(crate) struct TestBinary {
     pub(crate) executable: PathBuf,
 }
 
-/// Builds a suite; cargo's own words go to stderr as they come. The binaries come in order of their names.
+/// Builds a suite and returns its test binaries, sorted by name. Cargo's diagnostics go straight to
+/// stderr.
 pub(crate) fn build(
     workspace: &ModelWorkspace,
     suite: &Suite,
@@ -72,6 +75,7 @@ pub(crate) fn build(
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
         .spawn()?;
+
     let mut binaries = Vec::new();
     if let Some(stdout) = child.stdout.take() {
         for message in Message::parse_stream(BufReader::new(stdout)) {
@@ -85,6 +89,7 @@ pub(crate) fn build(
             }
         }
     }
+
     let status = child.wait()?;
     if !status.success() {
         let label = suite.label();
@@ -99,6 +104,7 @@ pub(crate) fn build(
             status: status.to_string(),
         });
     }
+
     binaries.sort_by(|a, b| (&a.name, &a.executable).cmp(&(&b.name, &b.executable)));
     Ok(binaries)
 }
@@ -110,7 +116,7 @@ fn command(
     options: BuildOptions,
 ) -> Command {
     let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-    // Cargo reads its own configuration from above the folder that it is started in.
+    // Cargo reads its configuration from the working directory and its ancestors.
     command.current_dir(&workspace.root).args([
         "test",
         "--no-run",
@@ -127,6 +133,7 @@ fn command(
         command.args(PROFILE.iter().flat_map(|setting| ["--config", setting]));
     }
     command.args(["--profile", "interlock-model"]);
+
     if !suite.features.is_empty() {
         command.args(["--features", &suite.features.join(",")]);
     }
@@ -145,6 +152,7 @@ fn command(
     for test in &suite.tests {
         command.args(["--test", test]);
     }
+
     command.env(BUILD_VARIABLE, "1");
     if !suite.cfgs.is_empty() || suite.overlaid.is_some() {
         command
@@ -154,7 +162,8 @@ fn command(
     command
 }
 
-/// Whether the workspace says itself how models are built. A manifest that cannot be read is cargo's to complain of.
+/// Returns `true` if the workspace defines its own profile for models. An unreadable manifest is
+/// left for cargo to report.
 fn has_profile(workspace: &ModelWorkspace) -> bool {
     std::fs::read_to_string(workspace.root.join("Cargo.toml"))
         .is_ok_and(|manifest| declares_profile(&manifest))
@@ -165,11 +174,12 @@ fn declares_profile(manifest: &str) -> bool {
     let profile = manifest
         .get("profile")
         .and_then(|profiles| profiles.get("interlock-model"));
-    // Without what it inherits it is no profile, but has something to say of ours.
+    // Without `inherits`, the table is not a complete profile and only adjusts the default one.
     profile.is_some_and(|profile| profile.get("inherits").is_some())
 }
 
-/// A cfg reaches every dependency and changes all of them, so each combination is built in a folder of its own.
+/// Returns the target directory of a suite. A cfg rebuilds every dependency, so each combination of
+/// cfgs has its own directory.
 fn target_directory(workspace: &ModelWorkspace, suite: &Suite) -> PathBuf {
     let plain = |cfg: &String| cfg.replace(|char: char| !char.is_ascii_alphanumeric(), "_");
     match suite.cfgs.as_slice() {
@@ -181,8 +191,9 @@ fn target_directory(workspace: &ModelWorkspace, suite: &Suite) -> PathBuf {
     }
 }
 
-/// The caller's flags and the suite's, as cargo takes them without splitting at spaces. A lint that an overlaid crate
-/// denies was not meant for what stands in for its dependencies.
+/// Returns the caller's flags and the suite's, encoded for `CARGO_ENCODED_RUSTFLAGS`. Lints are
+/// capped in an overlay, because the crate's denied lints were not written with the replacement
+/// dependencies in mind.
 fn rust_flags(suite: &Suite) -> String {
     let set = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
     let plain =

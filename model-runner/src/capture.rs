@@ -1,24 +1,25 @@
-//! What a process printed, in bounded memory: its start, its end, how much there was, and its first panic.
+//! Captures a process's output in bounded memory: the start, the end, the total size and the first
+//! panic.
 
 use std::collections::VecDeque;
 use std::io::Read;
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// Bytes kept from the words that announce a panic.
+/// The number of bytes kept after the text that announces a panic.
 const PANIC_BYTES: usize = 4 * 1024;
 const PANIC_WORDS: &str = "panicked at ";
 
-/// What a process printed to one stream.
+/// The captured output of one stream of a process.
 #[derive(Debug, Default)]
 pub(crate) struct Capture {
     head: Vec<u8>,
     tail: VecDeque<u8>,
     n_bytes: u64,
-    /// What follows the first announcement of a panic.
+    /// The text after the first `panicked at`.
     panic: Option<Vec<u8>>,
-    /// The end of the last chunk: the words may be cut in two.
+    /// The end of the previous chunk, in case `panicked at` spans two chunks.
     carried: Vec<u8>,
-    /// Bytes kept of the start, and of the end.
+    /// The number of bytes kept at the start, and again at the end.
     kept_bytes: usize,
 }
 
@@ -49,7 +50,8 @@ impl Capture {
         }
         let mut seen = std::mem::take(&mut self.carried);
         seen.extend_from_slice(chunk);
-        // A search of text is several times as fast as one of bytes, and there may be gigabytes.
+        // Searching a string is several times faster than searching bytes, and the output may be
+        // gigabytes.
         let after = String::from_utf8_lossy(&seen)
             .split_once(PANIC_WORDS)
             .map(|(_, after)| after.as_bytes().to_vec());
@@ -62,12 +64,12 @@ impl Capture {
         }
     }
 
-    /// How many bytes there were.
+    /// Returns the total number of bytes printed.
     pub(crate) fn n_bytes(&self) -> u64 {
         self.n_bytes
     }
 
-    /// The start and the end, with what was left out between them.
+    /// Returns the start and the end of the output, with the number of omitted bytes between them.
     pub(crate) fn text(&self) -> String {
         let (head, tail) = (String::from_utf8_lossy(&self.head), self.tail());
         let kept = u64::try_from(self.head.len() + self.tail.len()).unwrap_or(u64::MAX);
@@ -81,7 +83,7 @@ impl Capture {
         String::from_utf8_lossy(&self.tail.iter().copied().collect::<Vec<u8>>()).into_owned()
     }
 
-    /// The first panic: its message, and where it was.
+    /// Returns the message and location of the first panic.
     pub(crate) fn first_panic(&self) -> Option<String> {
         let text = String::from_utf8_lossy(self.panic.as_ref()?);
         let (place, rest) = text.split_once('\n').unwrap_or((&text, ""));
@@ -103,7 +105,7 @@ impl Capture {
     }
 }
 
-/// Reads a stream to its end in a thread of its own, so that a process that prints is never kept waiting.
+/// Reads a stream to its end on a separate thread, so that the process never blocks on its output.
 pub(crate) fn captured(
     mut stream: impl Read + Send + 'static,
     kept_bytes: usize,

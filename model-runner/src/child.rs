@@ -1,6 +1,8 @@
-//! One process: started, watched, stopped when it takes too long or too much, and reaped.
+//! Runs one child process: starts it, monitors it, kills it if it exceeds its time or memory limit,
+//! and reaps it.
 //!
-//! What it prints is read and mostly thrown away; what it writes to its file of lines is read as it comes.
+//! The process's output is read and mostly discarded. The protocol lines in its output file are
+//! read as they arrive.
 
 use std::fs::File;
 use std::io::{Read, Seek, SeekFrom};
@@ -13,35 +15,36 @@ use crate::capture::{Capture, captured};
 use crate::process::{cpu_ms, memory_bytes};
 use crate::protocol::Line;
 
-/// How often a process is looked at, at least.
+/// The longest interval between two polls of a process.
 const LOOK_EVERY: Duration = Duration::from_millis(20);
-/// How long the last of what a dead process printed is waited for.
+/// The time to wait for the remaining output of a process that has exited.
 const LAST_WORDS: Duration = Duration::from_millis(500);
-/// Bytes of lines after which a process is stopped.
+/// The size of the protocol file, in bytes, above which a process is killed.
 const LINES_BYTES_MAX: u64 = 64 * 1024 * 1024;
-/// What is read of the lines at once.
+/// The maximum number of bytes read from the protocol file at once.
 const READ_BYTES_MAX: u64 = 1024 * 1024;
 
-/// How long a process may take, and how much.
+/// The time and memory limits of a process.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Limits {
-    /// From start to end.
+    /// The maximum total running time.
     pub(crate) time: Duration,
-    /// Without a sign of life: a line, or for a process that speaks no protocol any use of the processor.
+    /// The maximum time without a sign of life: a protocol line or, for a process that does not use
+    /// the protocol, any CPU use.
     pub(crate) silence: Duration,
     pub(crate) memory_bytes: u64,
-    /// What is kept of the start of what it prints, and of the end.
+    /// The number of output bytes kept at the start, and again at the end.
     pub(crate) kept_bytes: usize,
 }
 
-/// What counts as a sign of life.
+/// The signal that counts as a sign of life.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Life {
     Lines,
     Processor,
 }
 
-/// Why a process was stopped.
+/// The reason why a process was killed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Stop {
     Silent {
@@ -55,7 +58,7 @@ pub(crate) enum Stop {
     TooManyLines,
 }
 
-/// How a process ended.
+/// The way in which a process ended.
 #[derive(Debug)]
 pub(crate) enum Ending {
     NotStarted(String),
@@ -63,14 +66,14 @@ pub(crate) enum Ending {
     Stopped(Stop),
 }
 
-/// A process that has ended.
+/// The result and output of a finished process.
 #[derive(Debug)]
 pub(crate) struct Ended {
     pub(crate) ending: Ending,
     pub(crate) elapsed: Duration,
     pub(crate) stdout: Arc<Mutex<Capture>>,
     pub(crate) stderr: Arc<Mutex<Capture>>,
-    /// Lines that could not be read, the first of them.
+    /// The error for the first protocol line that could not be parsed.
     pub(crate) unreadable: Option<String>,
 }
 
@@ -110,7 +113,7 @@ impl Ended {
     }
 }
 
-/// Runs a process to its end, or stops it. `tell` gets each line as it comes.
+/// Runs a process until it exits or is killed. Calls `tell` with each protocol line as it arrives.
 pub(crate) fn run(
     command: &mut Command,
     lines: Option<&Path>,
@@ -128,6 +131,7 @@ pub(crate) fn run(
         Ok(child) => child,
         Err(error) => return not_started(&error),
     };
+
     let kept = limits.kept_bytes;
     let stdout = child
         .stdout
@@ -137,11 +141,13 @@ pub(crate) fn run(
         .stderr
         .take()
         .map_or_else(Arc::default, |stream| captured(stream, kept));
+
     let mut lines = Lines::new(lines);
     let ending = watch(&mut child, &mut lines, limits, life, tell);
-    // Whatever came last, a line without its end too.
+    // Read the remaining lines, including a last one without a newline.
     lines.read(tell);
     lines.finish(tell);
+
     let elapsed = start.elapsed();
     wait_for_last_words(&[&stdout, &stderr]);
     Ended {
@@ -178,12 +184,14 @@ fn watch(
             Ok(None) => {}
             Err(error) => return Ending::NotStarted(format!("it cannot be waited for: {error}")),
         }
+
         let cpu = cpu_ms(child.id());
         let is_alive =
             lines.read(tell) || (life == Life::Processor && (cpu.is_none() || cpu > cpu_at_life));
         if is_alive {
             (alive_at, cpu_at_life) = (Instant::now(), cpu);
         }
+
         let memory = memory_bytes(child.id()).unwrap_or(0);
         let stop = if memory > limits.memory_bytes {
             Some(Stop::OutOfMemory { bytes: memory })
@@ -205,12 +213,14 @@ fn watch(
         if let Some(stop) = stop {
             return stopped(child, stop);
         }
-        // A short process is not made to wait for a long look.
+
+        // Poll often at first, so that a short process is not delayed by a long sleep.
         std::thread::sleep(LOOK_EVERY.min(start.elapsed() / 4 + Duration::from_millis(1)));
     }
 }
 
-/// Kills the process and reaps it. One that ended by itself meanwhile has ended by itself.
+/// Kills the process and reaps it. A process that has exited in the meantime is reported as a
+/// normal exit.
 fn stopped(child: &mut Child, stop: Stop) -> Ending {
     if let Ok(Some(status)) = child.try_wait() {
         return Ending::Ended(status);
@@ -224,7 +234,8 @@ fn stopped(child: &mut Child, stop: Stop) -> Ending {
     }
 }
 
-/// The threads that read let go of a stream at its end.
+/// Waits briefly for the reader threads, each of which drops its reference at the end of its
+/// stream.
 fn wait_for_last_words(captures: &[&Arc<Mutex<Capture>>]) {
     let start = Instant::now();
     while captures
@@ -236,11 +247,11 @@ fn wait_for_last_words(captures: &[&Arc<Mutex<Capture>>]) {
     }
 }
 
-/// The file that a process appends its lines to, as far as it was read.
+/// An incremental reader of the file that a process appends its protocol lines to.
 struct Lines {
     path: Option<PathBuf>,
     n_bytes: u64,
-    /// A line whose end was not there yet.
+    /// An incomplete last line.
     partial: Vec<u8>,
     unreadable: Option<String>,
 }
@@ -255,7 +266,7 @@ impl Lines {
         }
     }
 
-    /// Reads what is new, in bounded pieces. Whether there was a whole line.
+    /// Reads new data in bounded chunks. Returns `true` if a complete line was read.
     fn read(&mut self, tell: &mut dyn FnMut(Line)) -> bool {
         let mut was_line = false;
         while let Some(piece) = self.piece().filter(|piece| !piece.is_empty()) {
@@ -283,7 +294,7 @@ impl Lines {
         Some(piece)
     }
 
-    /// Ends the line that was begun.
+    /// Parses the buffered line and passes it on.
     fn finish(&mut self, tell: &mut dyn FnMut(Line)) {
         let line = std::mem::take(&mut self.partial);
         if line.iter().all(u8::is_ascii_whitespace) {

@@ -1,7 +1,9 @@
-//! What a failure concerns in the words of the analyser: the lock classes of its steps, and the lints whose subject it is.
+//! Relates a model's failure to the static analysis: the lock classes of its steps, and the lints
+//! that cover this kind of failure.
 //!
-//! A step says where a lock was asked for; the analyser knows which lock is acquired in that line. It is asked only where
-//! there is a failure, and not for longer than [`ANALYSIS_MAX`]. What it cannot say is left out, with a note.
+//! A step gives the location of an acquisition, and the analyser knows which lock is acquired on
+//! that line. The analyser runs only if there is a failure, and for at most [`ANALYSIS_MAX`].
+//! Anything that it cannot determine is omitted, with a note.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::mpsc;
@@ -15,42 +17,43 @@ use crate::model_run::ModelRun;
 use crate::protocol::{Failure, FailureStep, LintConcerned};
 use crate::suite::MODEL_FEATURES;
 
-/// How long the analysis is waited for.
+/// The maximum time to wait for the analysis.
 const ANALYSIS_MAX: Duration = Duration::from_secs(20);
-/// Findings that are told of one lint.
+/// The maximum number of findings reported per lint.
 const FINDINGS_MAX: usize = 3;
 
-/// Kinds of objects that are locks, as steps name them.
+/// The object kinds that are locks, as steps name them.
 const LOCKS: [&str; 4] = ["Mutex", "RwLock", "AsyncMutex", "Shard"];
-/// Those of them that block a thread.
+/// The lock kinds that block a thread.
 const BLOCKING_LOCKS: [&str; 3] = ["Mutex", "RwLock", "Shard"];
-/// Operations of a concurrent map that hold a shard while they go through it.
+/// The operations of a concurrent map that hold a shard while iterating over it.
 const ITERATIONS: [&str; 3] = ["iter", "iter_mut", "retain"];
 /// Operations that only read a shard.
 const READS: [&str; 4] = ["get", "contains_key", "iter", "len"];
 
-/// How the analyser is asked.
+/// The options for running the analyser.
 #[derive(Clone, Debug)]
 pub struct ConcernOptions {
-    /// The workspace; features and cfgs are those of each model.
+    /// The workspace to load. Each model adds its own features and cfgs.
     pub load: LoadOptions,
-    /// The user's own models of libraries.
+    /// The user's own library models.
     pub models: Vec<UserModel>,
     /// The settings of the lints.
     pub lints: Config,
 }
 
-/// Names what failures concern. Each way of building is analysed once, and only when it is asked for.
+/// Annotates failures with lock classes and lints. Each build configuration is analysed once, on
+/// first use.
 #[derive(Debug)]
 pub struct Concerns {
     options: ConcernOptions,
     known: BTreeMap<(String, String), Result<Facts, String>>,
 }
 
-/// What the analyser says, in files and lines.
+/// The analyser's results, indexed by file and line.
 #[derive(Debug, Default)]
 struct Facts {
-    /// Locks by the file and line of their acquisitions: operation and class.
+    /// The operation and lock class of each acquisition, by file and line.
     acquisitions: BTreeMap<(String, u32), BTreeSet<(String, String)>>,
     findings: Vec<Found>,
 }
@@ -59,13 +62,13 @@ struct Facts {
 struct Found {
     lint: &'static str,
     locks: Vec<String>,
-    /// The places of its argument.
+    /// The source locations of the finding and its steps.
     places: BTreeSet<(String, u32)>,
     words: String,
 }
 
 impl Concerns {
-    /// Nothing is analysed yet.
+    /// Creates an annotator that has not analysed anything yet.
     #[must_use]
     pub fn new(options: ConcernOptions) -> Concerns {
         Concerns {
@@ -74,7 +77,7 @@ impl Concerns {
         }
     }
 
-    /// Names the lock classes of a failure's steps, and the lints that it concerns.
+    /// Annotates a run's failure with the lock classes of its steps and with the related lints.
     pub fn name(&mut self, run: &mut ModelRun) {
         let Some(failure) = &mut run.failure else {
             return;
@@ -86,6 +89,7 @@ impl Concerns {
         {
             return;
         }
+
         let key = (run.id.package.clone(), run.id.suite.clone());
         let options = &self.options;
         let facts = self
@@ -100,8 +104,9 @@ impl Concerns {
                 &Facts::default()
             }
         };
+
         name_classes(failure, facts);
-        // Those that the model itself has said stay.
+        // Keep the classes that the model itself reported.
         let own = std::mem::take(&mut failure.classes);
         failure.classes = own
             .into_iter()
@@ -115,22 +120,25 @@ impl Concerns {
 
 // ---- the analyser ----
 
-/// Analyses the workspace in a thread of its own, which is left alone where it takes too long.
+/// Analyses the workspace on a separate thread, which is abandoned if it takes too long.
 fn facts(options: &ConcernOptions, package: &str, suite: &str) -> Result<Facts, String> {
     let ConcernOptions {
         mut load,
         models,
         lints,
     } = options.clone();
+
     let mut words = suite.split_whitespace();
     while let Some(word) = words.next() {
         match word {
             "--cfg" => load.cfgs.extend(words.next().map(str::to_owned)),
-            // With it the facade is that of a checker, whose locks are not those of the libraries that they stand for.
+            // Skip model features: they select the checker's facade, whose locks are not those of
+            // the real libraries.
             feature if MODEL_FEATURES.contains(&feature) => {}
             feature => load.features.push(format!("{package}/{feature}")),
         }
     }
+
     let (sender, receiver) = mpsc::channel();
     // interlock: allow(dropped-task-handle): an analysis that takes too long is waited for by nobody
     std::thread::spawn(move || {
@@ -140,9 +148,10 @@ fn facts(options: &ConcernOptions, package: &str, suite: &str) -> Result<Facts, 
                 let workspace = Workspace::analyse(sources.with_models(models));
                 of_workspace(&workspace, &lints)
             });
-        // Nobody may be there any more.
+        // The receiver may have timed out.
         let _ = sender.send(analysed);
     });
+
     match receiver.recv_timeout(ANALYSIS_MAX) {
         Ok(analysed) => analysed,
         Err(mpsc::RecvTimeoutError::Timeout) => {
@@ -166,6 +175,7 @@ fn of_workspace(workspace: &Workspace, config: &Config) -> Facts {
             ));
         }
     }
+
     let graph = LockGraph::build(workspace);
     let report = interlock_lints::run(workspace, &graph, config);
     let found = report.findings.iter().map(|finding| {
@@ -196,12 +206,13 @@ fn place(workspace: &Workspace, span: Span) -> (String, u32) {
 
 // ---- lock classes ----
 
-/// The first word of what a step is done with: `Mutex` of `lock Mutex 1`.
+/// Returns the kind of a step's object: `Mutex` for `lock Mutex 1`.
 fn kind(step: &FailureStep) -> &str {
     step.noun().split(' ').next().unwrap_or_default()
 }
 
-/// Gives each step the class of its lock. A lock that has one class wherever that is known has it everywhere.
+/// Sets the lock class of each step. If all known steps of a lock agree on one class, its other
+/// steps get that class too.
 fn name_classes(failure: &mut Failure, facts: &Facts) {
     let mut of_noun: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for step in failure
@@ -225,7 +236,7 @@ fn name_classes(failure: &mut Failure, facts: &Facts) {
     }
 }
 
-/// The class that the analyser sees acquired in the step's line, where it is one.
+/// Returns the lock class that the analyser sees acquired on the step's line, if it is unambiguous.
 fn class_at(step: &FailureStep, facts: &Facts) -> Option<String> {
     let known = facts.acquisitions.get(&(step.file.clone()?, step.line?))?;
     let one = |classes: BTreeSet<&String>| {
@@ -239,7 +250,7 @@ fn class_at(step: &FailureStep, facts: &Facts) -> Option<String> {
     one(same).or_else(|| one(known.iter().map(|(_, class)| class).collect()))
 }
 
-/// The classes of what somebody holds while somebody waits for it to the end.
+/// Returns the classes of the locks that one task holds while a task is stuck waiting for them.
 fn classes(failure: &Failure) -> BTreeSet<String> {
     let waited_for = failure
         .steps
@@ -250,7 +261,8 @@ fn classes(failure: &Failure) -> BTreeSet<String> {
 
 // ---- lints ----
 
-/// The lints whose subject the end of the execution is, with what they find about the same locks.
+/// Returns the lints that cover the final state of the execution, with their findings on the same
+/// locks.
 fn lints(failure: &Failure, facts: &Facts) -> Vec<LintConcerned> {
     let stuck: Vec<&FailureStep> = failure
         .steps
@@ -289,6 +301,7 @@ fn lints(failure: &Failure, facts: &Facts) -> Vec<LintConcerned> {
             concerned.entry(lint).or_insert(because);
         }
     }
+
     let places = places(&stuck);
     let told = |(id, because): (&str, String)| {
         let about = |found: &&Found| {
@@ -314,7 +327,7 @@ fn lints(failure: &Failure, facts: &Facts) -> Vec<LintConcerned> {
     concerned.into_iter().map(told).collect()
 }
 
-/// Where somebody waits to the end, and where what they wait for was taken.
+/// Returns the locations of the stuck waits, and those where the awaited locks were acquired.
 fn places(stuck: &[&FailureStep]) -> BTreeSet<(String, u32)> {
     let waits = stuck
         .iter()
@@ -326,7 +339,7 @@ fn places(stuck: &[&FailureStep]) -> BTreeSet<(String, u32)> {
     waits.chain(holds).collect()
 }
 
-/// The lint of a task that waits for what it holds itself.
+/// Returns the lint for a task that waits for a lock that it holds itself.
 fn lint_of_itself(step: &FailureStep, held_by: &str) -> &'static str {
     match (kind(step), held_by, step.operation()) {
         ("Shard", iteration, other)
@@ -340,7 +353,7 @@ fn lint_of_itself(step: &FailureStep, held_by: &str) -> &'static str {
     }
 }
 
-/// Whether a task waits to the end for another, directly or through others.
+/// Returns `true` if task `from` is stuck waiting for task `to`, directly or transitively.
 fn waits_for(stuck: &[&FailureStep], from: &str, to: &str) -> bool {
     let mut open = vec![from];
     let mut seen = BTreeSet::from([from]);
@@ -361,7 +374,7 @@ fn waits_for(stuck: &[&FailureStep], from: &str, to: &str) -> bool {
     false
 }
 
-/// Whether a task waits to the end for something that is awaited.
+/// Returns `true` if a task is stuck at an await point, not on a blocking primitive.
 fn is_awaiting(stuck: &[&FailureStep], task: &str) -> bool {
     stuck.iter().any(|step| {
         step.task == task && !BLOCKING_LOCKS.contains(&kind(step)) && kind(step) != "Condvar"
@@ -426,6 +439,7 @@ mod tests {
                 ],
             ),
         ];
+
         let found = Found {
             lint: "lock-order-inversion",
             locks: vec!["bank::Account::balance".to_owned()],

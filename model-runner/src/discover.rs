@@ -1,4 +1,4 @@
-//! Which models the test binaries hold: what they list.
+//! Discovers models by listing the tests of the test binaries.
 
 use std::path::PathBuf;
 use std::process::Command;
@@ -8,13 +8,16 @@ use crate::build::{BuildError, BuildOptions, TestBinary, build};
 use crate::child::{self, Ending, Life, Limits};
 use crate::suite::{ModelKind, ModelWorkspace, Suite};
 
-/// How the path of a test ends that speaks the protocol.
+/// The suffix of the path of a test that implements the model protocol.
 const MODEL_SUFFIX: &str = "::interlock_model";
-/// Names the folders of the source under test to the library of an overlay.
+/// The environment variable that passes the directories of the source under test to the overlay
+/// library.
 const SOURCES_VARIABLE: &str = "INTERLOCK_OVERLAY_SOURCES";
-/// Says to it that not all of them is the checker's.
+/// The environment variable that tells the overlay library that the checker does not control all of
+/// the code.
 const PARTLY_REAL_VARIABLE: &str = "INTERLOCK_OVERLAY_PARTLY_REAL";
-/// A list is printed at once, or the binary does not know the option and does something else.
+/// The limits for listing tests. A binary that takes longer does not know `--list` and is doing
+/// something else.
 const LIST_LIMITS: Limits = Limits {
     time: Duration::from_secs(60),
     silence: Duration::from_secs(60),
@@ -22,16 +25,16 @@ const LIST_LIMITS: Limits = Limits {
     kept_bytes: 16 << 20,
 };
 
-/// Where a model is.
+/// The identity of a model: its package, build, binary and path.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ModelId {
     /// The package.
     pub package: String,
-    /// How it was built: features and cfgs.
+    /// The features and cfgs of the build.
     pub suite: String,
     /// The test binary.
     pub binary: String,
-    /// Its path in the binary, without `::interlock_model`.
+    /// The test's path in the binary, without `::interlock_model`.
     pub path: String,
 }
 
@@ -50,23 +53,23 @@ impl std::fmt::Display for ModelId {
 /// A model that can be run.
 #[derive(Clone, Debug)]
 pub struct FoundModel {
-    /// Where it is.
+    /// The identity of the model.
     pub id: ModelId,
-    /// What it is called: as much of its place as tells it from the others.
+    /// The display name: the shortest form of the id that is unique among the models.
     pub name: String,
-    /// What kind of test it is.
+    /// The kind of test.
     pub kind: ModelKind,
     pub(crate) executable: PathBuf,
     pub(crate) folder: PathBuf,
     pub(crate) package_version: String,
-    /// The folders of the source under test, of an overlaid crate.
+    /// For an overlaid crate, the directories of the source under test.
     pub(crate) sources: Vec<PathBuf>,
-    /// Whether not all of that is the checker's.
+    /// `true` if the checker does not control all of the source under test.
     pub(crate) is_partly_real: bool,
 }
 
 impl FoundModel {
-    /// The command that runs it alone, as `cargo test` would.
+    /// Returns the command that runs only this model, as `cargo test` would.
     pub(crate) fn command(&self) -> Command {
         let path = match self.kind {
             ModelKind::Interlock => format!("{}{MODEL_SUFFIX}", self.id.path),
@@ -93,34 +96,34 @@ impl FoundModel {
     }
 }
 
-/// What the test binaries hold.
+/// The models found in the test binaries.
 #[derive(Clone, Debug, Default)]
 pub struct Discovery {
-    /// The models, in order of their places.
+    /// The models, sorted by id.
     pub models: Vec<FoundModel>,
-    /// Binaries of which models were promised and that hold none, with the reason.
+    /// The binaries that were expected to contain models but contain none, with the reason.
     pub empty: Vec<EmptyBinary>,
-    /// Number of test binaries that were looked into.
+    /// The number of test binaries that were listed.
     pub n_binaries: usize,
 }
 
-/// A test binary that should hold a model, and holds none.
+/// A test binary that should contain a model but contains none.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EmptyBinary {
     /// The package.
     pub package: String,
-    /// How it was built.
+    /// The features and cfgs of the build.
     pub suite: String,
     /// The test binary.
     pub binary: String,
-    /// What it listed instead.
+    /// The reason, such as what the binary listed instead.
     pub cause: String,
 }
 
 /// Builds the suites and lists their models.
 ///
 /// # Errors
-/// Where a suite cannot be built.
+/// A suite cannot be built.
 pub fn discover(
     workspace: &ModelWorkspace,
     suites: &[Suite],
@@ -157,6 +160,7 @@ fn look_into(
         .overlaid
         .as_ref()
         .map_or_else(own_folder, |from| from.folder.clone());
+
     let mut command = Command::new(&binary.executable);
     command
         .args(["--list", "--format", "terse"])
@@ -168,6 +172,7 @@ fn look_into(
     } else {
         String::new()
     };
+
     let paths = listed(&text, suite.kind);
     let n_tests = text.lines().filter(|line| line.ends_with(": test")).count();
     if paths.is_empty() && (suite.expects(&binary.name, n_tests) || !is_listed) {
@@ -187,6 +192,7 @@ fn look_into(
             cause,
         });
     }
+
     discovery.models.extend(paths.into_iter().map(|path| {
         FoundModel {
             id: ModelId {
@@ -214,7 +220,7 @@ fn look_into(
     Ok(())
 }
 
-/// The models among the lines `path: test`.
+/// Extracts the models' paths from `path: test` lines.
 fn listed(text: &str, kind: ModelKind) -> Vec<String> {
     let tests = text.lines().filter_map(|line| line.strip_suffix(": test"));
     let model = |path: &str| match kind {
@@ -224,7 +230,7 @@ fn listed(text: &str, kind: ModelKind) -> Vec<String> {
     tests.filter_map(model).collect()
 }
 
-/// Gives each model the shortest of its names that no other has.
+/// Gives each model its shortest unique name.
 fn name_models(models: &mut [FoundModel]) {
     let names: Vec<[String; 4]> = models.iter().map(possible_names).collect();
     for (at, model) in models.iter_mut().enumerate() {
@@ -256,7 +262,8 @@ fn possible_names(model: &FoundModel) -> [String; 4] {
     ]
 }
 
-/// The models that a name means: that of one, or else every one whose name or path contains it.
+/// Returns the models that `name` selects: the exact match, or else all whose name or path contains
+/// it.
 #[must_use]
 pub fn matching<'a>(models: &'a [FoundModel], name: &str) -> Vec<&'a FoundModel> {
     let exact = |model: &&FoundModel| {

@@ -1,7 +1,8 @@
-//! Models: built as tests, listed, run one process each, judged, and joined from parts.
+//! The model runner. It builds models as tests, lists them, runs each in its own process, judges
+//! the results, and merges the results of shards.
 //!
-//! The contract with the processes is `docs/model-protocol.md`. Nothing here knows loom or shuttle, but for the overlay's
-//! manifests.
+//! The contract with the processes is `docs/model-protocol.md`. Only the overlay's manifests know
+//! about loom or shuttle.
 
 mod bound;
 mod build;
@@ -42,7 +43,7 @@ pub use suite::{ModelKind, ModelWorkspace, Suite, SuiteError, SuiteRequest, suit
 pub use token::ReplayToken;
 pub use verdict::{Judgement, Verdict};
 
-/// Whether the memory of a model's process is watched on this system.
+/// Returns `true` if the memory of a model's process can be monitored on this system.
 #[must_use]
 pub fn watches_memory() -> bool {
     process::WATCHES_MEMORY

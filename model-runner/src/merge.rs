@@ -1,4 +1,4 @@
-//! Joining the shards of a run, and the proof that they are all of it.
+//! Merges the shards of a run, and verifies that together they cover the whole run.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,10 +11,11 @@ use crate::protocol::Twin;
 use crate::shard::Shard;
 use crate::verdict::Verdict;
 
-/// What is joined: a model, or a twin of it by its bug.
+/// The key by which runs are merged: a model, plus the bug for a twin.
 type Key = (ModelId, Option<String>);
 
-/// Joins shards. Whatever keeps them from being the whole is a problem of the report, and of the models concerned.
+/// Merges shards into one report. Any gap in their coverage is listed as a problem of the report
+/// and of the affected models.
 #[must_use]
 pub fn merge(parts: &[Part]) -> ModelReport {
     let mut problems = problems_of_files(parts);
@@ -24,6 +25,7 @@ pub fn merge(parts: &[Part]) -> ModelReport {
             runs.entry(key(run)).or_default().push(run);
         }
     }
+
     let scale = parts
         .first()
         .map(|part| part.scale.as_str())
@@ -37,6 +39,7 @@ pub fn merge(parts: &[Part]) -> ModelReport {
         .filter(|key| !runs.contains_key(key));
     joined.extend(missing.map(|key| absent(&key, parts)));
     joined.sort_by(|a, b| (&a.id, bug(a)).cmp(&(&b.id, bug(b))));
+
     for run in &joined {
         if let Verdict::CutOff { reason, .. } = &run.verdict {
             problems.extend(
@@ -46,6 +49,7 @@ pub fn merge(parts: &[Part]) -> ModelReport {
             );
         }
     }
+
     let first = parts.first().cloned().unwrap_or_default();
     ModelReport {
         workspace: first.workspace,
@@ -60,7 +64,7 @@ pub fn merge(parts: &[Part]) -> ModelReport {
     }
 }
 
-/// How the reason of a model begins whose shards do not cover.
+/// The prefix of the cut-off reason for a model whose shards do not cover its search.
 const NOT_COVERED: &str = "not covered: ";
 
 fn union<T: PartialEq>(items: impl Iterator<Item = T>) -> Vec<T> {
@@ -84,12 +88,14 @@ fn named(run: &ModelRun) -> String {
     bug(run).map_or_else(|| run.name.clone(), |bug| format!("{}+{bug}", run.name))
 }
 
-/// Whether the files are the shards of one run, each once.
+/// Checks that the files are the shards of one run, each exactly once, and returns the problems
+/// found.
 fn problems_of_files(parts: &[Part]) -> Vec<String> {
     let mut problems = Vec::new();
     let Some(first) = parts.first() else {
         return vec!["no file was named".to_owned()];
     };
+
     for part in parts {
         if !part.is_whole {
             problems.push(format!(
@@ -111,6 +117,7 @@ fn problems_of_files(parts: &[Part]) -> Vec<String> {
             ));
         }
     }
+
     for index in 0..first.shard.count {
         let shard = Shard {
             index,
@@ -134,7 +141,8 @@ fn problems_of_files(parts: &[Part]) -> Vec<String> {
     problems
 }
 
-/// What the shards say there is: what they leave to each other, and the twins of their models.
+/// Returns the runs that must exist according to the shards: those that one shard leaves to
+/// another, and the twins of their models.
 fn promised(parts: &[Part]) -> BTreeSet<Key> {
     let mut promised = BTreeSet::new();
     for part in parts {
@@ -150,7 +158,7 @@ fn promised(parts: &[Part]) -> BTreeSet<Key> {
     promised
 }
 
-/// What is promised, and in none of the shards.
+/// Builds a placeholder for an expected run that none of the shards contains.
 fn absent((id, bug): &Key, parts: &[Part]) -> ModelRun {
     let models = || {
         parts
@@ -175,6 +183,7 @@ fn absent((id, bug): &Key, parts: &[Part]) -> ModelRun {
             .cloned()
             .unwrap_or(unstated)
     });
+
     let short = || id.path.rsplit("::").next().unwrap_or(&id.path).to_owned();
     ModelRun {
         id: id.clone(),
@@ -193,7 +202,7 @@ fn not_covered(why: &str) -> Verdict {
     }
 }
 
-/// Joins the shards of one model. There is at least one.
+/// Merges the shards of one model. `runs` must not be empty.
 fn join(runs: &[&ModelRun]) -> ModelRun {
     let mut joined = ModelRun {
         shard: Shard::WHOLE,
@@ -204,7 +213,8 @@ fn join(runs: &[&ModelRun]) -> ModelRun {
     joined.elapsed_ms = runs.iter().map(|run| run.elapsed_ms).sum();
     joined.bounds = joined_bounds(runs);
     joined.executions = match runs {
-        // Where nothing was beyond a bound, no shard could know of the others and went on to its last one.
+        // Shards cannot know that a bound was exhaustive for all of them, so each continued to its
+        // last bound. Count only the bounds that were needed.
         [_, _, ..] if reaches_all(&joined.bounds) => {
             joined.bounds.iter().map(|bound| bound.executions).sum()
         }
@@ -215,23 +225,26 @@ fn join(runs: &[&ModelRun]) -> ModelRun {
             .iter()
             .flat_map(|run| run.notes.clone()),
     );
+
     let failures = runs.iter().filter_map(|run| run.failure.as_ref());
     joined.failure = failures
         .min_by_key(|failure| (failure.delays, failure.preemptions, failure.execution))
         .cloned();
+
     joined.verdict = joined_verdict(runs);
     if joined.executions == 0 && joined.verdict.answers_something() {
         joined.verdict = Verdict::NothingExplored("none of its shards had an execution".to_owned());
     }
-    // A failure that was found needs no other shard.
+    // A failure stands even if other shards are missing.
     if let Some(why) = gap(runs).filter(|_| !joined.verdict.is_failure()) {
         joined.verdict = not_covered(&why);
     }
     joined
 }
 
-/// A bound is searched to its end where every shard has done so, and keeps something out where it does so in any of them.
-/// What comes after the first that keeps nothing out is left out: there was nothing more to see.
+/// Merges the shards' bounds. A bound is complete if every shard completed it, and excludes
+/// schedules if it did so in any shard. Bounds after the first one that excludes nothing are
+/// dropped, because they explored nothing new.
 fn joined_bounds(runs: &[&ModelRun]) -> Vec<BoundDone> {
     let of = |run: &ModelRun, bound| run.bounds.iter().find(|done| done.bound == bound).copied();
     let join = |bound| {
@@ -257,14 +270,15 @@ fn reaches_all(bounds: &[BoundDone]) -> bool {
     bounds.last().is_some_and(|done| !done.is_bounded)
 }
 
-/// The gravest verdict of the shards; numbers are those of all of them.
+/// Returns the most severe verdict of the shards, with their numbers combined.
 fn joined_verdict(runs: &[&ModelRun]) -> Verdict {
     let runs = with_something(runs);
     let runs = runs.as_slice();
     let verdicts = || runs.iter().map(|run| &run.verdict);
     let gravest = verdicts().max_by_key(|verdict| verdict.gravity());
+
     match gravest.cloned().unwrap_or_default() {
-        // What a note says may have kept executions from a part, whatever its bound.
+        // A note may mean that a shard omitted executions regardless of its bound.
         Verdict::CompleteUpTo { .. }
             if reaches_all(&joined_bounds(runs))
                 && passes(runs).is_none()
@@ -298,7 +312,7 @@ fn joined_verdict(runs: &[&ModelRun]) -> Verdict {
     }
 }
 
-/// The shards that got something of the search; all of them where none did.
+/// Returns the shards that explored something, or all shards if none did.
 fn with_something<'a>(runs: &[&'a ModelRun]) -> Vec<&'a ModelRun> {
     let got = runs
         .iter()
@@ -308,7 +322,7 @@ fn with_something<'a>(runs: &[&'a ModelRun]) -> Vec<&'a ModelRun> {
     if got.is_empty() { runs.to_vec() } else { got }
 }
 
-/// The limit on passing over a task, where some shard met it.
+/// Returns the fairness limit, if any shard reached it.
 fn passes(runs: &[&ModelRun]) -> Option<u32> {
     let of = |run: &&ModelRun| match run.verdict {
         Verdict::CompleteUpTo { passed_over, .. } => passed_over,
@@ -317,7 +331,7 @@ fn passes(runs: &[&ModelRun]) -> Option<u32> {
     runs.iter().filter_map(of).min()
 }
 
-/// Why the runs of one model are not exactly its shards.
+/// Returns the reason why the runs of one model are not exactly its shards, if they are not.
 fn gap(runs: &[&ModelRun]) -> Option<String> {
     let source = |run: &ModelRun| {
         run.description
@@ -333,10 +347,12 @@ fn gap(runs: &[&ModelRun]) -> Option<String> {
     {
         return Some("its shards had different bounds".to_owned());
     }
+
     let n_parts = runs[0].shard.count;
     if runs.iter().any(|run| run.shard.count != n_parts) {
         return Some("it was split in different ways".to_owned());
     }
+
     let missing = (0..n_parts).filter(|index| !runs.iter().any(|run| run.shard.index == *index));
     let missing: Vec<String> = missing.map(|index| format!("{index}/{n_parts}")).collect();
     match (missing.as_slice(), runs.len()) {
@@ -416,7 +432,7 @@ mod tests {
         }
     }
 
-    /// Two shards of one model; the twin is in the second.
+    /// Returns two shards of one model. The twin is in the second.
     fn parts() -> Vec<Part> {
         let part = |index: u32, runs| Part {
             file: format!("{index}.jsonl"),
@@ -470,6 +486,7 @@ mod tests {
                 bound.bound = Bound::Delays(bound.bound.number());
             }
         }
+
         let report = merge(&parts);
         let run = &report.runs[0];
         assert_eq!(
@@ -525,6 +542,7 @@ mod tests {
             &others,
             "slot: its shards were built from different sources",
         );
+
         let mut others = parts();
         let search = SearchPlan::Bounded { preemptions: 2 };
         others[1].runs[0].description = Some(Description {
@@ -532,12 +550,15 @@ mod tests {
             ..description()
         });
         check_problem(&others, "slot: its shards had different bounds");
+
         let mut others = parts();
         others[1].shard.count = 3;
         check_problem(&others, "0.jsonl is shard 0/2, 1.jsonl is shard 1/3");
+
         let mut others = parts();
         others[1].is_whole = false;
         check_problem(&others, "1.jsonl ends early: its last line is missing");
+
         let mut others = parts();
         others[1].scale = "full".to_owned();
         check_problem(
@@ -552,7 +573,7 @@ mod tests {
         for part in &mut parts {
             let bounds = &mut part.runs[0].bounds;
             bounds[1].is_bounded = false;
-            // Each went on, not knowing of the other.
+            // Each shard continued to the next bound, not knowing about the other.
             bounds.push(done(2, 5, false));
         }
         let run = &merge(&parts).runs[0];
@@ -560,7 +581,7 @@ mod tests {
             (&run.verdict, run.executions, run.bounds.len()),
             (&Verdict::Complete, 50, 2)
         );
-        // A note may tell of executions that no bound has kept out.
+        // A note may indicate executions that were omitted for a reason other than the bound.
         parts[1].runs[0].notes = vec!["timers were held back".to_owned()];
         assert_eq!(merge(&parts).runs[0].verdict, up_to(1));
         parts[1].runs[0].notes.clear();

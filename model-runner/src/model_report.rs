@@ -1,26 +1,26 @@
-//! What a command about models has to tell: runs, what is missing, and the exit code.
+//! The report of a `model` command: the runs, any gaps in coverage, and the exit code.
 
 use crate::discover::{EmptyBinary, ModelId};
 use crate::model_run::ModelRun;
 use crate::shard::Shard;
 use crate::verdict::Judgement;
 
-/// What was done with the models.
+/// The `model` subcommand that produced a report.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum ModelCommand {
-    /// They were listed.
+    /// The models were listed.
     #[default]
     List,
-    /// They were run.
+    /// The models were run.
     Run,
-    /// The shards of a run were joined.
+    /// The shards of a run were merged.
     Merge,
     /// One failure was replayed.
     Replay,
 }
 
 impl ModelCommand {
-    /// The word of JSON lines.
+    /// Returns the name used in JSON lines.
     #[must_use]
     pub fn word(self) -> &'static str {
         match self {
@@ -32,48 +32,48 @@ impl ModelCommand {
     }
 }
 
-/// Everything that is known after a command about models.
+/// The results of a `model` command.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ModelReport {
     /// Name of the workspace.
     pub workspace: String,
-    /// What was done.
+    /// The subcommand that was run.
     pub command: ModelCommand,
     /// The shard that was run.
     pub shard: Shard,
     /// `ci` or `full`.
     pub scale: String,
-    /// Time for each model, and for each twin.
+    /// The time budget of each model and each twin.
     pub budget_ms: u64,
     /// The models, each followed by its twins.
     pub runs: Vec<ModelRun>,
-    /// What is in another shard: models, and twins by their bugs.
+    /// The models, and the twins by their bugs, that run in another shard.
     pub elsewhere: Vec<(ModelId, Option<String>)>,
-    /// Binaries that should hold a model, and hold none.
+    /// The binaries that should contain a model but contain none.
     pub empty: Vec<EmptyBinary>,
-    /// Why the shards do not cover the whole.
+    /// The reasons why the shards do not cover the whole run.
     pub problems: Vec<String>,
-    /// What was not watched.
+    /// Notes on what was not monitored.
     pub notes: Vec<String>,
 }
 
-/// How many of what.
+/// The totals of a report.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ModelCounts {
-    /// Models that were run or listed.
+    /// The number of models that were run or listed.
     pub models: usize,
-    /// Of these, those explored as asked.
+    /// The number of models that were explored as far as requested.
     pub models_fine: usize,
-    /// Twins that were run.
+    /// The number of twins that were run.
     pub twins: usize,
-    /// Of these, those caught.
+    /// The number of twins that were caught.
     pub twins_caught: usize,
-    /// Executions that count, of all.
+    /// The total number of executions of all runs.
     pub executions: u64,
 }
 
 impl ModelReport {
-    /// How many of what.
+    /// Returns the totals of models, twins and executions.
     #[must_use]
     pub fn counts(&self) -> ModelCounts {
         let mut counts = ModelCounts::default();
@@ -93,9 +93,10 @@ impl ModelReport {
         counts
     }
 
-    /// 5 where nothing was found to run, 1 for a failed model or a twin that was not caught, 4 for a model that was
-    /// neither complete nor sampled as asked or for shards that do not cover, 0 otherwise: the first that applies. A replay
-    /// gives 1 where the failure happened again, 4 where it did not.
+    /// Returns the first exit code that applies: 5 if nothing was found to run; 1 for a failed
+    /// model or an uncaught twin; 4 for a model that was not explored or sampled as requested, or
+    /// for shards with gaps; otherwise 0. A replay returns 1 if the failure recurred, and 4 if it
+    /// did not.
     #[must_use]
     pub fn exit_code(&self) -> u8 {
         if !self.empty.is_empty() || (self.runs.is_empty() && self.elsewhere.is_empty()) {

@@ -1,4 +1,5 @@
-//! What is known of one model, or of one twin of it, after its process has ended: lines and ending become a verdict.
+//! The result of one model or twin. The protocol lines and the exit status of its process are
+//! turned into a verdict.
 
 use crate::bound::BoundDone;
 use crate::child::{Ended, Ending, Stop};
@@ -8,50 +9,50 @@ use crate::shard::Shard;
 use crate::suite::ModelKind;
 use crate::verdict::{Judgement, Verdict};
 
-/// Bytes of output from which on it is worth a note.
+/// The amount of output, in bytes, above which a run gets a note.
 const MUCH_OUTPUT_BYTES: u64 = 1 << 20;
 
-/// What became of one model, or of one twin of it.
+/// The result of running one model or one of its twins.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ModelRun {
-    /// Where it is.
+    /// The identity of the model.
     pub id: ModelId,
-    /// What it is called.
+    /// The display name of the model.
     pub name: String,
-    /// What kind of test it is.
+    /// The kind of test.
     pub kind: ModelKind,
-    /// The bug that was put back, in a twin.
+    /// The twin, if this run has a bug put back.
     pub twin: Option<Twin>,
-    /// What it says of itself.
+    /// The model's own description, from its `model` line.
     pub description: Option<Description>,
-    /// The shard of it that was run.
+    /// The shard of the search that was run.
     pub shard: Shard,
-    /// What became of it.
+    /// The verdict of the run.
     pub verdict: Verdict,
-    /// Executions that count.
+    /// The number of executions, excluding `prefixes` and `checked`.
     pub executions: u64,
-    /// Executions that only led to another shard's beginning.
+    /// The number of executions that only ran another shard's prefix.
     pub prefixes: u64,
-    /// Executions of the check for determinism.
+    /// The number of executions of the determinism check.
     pub checked: u64,
-    /// The bounds that were searched to their ends.
+    /// The bounds that were searched completely.
     pub bounds: Vec<BoundDone>,
-    /// From start to end.
+    /// The total running time, in milliseconds.
     pub elapsed_ms: u64,
     /// The first failure.
     pub failure: Option<Failure>,
-    /// A file that holds the replay token, where that is too long to be printed.
+    /// The file that holds the replay token, if that is too long to print.
     pub replay_file: Option<String>,
-    /// The options of the command that it was built with, as a replay needs them.
+    /// The command-line options that the model was built with, which a replay must repeat.
     pub replay_options: Vec<String>,
-    /// Whether its executions are another number than the pinned one.
+    /// `true` if the number of executions differs from the pinned number.
     pub is_off_pin: bool,
-    /// What else there is to say.
+    /// Additional notes on the run.
     pub notes: Vec<String>,
 }
 
 impl ModelRun {
-    /// A run that has not begun.
+    /// Creates a run that has not started yet.
     pub(crate) fn of(model: &FoundModel, twin: Option<&Twin>, shard: Shard) -> ModelRun {
         ModelRun {
             id: model.id.clone(),
@@ -63,13 +64,14 @@ impl ModelRun {
         }
     }
 
-    /// Whether it tells how much it explored.
+    /// Returns `true` if this kind of test reports its number of executions.
     #[must_use]
     pub fn counts_executions(&self) -> bool {
         self.kind != ModelKind::OwnTest
     }
 
-    /// Holds the executions of a whole search against the number that is pinned for it, at the scale that this is for.
+    /// Compares the executions of a complete, unsharded search with the pinned number, which
+    /// applies only at the `ci` scale.
     pub(crate) fn hold_against_pin(&mut self, scale: &str) {
         let pinned = self
             .description
@@ -88,7 +90,7 @@ impl ModelRun {
         }
     }
 
-    /// How it was to be searched.
+    /// Returns the search that the model declared.
     #[must_use]
     pub fn search(&self) -> SearchPlan {
         self.description
@@ -97,7 +99,7 @@ impl ModelRun {
             .unwrap_or_default()
     }
 
-    /// Of a twin: whether it was caught.
+    /// Returns the judgement of a twin, or `None` if this run is not a twin.
     #[must_use]
     pub fn judgement(&self) -> Option<Judgement> {
         Judgement::of(
@@ -108,7 +110,8 @@ impl ModelRun {
         )
     }
 
-    /// Whether it is as it should be: a model explored as asked, a twin caught.
+    /// Returns `true` if the result is as expected: a model was explored as requested, or a twin
+    /// was caught.
     #[must_use]
     pub fn is_fine(&self) -> bool {
         match self.judgement() {
@@ -118,7 +121,8 @@ impl ModelRun {
         }
     }
 
-    /// Whether it says that something is wrong: the property broken, or a bug not seen.
+    /// Returns `true` if the run shows a defect: a violated property, or a twin's bug that was
+    /// missed.
     #[must_use]
     pub fn is_failure(&self) -> bool {
         match self.judgement() {
@@ -127,13 +131,14 @@ impl ModelRun {
         }
     }
 
-    /// What to give to `cargo interlock model replay`: the token, or the file that holds it.
+    /// Returns the argument for `cargo interlock model replay`: the replay token, or the file that
+    /// holds it.
     #[must_use]
     pub fn replay_argument(&self) -> Option<String> {
         self.replay_file.clone().or_else(|| self.replay_token())
     }
 
-    /// The command that replays its failure.
+    /// Returns the command that replays the run's failure.
     #[must_use]
     pub fn replay_command(&self) -> Option<String> {
         let options: String = self
@@ -147,7 +152,7 @@ impl ModelRun {
         ))
     }
 
-    /// What replays its failure: `NAME=TOKEN`, or `NAME+BUG=TOKEN` of a twin.
+    /// Returns the replay token of the run's failure: `NAME=TOKEN`, or `NAME+BUG=TOKEN` for a twin.
     #[must_use]
     pub fn replay_token(&self) -> Option<String> {
         let token = &self
@@ -164,14 +169,14 @@ impl ModelRun {
     }
 }
 
-/// The lines of a process, put together.
+/// The accumulated protocol lines of a process.
 #[derive(Debug, Default)]
 pub(crate) struct Said {
     pub(crate) description: Option<Description>,
     failure: Option<Failure>,
     bounds: Vec<BoundDone>,
     checked: u64,
-    /// As far as the last line of progress tells.
+    /// The number of executions in the last progress line.
     executions: u64,
     refused: Option<String>,
     end: Option<End>,
@@ -184,7 +189,8 @@ impl Said {
             Line::Checked { executions } => self.checked += executions,
             Line::Progress { executions, .. } => self.executions = *executions,
             Line::Bound(bound) => self.bounds.push(*bound),
-            // The first comes at the panic; a later one is the same with its steps, or one that takes fewer preemptions or delays.
+            // The first failure line is written at the panic. A later one is the same failure with
+            // its steps, or one with fewer preemptions or delays.
             Line::Failure(failure) => self.failure = Some(failure.clone()),
             Line::TakenBack => self.failure = None,
             Line::Refused { reason } => self.refused = Some(reason.clone().unwrap_or_default()),
@@ -193,7 +199,7 @@ impl Said {
         }
     }
 
-    /// Fills in what became of the run.
+    /// Stores the results in `run`.
     pub(crate) fn fill(self, run: &mut ModelRun, ended: &Ended, budget_ms: u64) {
         run.elapsed_ms = u64::try_from(ended.elapsed.as_millis()).unwrap_or(u64::MAX);
         run.notes.extend(ended.unreadable.clone());
@@ -204,9 +210,10 @@ impl Said {
                 printed / 1_000_000
             ));
         }
+
         run.verdict = match run.kind {
             ModelKind::Interlock => self.verdict(ended, run.shard),
-            // The harness says so where the checker has kept the panic to itself.
+            // The harness prints this if the checker caught the panic that the test expects.
             ModelKind::Overlaid
                 if ended
                     .stdout_text()
@@ -218,6 +225,7 @@ impl Said {
             ModelKind::Overlaid => not_overlaid(own_verdict(ended, budget_ms)),
             ModelKind::OwnTest => own_verdict(ended, budget_ms),
         };
+
         (run.executions, run.prefixes) = match self.end {
             Some(end) => {
                 run.notes.extend(end.notes);
@@ -243,21 +251,24 @@ impl Said {
         if let Some(reason) = &self.refused {
             return Verdict::Refused(reason.clone());
         }
+
         let Some(end) = &self.end else {
             return self.verdict_without_end(ended);
         };
+
         match (end.verdict.clone().verdict(), &ended.ending) {
             (Verdict::Failed, _) if self.failure.is_none() => {
                 Verdict::Unknown("it says `failed` without a failure".to_owned())
             }
-            // A shard of a small search may be empty; the whole may not.
+            // One shard of a small search may be empty, but the whole search must not be.
             (verdict, _)
                 if verdict.answers_something() && end.executions == 0 && shard.is_whole() =>
             {
                 Verdict::NothingExplored("it says that it is done after no execution".to_owned())
             }
             (Verdict::Failed, _) => Verdict::Failed,
-            // What dies after its last line has not ended well: the search's own end may have been a lie.
+            // A process that crashes after its last line did not succeed, and its reported verdict
+            // cannot be trusted.
             (verdict, Ending::Ended(status))
                 if verdict.answers_something() && !status.success() =>
             {
@@ -282,7 +293,7 @@ impl Said {
     }
 }
 
-/// A process that ended without its last line.
+/// Returns the verdict for a process that exited without an `end` line.
 fn died(status: &std::process::ExitStatus, because: &str, ended: &Ended) -> Verdict {
     let stderr = ended.stderr_text();
     if let Some(line) = stderr
@@ -296,7 +307,7 @@ fn died(status: &std::process::ExitStatus, because: &str, ended: &Ended) -> Verd
         None if status.to_string().contains("SIGKILL") => Verdict::Crashed(format!(
             "{status}, not by this command; the system kills so where memory runs out"
         )),
-        // A stack overflow is told by the runtime, not by a panic.
+        // The runtime reports a stack overflow without a panic.
         None if stderr.contains("has overflowed its stack") => {
             Verdict::Crashed(format!("{status}: a thread has overflowed its stack"))
         }
@@ -328,7 +339,8 @@ fn stopped(stop: Stop, bounds: &[BoundDone]) -> Verdict {
     }
 }
 
-/// The verdict of a test of an overlaid crate that was not run by the checker. What it did there by itself is no answer.
+/// Adjusts the verdict of an overlaid test that the checker did not run. Its ordinary pass or
+/// failure says nothing about schedules.
 fn not_overlaid(verdict: Verdict) -> Verdict {
     match verdict {
         Verdict::Passed | Verdict::Failed => Verdict::NothingExplored(
@@ -338,7 +350,7 @@ fn not_overlaid(verdict: Verdict) -> Verdict {
     }
 }
 
-/// The verdict of a test that speaks no protocol: how its process ended.
+/// Returns the verdict of a test that does not use the protocol, based on how its process ended.
 fn own_verdict(ended: &Ended, budget_ms: u64) -> Verdict {
     match &ended.ending {
         Ending::NotStarted(error) => Verdict::Crashed(format!("it did not run: {error}")),
@@ -371,7 +383,7 @@ fn own_verdict(ended: &Ended, budget_ms: u64) -> Verdict {
     }
 }
 
-/// The first panic of a test that speaks no protocol, as a failure.
+/// Returns the first panic of a test that does not use the protocol, as a failure.
 fn own_failure(run: &ModelRun, ended: &Ended) -> Option<Failure> {
     if run.kind != ModelKind::OwnTest || !run.verdict.is_failure() {
         return None;
@@ -467,7 +479,7 @@ mod tests {
         use std::os::unix::process::ExitStatusExt;
 
         let end = r#"{"line":"end","verdict":{"kind":"complete"},"executions":3}"#;
-        // An exit code stands in the second byte, a signal in the first.
+        // In a raw wait status, the exit code is the second byte and the signal is the first.
         for (status, expected) in [(0, "complete"), (101 << 8, "crashed"), (6, "crashed")] {
             let mut run = ModelRun::default();
             let ending = Ending::Ended(std::process::ExitStatus::from_raw(status));

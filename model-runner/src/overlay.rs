@@ -1,8 +1,9 @@
-//! Overlays: a crate that knows nothing of models is built from its own, unchanged source with other dependencies, so that
-//! its locks, threads, tasks and tests are the checker's.
+//! Overlays. A crate that was not written for model checking is built from its unchanged source
+//! with replaced dependencies, so that its locks, threads, tasks and tests run under the checker.
 //!
-//! An overlay is a workspace of its own in the target folder. Its packages have the source files of the user's packages,
-//! and manifests in which `std`, tokio, `parking_lot`, dashmap and rand are others under the same names.
+//! An overlay is a separate workspace in the target directory. Its packages use the source files of
+//! the user's packages, with manifests that replace `std`, tokio, `parking_lot`, dashmap and rand
+//! by other crates under the same names.
 
 mod library;
 mod manifest;
@@ -23,51 +24,54 @@ use manifest::Overlaid;
 use crate::build::BuildOptions;
 use crate::suite::{ModelKind, ModelWorkspace, Suite, SuiteError, has_targets};
 
-/// What an overlay is made of.
+/// The options for creating an overlay.
 #[derive(Clone, Debug, Default)]
 pub struct OverlayRequest {
-    /// The packages whose tests are wanted; none means all of the workspace.
+    /// The packages whose tests are run. Empty means the whole workspace.
     pub packages: Vec<String>,
-    /// Test files that are none of the package's.
+    /// Additional test files that do not belong to the package.
     pub tests: Vec<PathBuf>,
-    /// Dependencies that are overlaid, too: their locks and threads are then the checker's.
+    /// Dependencies to overlay as well, so that the checker controls their locks and threads.
     pub also: Vec<String>,
-    /// Features that are turned on.
+    /// The features to enable.
     pub features: Vec<String>,
-    /// Whether the standard library stays real.
+    /// `true` if the real standard library is kept.
     pub keeps_std: bool,
 }
 
-/// An overlay, written down.
+/// An overlay that has been written to disk.
 #[derive(Debug)]
 pub struct Overlay {
-    /// Its workspace.
+    /// The overlay's workspace.
     pub workspace: ModelWorkspace,
-    /// The packages whose tests are wanted.
+    /// The packages whose tests are run.
     pub packages: Vec<String>,
-    /// What the test files are called that are none of the package's.
+    /// The target names of the additional test files.
     pub added_tests: Vec<String>,
-    /// What stays real, and what was left out.
+    /// Notes on the code that the checker does not control, and on what was omitted.
     pub notes: Vec<String>,
-    /// Held as long as its files and binaries are used: another run would write others in their place.
+    /// The directory lock. It is held while the overlay's files and binaries are in use, because
+    /// another run would overwrite them.
     pub lock: File,
 }
 
-/// Where the tests of an overlaid package run, and whose source they are of.
+/// The origin of an overlaid package: the working directory of its tests, and its source
+/// directories.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct OverlaidFrom {
-    /// The folder of the package's own manifest.
+    /// The directory of the package's original manifest.
     pub folder: PathBuf,
-    /// The workspace's folder, and those of test files from elsewhere.
+    /// The workspace's directory, and the directories of test files outside it.
     pub sources: Vec<PathBuf>,
-    /// Whether the checker does not see or undo something of it, which notes say.
+    /// `true` if the checker cannot observe or reset some of the package's state. The notes give
+    /// details.
     pub is_partly_real: bool,
 }
 
-/// A failure to lay an overlay.
+/// An error while creating an overlay.
 #[derive(Debug, thiserror::Error)]
 pub enum OverlayError {
-    /// Cargo does not answer, or there is no such package.
+    /// Cargo failed, or the package does not exist.
     #[error(transparent)]
     Suite(#[from] SuiteError),
     /// A file cannot be written or read.
@@ -75,13 +79,13 @@ pub enum OverlayError {
     File {
         /// The file.
         path: String,
-        /// Why.
+        /// The underlying I/O error.
         error: std::io::Error,
     },
-    /// What the command carries is broken.
+    /// The library sources embedded in the command are invalid.
     #[error("the library that this command carries cannot be read: {0}")]
     Library(String),
-    /// A dependency that is to be overlaid, and is none of a registry.
+    /// A dependency that should be overlaid does not come from the registry.
     #[error(
         "`{0}` is no dependency from crates.io: only those can be overlaid with the packages by path"
     )]
@@ -89,18 +93,19 @@ pub enum OverlayError {
     /// A test file does not exist.
     #[error("there is no test file {0}")]
     NoTest(String),
-    /// A test file is called like one of the package's.
+    /// An additional test file has the same name as one of the package's.
     #[error("the package has a test file called `{0}` already: give the other one another name")]
     SameName(String),
-    /// Test files need one package whose dependencies they have.
+    /// Additional test files need exactly one package, whose dependencies they use.
     #[error("test files belong to one package: name it with --package")]
     WhosePackage,
 }
 
-/// Lays an overlay over a workspace, in `interlock/overlay` of its target folder. `waits` is called where another run has it.
+/// Creates an overlay of a workspace, in `interlock/overlay` under its target directory. Calls
+/// `waits` if another run holds that directory.
 ///
 /// # Errors
-/// Where cargo cannot read the workspace, or a file cannot be written.
+/// Cargo cannot read the workspace, or a file cannot be written.
 pub fn overlay(
     manifest: Option<&Path>,
     request: &OverlayRequest,
@@ -114,6 +119,7 @@ pub fn overlay(
     if !request.tests.is_empty() && asked.len() != 1 {
         return Err(OverlayError::WhosePackage);
     }
+
     let also = also(&metadata, &request.also)?;
     let packages: Vec<&Package> = by_path(&metadata, &asked)
         .into_iter()
@@ -135,6 +141,7 @@ pub fn overlay(
         with_std: !request.keeps_std,
     };
     same_names(&metadata, &asked, &tests)?;
+
     let lock = lock(&root, waits)?;
     library.unpack(&root)?;
     for package in &packages {
@@ -165,6 +172,7 @@ pub fn overlay(
         library.workspace(&members, patches)?.as_bytes(),
     )?;
     copy_lock(metadata.workspace_root.as_std_path(), &root)?;
+
     let ids = packages.iter().map(|package| package.id.clone()).collect();
     let real = reality::notes(&metadata, &asked, &ids);
     let has_real = !real.is_empty();
@@ -186,6 +194,7 @@ pub fn overlay(
     }
     notes.sort();
     notes.dedup();
+
     let workspace = ModelWorkspace::overlaid(&root, &metadata, from_each)?;
     let added_tests = tests.iter().map(|test| manifest::test_name(test)).collect();
     Ok(Overlay {
@@ -198,7 +207,7 @@ pub fn overlay(
 }
 
 impl Overlay {
-    /// The suites of the packages that are asked for and have what is asked of each.
+    /// Returns a suite like `asked` for each requested package that has the requested targets.
     #[must_use]
     pub fn suites(&self, asked: &Suite) -> Vec<Suite> {
         let suite = |package: &String| {
@@ -233,7 +242,7 @@ fn metadata(
         .filter(|(is_on, _)| *is_on)
         .map(|(_, flag)| (*flag).to_owned())
         .collect();
-    // Which optional dependencies there are is a question of the features.
+    // The features determine which optional dependencies are resolved.
     if !request.features.is_empty() {
         flags.extend(["--features".to_owned(), request.features.join(",")]);
     }
@@ -241,7 +250,7 @@ fn metadata(
     Ok(command.exec().map_err(SuiteError::from)?)
 }
 
-/// The packages that are asked for.
+/// Returns the requested packages that can be overlaid, and adds notes on the targets that cannot.
 fn asked(
     metadata: &Metadata,
     names: &[String],
@@ -263,6 +272,7 @@ fn asked(
             .into());
         }
     }
+
     let is_asked = |package: &&&Package| {
         names.is_empty() || names.iter().any(|name| package.name.as_str() == name)
     };
@@ -287,16 +297,19 @@ fn asked(
             ));
         }
     }
+
     Ok(asked)
 }
 
-/// The packages that are asked for, and those that they depend on by path. Macros run in the compiler and stay real.
+/// Returns the requested packages and their transitive path dependencies. Procedural macros run in
+/// the compiler and are not overlaid.
 fn by_path<'a>(metadata: &'a Metadata, asked: &BTreeSet<PackageId>) -> Vec<&'a Package> {
     let mut found: Vec<&Package> = metadata
         .packages
         .iter()
         .filter(|package| asked.contains(&package.id))
         .collect();
+
     let mut at = 0;
     while let Some(package) = found.get(at).copied() {
         let paths = package
@@ -319,7 +332,7 @@ fn by_path<'a>(metadata: &'a Metadata, asked: &BTreeSet<PackageId>) -> Vec<&'a P
     found
 }
 
-/// The packages of a registry that are to be overlaid with those by path.
+/// Returns the registry packages to overlay in addition to the path packages.
 fn also<'a>(metadata: &'a Metadata, names: &[String]) -> Result<Vec<&'a Package>, OverlayError> {
     let mut found = Vec::new();
     for name in names {
@@ -364,7 +377,7 @@ fn folder_name(package: &Package) -> String {
     format!("{}-{}", package.name, package.version)
 }
 
-/// Where a package's tests run, and what is its workspace's source.
+/// Returns the working directory of a package's tests, and the source directories of its workspace.
 fn from(
     package: &Package,
     metadata: &Metadata,
@@ -386,7 +399,7 @@ fn from(
     }
 }
 
-/// A test file that is added has a name of its own.
+/// Checks that no additional test file has the same name as an existing test.
 fn same_names(
     metadata: &Metadata,
     asked: &BTreeSet<PackageId>,
@@ -416,7 +429,8 @@ fn existing(tests: &[PathBuf]) -> Result<Vec<PathBuf>, OverlayError> {
     tests.iter().map(absolute).collect()
 }
 
-/// The versions of the user's lock file, as long as nothing else is known: cargo adds what the overlay has besides.
+/// Copies the user's lock file whenever it has changed, so that the overlay starts from the same
+/// versions. Cargo adds the overlay's extra dependencies.
 fn copy_lock(workspace: &Path, root: &Path) -> Result<(), OverlayError> {
     let (theirs, seen, ours) = (
         workspace.join("Cargo.lock"),
@@ -433,7 +447,7 @@ fn copy_lock(workspace: &Path, root: &Path) -> Result<(), OverlayError> {
     write(&seen, &lock)
 }
 
-/// Waits until no other run uses the overlay's folder.
+/// Locks the overlay's directory, waiting until no other run uses it.
 fn lock(root: &Path, waits: &dyn Fn()) -> Result<File, OverlayError> {
     let path = root.join("lock");
     let fail = |error| OverlayError::File {
@@ -449,7 +463,7 @@ fn lock(root: &Path, waits: &dyn Fn()) -> Result<File, OverlayError> {
     Ok(file)
 }
 
-/// Writes a file that is not so already: cargo builds again what was written again.
+/// Writes a file unless it already has this content, because rewriting it would make cargo rebuild.
 fn write(path: &Path, bytes: &[u8]) -> Result<(), OverlayError> {
     if std::fs::read(path).is_ok_and(|before| before == bytes) {
         return Ok(());

@@ -1,4 +1,5 @@
-//! A shard's results, read back from the JSON lines of `cargo interlock model run --message-format json`.
+//! A shard's results, read back from the JSON lines of `cargo interlock model run --message-format
+//! json`.
 
 use serde::Deserialize;
 
@@ -15,7 +16,7 @@ const SCHEMA: u32 = 1;
 /// The results of one shard of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Part {
-    /// The file that they were read from.
+    /// The file that the results were read from.
     pub file: String,
     pub(crate) workspace: String,
     pub(crate) shard: Shard,
@@ -24,11 +25,11 @@ pub struct Part {
     pub(crate) runs: Vec<ModelRun>,
     pub(crate) elsewhere: Vec<(ModelId, Option<String>)>,
     pub(crate) empty: Vec<EmptyBinary>,
-    /// Whether the last line is there.
+    /// `true` if the file has its final `end` line.
     pub(crate) is_whole: bool,
 }
 
-/// A file that is not what a run writes.
+/// The error for a file that is not valid output of a run.
 #[derive(Debug, thiserror::Error)]
 #[error("{file}: {what}")]
 pub struct PartError {
@@ -102,10 +103,10 @@ struct RunLine {
 }
 
 impl Part {
-    /// Reads a shard's results. Lines that a later version has added are passed over.
+    /// Parses a shard's results. Unknown lines from a later version are skipped.
     ///
     /// # Errors
-    /// Where the text is not the result of `model run`.
+    /// The text is not the output of `model run`.
     pub fn read(file: &str, text: &str) -> Result<Part, PartError> {
         let bad = |what: String| PartError {
             file: file.to_owned(),
@@ -115,6 +116,7 @@ impl Part {
             file: file.to_owned(),
             ..Part::default()
         };
+
         let mut is_started = false;
         for (number, line) in (1..)
             .zip(text.lines())
@@ -128,6 +130,7 @@ impl Part {
             }
             part.add(parsed);
         }
+
         if is_started {
             Ok(part)
         } else {

@@ -1,12 +1,13 @@
-//! What the system tells of a running process: memory and processor time. On Linux only; elsewhere nothing is known.
+//! Reads the memory use and CPU time of a running process. This works only on Linux.
 
-/// Whether the memory of a process can be watched here.
+/// `true` if the memory of a process can be monitored on this platform.
 pub(crate) const WATCHES_MEMORY: bool = cfg!(target_os = "linux");
 
-/// Clock ticks a second of `/proc/<pid>/stat`: the same on every architecture of Linux.
+/// The clock ticks per second in `/proc/<pid>/stat`, which are the same on every Linux
+/// architecture.
 const TICKS_PER_SECOND: u64 = 100;
 
-/// Bytes that a process has in memory and in swap.
+/// Returns the number of bytes that a process has resident or in swap.
 pub(crate) fn memory_bytes(id: u32) -> Option<u64> {
     if !WATCHES_MEMORY {
         return None;
@@ -23,7 +24,7 @@ fn memory_of_status(status: &str) -> Option<u64> {
     Some((kilobytes("VmRSS:")? + kilobytes("VmSwap:").unwrap_or(0)) * 1024)
 }
 
-/// Milliseconds of processor time that a process has taken.
+/// Returns the CPU time that a process has used, in milliseconds.
 pub(crate) fn cpu_ms(id: u32) -> Option<u64> {
     if !WATCHES_MEMORY {
         return None;
@@ -33,7 +34,8 @@ pub(crate) fn cpu_ms(id: u32) -> Option<u64> {
 }
 
 fn cpu_ms_of_stat(stat: &str) -> Option<u64> {
-    // The name in parentheses may hold spaces; the twelfth and thirteenth fields after it are the ticks.
+    // The name in parentheses may contain spaces. The twelfth and thirteenth fields after it are
+    // the user and system ticks.
     let fields: Vec<&str> = stat.rsplit_once(')')?.1.split_whitespace().collect();
     let ticks = fields.get(11)?.parse::<u64>().ok()? + fields.get(12)?.parse::<u64>().ok()?;
     Some(ticks * 1000 / TICKS_PER_SECOND)

@@ -1,6 +1,8 @@
-//! The lines that a model's process writes, protocol 1, and the request that it is given (`docs/model-protocol.md`).
+//! Version 1 of the model protocol: the request that a model's process receives and the lines that
+//! it writes (`docs/model-protocol.md`).
 //!
-//! A reader ignores lines and fields that it does not know, and fills in what an older writer leaves out.
+//! The reader ignores unknown lines and fields, and uses defaults for fields that an older writer
+//! omits.
 
 use serde::Deserialize;
 use serde_json::json;
@@ -9,14 +11,14 @@ use crate::bound::{Bound, BoundDone, Counted};
 use crate::shard::Shard;
 use crate::verdict::Verdict;
 
-/// The version that is asked for and understood.
+/// The protocol version that the runner requests and understands.
 pub(crate) const PROTOCOL: u32 = 1;
-/// Names the file that the process appends its lines to.
+/// The environment variable that names the file to which the process appends its lines.
 pub(crate) const OUT_VARIABLE: &str = "INTERLOCK_MODEL_OUT";
-/// Holds the request.
+/// The environment variable that holds the request.
 pub(crate) const REQUEST_VARIABLE: &str = "INTERLOCK_MODEL_REQUEST";
 
-/// One line of a model's process.
+/// One protocol line from a model's process.
 #[derive(Clone, Debug, Deserialize, PartialEq, Eq)]
 #[serde(tag = "line", rename_all = "lowercase")]
 pub(crate) enum Line {
@@ -33,10 +35,10 @@ pub(crate) enum Line {
     },
     Bound(BoundDone),
     Failure(Failure),
-    /// The failure that was told last was none: its panic was caught.
+    /// Retracts the last reported failure, because its panic was caught.
     #[serde(rename = "taken-back")]
     TakenBack,
-    /// A token that cannot be replayed.
+    /// The process refused a replay token.
     Refused {
         #[serde(default)]
         reason: Option<String>,
@@ -46,65 +48,65 @@ pub(crate) enum Line {
     Unknown,
 }
 
-/// What a model says of itself.
+/// A model's description of itself, from its `model` line.
 #[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]
 #[serde(default)]
 pub struct Description {
-    /// Version of the protocol that it speaks.
+    /// The protocol version that the model implements.
     pub protocol: u32,
-    /// Its name.
+    /// The model's name.
     pub name: String,
-    /// What is asked, in a sentence.
+    /// The question that the model answers, in one sentence.
     pub question: String,
-    /// What must hold in every execution.
+    /// The property that must hold in every execution.
     pub property: String,
     /// `shuttle` or `loom`.
     pub engine: String,
-    /// How it searches.
+    /// The search strategy.
     pub search: SearchPlan,
     /// The bugs that can be put back.
     pub twins: Vec<Twin>,
-    /// Executions that its shipped search is known to take.
+    /// The expected number of executions of the default search.
     pub pinned: Option<u64>,
-    /// The file that it stands in.
+    /// The file that contains the model.
     pub file: Option<String>,
-    /// Digest of what was built: shards of one model must agree in it.
+    /// The digest of the source that was built. All shards of a model must have the same digest.
     pub source: Option<String>,
 }
 
-/// How a model searches: what its verdict is held against.
+/// The search that a model declares. Its verdict is checked against this.
 #[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]
 #[serde(tag = "kind", rename_all = "lowercase")]
 pub enum SearchPlan {
-    /// Every schedule with at most so many preemptions.
+    /// Every schedule up to a number of preemptions.
     Bounded {
-        /// The last bound.
+        /// The highest bound.
         preemptions: u32,
     },
-    /// Every schedule with at most so many delays.
+    /// Every schedule up to a number of delays.
     Delays {
-        /// The last bound.
+        /// The highest bound.
         delays: u32,
     },
-    /// So many schedules of several samplers.
+    /// A number of schedules from several samplers.
     Portfolio {
-        /// In all.
+        /// The total number of schedules.
         schedules: u64,
     },
     /// Loom's own search.
     Loom {
-        /// Its bound, if it has one.
+        /// The preemption bound, if any.
         #[serde(default)]
         preemptions: Option<u32>,
     },
-    /// Not said, or of a kind that is not known here.
+    /// A missing or unknown kind of search.
     #[default]
     #[serde(other)]
     Unknown,
 }
 
 impl SearchPlan {
-    /// How far it goes, where there is a bound.
+    /// Returns the bound of the search, if it has one.
     #[must_use]
     pub fn bound(&self) -> Option<Bound> {
         match self {
@@ -119,7 +121,7 @@ impl SearchPlan {
         }
     }
 
-    /// Whether shards share it among them; what they do not share is whole in one of them.
+    /// Returns `true` if the search can be split among shards. Otherwise one shard runs all of it.
     #[must_use]
     pub fn splits(&self) -> bool {
         match self {
@@ -130,7 +132,7 @@ impl SearchPlan {
         }
     }
 
-    /// What its twins' bounds are counted in.
+    /// Returns the unit of the twins' `found_within` bounds.
     #[must_use]
     pub fn counted(&self) -> Counted {
         match self {
@@ -143,15 +145,16 @@ impl SearchPlan {
     }
 }
 
-/// A bug that can be put back into what a model runs, which then must fail.
+/// A known bug that can be put back into the code under test. The model must then fail.
 #[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]
 #[serde(default)]
 pub struct Twin {
     /// Id of the bug.
     pub bug: String,
-    /// What the failure's message must contain.
+    /// Text that the failure message must contain.
     pub symptom: String,
-    /// Within how many preemptions, delays or schedules it must be found, as the search counts.
+    /// The bound within which the bug must be found: preemptions, delays or schedules, depending on
+    /// the search.
     pub found_within: Option<u32>,
 }
 
@@ -159,46 +162,46 @@ pub struct Twin {
 #[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]
 #[serde(default)]
 pub struct Failure {
-    /// The first panic.
+    /// The message of the first panic.
     pub message: String,
     /// Number of the execution, from 1.
     pub execution: u64,
-    /// Preemptions of its schedule, where they are counted.
+    /// The number of preemptions in the failing schedule, if they are counted.
     pub preemptions: Option<u32>,
-    /// Delays of its schedule, where they are counted.
+    /// The number of delays in the failing schedule, if they are counted.
     pub delays: Option<u32>,
-    /// What chose the schedule.
+    /// The scheduler that produced the schedule.
     pub scheduler: String,
     /// The schedule, as the model's own library encodes it.
     pub token: String,
-    /// The execution, step by step; of a long one not all of them.
+    /// The steps of the execution. For a long execution, only some of them.
     pub steps: Vec<FailureStep>,
-    /// How many steps there were. Without it there were those that are here.
+    /// The total number of steps. If it is missing, `steps` is complete.
     pub steps_total: u64,
-    /// How many of them were taken where the model runs in one order.
+    /// The number of steps that ran without exploration, in one fixed order.
     pub steps_quiet: u64,
-    /// A file that has all of them, where this has not.
+    /// The file that contains all steps, if `steps` is incomplete.
     pub steps_file: Option<String>,
-    /// Lock classes concerned.
+    /// The lock classes involved in the failure.
     pub classes: Vec<String>,
-    /// Lints concerned.
+    /// The lints related to the failure.
     pub lints: Vec<LintConcerned>,
 }
 
-/// A lint that a failure concerns.
+/// A lint that covers the kind of bug that a failure shows.
 #[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]
 #[serde(default)]
 pub struct LintConcerned {
-    /// Its id.
+    /// The lint's id.
     pub id: String,
-    /// What of the failure is its subject.
+    /// The aspect of the failure that the lint covers.
     pub because: String,
-    /// Where it finds something that concerns the same locks: `file:line: message`.
+    /// The lint's findings on the same locks, each as `file:line: message`.
     pub findings: Vec<String>,
 }
 
 impl Failure {
-    /// What its schedule took, as a search counts it.
+    /// Returns the cost of the failing schedule in the given unit.
     pub(crate) fn counted_in(&self, counted: Counted) -> Option<u64> {
         match counted {
             Counted::Preemptions => self.preemptions.map(u64::from),
@@ -212,54 +215,54 @@ impl Failure {
 #[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]
 #[serde(default)]
 pub struct FailureStep {
-    /// Its number, from 1.
+    /// The step's number, starting at 1.
     pub step: u64,
     /// The task or thread.
     pub task: String,
-    /// Where in the source, if that is known.
+    /// The source file of the step, if known.
     pub file: Option<String>,
-    /// The line there.
+    /// The line in `file`.
     pub line: Option<u32>,
-    /// What the task did, or waits for.
+    /// The action that the task performed or waits to perform.
     pub what: String,
-    /// With which object.
+    /// The operation and its object, such as `lock Mutex 1`.
     pub object: String,
-    /// Where that was made, if that is known.
+    /// The source location where the object was created, if known.
     pub made: Option<MadeAt>,
-    /// Who holds it.
+    /// The holders of the object, as text.
     pub held_by: Option<String>,
-    /// The same, each for itself.
+    /// The holders of the object, as structured data.
     pub holders: Vec<HolderAt>,
-    /// Whether the model ran in one order here: its question had not begun, or was answered.
+    /// `true` if the step ran without exploration, before or after the part under test.
     pub quiet: bool,
-    /// The lock class of the object, where it is known.
+    /// The lock class of the object, if known.
     pub class: Option<String>,
 }
 
-/// Who holds something, and since where.
+/// A task that holds an object, with the location of the acquisition.
 #[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq, PartialOrd, Ord)]
 #[serde(default)]
 pub struct HolderAt {
-    /// The task.
+    /// The name of the task.
     pub task: String,
-    /// By which operation.
+    /// The operation that acquired the object.
     pub operation: String,
-    /// In which file.
+    /// The source file of the acquisition.
     pub file: String,
-    /// In which line.
+    /// The line of the acquisition.
     pub line: u32,
 }
 
-/// Where an object was made.
+/// The source location where an object was created.
 #[derive(Clone, Debug, Deserialize, PartialEq, Eq)]
 pub struct MadeAt {
-    /// In which file.
+    /// The source file.
     pub file: String,
-    /// In which line.
+    /// The line in `file`.
     pub line: u32,
 }
 
-/// The last line.
+/// The final `end` line.
 #[derive(Clone, Debug, Deserialize, PartialEq, Eq)]
 pub(crate) struct End {
     pub(crate) verdict: VerdictObject,
@@ -267,12 +270,12 @@ pub(crate) struct End {
     pub(crate) executions: u64,
     #[serde(default)]
     pub(crate) prefixes: u64,
-    /// Sentences that limit the verdict.
+    /// Caveats on the verdict.
     #[serde(default)]
     pub(crate) notes: Vec<String>,
 }
 
-/// A verdict as it is written: also in the results that shards are joined from.
+/// The JSON form of a verdict, used in the protocol and in the result files of shards.
 #[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]
 #[serde(default)]
 pub(crate) struct VerdictObject {
@@ -288,7 +291,7 @@ pub(crate) struct VerdictObject {
 }
 
 impl VerdictObject {
-    /// The verdict. One whose kind or number is missing is `Unknown`, never a success.
+    /// Converts to a [`Verdict`]. A missing kind or number gives `Unknown`, never a success.
     pub(crate) fn verdict(self) -> Verdict {
         let cause = self.cause.unwrap_or_default();
         let bound = Bound::of_fields(self.preemptions, self.delays);
@@ -326,7 +329,7 @@ impl VerdictObject {
     }
 }
 
-/// What a model's process is asked to do.
+/// The action that a model's process is asked to perform.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Ask {
     Describe,
@@ -334,7 +337,7 @@ pub(crate) enum Ask {
     Replay(String),
 }
 
-/// A request.
+/// A request to a model's process.
 #[derive(Clone, Debug)]
 pub(crate) struct Request<'a> {
     pub(crate) ask: &'a Ask,
@@ -345,7 +348,7 @@ pub(crate) struct Request<'a> {
 }
 
 impl Request<'_> {
-    /// The request as the process reads it.
+    /// Encodes the request as JSON.
     pub(crate) fn encoded(&self) -> String {
         let (ask, token) = match self.ask {
             Ask::Describe => ("describe", None),
@@ -435,7 +438,7 @@ mod tests {
             verdict(r#"{"kind":"complete-up-to-delays","delays":2}"#),
             delays
         );
-        // A number of the one is none of the other.
+        // A delay count is not accepted for a preemption bound, nor the reverse.
         assert!(matches!(
             verdict(r#"{"kind":"complete-up-to","delays":2}"#),
             Verdict::Unknown(_)

@@ -1,4 +1,4 @@
-//! Running models: each in a process of its own, each twin too, several side by side.
+//! Runs models in parallel, with one process for each model and each twin.
 
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -14,70 +14,72 @@ use crate::shard::Shard;
 use crate::suite::ModelKind;
 use crate::verdict::Verdict;
 
-/// What is kept of the start of what a process prints, and of the end.
+/// The number of output bytes kept at the start of a process's output, and again at the end.
 const KEPT_BYTES: usize = 16 * 1024;
 
-/// Where shuttle writes what it tells of an overlaid test's failure.
+/// The environment variable that names the file for shuttle's trace of an overlaid test's failure.
 const TOLD_VARIABLE: &str = "SHUTTLE_ANNOTATION_FILE";
 
-/// Said of a failure that a process of its own does not have.
+/// The explanation for a failure that does not recur when its schedule is replayed in a fresh
+/// process.
 const ALONE: &str = "the failing schedule, run alone in a process, does not fail: something outlives an execution and \
                      changes the next, as a `static` does";
 
-/// How models are run.
+/// The options for running models.
 #[derive(Clone, Debug)]
 pub struct RunOptions {
-    /// Time for each model, and for each twin.
+    /// The time budget of each model and each twin.
     pub budget: Duration,
-    /// How long a process may give no sign of life.
+    /// The maximum time that a process may show no sign of life.
     pub silence: Duration,
-    /// Memory that a process may take, where that can be watched.
+    /// The memory limit per process, on systems where it can be monitored.
     pub memory_bytes: u64,
-    /// Processes side by side.
+    /// The number of processes that run in parallel.
     pub jobs: usize,
     /// The shard that is run.
     pub shard: Shard,
     /// `ci` or `full`.
     pub scale: String,
-    /// Where the files of lines go, while they are needed.
+    /// The directory for the temporary protocol files.
     pub folder: PathBuf,
-    /// The workspace: places in it are told relative to it.
+    /// The workspace root. Source locations are reported relative to it.
     pub root: PathBuf,
 }
 
-/// What was run, and what is another shard's.
+/// The results of this shard, and the runs that belong to other shards.
 #[derive(Clone, Debug, Default)]
 pub struct Runs {
     /// The models, each followed by its twins.
     pub runs: Vec<ModelRun>,
-    /// What cannot be split and is in another shard: models, and twins by their bugs.
+    /// The models, and the twins by their bugs, that cannot be split and run in another shard.
     pub elsewhere: Vec<(ModelId, Option<String>)>,
 }
 
-/// How far a run is.
+/// A progress event of a run.
 #[derive(Debug)]
 pub enum RunEvent<'a> {
-    /// A process has begun.
+    /// A process has started.
     Started {
-        /// The model, with the twin's bug.
+        /// The model's name, with the bug for a twin.
         name: String,
     },
-    /// A process is at work.
+    /// A process has reported progress.
     Progress {
-        /// The model, with the twin's bug.
+        /// The model's name, with the bug for a twin.
         name: String,
-        /// The bound that is searched.
+        /// The bound being searched.
         bound: Option<u32>,
         /// Executions so far.
         executions: u64,
-        /// Since its start.
+        /// The time since the process started, in milliseconds.
         elapsed_ms: u64,
     },
-    /// A process has ended. What is long of its results may be put elsewhere: they are kept to the end of all runs.
+    /// A process has finished. The handler may move large parts of the result to files, because
+    /// results stay in memory until all runs are done.
     Finished(&'a mut ModelRun),
 }
 
-/// What a thread that runs processes has to say.
+/// A message from a worker thread that runs processes.
 enum Word {
     Event(RunEvent<'static>),
     Done(Box<ModelRun>),
@@ -90,7 +92,7 @@ struct Job<'a> {
     ask: Ask,
 }
 
-/// Asks each model what it is. Those that do not answer have the verdict that says why.
+/// Requests each model's description. A model that does not respond gets a verdict with the reason.
 pub fn describe_all(
     models: &[FoundModel],
     options: &RunOptions,
@@ -121,11 +123,12 @@ pub fn run_all(
     let described = describe_all(models, options, &mut |_| ());
     let mut result = Runs::default();
     let (mut jobs, mut silent) = (Vec::new(), Vec::new());
+
     for (model, described) in models.iter().zip(described) {
         let shard = shard_of(&described, options.shard);
         let key = model.id.to_string();
         if described.verdict != Verdict::NotRun {
-            // It did not even say what it is: nothing more can be learnt by running it.
+            // The model could not even describe itself, so running it would reveal nothing more.
             match options.shard.has(&key) {
                 true => silent.push(described),
                 false => result.elsewhere.push((model.id.clone(), None)),
@@ -141,7 +144,7 @@ pub fn run_all(
             .iter()
             .flat_map(|description| &description.twins)
         {
-            // One find is enough, so a twin is never split.
+            // Finding the bug once is enough, so a twin is never split.
             match options.shard.has(&format!("{key}+{}", twin.bug)) {
                 true => jobs.push(job(model, &described, Some(twin), Shard::WHOLE)),
                 false => result
@@ -150,12 +153,13 @@ pub fn run_all(
             }
         }
     }
+
     result.runs = perform(jobs, options, tell);
     result.runs.extend(silent);
     for run in &mut result.runs {
         run.hold_against_pin(&options.scale);
     }
-    // Each model is followed by its twins, in the order in which it names them: the sort keeps equals in place.
+    // Each model is followed by its twins. The sort is stable, so they stay in declaration order.
     result
         .runs
         .sort_by(|a, b| (&a.id, a.twin.is_some()).cmp(&(&b.id, b.twin.is_some())));
@@ -175,6 +179,7 @@ pub fn replay(
     if described.verdict != Verdict::NotRun {
         return described;
     }
+
     let mut twins = described
         .description
         .iter()
@@ -189,6 +194,7 @@ pub fn replay(
             .cloned()
             .unwrap_or(unstated)
     });
+
     let mut job = job(model, &described, stated.as_ref(), Shard::WHOLE);
     job.ask = Ask::Replay(token.to_owned());
     perform(vec![job], options, &mut |_| ())
@@ -196,7 +202,8 @@ pub fn replay(
         .unwrap_or_default()
 }
 
-/// The shard of a model that a shard of the run has. What cannot be split is whole in one of them.
+/// Returns the part of a model that this shard of the run executes. A model that cannot be split
+/// runs entirely in one shard.
 fn shard_of(described: &ModelRun, shard: Shard) -> Option<Shard> {
     match described.search().splits() {
         true => Some(shard),
@@ -221,7 +228,7 @@ fn job<'a>(
     }
 }
 
-/// Performs the jobs, as many side by side as are allowed. The results come in the order of the jobs.
+/// Runs the jobs in parallel, up to the job limit. The results are in the order of the jobs.
 fn perform(
     jobs: Vec<Job<'_>>,
     options: &RunOptions,
@@ -229,6 +236,7 @@ fn perform(
 ) -> Vec<ModelRun> {
     let mut results: Vec<Option<ModelRun>> = jobs.iter().map(|_| None).collect();
     let next = AtomicUsize::new(0);
+
     std::thread::scope(|scope| {
         let (sender, receiver) = mpsc::channel();
         for _ in 0..options.jobs.clamp(1, jobs.len().max(1)) {
@@ -237,7 +245,7 @@ fn perform(
             scope.spawn(move || {
                 while let Some((at, job)) = take(next, jobs) {
                     let say = |word| {
-                        // The receiver lives until every sender is gone.
+                        // This cannot fail: the receiver outlives all senders.
                         let _ = sender.send((at, word));
                     };
                     say(Word::Event(RunEvent::Started {
@@ -249,6 +257,7 @@ fn perform(
             });
         }
         drop(sender);
+
         for (at, word) in receiver {
             match word {
                 Word::Event(event) => tell(event),
@@ -259,6 +268,7 @@ fn perform(
             }
         }
     });
+
     results.into_iter().flatten().collect()
 }
 
@@ -267,7 +277,7 @@ fn take<'a, 'b>(next: &AtomicUsize, jobs: &'a [Job<'b>]) -> Option<(usize, &'a J
     jobs.get(at).map(|job| (at, job))
 }
 
-/// The model's name, with the twin's bug.
+/// Returns the model's name, with the bug for a twin.
 fn full_name(run: &ModelRun) -> String {
     match &run.twin {
         Some(twin) => format!("{}+{}", run.name, twin.bug),
@@ -292,6 +302,7 @@ fn run_one(
     let told = options
         .folder
         .join(format!("{}-{at}.told", std::process::id()));
+
     let mut command = job.model.command();
     if speaks {
         let twin = run.twin.as_ref().map(|twin| twin.bug.as_str());
@@ -308,6 +319,7 @@ fn run_one(
             .env(REQUEST_VARIABLE, request.encoded());
         command.env(TOLD_VARIABLE, &told);
     }
+
     let mut said = Said::default();
     let mut hear = |line: Line| {
         said.hear(&line);
@@ -336,7 +348,8 @@ fn run_one(
     for file in [&file, &told] {
         let _ = std::fs::remove_file(file);
     }
-    // What only describes itself ends without a verdict.
+
+    // A process that only describes its model exits without a verdict.
     let is_described = job.ask == Ask::Describe && said.description.is_some();
     said.fill(&mut run, &ended, budget_ms);
     if let Some(failure) = &mut run.failure {
@@ -348,8 +361,8 @@ fn run_one(
     run
 }
 
-/// Runs a failure again in a process of its own. One that comes only behind other executions is of what these have left, and
-/// says nothing of its schedule. A twin that was caught is not asked.
+/// Replays a failure in a fresh process. If it does not recur, it was caused by state left over
+/// from earlier executions and not by its schedule. Twins are not replayed.
 fn confirm(at: usize, job: &Job<'_>, mut run: ModelRun, options: &RunOptions) -> ModelRun {
     let is_asked = job.ask == Ask::Run && run.twin.is_none() && run.verdict == Verdict::Failed;
     let token = run
@@ -366,14 +379,15 @@ fn confirm(at: usize, job: &Job<'_>, mut run: ModelRun, options: &RunOptions) ->
         ask: Ask::Replay(token),
     };
     let again = run_one(at, &again, options, &|_| ());
-    // One that took too long, or did not run at all, says nothing of it.
+    // A replay that timed out or did not run proves nothing.
     if matches!(again.verdict, Verdict::NotDeterministic(_)) {
         run.verdict = Verdict::NotDeterministic(ALONE.to_owned());
     }
     run
 }
 
-/// A model keeps to its budget by itself, so its process gets time to say so; a test of another library does not.
+/// Returns the limits of a process. A model enforces its own budget, so it gets extra time to
+/// report that. A test of another library does not.
 fn limits(options: &RunOptions, kind: ModelKind) -> Limits {
     let time = match kind {
         ModelKind::Interlock | ModelKind::Overlaid => options.budget + options.silence,

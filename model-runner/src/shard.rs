@@ -4,26 +4,27 @@ use std::str::FromStr;
 
 use sha2::{Digest, Sha256};
 
-/// Part `index` of `count`, from 0.
+/// Shard `index` of `count`, starting at 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Shard {
-    /// Which part, from 0.
+    /// The index of the shard, starting at 0.
     pub index: u32,
-    /// How many parts there are.
+    /// The number of shards.
     pub count: u32,
 }
 
 impl Shard {
-    /// All of it.
+    /// The whole run, as a single shard.
     pub const WHOLE: Shard = Shard { index: 0, count: 1 };
 
-    /// Whether this part is all of it.
+    /// Returns `true` if this shard is the whole run.
     #[must_use]
     pub fn is_whole(self) -> bool {
         self.count == 1
     }
 
-    /// Whether what cannot be split is this part's: each key is in exactly one part.
+    /// Returns `true` if this shard owns the unsplittable job with this key. Each key belongs to
+    /// exactly one shard.
     pub(crate) fn has(self, key: &str) -> bool {
         let digest = Sha256::digest(key.as_bytes());
         let number = digest

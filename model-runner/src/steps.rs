@@ -1,46 +1,47 @@
-//! The steps of a failure, where there are too many: which of them are told.
+//! Selects the steps of a long failing execution that the report shows.
 //!
-//! An execution of whole servers has tens of thousands of steps. Those that matter are the ones that are stuck, those by
-//! which others came to hold what they wait for, and the last ones. What happened before the model's question began (its
-//! quiet steps) is the first to go.
+//! An execution of whole servers has tens of thousands of steps. The important ones are the stuck
+//! steps, the acquisitions of the objects that they wait for, and the last steps. Set-up steps that
+//! ran without exploration (marked `quiet`) are dropped first.
 
 use std::collections::BTreeSet;
 use std::path::Path;
 
 use crate::protocol::{Failure, FailureStep, HolderAt};
 
-/// Steps that are kept of a failure in memory and in JSON, once all of them are in a file.
+/// The number of a failure's steps that are kept in memory and in JSON, once all steps are written
+/// to a file.
 const KEPT_MAX: usize = 2_000;
 
-/// A line of a table of steps that does not show all of them.
+/// A row of an abridged step table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Told<'a> {
-    /// A step.
+    /// A step that is shown.
     Step(&'a FailureStep),
-    /// So many steps are left out here.
+    /// This many steps are omitted here.
     LeftOut(u64),
 }
 
 impl FailureStep {
-    /// Whether the task waits to the end.
+    /// Returns `true` if the task is still waiting when the execution ends.
     #[must_use]
     pub fn is_stuck(&self) -> bool {
         self.what.starts_with("STUCK")
     }
 
-    /// What the step is done with, without the operation: `Mutex 1` of `lock Mutex 1`.
+    /// Returns the step's object without the operation: `Mutex 1` for `lock Mutex 1`.
     pub(crate) fn noun(&self) -> &str {
         self.object.split_once(' ').map_or("", |(_, noun)| noun)
     }
 
-    /// The operation: `lock` of `lock Mutex 1`.
+    /// Returns the operation: `lock` for `lock Mutex 1`.
     pub(crate) fn operation(&self) -> &str {
         self.object
             .split_once(' ')
             .map_or(&self.object, |(operation, _)| operation)
     }
 
-    /// Whether the holder came to hold its object by this step.
+    /// Returns `true` if `holder` acquired its object in this step.
     fn is_taking_of(&self, holder: &HolderAt) -> bool {
         matches!(self.what.as_str(), "takes" | "got")
             && self.task == holder.task
@@ -50,7 +51,8 @@ impl FailureStep {
 }
 
 impl Failure {
-    /// Names files of the workspace relative to its root, as the compiler names most of them.
+    /// Makes paths in the workspace relative to its root, as the compiler already reports most of
+    /// them.
     pub(crate) fn relative_to(&mut self, root: &Path) {
         let root = format!("{}/", root.display());
         let shorten = |file: &mut String| {
@@ -72,15 +74,16 @@ impl Failure {
         }
     }
 
-    /// How many steps there were, with those that are not here.
+    /// Returns the total number of steps, including omitted ones.
     #[must_use]
     pub fn n_steps(&self) -> u64 {
         self.steps_total
             .max(u64::try_from(self.steps.len()).unwrap_or(u64::MAX))
     }
 
-    /// The steps for a reader who has room for so many, in order: those that are stuck and who took what they wait for, be
-    /// they more, and of the others the last ones; quiet ones only where there is room.
+    /// Returns the rows of a table of about `max` steps, in order. Stuck steps and the acquisitions
+    /// that they wait for are always included, even beyond `max`. The last steps fill the remaining
+    /// room, with unexplored steps last in priority.
     #[must_use]
     pub fn told(&self, max: usize) -> Vec<Told<'_>> {
         let shown = self.chosen(max);
@@ -104,7 +107,7 @@ impl Failure {
         told
     }
 
-    /// Drops the steps that nobody is told in the results themselves. Whether there were any.
+    /// Drops the steps beyond the number that the results keep. Returns `true` if any were dropped.
     pub fn shorten(&mut self) -> bool {
         if self.steps.len() <= KEPT_MAX {
             return false;
@@ -126,7 +129,8 @@ impl Failure {
         chosen
     }
 
-    /// The steps that are stuck, and the last step by which each holder took what they wait for.
+    /// Returns the indices of the stuck steps, and of each holder's last acquisition of an object
+    /// that they wait for.
     fn needed(&self) -> BTreeSet<usize> {
         let stuck = self
             .steps
@@ -145,6 +149,7 @@ impl Failure {
             .collect();
         wanted.sort_unstable();
         wanted.dedup();
+
         for (idx, step) in self.steps.iter().enumerate().rev() {
             if wanted.is_empty() {
                 break;
@@ -175,7 +180,8 @@ mod tests {
         }
     }
 
-    /// Step 1 is quiet and takes what step 5 waits for to the end; 2 and 3 are quiet.
+    /// Returns a failure in which step 5 is stuck on a lock that step 1 acquired. Steps 1 to 3 ran
+    /// without exploration.
     fn failure() -> Failure {
         let held = HolderAt {
             task: "t1".to_owned(),

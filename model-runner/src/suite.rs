@@ -1,4 +1,4 @@
-//! Suites: what is built, how, and which of its tests are models.
+//! Suites: the test binaries to build, their build options, and which of their tests are models.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -7,48 +7,49 @@ use cargo_metadata::{Metadata, MetadataCommand, Package, TargetKind};
 
 use crate::overlay::OverlaidFrom;
 
-/// Features by which a package says that its tests are models.
+/// The features with which a package marks its tests as models.
 pub(crate) const MODEL_FEATURES: [&str; 2] = ["model-shuttle", "model-loom"];
 /// The library that models are written with.
 const MODEL_LIBRARY: &str = "interlock-models";
 
-/// What a test has to be to count as a model.
+/// The kind of test that counts as a model.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ModelKind {
-    /// Its path ends in `::interlock_model`: it speaks the protocol.
+    /// A test whose path ends in `::interlock_model`. It implements the protocol.
     #[default]
     Interlock,
-    /// Any test: a model of another library, which says pass or fail and nothing else.
+    /// Any test, treated as a model of another library. It reports only pass or fail.
     OwnTest,
-    /// Any test of an overlaid crate: it speaks the protocol where the overlay could wrap it.
+    /// Any test of an overlaid crate. It implements the protocol if the overlay could wrap it.
     Overlaid,
 }
 
-/// Test binaries of one package, built in one way.
+/// The test binaries of one package, built with one configuration.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Suite {
     /// The package's name.
     pub package: String,
-    /// Features to turn on.
+    /// The features to enable.
     pub features: Vec<String>,
-    /// Whether the default features are off.
+    /// `true` if the default features are disabled.
     pub no_default_features: bool,
-    /// Cfgs to turn on, for every crate that is built.
+    /// The cfgs to enable for every crate in the build.
     pub cfgs: Vec<String>,
-    /// Test targets; with `lib` unset and none of these, every test target and the library.
+    /// The test targets. If this is empty and `lib` is unset, all test targets and the library are
+    /// built.
     pub tests: Vec<String>,
-    /// The unit tests of the library.
+    /// `true` if the library's unit tests are built.
     pub lib: bool,
-    /// Which of its tests are models.
+    /// The kind of test that counts as a model in this suite.
     pub kind: ModelKind,
-    /// Whether the package says so itself, by the features that its test targets need.
+    /// `true` if the suite was derived from the features that the package's test targets require.
     pub is_derived: bool,
-    /// Of an overlaid package: what it is laid over.
+    /// For an overlaid package, the original that it was made from.
     pub overlaid: Option<OverlaidFrom>,
 }
 
 impl Suite {
-    /// How it is built, where that is more than plainly.
+    /// Returns the suite's features and cfgs as text, which is empty for a default build.
     #[must_use]
     pub fn label(&self) -> String {
         let cfgs = self.cfgs.iter().map(|cfg| format!("--cfg {cfg}"));
@@ -60,34 +61,36 @@ impl Suite {
             .join(" ")
     }
 
-    /// Whether a binary of it with so many tests and no model is an error. Someone who names a target has said that models
-    /// are there. A target that only needs a model feature may have other tests; without any it has lost its models.
+    /// Returns `true` if it is an error for this binary to have `n_tests` tests and no model. A
+    /// target that the user named must contain models. A target that only requires a model feature
+    /// may contain other tests instead, but must not be empty.
     pub(crate) fn expects(&self, binary: &str, n_tests: usize) -> bool {
         self.tests.iter().any(|test| test == binary) && (n_tests == 0 || !self.is_derived)
     }
 }
 
-/// Which suites are asked for on the command line.
+/// The suites requested on the command line.
 #[derive(Clone, Debug, Default)]
 pub struct SuiteRequest {
-    /// Packages; none means all of the workspace.
+    /// The packages to build. Empty means the whole workspace.
     pub packages: Vec<String>,
-    /// How to build, and what; any of it replaces what the packages say of themselves.
+    /// Explicit targets and build options. Setting any of them overrides the suites that the
+    /// packages declare.
     pub explicit: Suite,
 }
 
-/// A failure to find out what there is to build.
+/// An error while determining what to build.
 #[derive(Debug, thiserror::Error)]
 pub enum SuiteError {
-    /// Cargo does not answer.
+    /// `cargo metadata` failed.
     #[error("failed to read the workspace: {0}")]
     Metadata(#[from] cargo_metadata::Error),
-    /// A name that no package has.
+    /// No package has the given name.
     #[error("no package is called `{name}`")]
     NoPackage {
-        /// The name.
+        /// The requested name.
         name: String,
-        /// Those that there are.
+        /// The names of the existing packages.
         known: Vec<String>,
     },
 }
@@ -95,21 +98,22 @@ pub enum SuiteError {
 /// A workspace, as cargo describes it.
 #[derive(Clone, Debug)]
 pub struct ModelWorkspace {
-    /// Its folder.
+    /// The workspace's root directory.
     pub root: PathBuf,
-    /// The folder that everything of ours is built in.
+    /// The target directory for all model builds.
     pub target: PathBuf,
     pub(crate) packages: Vec<Package>,
-    /// The packages that an overlay has, with what they are laid over.
+    /// For an overlay, its packages, each with the original that it was made from.
     pub(crate) overlaid: BTreeMap<String, OverlaidFrom>,
     name: String,
 }
 
 impl ModelWorkspace {
-    /// Asks cargo. Unlike an analysis, this obeys the target's toolchain: its tests are about to be run.
+    /// Loads the workspace with `cargo metadata`. Unlike an analysis, this respects the target's
+    /// toolchain file, because its tests are about to be run.
     ///
     /// # Errors
-    /// Where cargo cannot read the manifest.
+    /// Cargo cannot read the manifest.
     pub fn load(manifest: Option<&Path>) -> Result<ModelWorkspace, SuiteError> {
         let mut command = MetadataCommand::new();
         if let Some(manifest) = manifest {
@@ -130,7 +134,8 @@ impl ModelWorkspace {
         })
     }
 
-    /// The workspace of an overlay, which is called what it is laid over, and builds beside what that has built.
+    /// Loads the workspace of an overlay. It takes the name of the original workspace, and builds
+    /// under the original's target directory.
     pub(crate) fn overlaid(
         root: &Path,
         over: &Metadata,
@@ -155,13 +160,13 @@ impl ModelWorkspace {
         })
     }
 
-    /// Its name: that of its folder.
+    /// Returns the workspace's name, which is that of its directory.
     #[must_use]
     pub fn name(&self) -> String {
         self.name.clone()
     }
 
-    /// The package of a name.
+    /// Returns the package with this name.
     pub(crate) fn package(&self, name: &str) -> Result<&Package, SuiteError> {
         let known = || {
             self.packages
@@ -180,10 +185,11 @@ impl ModelWorkspace {
     }
 }
 
-/// The suites to build: those that are asked for, or those that the packages and the configuration name.
+/// Returns the suites to build: the requested ones, or else those that the packages and the
+/// configuration declare.
 ///
 /// # Errors
-/// Where a package does not exist.
+/// A package does not exist.
 pub fn suites(
     workspace: &ModelWorkspace,
     request: &SuiteRequest,
@@ -196,6 +202,7 @@ pub fn suites(
     {
         workspace.package(name)?;
     }
+
     let is_asked = |name: &str| {
         request.packages.is_empty() || request.packages.iter().any(|asked| asked == name)
     };
@@ -213,6 +220,7 @@ pub fn suites(
             .filter(|suite| has_targets(workspace, suite))
             .collect());
     }
+
     let mut suites: Vec<Suite> = packages.flat_map(own_suites).collect();
     suites.extend(
         configured
@@ -223,7 +231,8 @@ pub fn suites(
     Ok(suites)
 }
 
-/// Whether a package has what a suite names: of several packages, only those are meant that do.
+/// Returns `true` if the package has the targets that a suite names. When several packages are
+/// selected, only those are built.
 pub(crate) fn has_targets(workspace: &ModelWorkspace, suite: &Suite) -> bool {
     let Ok(package) = workspace.package(&suite.package) else {
         return false;
@@ -254,7 +263,8 @@ fn is_library(kinds: &[TargetKind]) -> bool {
     })
 }
 
-/// What a package says of itself: test targets that need a model feature, or else a dependency on the library.
+/// Returns the suites that a package declares: test targets that require a model feature, or else
+/// all tests if it depends on the model library.
 fn own_suites(package: &Package) -> Vec<Suite> {
     let by_feature = MODEL_FEATURES.into_iter().filter_map(|feature| {
         let needs = |features: &[String]| features.iter().any(|needed| needed == feature);
@@ -277,6 +287,7 @@ fn own_suites(package: &Package) -> Vec<Suite> {
         })
     });
     let by_feature: Vec<Suite> = by_feature.collect();
+
     let uses_library = package
         .dependencies
         .iter()

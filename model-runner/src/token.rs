@@ -1,22 +1,23 @@
-//! Replay tokens: `NAME=TOKEN`, or `NAME+BUG=TOKEN` of a twin. What stands after the sign is the model's own. A token of
-//! `interlock-models` names its model and twin itself, and is taken without that, as `cargo test` prints it.
+//! Replay tokens: `NAME=TOKEN`, or `NAME+BUG=TOKEN` for a twin. The part after `=` is defined by
+//! the model. A replay token of `interlock-models` names its model and twin itself, so it is also
+//! accepted without the prefix, as `cargo test` prints it.
 
-/// How a token of `interlock-models` begins: `im1:<engine>:<model>:<twin>:..`.
+/// The start of a replay token of `interlock-models`: `im1:<engine>:<model>:<twin>:..`.
 const OWN_FORM: &str = "im1:";
 
-/// A replay token, taken apart.
+/// A parsed replay token.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReplayToken {
-    /// The model.
+    /// The model's name.
     pub name: String,
-    /// The bug that was put back, in a twin.
+    /// The enabled bug, for a twin.
     pub bug: Option<String>,
     /// The schedule, as the model's library encodes it.
     pub token: String,
 }
 
 impl ReplayToken {
-    /// Takes a token apart; nothing where it is none.
+    /// Parses a replay token. Returns `None` if the text is not one.
     #[must_use]
     pub fn parse(text: &str) -> Option<ReplayToken> {
         if let Some(fields) = text.trim().strip_prefix(OWN_FORM) {
@@ -31,6 +32,7 @@ impl ReplayToken {
                 token: text.trim().to_owned(),
             });
         }
+
         let (place, token) = text.trim().split_once('=')?;
         let (name, bug) = match place.split_once('+') {
             Some((name, bug)) => (name, Some(bug.to_owned())),

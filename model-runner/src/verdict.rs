@@ -1,9 +1,9 @@
-//! What became of a model, and of a twin: verdicts and their words.
+//! The verdicts of models and the judgements of twins, with their display text.
 
 use crate::bound::{Bound, Counted};
 use crate::protocol::{Failure, SearchPlan, Twin};
 
-/// What became of one model.
+/// The outcome of running one model.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Verdict {
     /// Every schedule was run.
@@ -12,43 +12,44 @@ pub enum Verdict {
     CompleteUpTo {
         /// The bound.
         bound: Bound,
-        /// How often a task may be passed over by those that yield, where the search met that limit.
+        /// The fairness limit, if the search reached it: the number of times that yielding tasks
+        /// may skip another task.
         passed_over: Option<u32>,
     },
-    /// So many schedules were run.
+    /// This many sampled schedules were run.
     Sampled(u64),
-    /// A test of another library passed. How much it explored is its own affair.
+    /// A test of another library passed. The runner does not know how much it explored.
     Passed,
-    /// It ended before it had done what it was asked.
+    /// The search stopped before it had done what was requested.
     CutOff {
-        /// What ended it.
+        /// The limit that stopped the search.
         reason: String,
-        /// The last bound that was searched to its end.
+        /// The highest completed bound.
         done: Option<Bound>,
     },
-    /// An execution broke the property.
+    /// An execution violated the property.
     Failed,
-    /// The process died, or ended without a verdict.
+    /// The process crashed, or exited without a verdict.
     Crashed(String),
-    /// The process had to be stopped because nothing came from it.
+    /// The process was killed because it showed no sign of life.
     Hung(String),
-    /// The process took more memory than it may.
+    /// The process exceeded its memory limit.
     OutOfMemory(String),
     /// The same schedule did not give the same execution twice.
     NotDeterministic(String),
-    /// It ended well, but nothing was explored.
+    /// The process succeeded, but explored nothing.
     NothingExplored(String),
-    /// It was listed only.
+    /// The model was only listed.
     #[default]
     NotRun,
-    /// It would not do what it was asked, such as to replay a token of another source.
+    /// The model refused the request, for example a replay token from a different source.
     Refused(String),
-    /// It said something that is not understood.
+    /// The model's output was not understood.
     Unknown(String),
 }
 
 impl Verdict {
-    /// The word of JSON lines.
+    /// Returns the name used in JSON lines.
     #[must_use]
     pub fn kind(&self) -> &'static str {
         match self {
@@ -76,7 +77,7 @@ impl Verdict {
         }
     }
 
-    /// Why it came to this, where that is known.
+    /// Returns the cause of this verdict, if known.
     #[must_use]
     pub fn cause(&self) -> Option<&str> {
         let cause = match self {
@@ -92,23 +93,24 @@ impl Verdict {
         Some(cause.as_str()).filter(|cause| !cause.is_empty())
     }
 
-    /// Whether it says that the property is broken.
+    /// Returns `true` if the verdict means that the property is violated.
     #[must_use]
     pub fn is_failure(&self) -> bool {
         matches!(self, Verdict::Failed | Verdict::Crashed(_))
     }
 
-    /// Whether it answers what was asked.
+    /// Returns `true` if the verdict satisfies the requested search.
     #[must_use]
     pub fn answers(&self, search: &SearchPlan, n_shards: u32) -> bool {
         match (self, search) {
             (Verdict::Complete | Verdict::Passed, _) => true,
-            // A shard may get nothing of a small search; that not all of them did is seen when they are joined.
+            // A shard may get no part of a small search. The merge checks that not all shards were
+            // empty.
             (Verdict::NothingExplored(_), _) => n_shards > 1,
             (Verdict::CompleteUpTo { bound: done, .. }, _) => search.bound().is_some_and(|asked| {
                 done.counted() == asked.counted() && done.number() >= asked.number()
             }),
-            // How many are a shard's share is its own affair; that all of them are enough is seen when they are joined.
+            // Each shard runs only its share of the schedules. The merge checks the total.
             (Verdict::Sampled(done), SearchPlan::Portfolio { schedules }) => {
                 n_shards > 1 || done >= schedules
             }
@@ -116,7 +118,7 @@ impl Verdict {
         }
     }
 
-    /// Whether it claims that something was explored to its end.
+    /// Returns `true` if the verdict claims that a search or a sample ran to completion.
     pub(crate) fn answers_something(&self) -> bool {
         matches!(
             self,
@@ -124,7 +126,8 @@ impl Verdict {
         )
     }
 
-    /// How grave it is, the gravest last: of several parts of a model the gravest counts.
+    /// Returns the severity of the verdict; higher is worse. The most severe verdict of a model's
+    /// shards wins.
     pub(crate) fn gravity(&self) -> u8 {
         match self {
             Verdict::Complete => 0,
@@ -143,7 +146,7 @@ impl Verdict {
     }
 }
 
-/// The words shown to people. Each says how much was explored; none is "exhaustive".
+/// The text shown to users. It always says how much was explored, and never claims "exhaustive".
 impl std::fmt::Display for Verdict {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
@@ -178,30 +181,30 @@ impl std::fmt::Display for Verdict {
     }
 }
 
-/// What a twin shows: the bug is put back, so it must fail.
+/// The result of a twin, which must fail because its bug is put back.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Judgement {
-    /// It failed with its symptom, within its bound.
+    /// The twin failed with its symptom, within its bound.
     Caught,
-    /// It failed with its symptom, and later than stated.
+    /// The twin failed with its symptom, but beyond its stated bound.
     Late {
-        /// Preemptions or delays of the failing schedule; of a sampled model, its number.
+        /// The preemptions or delays of the failing schedule, or its number for a sampled model.
         found: u64,
-        /// The bound that is stated.
+        /// The stated bound.
         within: u32,
-        /// What both count.
+        /// The unit of `found` and `within`.
         counted: Counted,
     },
-    /// It failed, with another message.
+    /// The twin failed with a different message.
     OtherSymptom,
-    /// It was searched as asked, and did not fail.
+    /// The search completed as requested, and the twin did not fail.
     Missed,
-    /// It neither failed nor was it searched to the end.
+    /// The twin did not fail, but its search did not complete.
     Undecided,
 }
 
 impl Judgement {
-    /// What a twin's verdict and failure show.
+    /// Judges a twin from its verdict and failure.
     pub(crate) fn of(
         twin: &Twin,
         search: &SearchPlan,
@@ -219,7 +222,8 @@ impl Judgement {
             Verdict::Failed | Verdict::Crashed(_) => {}
             _ => return Some(Judgement::Undecided),
         }
-        // A model that fails by a deadlock may abort while it unwinds: its first panic is what counts.
+
+        // A deadlocked model may abort while unwinding, so its first panic is what counts.
         let message = failure
             .map(|failure| failure.message.as_str())
             .or(verdict.cause())
@@ -227,6 +231,7 @@ impl Judgement {
         if !message.contains(&twin.symptom) {
             return Some(Judgement::OtherSymptom);
         }
+
         let counted = search.counted();
         let found = failure.and_then(|failure| failure.counted_in(counted));
         match (found, twin.found_within) {
@@ -239,7 +244,7 @@ impl Judgement {
         }
     }
 
-    /// The word of JSON lines.
+    /// Returns the name used in JSON lines.
     #[must_use]
     pub fn word(&self) -> &'static str {
         match self {
@@ -406,6 +411,7 @@ mod tests {
             bound: Bound::Delays(3),
             passed_over: None,
         };
+
         assert!(
             delays.answers(&SearchPlan::Delays { delays: 3 }, 1) && !delays.answers(&bounded, 1)
         );
@@ -413,6 +419,7 @@ mod tests {
         assert!(up_to(3).answers(&bounded, 1));
         assert!(!up_to(2).answers(&bounded, 1));
         assert!(!Verdict::Sampled(9000).answers(&bounded, 1));
+
         let unbounded = SearchPlan::Loom { preemptions: None };
         assert!(Verdict::Complete.answers(&unbounded, 1) && !up_to(3).answers(&unbounded, 1));
         let portfolio = SearchPlan::Portfolio { schedules: 10 };
@@ -441,6 +448,7 @@ mod tests {
             up_to(Some(9)),
             "complete up to 1 preemption and 9 passes by yields"
         );
+
         let reason = "budget".to_owned();
         let cut = Verdict::CutOff {
             reason,

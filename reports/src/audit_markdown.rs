@@ -1,4 +1,5 @@
-//! An audit as Markdown: each claim with its issue, its implementation, its verification and its status.
+//! Renders an audit as Markdown: each claim with its issue, implementation, verification and
+//! status.
 
 mod claim;
 mod control;
@@ -14,23 +15,24 @@ use crate::coverage_text::counted;
 use crate::markdown_text::{code, prose};
 use link::Links;
 
-/// Version of the document's layout: it grows when a field moves or goes.
+/// The version of the document's layout. It is incremented when a field is moved or removed.
 const SCHEMA: u32 = 1;
 
-/// Where and how an audit was made: nothing that its data say, and nothing that a renderer may look up.
+/// The circumstances of an audit run: facts that are not in the audit's data and that a renderer
+/// may not look up itself.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Provenance<'a> {
-    /// The day, as it is to be printed.
+    /// The date, already formatted.
     pub date: Option<&'a str>,
     /// The commit of the tree that was read.
     pub commit: Option<&'a str>,
     /// The command line.
     pub command: &'a str,
-    /// What stands before a path of the target in a link; without it, the target as the manifest names it.
+    /// The prefix of links to the target's files. Defaults to the target as the manifest names it.
     pub source_base: Option<&'a str>,
 }
 
-/// The audit as Markdown.
+/// Renders the audit as Markdown.
 #[must_use]
 pub fn audit_markdown(audit: &Audit, provenance: Provenance<'_>) -> String {
     let links = Links::of(&audit.target.target, provenance.source_base);
@@ -89,6 +91,7 @@ fn push_header(text: &mut String, audit: &Audit, provenance: Provenance<'_>) {
         ),
         ("Command", code(provenance.command)),
     ];
+
     for (name, value) in fields {
         text.push_str(&format!("- **{name}**: {value}\n"));
     }
@@ -145,7 +148,8 @@ fn target(info: &TargetInfo) -> String {
     }
 }
 
-/// Prose on one line: a line break of the manifest starts no list and no heading.
+/// Formats prose on one line, so that a line break in the manifest cannot start a list or a
+/// heading.
 fn flat(text: &str) -> String {
     prose(&text.split_whitespace().collect::<Vec<_>>().join(" "))
 }

@@ -1,9 +1,10 @@
-//! Short names of lock classes, for drawings.
+//! Short names of lock classes, for graph output.
 
 use interlock_lockgraph::LockGraph;
 use interlock_source::LockClass;
 
-/// A name for each node: short where that is unique in the graph, else the full path.
+/// Returns a name for each node: the short name if it is unique in the graph, otherwise the full
+/// path.
 pub(crate) fn node_names(graph: &LockGraph) -> Vec<String> {
     let short: Vec<_> = graph
         .nodes
@@ -16,6 +17,7 @@ pub(crate) fn node_names(graph: &LockGraph) -> Vec<String> {
         let first = sorted.partition_point(|other| *other < name);
         sorted.get(first + 1).is_none_or(|next| *next != name)
     };
+
     graph
         .nodes
         .iter()
@@ -30,7 +32,7 @@ pub(crate) fn node_names(graph: &LockGraph) -> Vec<String> {
         .collect()
 }
 
-/// The declaration without the modules around it.
+/// Returns the name of the declaration without its module path.
 fn short_name(class: &LockClass) -> String {
     match class {
         LockClass::Field { owner, field } => format!("{}::{field}", last_segment(owner)),

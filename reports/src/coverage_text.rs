@@ -1,12 +1,12 @@
-//! What was and was not seen, as sentences: shared by the documents that people read.
+//! Sentences that describe what was and was not analysed, shared by the human-readable formats.
 
 use interlock_lints::{Finding, Level, Report};
 use interlock_source::Coverage;
 
-/// The levels that are shown, loudest first.
+/// The levels that are shown, most severe first.
 pub(crate) const LEVELS: [Level; 3] = [Level::Deny, Level::Warn, Level::Note];
 
-/// The result in one sentence: "nothing found" differs from "nothing looked at".
+/// Returns the result in one sentence, which distinguishes "nothing found" from "nothing analysed".
 pub(crate) fn verdict(report: &Report) -> String {
     let coverage = &report.coverage;
     if coverage.n_files == 0 {
@@ -26,7 +26,7 @@ pub(crate) fn verdict(report: &Report) -> String {
     format!("{findings}: {}{suppressed}", levels.join(", "))
 }
 
-/// How many findings have the level.
+/// Returns the number of findings at `level`.
 pub(crate) fn n_at(findings: &[Finding], level: Level) -> usize {
     findings
         .iter()
@@ -41,7 +41,7 @@ fn suppressed(report: &Report) -> String {
     }
 }
 
-/// What was seen, then every gap: one sentence each.
+/// Returns one sentence for each coverage count, then one for each gap.
 pub(crate) fn coverage_lines(coverage: &Coverage) -> Vec<String> {
     let mut lines = vec![read(coverage), receivers(coverage), calls(coverage)];
     lines.extend(unread(coverage));
@@ -74,10 +74,10 @@ fn calls(coverage: &Coverage) -> String {
     format!("calls: {resolved} resolved, {unknown} with an unknown target")
 }
 
-/// What is off as cargo would build it can be turned on.
+/// The label for items that a false cfg disables, with the options that enable them.
 const ITEMS_BEHIND_CFG: &str = "items behind a false cfg (see --features, --cfg)";
 
-/// The counts of what was left out; `None` where nothing was.
+/// Returns the counts of the code that was skipped, or `None` if nothing was.
 fn unread(coverage: &Coverage) -> Option<String> {
     let counts = [
         (coverage.n_macros_unread, "macro call", "macro calls"),
@@ -103,6 +103,7 @@ fn unread(coverage: &Coverage) -> Option<String> {
             "parts that do not parse",
         ),
     ];
+
     let named = counts.iter().filter(|(n, ..)| *n > 0);
     let named: Vec<_> = named
         .map(|(n, one, many)| counted_as(*n, one, many))
@@ -110,7 +111,7 @@ fn unread(coverage: &Coverage) -> Option<String> {
     (!named.is_empty()).then(|| format!("left out: {}", named.join(", ")))
 }
 
-/// `1 file`, `2 files`.
+/// Formats a count with its noun: `1 file`, `2 files`.
 pub(crate) fn counted(n: usize, noun: &str) -> String {
     counted_as(n, noun, &format!("{noun}s"))
 }

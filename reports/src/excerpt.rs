@@ -1,7 +1,7 @@
-//! A labelled piece of one source file, as the diagnostic that the terminal renderer draws.
+//! A labelled excerpt of one source file, as a diagnostic for the terminal renderer.
 //!
-//! It reads lines and columns itself: columns count Unicode scalar values as everywhere else, and
-//! two places far apart in a long file stay two excerpts.
+//! This module computes lines and columns itself, so that columns count Unicode scalar values as
+//! they do elsewhere, and two distant locations in a long file stay separate excerpts.
 
 use std::error::Error;
 use std::fmt;
@@ -14,21 +14,22 @@ use miette::{
 
 use crate::place::byte_range;
 
-/// Longest range that is drawn whole; of a longer one only the first line is.
+/// The maximum number of lines in a range that is drawn in full. Only the first line of a longer
+/// range is drawn.
 const N_LINES_MAX: u32 = 8;
 
-/// A labelled piece of one source file.
+/// A labelled excerpt of one source file.
 #[derive(Debug)]
 pub(crate) struct Excerpt<'a> {
-    /// Line above the message, such as `deny[reentrant-lock]`.
+    /// The line above the message, such as `deny[reentrant-lock]`.
     pub(crate) code: Option<String>,
-    /// What the excerpt shows.
+    /// The message that heads the excerpt.
     pub(crate) message: String,
-    /// Sets colour and sign.
+    /// The severity, which selects the colour and the icon.
     pub(crate) severity: Severity,
     /// The file.
     pub(crate) listing: Listing<'a>,
-    /// The labelled places.
+    /// The labelled source ranges.
     pub(crate) labels: Vec<LabeledSpan>,
 }
 
@@ -63,19 +64,19 @@ impl Diagnostic for Excerpt<'_> {
 /// The path and text of a file.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Listing<'a> {
-    /// Relative to the workspace root.
+    /// The path, relative to the workspace root.
     pub(crate) path: &'a str,
-    /// The whole text.
+    /// The full text of the file.
     pub(crate) text: &'a str,
 }
 
 impl Listing<'_> {
-    /// A label under a range of the file.
+    /// Creates a label for a range of the file.
     pub(crate) fn label(&self, range: TextRange, text: String) -> LabeledSpan {
         LabeledSpan::new_with_span(Some(text), self.drawn(range))
     }
 
-    /// The label whose place heads the excerpt.
+    /// Creates the primary label, whose location appears in the excerpt's header.
     pub(crate) fn primary_label(&self, range: TextRange, text: String) -> LabeledSpan {
         LabeledSpan::new_primary_with_span(Some(text), self.drawn(range))
     }
@@ -109,7 +110,7 @@ impl Listing<'_> {
     }
 }
 
-/// The range, or its first line where it is long.
+/// Returns the range, or only its first line if it is long.
 fn shortened(range: TextRange) -> TextRange {
     if range.end.line - range.start.line.min(range.end.line) < N_LINES_MAX {
         return range;
@@ -135,7 +136,9 @@ impl SourceCode for Listing<'_> {
         if !self.text.is_char_boundary(span.offset()) || last > self.text.len() {
             return Err(MietteError::OutOfBounds);
         }
-        // Without context the contents start at the span: their column is then that of the label.
+
+        // Without context lines, the contents start at the span, so their column is the label's
+        // column.
         let start = match context_lines_before {
             0 => span.offset(),
             n_lines => self.start_with_context(span.offset(), n_lines),
@@ -144,6 +147,7 @@ impl SourceCode for Listing<'_> {
         let data = &self.text[start..end];
         let line = self.text[..start].matches('\n').count();
         let column = self.text[self.line_start(start)..start].chars().count();
+
         Ok(Box::new(MietteSpanContents::new_named(
             self.path.to_owned(),
             data.as_bytes(),

@@ -10,10 +10,11 @@ use crate::place::{Files, located};
 use crate::story::plain_story;
 use crate::visible::visible_line;
 
-/// GitHub drops the annotations of one kind that a step has beyond so many, without a word.
+/// The maximum number of annotations of one kind per workflow step. GitHub silently drops any more.
 const N_OF_KIND_MAX: usize = 10;
 
-/// The loudest findings first. Where a level has too many, its last annotation lists the others.
+/// Renders findings as annotations, most severe first. If a level has too many, its last annotation
+/// lists the rest.
 #[must_use]
 pub fn github(report: &Report, files: &dyn Files) -> String {
     let mut text = String::new();
@@ -41,10 +42,12 @@ pub fn github(report: &Report, files: &dyn Files) -> String {
             );
         }
     }
+
     text + &verdict(report) + "\n"
 }
 
-/// An error for each model that is not fine, at the last step of its failure.
+/// Renders an error annotation for each model with an unexpected result, at the last step of its
+/// failure.
 #[must_use]
 pub fn model_github(report: &ModelReport) -> String {
     let mut text = String::new();
@@ -67,6 +70,7 @@ pub fn model_github(report: &ModelReport) -> String {
             property(&full_name(run))
         );
     }
+
     let problems = report
         .problems
         .iter()
@@ -82,7 +86,7 @@ fn annotation(kind: &str, finding: &Finding, files: &dyn Files) -> String {
         span.range.start,
         span.range.end,
     );
-    // GitHub takes columns only within one line.
+    // GitHub accepts columns only for a single-line range.
     let columns = if start.line == end.line {
         format!(",col={},endColumn={}", start.column, end.column)
     } else {

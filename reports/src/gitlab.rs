@@ -7,7 +7,7 @@ use crate::place::Files;
 use crate::story::short;
 use crate::visible::json_text;
 
-/// The report as one JSON array.
+/// Renders the report as one JSON array.
 #[must_use]
 pub fn gitlab(report: &Report, files: &dyn Files) -> String {
     json_text(&format!(

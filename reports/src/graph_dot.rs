@@ -8,7 +8,8 @@ use crate::coverage_text::counted;
 use crate::place::{Files, located};
 use crate::visible::visible_line;
 
-/// The graph as DOT. `cycles` are those of this graph; what they contain is red.
+/// Renders the graph as DOT. `cycles` must belong to this graph; their nodes and edges are drawn in
+/// red.
 #[must_use]
 pub fn graph_dot(graph: &LockGraph, cycles: &[Cycle], files: &dyn Files) -> String {
     let in_cycle = edges_in_cycles(graph, cycles);
@@ -31,7 +32,7 @@ pub fn graph_dot(graph: &LockGraph, cycles: &[Cycle], files: &dyn Files) -> Stri
     text + "}\n"
 }
 
-/// For each edge whether a cycle contains it.
+/// Returns a flag for each edge: `true` if the edge is part of a cycle.
 fn edges_in_cycles(graph: &LockGraph, cycles: &[Cycle]) -> Vec<bool> {
     let mut in_cycle = vec![false; graph.edges.len()];
     for edge_idx in cycles.iter().flat_map(|cycle| &cycle.edges) {
@@ -96,7 +97,7 @@ fn edge_tooltip(edge: &Edge, files: &dyn Files) -> String {
     )
 }
 
-/// Whether the guard is held on every path, and the acquisition rests on no assumption.
+/// Returns `true` if the guard is held on every path and the acquisition depends on no assumption.
 fn is_certain(edge: &Edge) -> bool {
     edge.held.must && edge.acquired.assumed.is_none()
 }

@@ -2,15 +2,15 @@
 //!
 //! `schema`, `version` (of the tool), `workspace`, and three lists:
 //! - `nodes`: `id`, `class`, `name` (short), `family`, `lock_type`, `acquisitions`;
-//! - `edges`: `id`, `from` and `to` (ids of nodes), `item`, `places`, `in_cycle`, `gates`
-//!   (classes of other locks that are exclusively held there on every path), `held` and
-//!   `acquired` (each `place`, `mode`, `operation`, `wait`; `held` also `must` and, where a
-//!   variable owns the guard, `variable`; `acquired` also `item` and `assumed`), and the call
-//!   chains `held_chain` and `chain`, outermost call first, each call `place`, `item`, `callee`;
+//! - `edges`: `id`, `from` and `to` (ids of nodes), `item`, `places`, `in_cycle`, `gates` (classes
+//!   of other locks that are exclusively held there on every path), `held` and `acquired` (each
+//!   `place`, `mode`, `operation`, `wait`; `held` also `must` and, where a variable owns the guard,
+//!   `variable`; `acquired` also `item` and `assumed`), and the call chains `held_chain` and
+//!   `chain`, outermost call first, each call `place`, `item`, `callee`;
 //! - `cycles`: `edges` (ids in order) and `classes` (the class held before each of them).
 //!
-//! A `place` is spelled as in the JSON lines of a report. Within a schema number fields are only
-//! added.
+//! A `place` has the same format as in the JSON lines of a report. Within a schema version, fields
+//! are only added.
 
 use interlock_lockgraph::{Cycle, Edge, LockGraph};
 use interlock_source::{Acquisition, ChainStep, LockFamily, Mode, Wait};
@@ -97,7 +97,7 @@ struct CycleObject<'a> {
     classes: Vec<String>,
 }
 
-/// The graph as JSON. `cycles` are those of this graph.
+/// Renders the graph as JSON. `cycles` must belong to this graph.
 #[must_use]
 pub fn graph_json(
     graph: &LockGraph,
@@ -144,6 +144,7 @@ fn edge_objects<'a>(
         .flat_map(|cycle| cycle.edges.clone())
         .collect();
     cyclic.sort_unstable();
+
     let edges = graph.edges.iter().enumerate();
     edges
         .map(|(id, edge)| EdgeObject {
@@ -244,7 +245,7 @@ mod tests {
     use crate::sample::{HEADING, Sample, check_document};
     use crate::sample_graph::{cycles, graph};
 
-    /// A change of an existing field needs a new schema number.
+    /// Changing an existing field requires a new schema version.
     #[test]
     fn the_schema_is_this() {
         let text = graph_json(&graph(), &cycles(), HEADING, &Sample);

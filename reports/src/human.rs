@@ -1,6 +1,6 @@
-//! Findings and coverage for the terminal: labelled source excerpts, then what was seen.
+//! Renders findings for the terminal as labelled source excerpts, followed by the coverage.
 //!
-//! Excerpts follow the steps of the argument, those of one function together.
+//! Excerpts follow the order of a finding's steps, with the steps of one function grouped together.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -15,19 +15,19 @@ use crate::place::{Files, located};
 use crate::story::{Numbered, Part, further, parts, short, short_path};
 use crate::visible::{visible, visible_line};
 
-/// Narrowest output that is still readable.
+/// The minimum output width that is still readable.
 const WIDTH_MIN: usize = 40;
 
-/// How the terminal wants its text.
+/// The formatting options for terminal output.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HumanStyle {
-    /// Whether ANSI colours are used.
+    /// `true` if ANSI colours are used.
     pub color: bool,
-    /// Column at which prose is wrapped; source lines are not.
+    /// The column at which prose is wrapped. Source lines are not wrapped.
     pub width: usize,
 }
 
-/// The report as text for a terminal, every finding in full.
+/// Renders the report for a terminal, with every finding in full.
 #[must_use]
 pub fn human(report: &Report, files: &dyn Files, style: HumanStyle) -> String {
     let mut text = String::new();
@@ -42,7 +42,7 @@ pub fn human(report: &Report, files: &dyn Files, style: HumanStyle) -> String {
     text
 }
 
-/// The files of one finding, with signs for their control characters.
+/// The files of one finding, with control characters replaced by visible symbols.
 struct VisibleFiles(BTreeMap<FileId, (String, String)>);
 
 impl VisibleFiles {
@@ -71,7 +71,7 @@ impl Files for VisibleFiles {
     }
 }
 
-/// One finding with its source.
+/// Appends one finding with its source excerpts.
 pub(crate) fn push_finding(
     text: &mut String,
     finding: &Finding,
@@ -84,6 +84,7 @@ pub(crate) fn push_finding(
         Some(Part::Steps(steps)) => steps.as_slice(),
         _ => &[],
     };
+
     push_excerpt(text, &headed(finding, first, files), style);
     for part in parts.iter().skip(1) {
         match part {
@@ -97,6 +98,7 @@ pub(crate) fn push_finding(
             }
         }
     }
+
     if let Some(further) = further(finding, files) {
         push_wrapped(text, "  also: ", &further, style);
     }
@@ -118,13 +120,15 @@ fn push_excerpt(text: &mut String, excerpt: &Excerpt<'_>, style: HumanStyle) {
         .expect("a listing yields every span, and writing to a string succeeds");
 }
 
-/// The first excerpt: the headline, and the first steps; of a finding without steps, its place.
+/// Builds the first excerpt: the headline and the first steps, or the finding's location if it has
+/// no steps.
 fn headed<'a>(finding: &Finding, steps: &[Numbered<'_>], files: &'a dyn Files) -> Excerpt<'a> {
     let primary = finding.primary.span;
     let file = steps
         .first()
         .map_or(primary.file, |(_, step)| step.place.span.file);
     let listing = listing(file, files);
+
     let mut labels = labels(finding, steps, listing);
     if file == primary.file && !finding.steps.iter().any(|step| step.place.span == primary) {
         let label = if steps.is_empty() {
@@ -134,6 +138,7 @@ fn headed<'a>(finding: &Finding, steps: &[Numbered<'_>], files: &'a dyn Files) -
         };
         labels.push(listing.primary_label(primary.range, label.to_owned()));
     }
+
     let code = Some(format!(
         "{}[{}] {}",
         finding.level,
@@ -195,7 +200,7 @@ fn severity(level: Level) -> Severity {
     }
 }
 
-/// The word, and the assumption that it rests on.
+/// Formats a certainty, with its assumption if it has one.
 fn certainty(certainty: &Certainty) -> String {
     match certainty {
         Certainty::Proven | Certainty::Derived => certainty.word().to_owned(),
@@ -203,7 +208,7 @@ fn certainty(certainty: &Certainty) -> String {
     }
 }
 
-/// Writes words after `label`, later lines indented to the same column.
+/// Appends `words` after `label`, wrapped so that continuation lines start at the same column.
 pub(crate) fn push_wrapped(text: &mut String, label: &str, words: &str, style: HumanStyle) {
     let width = style.width.max(WIDTH_MIN);
     let indent = label.chars().count();

@@ -1,4 +1,4 @@
-//! The report as JSON lines, schema 1: one object a line, told apart by `reason`.
+//! The report as JSON lines, schema 1: one object per line, distinguished by `reason`.
 //!
 //! | `reason` | once per | fields |
 //! | --- | --- | --- |
@@ -9,13 +9,14 @@
 //!
 //! `primary` and each of `steps` hold `file`, `line`, `column`, `end_line`, `end_column` and
 //! `item`; a step also has its `message`. `file` is relative to the workspace root. Lines and
-//! columns are 1-based, columns count Unicode scalar values, ends are exclusive.
-//! `unparsed` is a list of `file`, `line`, `reason`; `receivers` counts lock-like calls by what
-//! their receiver is (`lock`, `other`, `unknown`); `calls` are `resolved` or `unknown`;
-//! `unknown_causes` (of calls) and `unknown_receivers` (of lock-like calls) are lists of `cause`, `count`; the counts add
-//! up to `calls.unknown` and `receivers.unknown`.
+//! columns are 1-based, columns count Unicode scalar values, ends are exclusive. `unparsed` is a
+//! list of `file`, `line`, `reason`; `receivers` counts lock-like calls by what their receiver is
+//! (`lock`, `other`, `unknown`); `calls` are `resolved` or `unknown`; `unknown_causes` (of calls)
+//! and `unknown_receivers` (of lock-like calls) are lists of `cause`, `count`; the counts add up to
+//! `calls.unknown` and `receivers.unknown`.
 //!
-//! Within a schema number fields and reasons are only added: a reader ignores those it does not know.
+//! Within a schema version, fields and reasons are only added. A reader must ignore those that it
+//! does not know.
 
 use interlock_lints::{Certainty, Finding, Place, Report, Step};
 use interlock_source::{Cause, Coverage, Span};
@@ -131,7 +132,7 @@ struct CauseObject<'a> {
     count: usize,
 }
 
-/// The report as JSON lines.
+/// Renders the report as JSON lines.
 #[must_use]
 pub fn json(report: &Report, heading: Heading<'_>, files: &dyn Files) -> String {
     let Heading { version, workspace } = heading;
@@ -144,6 +145,7 @@ pub fn json(report: &Report, heading: Heading<'_>, files: &dyn Files) -> String 
             workspace,
         },
     );
+
     for finding in &report.findings {
         push_line(&mut text, &Line::Finding(finding_line(finding, files)));
     }
@@ -157,6 +159,7 @@ pub fn json(report: &Report, heading: Heading<'_>, files: &dyn Files) -> String 
             }),
         );
     }
+
     push_line(&mut text, &Line::Coverage(coverage_line(&report.coverage)));
     text
 }
@@ -204,7 +207,7 @@ fn place_object<'a>(place: &'a Place, files: &'a dyn Files) -> PlaceObject<'a> {
     }
 }
 
-/// The range as the schema spells it.
+/// Converts a span to its JSON form.
 pub(crate) fn span_object(span: Span, files: &dyn Files) -> SpanObject<'_> {
     SpanObject {
         file: files.path(span.file),
@@ -268,7 +271,7 @@ mod tests {
     use super::*;
     use crate::sample::{self, HEADING, Sample};
 
-    /// A change of an existing field needs a new schema number.
+    /// Changing an existing field requires a new schema version.
     #[test]
     fn the_schema_is_this() {
         let text = json(&sample::report(), HEADING, &Sample);

@@ -1,4 +1,4 @@
-//! Findings as JUnit XML: one case for each, and one for the analysis itself.
+//! Findings as JUnit XML: one test case per finding, and one for the analysis itself.
 
 use interlock_lints::{Finding, Level, Report};
 
@@ -8,7 +8,8 @@ use crate::model_junit::escaped;
 use crate::place::{Files, located};
 use crate::story::{plain_story, short};
 
-/// Findings from `fail_on` upwards are failures and the others skipped. A run that analysed nothing is an error.
+/// Renders the report as JUnit XML. Findings at or above `fail_on` are failures, and the others are
+/// skipped. A run that analysed nothing is an error.
 #[must_use]
 pub fn junit(report: &Report, heading: Heading<'_>, files: &dyn Files, fail_on: Level) -> String {
     let n_failures = report
@@ -24,6 +25,7 @@ pub fn junit(report: &Report, heading: Heading<'_>, files: &dyn Files, fail_on: 
         r#"name="{}" tests="{n_tests}" failures="{n_failures}" errors="{n_errors}""#,
         escaped(heading.workspace)
     );
+
     let mut text = format!("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites {counts}>\n");
     text += &format!(
         "  <testsuite {counts} skipped=\"{}\" time=\"0\">\n",
@@ -35,6 +37,7 @@ pub fn junit(report: &Report, heading: Heading<'_>, files: &dyn Files, fail_on: 
             .iter()
             .map(|finding| of_finding(finding, files, fail_on)),
     );
+
     let (verdict, coverage) = (
         escaped(&verdict(report)),
         escaped(&coverage_lines(&report.coverage).join("\n")),
@@ -60,7 +63,7 @@ fn of_finding(finding: &Finding, files: &dyn Files, fail_on: Level) -> String {
         ),
         false => format!(r#"<skipped message="{message}"/><system-out>{story}</system-out>"#),
     };
-    // A name with a line in it would be a new test after each edit.
+    // The name has no line number, because each edit would then make it a new test.
     case(
         finding.lint.id,
         &format!("{} {}", finding.primary.item, finding.fingerprint),

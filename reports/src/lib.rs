@@ -1,7 +1,8 @@
-//! Findings, graphs, verdicts and results of models as documents: data in, text out, one renderer a file.
+//! Renders findings, graphs, verdicts and model results as documents. Each renderer has its own
+//! file, takes data and returns text.
 //!
-//! Nothing here reads a disk, starts a process, parses Rust or decides anything: a document shows
-//! what it is given, in the order in which it is given, and the same input gives the same bytes.
+//! Nothing here reads a disk, starts a process, parses Rust or makes decisions. A document shows
+//! its input in the given order, and the same input always produces the same bytes.
 
 mod audit_markdown;
 mod class_name;
@@ -59,7 +60,7 @@ pub use stats_text::stats;
 pub use steps_table::steps_table;
 pub use visible::visible;
 
-/// What a document says about the run that it came from.
+/// The metadata of the run, shown in a document's header.
 #[derive(Clone, Copy, Debug)]
 pub struct Heading<'a> {
     /// Name of the analysed workspace.

@@ -11,10 +11,10 @@ use crate::markdown_text::{cell, code, listing, prose};
 use crate::place::{Files, excerpt_lines, located};
 use crate::story::{Numbered, Part, further, parts};
 
-/// Longest excerpt of one place.
+/// The maximum number of lines in the excerpt of one location.
 const N_LINES_MAX: usize = 8;
 
-/// The report as Markdown.
+/// Renders the report as Markdown.
 #[must_use]
 pub fn markdown(report: &Report, heading: Heading<'_>, files: &dyn Files) -> String {
     let mut text = format!("# Concurrency report of {}\n\n", code(heading.workspace));
@@ -50,7 +50,7 @@ fn push_summary(text: &mut String, report: &Report) {
     }
 }
 
-/// One row of the summary; the counts of a lint are split by level.
+/// One row of the summary. A lint has one row per level.
 struct Row {
     lint: &'static str,
     level: Level,
@@ -58,7 +58,7 @@ struct Row {
     n_suppressed: usize,
 }
 
-/// Loudest level first, then by lint.
+/// Returns the summary's rows, sorted by level (most severe first) and then by lint.
 fn summary(report: &Report) -> Vec<Row> {
     let standing = report.findings.iter().map(|finding| (key(finding), 1, 0));
     let suppressed = report
@@ -73,7 +73,7 @@ fn summary(report: &Report) -> Vec<Row> {
         .collect()
 }
 
-/// What a row is about.
+/// The level and lint that identify a row.
 type Key = (Reverse<Level>, &'static str);
 
 fn key(finding: &Finding) -> Key {

@@ -1,12 +1,13 @@
-//! Text made safe for Markdown: prose, code spans, table cells and fenced source.
+//! Escapes text for Markdown: prose, code spans, table cells and fenced source.
 
 use crate::visible::{visible, visible_line};
 
-/// Prose with code spans: outside of them nothing is read as HTML or emphasis.
+/// Escapes prose so that nothing outside its code spans is read as HTML or emphasis.
 pub(crate) fn prose(text: &str) -> String {
     let text = &visible_line(&text.replace(['\r', '\n'], " "));
     let pieces: Vec<_> = text.split('`').collect();
-    // An odd number of backticks, or a run of them, may open a span that nothing closes: then none of them is one.
+    // An odd number of backticks, or a run of them, may open a span that is never closed, so escape
+    // all of them.
     if pieces.len() % 2 == 0 || text.contains("``") {
         return escaped(text);
     }
@@ -36,12 +37,12 @@ fn escaped(text: &str) -> String {
     safe
 }
 
-/// Prose as one cell of a table.
+/// Escapes prose for use in a table cell.
 pub(crate) fn cell(text: &str) -> String {
     prose(text).replace('|', "\\|")
 }
 
-/// A code span, whatever it contains.
+/// Formats arbitrary text as a code span.
 pub(crate) fn code(text: &str) -> String {
     let text = &visible_line(text);
     let fence = "`".repeat(longest_backticks(text) + 1);
@@ -51,7 +52,7 @@ pub(crate) fn code(text: &str) -> String {
     }
 }
 
-/// Numbered source lines as a fenced block, each line of it indented by `indent` spaces.
+/// Formats numbered source lines as a fenced block, with each line indented by `indent` spaces.
 pub(crate) fn listing(lines: &[(u32, &str)], indent: usize) -> String {
     let longest = lines
         .iter()
@@ -70,7 +71,7 @@ pub(crate) fn listing(lines: &[(u32, &str)], indent: usize) -> String {
     text + &format!("{:indent$}{fence}\n", "")
 }
 
-/// Text as a fenced block of a language.
+/// Formats text as a fenced block in the given language.
 pub(crate) fn fenced(language: &str, text: &str) -> String {
     let fence = "`".repeat((longest_backticks(text) + 1).max(3));
     format!(

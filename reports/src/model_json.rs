@@ -1,4 +1,4 @@
-//! What became of models as JSON lines, schema 1: one object a line, told apart by `reason`.
+//! Model results as JSON lines, schema 1: one object per line, distinguished by `reason`.
 //!
 //! | `reason` | once per | fields |
 //! | --- | --- | --- |
@@ -10,16 +10,20 @@
 //! | `problem` | reason why joined shards are not the whole | `message` |
 //! | `end` | run, last | `models`, `models_fine`, `twins`, `twins_caught`, `executions`, `exit_code`, `notes` |
 //!
-//! A run has `package`, `suite` (features and cfgs), `binary`, `path`, `name`, `kind` (`interlock`, `own-test`, `overlaid`), `shard`
-//! (that of the model: `[0,1]` where it is not split), `twin` (`bug`, `symptom`, `found_within`; or null), `description`
-//! (what the model says of itself, or null), `verdict` (`kind`, with `preemptions` or `delays`, `passed_over`, `schedules`,
-//! `reason`, `preemptions_done` or `delays_done`, or `cause`), `words` (the verdict for people), `fine`, `executions`, `prefixes`, `checked`,
-//! `bounds` (of `preemptions` or `delays`, `executions`, `bounded`: whether anything was kept out), `elapsed_ms`, `failure`
-//! (`message`, `execution`, `preemptions`, `delays` where they are counted, `scheduler`, `token`, `steps`, `steps_total`, `steps_quiet`,
-//! `steps_file`, `classes`, `lints`; or null), `replay` (the whole token, or null) and `notes`. Of a long execution `steps`
-//! are the 2,000 that matter most, and `steps_file` has all.
+//! A run has `package`, `suite` (features and cfgs), `binary`, `path`, `name`, `kind` (`interlock`,
+//! `own-test`, `overlaid`), `shard` (that of the model: `[0,1]` if it is not split), `twin` (`bug`,
+//! `symptom`, `found_within`; or null), `description` (the model's own description, or null),
+//! `verdict` (`kind`, with `preemptions` or `delays`, `passed_over`, `schedules`, `reason`,
+//! `preemptions_done` or `delays_done`, or `cause`), `words` (the human-readable verdict), `fine`,
+//! `executions`, `prefixes`, `checked`, `bounds` (each with `preemptions` or `delays`,
+//! `executions`, and `bounded`: whether any schedule was excluded), `elapsed_ms`, `failure`
+//! (`message`, `execution`, `preemptions`, `delays` if they are counted, `scheduler`, `token`,
+//! `steps`, `steps_total`, `steps_quiet`, `steps_file`, `classes`, `lints`; or null), `replay` (the
+//! full replay token, or null) and `notes`. For a long execution, `steps` holds the 2,000 most
+//! relevant steps and `steps_file` has all of them.
 //!
-//! Within a schema number fields and reasons are only added: a reader ignores those it does not know.
+//! Within a schema version, fields and reasons are only added. A reader must ignore those that it
+//! does not know.
 
 use crate::visible::json_text;
 
@@ -231,11 +235,12 @@ struct EndLine<'a> {
     notes: &'a [String],
 }
 
-/// What became of the models as JSON lines.
+/// Renders model results as JSON lines.
 #[must_use]
 pub fn model_json(report: &ModelReport, version: &str) -> String {
     let mut text = String::new();
     push_line(&mut text, &Line::Start(start_line(report, version)));
+
     for run in &report.runs {
         let line = run_line(run);
         let judgement = run.judgement().map(|judgement| judgement.word());
@@ -249,6 +254,7 @@ pub fn model_json(report: &ModelReport, version: &str) -> String {
         };
         push_line(&mut text, &line);
     }
+
     for (id, bug) in &report.elsewhere {
         push_line(
             &mut text,
@@ -274,6 +280,7 @@ pub fn model_json(report: &ModelReport, version: &str) -> String {
     for message in &report.problems {
         push_line(&mut text, &Line::Problem { message });
     }
+
     push_line(&mut text, &Line::End(end_line(report)));
     text
 }
@@ -328,6 +335,7 @@ fn run_line(run: &ModelRun) -> RunLine<'_> {
             bounded: done.is_bounded,
         }
     };
+
     RunLine {
         place: place_object(&run.id),
         name: &run.name,
@@ -394,6 +402,7 @@ fn verdict_object(verdict: &Verdict) -> VerdictObject<'_> {
         delays_done: None,
         cause: verdict.cause(),
     };
+
     match verdict {
         Verdict::CompleteUpTo { bound, passed_over } => {
             (object.preemptions, object.delays) = bound.fields();
@@ -407,6 +416,7 @@ fn verdict_object(verdict: &Verdict) -> VerdictObject<'_> {
         }
         _ => {}
     }
+
     object
 }
 
@@ -471,7 +481,7 @@ mod tests {
     use crate::sample;
     use crate::sample_model::report;
 
-    /// A change of an existing field needs a new schema number.
+    /// Changing an existing field requires a new schema version.
     #[test]
     fn the_schema_is_this() {
         sample::check_document(
@@ -503,6 +513,7 @@ mod tests {
         run.bounds
             .iter_mut()
             .for_each(|done| done.bound = Bound::Delays(done.bound.number()));
+
         let text = model_json(&whole, "0.1.0");
         assert!(
             text.contains(r#""verdict":{"kind":"complete-up-to-delays","delays":3},"words":"complete up to 3 delays""#)

@@ -1,11 +1,12 @@
-//! What became of models as JUnit XML: one suite a model, one case for it and one for each of its twins.
+//! Model results as JUnit XML: one suite per model, with one test case for the model and one for
+//! each twin.
 
 use interlock_model_runner::{ModelReport, ModelRun};
 
 use crate::model_words::{full_name, left_out, lint_lines, message, remarks, shown, step_rows};
 use crate::visible::visible;
 
-/// What became of the models as JUnit XML.
+/// Renders model results as JUnit XML.
 #[must_use]
 pub fn model_junit(report: &ModelReport) -> String {
     let groups: Vec<&[ModelRun]> = report.runs.chunk_by(|a, b| a.id == b.id).collect();
@@ -29,13 +30,13 @@ pub fn model_junit(report: &ModelReport) -> String {
     text
 }
 
-/// What a case is for whoever counts them.
+/// The JUnit outcome of a test case.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Fate {
     Success,
-    /// The property is broken, or a bug was not seen.
+    /// The property is violated, or a twin's bug was missed.
     Failure,
-    /// Nothing can be said.
+    /// The result is inconclusive.
     Error,
     Skipped,
 }
@@ -82,6 +83,7 @@ fn push_case(text: &mut String, run: &ModelRun) {
     text.push_str(&format!(
         "    <testcase name=\"{name}\" classname=\"{class}\" time=\"{time}\">\n"
     ));
+
     let (message, body) = (escaped(&shown(run)), escaped(&details(run)));
     match fate(run) {
         Fate::Success => {}
@@ -99,6 +101,7 @@ fn push_case(text: &mut String, run: &ModelRun) {
         }
         Fate::Skipped => text.push_str("      <skipped message=\"listed only\"/>\n"),
     }
+
     let counted = if run.counts_executions() {
         format!("; {} executions", run.executions)
     } else {
@@ -110,7 +113,7 @@ fn push_case(text: &mut String, run: &ModelRun) {
     text.push_str("    </testcase>\n");
 }
 
-/// Why, the steps, and how to see them again.
+/// Returns the details of a run: the cause, the steps and the replay command.
 pub(crate) fn details(run: &ModelRun) -> String {
     let mut lines = remarks(run);
     if let Some(failure) = &run.failure {
@@ -133,7 +136,8 @@ pub(crate) fn details(run: &ModelRun) -> String {
     lines.join("\n")
 }
 
-/// Empty binaries and shards that are missing are errors: they are what a green run would hide.
+/// Appends empty binaries and missing shards as errors, because a green run would otherwise hide
+/// them.
 fn push_broken(text: &mut String, report: &ModelReport) {
     let empty = report.empty.iter().map(|empty| {
         (
@@ -153,6 +157,7 @@ fn push_broken(text: &mut String, report: &ModelReport) {
     if broken.is_empty() {
         return;
     }
+
     let n = broken.len();
     text.push_str(&format!(
         "  <testsuite name=\"coverage\" tests=\"{n}\" failures=\"0\" errors=\"{n}\" skipped=\"0\">\n"
@@ -169,7 +174,7 @@ fn push_broken(text: &mut String, report: &ModelReport) {
     text.push_str("  </testsuite>\n");
 }
 
-/// Text of an attribute or element; characters that XML does not allow are left out.
+/// Escapes text for an XML attribute or element. Characters that XML does not allow are dropped.
 pub(crate) fn escaped(text: &str) -> String {
     let mut safe = String::with_capacity(text.len());
     for char in text.chars() {

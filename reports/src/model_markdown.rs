@@ -1,4 +1,4 @@
-//! What became of models as Markdown: a table, and of each failure its steps.
+//! Model results as Markdown: a table of all runs, and the steps of each failure.
 
 use interlock_model_runner::{ModelReport, ModelRun};
 
@@ -9,7 +9,7 @@ use crate::model_words::{
     seconds, shown, step_rows, summary,
 };
 
-/// What became of the models as Markdown.
+/// Renders model results as Markdown.
 #[must_use]
 pub fn model_markdown(report: &ModelReport, heading: Heading<'_>) -> String {
     let mut text = format!("# Models of {}\n\n", code(heading.workspace));
@@ -26,12 +26,14 @@ pub fn model_markdown(report: &ModelReport, heading: Heading<'_>) -> String {
         text.push_str(&format!("- {}\n", prose(note)));
     }
     push_gaps(&mut text, report);
+
     text.push_str(
         "\n| model | asked | verdict | executions | time |\n| --- | --- | --- | --: | --: |\n",
     );
     for run in &report.runs {
         push_row(&mut text, run);
     }
+
     for run in report
         .runs
         .iter()
@@ -42,7 +44,7 @@ pub fn model_markdown(report: &ModelReport, heading: Heading<'_>) -> String {
     text
 }
 
-/// What keeps the result from being whole, before anything that may be read as success.
+/// Appends the gaps in coverage. They come first, before anything that could be read as success.
 fn push_gaps(text: &mut String, report: &ModelReport) {
     for empty in &report.empty {
         let (binary, package) = (code(&empty.binary), code(&empty.package));
@@ -71,6 +73,7 @@ fn push_row(text: &mut String, run: &ModelRun) {
     } else {
         "-".to_owned()
     };
+
     let (verdict, time) = (cell(&shown(run)), seconds(run.elapsed_ms));
     let verdict = if run.is_fine() {
         verdict
@@ -92,9 +95,11 @@ fn push_details(text: &mut String, run: &ModelRun) {
         text.push_str(&format!("- question: {}\n", cell(&description.question)));
         text.push_str(&format!("- property: {}\n", cell(&description.property)));
     }
+
     for remark in remarks(run) {
         text.push_str(&format!("- {}\n", cell(&remark)));
     }
+
     let Some(failure) = &run.failure else { return };
     text.push_str(&format!("- failure: {}\n", cell(&message(failure))));
     text.push_str(
@@ -118,6 +123,7 @@ fn push_details(text: &mut String, run: &ModelRun) {
     if let Some(command) = run.replay_command() {
         text.push_str(&format!("- replay: {}\n", code(&command)));
     }
+
     if failure.steps.is_empty() {
         return;
     }

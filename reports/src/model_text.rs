@@ -1,4 +1,5 @@
-//! What became of models, for a terminal: a table, and of each failure its steps and its replay token.
+//! Model results for a terminal: a table of all runs, and the steps and replay token of each
+//! failure.
 
 use interlock_model_runner::{ModelCommand, ModelReport, ModelRun, Verdict};
 
@@ -8,16 +9,16 @@ use crate::model_words::{
 };
 use crate::visible::{visible, visible_line};
 
-/// How the text looks.
+/// The formatting options for model results in a terminal.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct ModelTextStyle {
-    /// With colour.
+    /// `true` if ANSI colours are used.
     pub color: bool,
-    /// The failures of twins that were caught, too.
+    /// `true` if the failures of caught twins are shown too.
     pub with_twins: bool,
 }
 
-/// What became of the models as text.
+/// Renders model results as text.
 #[must_use]
 pub fn model_text(report: &ModelReport, style: ModelTextStyle) -> String {
     let mut text = match report.command {
@@ -27,6 +28,7 @@ pub fn model_text(report: &ModelReport, style: ModelTextStyle) -> String {
     for run in report.runs.iter().filter(|run| is_told(run, report, style)) {
         push_failure(&mut text, run, style);
     }
+
     for empty in &report.empty {
         let built = if empty.suite.is_empty() {
             String::new()
@@ -48,11 +50,12 @@ pub fn model_text(report: &ModelReport, style: ModelTextStyle) -> String {
     for note in &report.notes {
         text.push_str(&format!("\nnote: {}\n", visible(note)));
     }
+
     text.push_str(&format!("\n{}\n", summary(report)));
     text
 }
 
-/// A failure is told where it is news, or where it was asked for.
+/// Returns `true` if a run's failure is shown: it is unexpected, or the user asked for it.
 fn is_told(run: &ModelRun, report: &ModelReport, style: ModelTextStyle) -> bool {
     run.failure.is_some()
         && (style.with_twins || !run.is_fine() || report.command == ModelCommand::Replay)
@@ -107,6 +110,7 @@ fn results(report: &ModelReport, style: ModelTextStyle) -> String {
         ]
     }));
     let lines = table(&rows, &[4, 5]);
+
     let mut text = String::new();
     for (at, line) in lines.iter().enumerate() {
         // The first line is the header.
@@ -115,6 +119,7 @@ fn results(report: &ModelReport, style: ModelTextStyle) -> String {
             text.push_str(&format!("{line}\n"));
             continue;
         };
+
         let verdict = shown(run);
         text.push_str(&line.replacen(&verdict, &painted(&verdict, paint(run), style), 1));
         text.push('\n');
@@ -125,7 +130,8 @@ fn results(report: &ModelReport, style: ModelTextStyle) -> String {
     text
 }
 
-/// The engine, and what the search was asked to do; nothing where the line above says it.
+/// Returns the engine and search columns. A twin's engine is blank, because its model's row above
+/// shows it.
 fn about(run: &ModelRun) -> [String; 2] {
     match (&run.description, &run.twin) {
         (_, Some(twin)) => [String::new(), asked_of_twin(twin, &run.search())],
@@ -168,6 +174,7 @@ fn push_failure(text: &mut String, run: &ModelRun, style: ModelTextStyle) {
     };
     let headline = format!("{}: {}", full_name(run), shown(run));
     text.push_str(&format!("\n{}\n", painted(&headline, paint, style)));
+
     if let Some(description) = &run.description {
         text.push_str(&format!(
             "  question: {}\n  property: {}\n",
@@ -188,6 +195,7 @@ fn push_failure(text: &mut String, run: &ModelRun, style: ModelTextStyle) {
     for line in lint_lines(failure) {
         text.push_str(&format!("  lint:     {line}\n"));
     }
+
     if !failure.steps.is_empty() {
         let mut rows = vec![STEP_HEADER.map(str::to_owned)];
         rows.extend(step_rows(failure));
@@ -202,12 +210,14 @@ fn push_failure(text: &mut String, run: &ModelRun, style: ModelTextStyle) {
             text.push_str(&format!("  all of them: {file}\n"));
         }
     }
+
     if let Some(command) = run.replay_command() {
         text.push_str(&format!("\n  replay: {command}\n"));
     }
 }
 
-/// All steps of a failure as text: for a file, where they are too many to be printed.
+/// Renders all steps of a failure as text, for writing to a file. Returns `None` if the printed
+/// table already shows them all.
 #[must_use]
 pub fn model_steps_text(run: &ModelRun) -> Option<String> {
     let failure = run.failure.as_ref()?;
@@ -227,7 +237,8 @@ fn one_line(text: &str) -> String {
     visible(&text.split_whitespace().collect::<Vec<_>>().join(" "))
 }
 
-/// Lines of a table: columns as wide as their widest cell, those of numbers to the right.
+/// Formats the lines of a table. Each column is as wide as its widest cell, and the columns in
+/// `to_the_right` are right-aligned.
 pub(crate) fn table<const N: usize>(rows: &[[String; N]], to_the_right: &[usize]) -> Vec<String> {
     let width = |column: usize| {
         rows.iter()
@@ -236,6 +247,7 @@ pub(crate) fn table<const N: usize>(rows: &[[String; N]], to_the_right: &[usize]
             .unwrap_or(0)
     };
     let widths: Vec<usize> = (0..N).map(width).collect();
+
     let cell = |column: usize, text: &String| {
         let width = widths[column];
         if to_the_right.contains(&column) {

@@ -1,4 +1,5 @@
-//! Words that every document about models shares: what a model was asked, what a run shows, the table of steps.
+//! Text shared by all documents about models: the requested search, the result of a run, and the
+//! step table.
 
 use interlock_model_runner::{
     Bound, Failure, LintConcerned, ModelCommand, ModelReport, ModelRun, SearchPlan, Told, Twin,
@@ -6,7 +7,7 @@ use interlock_model_runner::{
 
 use crate::coverage_text::{counted, counted_as};
 
-/// How a model searches, and so what its verdict is held against.
+/// Describes the requested search, which the model's verdict is checked against.
 pub(crate) fn asked(search: &SearchPlan) -> String {
     match search {
         SearchPlan::Portfolio { schedules } => format!("{schedules} schedules"),
@@ -17,7 +18,7 @@ pub(crate) fn asked(search: &SearchPlan) -> String {
     }
 }
 
-/// What a twin is asked: to fail.
+/// Describes what is expected of a twin: to fail within its bound.
 pub(crate) fn asked_of_twin(twin: &Twin, search: &SearchPlan) -> String {
     let within = twin
         .found_within
@@ -27,7 +28,7 @@ pub(crate) fn asked_of_twin(twin: &Twin, search: &SearchPlan) -> String {
     })
 }
 
-/// What a run shows: a model's verdict, a twin's judgement.
+/// Returns the result of a run as text: a model's verdict or a twin's judgement.
 pub(crate) fn shown(run: &ModelRun) -> String {
     match run.judgement() {
         Some(judgement) => judgement.to_string(),
@@ -35,14 +36,14 @@ pub(crate) fn shown(run: &ModelRun) -> String {
     }
 }
 
-/// The name in a table: a twin's is that of its bug.
+/// Returns the name for a table row. A twin is named after its bug.
 pub(crate) fn row_name(run: &ModelRun) -> String {
     run.twin
         .as_ref()
         .map_or_else(|| run.name.clone(), |twin| format!("+ {}", twin.bug))
 }
 
-/// The name on its own.
+/// Returns the model's name, with the bug for a twin.
 pub(crate) fn full_name(run: &ModelRun) -> String {
     run.twin.as_ref().map_or_else(
         || run.name.clone(),
@@ -50,18 +51,18 @@ pub(crate) fn full_name(run: &ModelRun) -> String {
     )
 }
 
-/// Milliseconds as seconds.
+/// Formats milliseconds as seconds.
 pub(crate) fn seconds(elapsed_ms: u64) -> String {
     format!("{}.{:02} s", elapsed_ms / 1000, elapsed_ms % 1000 / 10)
 }
 
-/// Where and how a failure was found.
+/// Describes the execution, bound and scheduler with which a failure was found.
 pub(crate) fn found(failure: &Failure) -> Option<String> {
-    // A test of another library tells none of this.
+    // A test of another library reports none of this.
     if failure.execution == 0 {
         return None;
     }
-    // Where delays are counted, a preemption is one of them.
+    // Prefer delays if they are counted, since every preemption is also a delay.
     let bound = failure
         .delays
         .map(Bound::Delays)
@@ -75,7 +76,8 @@ pub(crate) fn found(failure: &Failure) -> Option<String> {
     Some(format!("execution {}{taken}{by}", failure.execution))
 }
 
-/// What else there is to say of a run: why it came to its verdict, in which part, and the notes.
+/// Returns the remarks on a run: the cause of its verdict, the expected symptom of an uncaught
+/// twin, and the notes.
 pub(crate) fn remarks(run: &ModelRun) -> Vec<String> {
     let mut remarks: Vec<String> = run.verdict.cause().map(str::to_owned).into_iter().collect();
     if run.twin.is_some() && !run.is_fine() {
@@ -98,13 +100,14 @@ pub(crate) fn remarks(run: &ModelRun) -> Vec<String> {
 /// The header of a table of steps.
 pub(crate) const STEP_HEADER: [&str; 6] = ["step", "task", "where", "what", "object", "held by"];
 
-/// Steps that people are told of one failure, besides those that are needed to understand it.
+/// The number of steps shown per failure. The steps needed to understand the failure are shown even
+/// beyond this.
 const STEPS_TOLD: usize = 60;
 
-/// Characters of a failure's message that are told.
+/// The maximum number of characters shown of a failure's message.
 const MESSAGE_MAX: usize = 4_000;
 
-/// The failure's message, without most of what is very long.
+/// Returns the failure's message, truncated if it is very long.
 pub(crate) fn message(failure: &Failure) -> String {
     let message = failure.message.trim();
     match message.char_indices().nth(MESSAGE_MAX) {
@@ -113,17 +116,17 @@ pub(crate) fn message(failure: &Failure) -> String {
     }
 }
 
-/// The rows of a table of the steps that matter.
+/// Returns the table rows of the most relevant steps.
 pub(crate) fn step_rows(failure: &Failure) -> Vec<[String; 6]> {
     failure.told(STEPS_TOLD).into_iter().map(step_row).collect()
 }
 
-/// The rows of a table of all steps that are there.
+/// Returns the table rows of all available steps.
 pub(crate) fn all_step_rows(failure: &Failure) -> Vec<[String; 6]> {
     failure.told(usize::MAX).into_iter().map(step_row).collect()
 }
 
-/// What a table of the steps that matter leaves out, and where that is; nothing where it has all of them.
+/// Describes which steps the abridged table shows. Returns `None` if it shows all of them.
 pub(crate) fn left_out(failure: &Failure) -> Option<String> {
     let told = failure.told(STEPS_TOLD);
     let n_told = told
@@ -158,6 +161,7 @@ fn step_row(told: Told<'_>) -> [String; 6] {
             ];
         }
     };
+
     let place = match (&step.file, step.line) {
         (None, _) => String::new(),
         (Some(file), None) => file.clone(),
@@ -178,6 +182,7 @@ fn step_row(told: Told<'_>) -> [String; 6] {
             made.map(|made| format!(", {made}")).unwrap_or_default()
         ),
     };
+
     let held_by = step.held_by.clone().unwrap_or_default();
     [
         step.step.to_string(),
@@ -189,7 +194,7 @@ fn step_row(told: Told<'_>) -> [String; 6] {
     ]
 }
 
-/// A lock class without the modules around it.
+/// Returns a lock class without its module path.
 fn declared(class: &str) -> &str {
     class
         .rmatch_indices("::")
@@ -197,7 +202,7 @@ fn declared(class: &str) -> &str {
         .map_or(class, |(at, _)| &class[at + 2..])
 }
 
-/// The lints that a failure concerns, in words.
+/// Returns one line of text for each lint related to a failure.
 pub(crate) fn lint_lines(failure: &Failure) -> Vec<String> {
     let line = |lint: &LintConcerned| {
         let found = match lint.findings.as_slice() {
@@ -212,7 +217,7 @@ pub(crate) fn lint_lines(failure: &Failure) -> Vec<String> {
     failure.lints.iter().map(line).collect()
 }
 
-/// The last line: how many of what.
+/// Returns the final summary line, with the totals.
 pub(crate) fn summary(report: &ModelReport) -> String {
     let counts = report.counts();
     let models = counted(counts.models, "model");
@@ -225,6 +230,7 @@ pub(crate) fn summary(report: &ModelReport) -> String {
             .sum();
         return format!("{models}, {}", counted(twins, "twin"));
     }
+
     let mut parts = match counts.models_fine == counts.models {
         true => vec![format!("{models} as asked")],
         false => vec![format!("{models}, {} as asked", counts.models_fine)],
@@ -250,5 +256,6 @@ pub(crate) fn summary(report: &ModelReport) -> String {
     if !report.elsewhere.is_empty() {
         parts.push(format!("{} in other shards", report.elsewhere.len()));
     }
+
     parts.join("; ")
 }

@@ -1,4 +1,5 @@
-//! A report for the terminal with the most important last, and one with a line for each finding.
+//! Two terminal formats: an overview with the most important findings last, and a short format with
+//! one line per finding.
 
 use std::collections::BTreeMap;
 
@@ -10,10 +11,11 @@ use crate::model_text::table;
 use crate::place::{Files, located};
 use crate::story::short as short_names;
 
-/// The shortest beginning of a message that is worth showing.
+/// The minimum number of characters of a truncated message that is worth showing.
 const MESSAGE_MIN: usize = 24;
 
-/// A line for each finding below `in_full`, the others with their source, then the coverage, the counts and `remarks`.
+/// Renders one line for each finding below `in_full` and the others with their source, followed by
+/// the coverage, the counts and `remarks`.
 #[must_use]
 pub fn overview(
     report: &Report,
@@ -26,6 +28,7 @@ pub fn overview(
     findings.sort_by_key(|finding| finding.level);
     let (minor, major) =
         findings.split_at(findings.partition_point(|finding| finding.level < in_full));
+
     let mut text: String = minor
         .iter()
         .map(|finding| line(finding, files, style.width))
@@ -35,6 +38,7 @@ pub fn overview(
         push_finding(&mut text, finding, files, style);
         text.push('\n');
     }
+
     coverage_lines(&report.coverage)
         .iter()
         .for_each(|line| push_wrapped(&mut text, "  ", line, style));
@@ -47,7 +51,7 @@ pub fn overview(
     text
 }
 
-/// A line for each finding, as compilers write them, and the verdict.
+/// Renders one compiler-style line per finding, followed by the verdict.
 #[must_use]
 pub fn short(report: &Report, files: &dyn Files) -> String {
     report
@@ -59,7 +63,7 @@ pub fn short(report: &Report, files: &dyn Files) -> String {
         + "\n"
 }
 
-/// The message is cut to the width; the place never is.
+/// Formats a finding as one line. The message is truncated to `width`, but the location never is.
 fn line(finding: &Finding, files: &dyn Files, width: usize) -> String {
     let head = format!(
         "{}: {}[{}]",
@@ -81,7 +85,7 @@ fn line(finding: &Finding, files: &dyn Files, width: usize) -> String {
     }
 }
 
-/// The findings of each lint by level, the loudest lint last.
+/// Appends a table of each lint's findings by level, with the most severe lint last.
 fn push_counts(text: &mut String, findings: &[Finding]) {
     let mut by_lint: BTreeMap<&str, Vec<Level>> = BTreeMap::new();
     findings.iter().for_each(|finding| {
@@ -97,6 +101,7 @@ fn push_counts(text: &mut String, findings: &[Finding]) {
         .map(|(lint, levels)| (count(levels), *lint))
         .collect();
     counts.sort_unstable();
+
     let mut rows = vec![["deny", "warn", "note", "lint"].map(str::to_owned)];
     rows.extend(counts.iter().map(|([deny, warn, note], lint)| {
         [

@@ -1,4 +1,4 @@
-//! How a span becomes `file:line:column`, a byte range and lines of source.
+//! Converts a span to `file:line:column`, to a byte range, or to lines of source.
 
 use std::ops::Range;
 use std::path::Path;
@@ -7,11 +7,11 @@ use interlock_source::{FileId, LineCol, Span, TextRange, Workspace};
 
 use crate::visible::visible_line;
 
-/// Where the renderers look up paths and texts.
+/// The source of file paths and contents for the renderers.
 pub trait Files {
-    /// Path relative to the workspace root, with `/`.
+    /// Returns the path relative to the workspace root, with `/` as the separator.
     fn path(&self, file: FileId) -> &str;
-    /// The text that was analysed.
+    /// Returns the text that was analysed.
     fn text(&self, file: FileId) -> &str;
 }
 
@@ -25,14 +25,15 @@ impl Files for Workspace {
     }
 }
 
-/// The files of a workspace that is a folder of its repository: code hosts name files from the repository's root.
+/// The files of a workspace that is a subdirectory of its repository. Code hosts expect paths
+/// relative to the repository's root.
 pub struct RepositoryFiles<'a> {
     workspace: &'a Workspace,
     paths: Vec<String>,
 }
 
 impl<'a> RepositoryFiles<'a> {
-    /// The files by their paths below `root`.
+    /// Creates a view of the files with paths relative to `root`.
     #[must_use]
     pub fn of(workspace: &'a Workspace, root: &Path) -> RepositoryFiles<'a> {
         let paths = workspace
@@ -61,19 +62,19 @@ impl Files for RepositoryFiles<'_> {
     }
 }
 
-/// The start of a span as `file:line:column`.
+/// Formats the start of a span as `file:line:column`.
 pub(crate) fn located(span: Span, files: &dyn Files) -> String {
     let LineCol { line, column } = span.range.start;
     format!("{}:{line}:{column}", visible_line(files.path(span.file)))
 }
 
-/// The bytes of a range, clamped to the text.
+/// Returns the byte range of a text range, clamped to the text.
 pub(crate) fn byte_range(text: &str, range: TextRange) -> Range<usize> {
     let start = byte_offset(text, range.start);
     start..byte_offset(text, range.end).max(start)
 }
 
-/// The byte at which a place stands; the end of its line, or of the text, where it lies beyond.
+/// Returns the byte offset of a position, clamped to the end of its line or of the text.
 fn byte_offset(text: &str, place: LineCol) -> usize {
     let Some(line) = nth_line(text, place.line) else {
         return text.len();
@@ -84,7 +85,7 @@ fn byte_offset(text: &str, place: LineCol) -> usize {
     line.start + in_line.map_or(content.len(), |(offset, _)| offset)
 }
 
-/// The bytes of a 1-based line, its line break included.
+/// Returns the byte range of a 1-based line, including its line break.
 fn nth_line(text: &str, line: u32) -> Option<Range<usize>> {
     let skipped = line.checked_sub(1)? as usize;
     let content = text.split_inclusive('\n').nth(skipped)?;
@@ -92,7 +93,7 @@ fn nth_line(text: &str, line: u32) -> Option<Range<usize>> {
     Some(start..start + content.len())
 }
 
-/// The lines that a range touches, at most `n_lines_max` of them, with their numbers.
+/// Returns the numbered lines that a range touches, at most `n_lines_max` of them.
 pub(crate) fn excerpt_lines(text: &str, range: TextRange, n_lines_max: usize) -> Vec<(u32, &str)> {
     let first = range.start.line.max(1);
     (first..=range.end.line.max(first))

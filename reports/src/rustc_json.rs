@@ -10,10 +10,11 @@ use crate::sarif::severity;
 use crate::story::{assumption, short};
 use crate::visible::json_text;
 
-/// Steps of one finding that an editor is given.
+/// The maximum number of steps per finding that are sent to an editor.
 const N_STEPS_MAX: usize = 100;
 
-/// A `compiler-message` for each finding. `build-finished` is the caller's, who may add cargo's own messages.
+/// Renders a `compiler-message` line for each finding. The caller writes `build-finished`, so that
+/// it can add cargo's own messages first.
 #[must_use]
 pub fn rustc_json(report: &Report, workspace: &Workspace, style: HumanStyle) -> String {
     let line = |finding: &Finding| {
@@ -54,6 +55,7 @@ fn diagnostic(finding: &Finding, workspace: &Workspace, style: HumanStyle) -> Va
         .help
         .iter()
         .map(|help| child("help", short(help), Vec::new()));
+
     let mut rendered = String::new();
     push_finding(&mut rendered, finding, workspace, style);
     json!({
@@ -88,6 +90,7 @@ fn span(span: Span, workspace: &Workspace) -> Value {
         };
         json!({ "text": text, "highlight_start": from, "highlight_end": to })
     });
+
     let bytes = file.bytes(span.range);
     json!({
         "file_name": workspace.path(span.file),

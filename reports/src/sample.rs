@@ -1,4 +1,4 @@
-//! A hand-made report of a small workspace, for the tests of the renderers.
+//! A hand-written report of a small workspace, for testing the renderers.
 
 use interlock_lints::{Certainty, Finding, Level, Lint, Place, Report, Step};
 use interlock_source::{Cause, Coverage, FileId, LineCol, Span, TextRange, Unparsed};
@@ -64,7 +64,7 @@ pub(crate) fn range(line: u32, column: u32, end_line: u32, end_column: u32) -> T
     }
 }
 
-/// A span within one line.
+/// Creates a span within one line.
 pub(crate) fn span(file: u32, line: u32, column: u32, end_column: u32) -> Span {
     Span {
         file: FileId(file),
@@ -122,7 +122,7 @@ fn held_over_io() -> Finding {
     }
 }
 
-/// A cause with more places than are listed where there are three.
+/// Creates a cause. With three examples, its count is higher than the number of locations listed.
 fn cause(cause: &'static str, examples: Vec<Span>) -> Cause {
     let count = if examples.len() == 3 {
         11
@@ -169,7 +169,7 @@ fn coverage() -> Coverage {
     }
 }
 
-/// Two findings, one suppressed finding, and every kind of gap but one.
+/// Returns a report with two findings, one suppressed finding, and every kind of gap but one.
 pub(crate) fn report() -> Report {
     Report {
         findings: vec![reentrant(), held_over_io()],
@@ -178,7 +178,8 @@ pub(crate) fn report() -> Report {
     }
 }
 
-/// Compares a whole document; a failure prints it as it is, ready to be read and copied.
+/// Compares a whole document. On failure, prints the actual document verbatim so that it can be
+/// read and copied.
 #[track_caller]
 pub(crate) fn check_document(actual: &str, expected: &str) {
     assert!(

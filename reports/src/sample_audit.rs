@@ -1,4 +1,4 @@
-//! A hand-made audit with one claim of each verdict, for the tests of the renderers.
+//! A hand-written audit with one claim for each verdict, for testing the renderers.
 
 use interlock_claims::{
     AppliedEdit, Audit, Change, Check, CheckKind, CheckResult, Claim, ClaimResult, Confidence,
@@ -155,6 +155,7 @@ fn claim(
         digest: "0a1b".to_owned(),
     };
     let checks = vec![check];
+
     ClaimResult {
         assumed: Vec::new(),
         unread: Vec::new(),
@@ -220,6 +221,7 @@ fn inconclusive() -> ClaimResult {
         &[],
     );
     let check = check(40, Status::Unresolved(why.clone()), sites(22), vec![doubt]);
+
     let misfit = control(ControlVerdict::CouldNotApply(
         "the edit must change 1 place, it changes 0".to_owned(),
     ));
@@ -234,6 +236,7 @@ fn inconclusive() -> ClaimResult {
         ))
     };
     let unnoticed = (wanted(replacement(), &[]), unnoticed);
+
     claim(
         "unsure",
         Verdict::Inconclusive(format!("check 1: {why}")),
@@ -266,7 +269,7 @@ fn not_run() -> ClaimResult {
     result
 }
 
-/// One claim of each verdict, and a control of each.
+/// Returns an audit with one claim for each verdict, and one control for each control verdict.
 pub(crate) fn audit() -> Audit {
     let target = Target {
         source: TargetSource::Path("../../mycrate".to_owned()),

@@ -1,4 +1,4 @@
-//! A hand-made lock graph with one cycle over the sample's files, for the tests of the renderers.
+//! A hand-written lock graph with one cycle in the sample's files, for testing the renderers.
 
 use interlock_lockgraph::{Cycle, Edge, LockGraph, Node};
 use interlock_source::{
@@ -58,7 +58,7 @@ fn held(acquisition: Acquisition) -> Held {
     }
 }
 
-/// Through a call: `raft_node` is held, `log` is acquired.
+/// Returns an edge through a call: `log` is acquired while `raft_node` is held.
 fn through_a_call(nodes: &[Node]) -> Edge {
     let call = ChainStep {
         span: span(0, 4, 20, 32),
@@ -66,6 +66,7 @@ fn through_a_call(nodes: &[Node]) -> Edge {
         callee: "mycrate::Store::flush".into(),
     };
     let written = acquisition(&nodes[1], "write", Mode::Exclusive, span(1, 3, 40, 55));
+
     Edge {
         from: 0,
         to: 1,
@@ -88,7 +89,7 @@ fn through_a_call(nodes: &[Node]) -> Edge {
     }
 }
 
-/// Directly, under an assumption: `from` is held, `to` is acquired.
+/// Returns a direct edge that depends on an assumption: `to` is acquired while `from` is held.
 fn direct(nodes: &[Node], from: usize, to: usize) -> Edge {
     Edge {
         from,
@@ -113,7 +114,8 @@ fn direct(nodes: &[Node], from: usize, to: usize) -> Edge {
     }
 }
 
-/// `raft_node` and `log` in a cycle; `log` before a map of the same short name outside of it.
+/// Returns a graph with a cycle between `raft_node` and `log`, and an edge from `log` to a map
+/// outside the cycle that has the same short name.
 pub(crate) fn graph() -> LockGraph {
     let nodes = vec![
         node(
@@ -132,6 +134,7 @@ pub(crate) fn graph() -> LockGraph {
             "dashmap::DashMap",
         ),
     ];
+
     let edges = vec![
         through_a_call(&nodes),
         direct(&nodes, 1, 0),

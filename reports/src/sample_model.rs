@@ -1,4 +1,4 @@
-//! Hand-made results of models, for the tests of the renderers.
+//! Hand-written model results, for testing the renderers.
 
 use interlock_model_runner::{
     Bound, BoundDone, Description, EmptyBinary, Failure, FailureStep, MadeAt, ModelCommand,
@@ -96,6 +96,7 @@ fn step(
         file: text("src/slot.rs"),
         line: 12,
     });
+
     FailureStep {
         made,
         step,
@@ -172,7 +173,8 @@ fn own_test() -> ModelRun {
     }
 }
 
-/// A model as asked with a caught twin, a failed one, a hung one, a test of another library, and an empty binary.
+/// Returns a report with a successful model and its caught twin, a failed model, a hung model, a
+/// test of another library, and an empty binary.
 pub(crate) fn report() -> ModelReport {
     ModelReport {
         workspace: text("mycrate"),

@@ -1,4 +1,5 @@
-//! Findings as SARIF 2.1.0, with all that GitHub's code scanning requires. Each party of a deadlock is a thread flow.
+//! Findings as SARIF 2.1.0, with everything that GitHub's code scanning requires. Each party of a
+//! deadlock is a thread flow.
 
 use std::cmp::Reverse;
 
@@ -21,12 +22,13 @@ const NOT_IN_PATHS: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'-')
     .remove(b'_');
 
-/// GitHub refuses a run with more results.
+/// The maximum number of results. GitHub rejects a run with more.
 const N_RESULTS_MAX: usize = 25_000;
-/// GitHub keeps so many locations of a result.
+/// The maximum number of locations per result that GitHub keeps.
 const N_LOCATIONS_MAX: usize = 100;
 
-/// The report as one run. Suppressed findings are left out: GitHub would open an alert for each.
+/// Renders the report as one SARIF run. Suppressed findings are omitted, because GitHub would open
+/// an alert for each.
 #[must_use]
 pub fn sarif(report: &Report, heading: Heading<'_>, files: &dyn Files) -> String {
     let mut findings: Vec<&Finding> = report.findings.iter().collect();
@@ -42,6 +44,7 @@ pub fn sarif(report: &Report, heading: Heading<'_>, files: &dyn Files) -> String
         .iter()
         .map(|note| json!({ "level": "note", "message": message(note) }))
         .collect();
+
     let rules: Value = lints().map(rule).collect();
     let run = json!({
         "tool": { "driver": { "name": "cargo-interlock", "semanticVersion": heading.version, "rules": rules } },
@@ -94,6 +97,7 @@ fn result(finding: &Finding, files: &dyn Files) -> Value {
         related["id"] = id.into();
         related
     };
+
     let mut result = json!({
         "ruleId": finding.lint.id,
         "level": severity(finding.level),
@@ -103,6 +107,7 @@ fn result(finding: &Finding, files: &dyn Files) -> Value {
         "partialFingerprints": { "primaryLocationLineHash": finding.fingerprint },
         "properties": { "certainty": finding.certainty.word(), "locks": finding.locks },
     });
+
     let flow = |steps: &Vec<&Step>| {
         let locations: Value = steps
             .iter()
@@ -131,12 +136,13 @@ fn location(span: Span, files: &dyn Files) -> Value {
     })
 }
 
-/// In a message `[..](..)` is a link and `{0}` a placeholder.
+/// Builds a SARIF message, escaping `[..](..)`, which would be a link, and `{0}`, which would be a
+/// placeholder.
 fn message(text: &str) -> Value {
     json!({ "text": visible_line(text).replace("](", "\\](").replace('{', "{{").replace('}', "}}") })
 }
 
-/// The level as SARIF and rustc name it.
+/// Returns the name that SARIF and rustc use for a level.
 pub(crate) fn severity(level: Level) -> &'static str {
     match level {
         Level::Deny => "error",

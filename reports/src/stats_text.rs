@@ -1,10 +1,12 @@
-//! What was and was not resolved, and why, as text: what `--stats` prints.
+//! The output of `--stats`: how many receivers and calls were resolved, and why the others were
+//! not.
 
 use interlock_source::{Cause, Coverage, Span};
 
 use crate::place::{Files, located};
 
-/// The shares of what was resolved, then the causes of what was not: most frequent first, with the first few places.
+/// Renders the share of resolved receivers and calls, then the causes of the unresolved ones, most
+/// frequent first and with a few example locations.
 #[must_use]
 pub fn stats(coverage: &Coverage, files: &dyn Files) -> String {
     let receivers =
@@ -23,6 +25,7 @@ pub fn stats(coverage: &Coverage, files: &dyn Files) -> String {
         &coverage.unknown_receivers,
         files,
     );
+
     text.push_str(&format!(
         "calls: {} resolved, {} unknown ({} resolved)\n",
         coverage.n_calls_resolved,
@@ -68,7 +71,7 @@ fn examples(known: &Cause, files: &dyn Files) -> String {
 }
 
 fn percent(part: usize, whole: usize) -> String {
-    // Nothing to resolve is resolved.
+    // With nothing to resolve, the share is 100 %.
     let share = if whole == 0 {
         100.0
     } else {

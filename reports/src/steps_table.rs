@@ -1,4 +1,5 @@
-//! Findings as tables of steps: who does what where, and who holds what they wait for.
+//! Findings as step tables, which show each function's action, its location, and the holder of the
+//! lock that it waits for.
 
 use interlock_lints::{Finding, Report, Step};
 
@@ -8,10 +9,10 @@ use crate::model_text::table;
 use crate::place::{Files, located};
 use crate::story::{Part, further, parts, short};
 
-/// Words before the name of a lock that a step waits for.
+/// The text that precedes the name of the lock that a step waits for.
 const WAITS_FOR: &str = "waits here for ";
 
-/// The report as one short table for each finding.
+/// Renders the report as one short table per finding.
 #[must_use]
 pub fn steps_table(report: &Report, files: &dyn Files, style: HumanStyle) -> String {
     let mut text = String::new();
@@ -26,6 +27,7 @@ fn push_finding(text: &mut String, finding: &Finding, files: &dyn Files, style: 
     text.push_str(&format!("{}[{}] {place}\n", finding.level, finding.lint.id));
     push_wrapped(text, "  ", &short(&finding.message), style);
     text.push('\n');
+
     let mut rows = vec![["step", "who", "where", "what", "held by"].map(str::to_owned)];
     for part in parts(finding) {
         match part {
@@ -46,6 +48,7 @@ fn push_finding(text: &mut String, finding: &Finding, files: &dyn Files, style: 
     if rows.iter().skip(1).all(|row| row[4].is_empty()) {
         rows[0][4].clear();
     }
+
     if rows.len() > 1 {
         table(&rows, &[0])
             .iter()
@@ -63,7 +66,7 @@ fn left_out(steps: &std::ops::RangeInclusive<usize>) -> String {
 
 fn row(position: usize, step: &Step, finding: &Finding, files: &dyn Files) -> [String; 5] {
     let path = files.path(step.place.span.file);
-    // The headline has the folder of the primary place.
+    // The headline already shows the directory of the primary location.
     let is_told = step.place.span.file == finding.primary.span.file;
     let file = if is_told {
         path.rsplit('/').next().unwrap_or(path)
@@ -80,13 +83,13 @@ fn row(position: usize, step: &Step, finding: &Finding, files: &dyn Files) -> [S
     ]
 }
 
-/// The name of the function, without its path: the place stands beside it.
+/// Returns the function's name without its path, because the location is shown next to it.
 fn function(step: &Step) -> &str {
     let item = &step.place.item;
     item.rsplit("::").next().unwrap_or(item)
 }
 
-/// Who holds the lock that a step waits for, and in which step.
+/// Returns the holder of the lock that a step waits for, and the step in which it holds the lock.
 fn holder(step: &Step, finding: &Finding) -> String {
     let wanted = step
         .message

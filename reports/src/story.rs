@@ -1,4 +1,5 @@
-//! A finding's argument as people read it: numbered steps, the middle of long chains of calls left out.
+//! Prepares a finding's explanation for display: numbered steps, with the middle of long call
+//! chains omitted.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -8,28 +9,29 @@ use interlock_lints::{Certainty, Finding, Step};
 use crate::place::{Files, located};
 use crate::visible::visible_line;
 
-/// Calls in a row that are shown; of more, the first and the last few.
+/// The maximum number of consecutive calls shown. Of a longer chain, only the first and last few
+/// are shown.
 const N_CALLS_MAX: usize = 6;
 
-/// Steps that are shown of the longest argument.
+/// The maximum number of steps shown for one finding.
 const N_STEPS_MAX: usize = 40;
 
-/// Further places that are named.
+/// The maximum number of additional locations listed.
 const N_FURTHER_MAX: usize = 12;
 
-/// A step with its 1-based position in the argument.
+/// A step with its 1-based position in the explanation.
 pub(crate) type Numbered<'a> = (usize, &'a Step);
 
-/// A piece of the argument.
+/// A section of a finding's explanation.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Part<'a> {
-    /// Neighbours in one function.
+    /// Consecutive steps in one function.
     Steps(Vec<Numbered<'a>>),
-    /// Positions of steps that are left out.
+    /// The positions of omitted steps.
     Omitted(RangeInclusive<usize>),
 }
 
-/// The argument in its order.
+/// Splits a finding's explanation into sections, in order.
 pub(crate) fn parts(finding: &Finding) -> Vec<Part<'_>> {
     let steps: Vec<Numbered<'_>> = (1..).zip(finding.story().0).collect();
     let mut parts = Vec::new();
@@ -55,7 +57,7 @@ fn shown<'a>(steps: &[Numbered<'a>]) -> Vec<Numbered<'a>> {
     ends(&few, N_STEPS_MAX)
 }
 
-/// As many as are allowed, from both ends.
+/// Returns at most `n_max` steps, half from the start and half from the end.
 fn ends<'a>(steps: &[Numbered<'a>], n_max: usize) -> Vec<Numbered<'a>> {
     match steps.len() > n_max {
         true => [&steps[..n_max / 2], &steps[steps.len() - n_max / 2..]].concat(),
@@ -67,7 +69,8 @@ fn is_neighbour(left: &Step, right: &Step) -> bool {
     left.place.span.file == right.place.span.file && left.place.item == right.place.item
 }
 
-/// Text for people: of paths in code spans the last two names, since the place stands beside them.
+/// Shortens each path in a code span to its last two segments, because the location is shown next
+/// to the text.
 pub(crate) fn short(text: &str) -> String {
     let pieces = text.split('`').enumerate();
     let short = pieces.map(|(at, piece)| {
@@ -80,7 +83,7 @@ pub(crate) fn short(text: &str) -> String {
     visible_line(&short.collect::<Vec<_>>().join("`"))
 }
 
-/// The last two names of a path; anything else as it is.
+/// Returns the last two segments of a path. Other text is returned unchanged.
 pub(crate) fn short_path(path: &str) -> &str {
     let is_path = path
         .chars()
@@ -89,7 +92,8 @@ pub(crate) fn short_path(path: &str) -> &str {
     cut.map_or(path, |(at, colons)| &path[at + colons.len()..])
 }
 
-/// Where else the same cause shows, as `src/a.rs:3, 9, src/b.rs:4 and 12 more places`; `None` where it does not.
+/// Lists the other locations with the same cause, as
+/// `src/a.rs:3, 9, src/b.rs:4 and 12 more places`. Returns `None` if there are none.
 pub(crate) fn further(finding: &Finding, files: &dyn Files) -> Option<String> {
     let further = finding.story().1;
     let mut lines: BTreeMap<&str, Vec<String>> = BTreeMap::new();
@@ -115,7 +119,8 @@ pub(crate) fn further(finding: &Finding, files: &dyn Files) -> Option<String> {
     (!further.is_empty()).then(|| visible_line(&named.join(", ")) + &more)
 }
 
-/// The message, the steps and the help as plain lines, for formats that have one text for a finding.
+/// Returns the message, the steps and the help as plain lines, for formats with a single text per
+/// finding.
 pub(crate) fn plain_story(finding: &Finding, files: &dyn Files) -> String {
     let mut lines = vec![short(&finding.message)];
     let steps: Vec<Numbered<'_>> = (1..).zip(finding.story().0).collect();
@@ -137,7 +142,7 @@ pub(crate) fn plain_story(finding: &Finding, files: &dyn Files) -> String {
     lines.join("\n")
 }
 
-/// The sentence on what an assumed finding rests on.
+/// Returns the sentence that states an assumed finding's assumption.
 pub(crate) fn assumption(finding: &Finding) -> Option<String> {
     let Certainty::Assumed(what) = &finding.certainty else {
         return None;
@@ -150,7 +155,7 @@ mod tests {
     use super::*;
     use crate::sample::{self, Sample};
 
-    /// The first finding of the sample with so many steps of that text after its own.
+    /// Returns the sample's first finding, with `n_steps` more steps that have this message.
     fn with(n_steps: usize, message: &str) -> Finding {
         let mut finding = sample::report().findings.remove(0);
         let more = Step {

@@ -1,6 +1,8 @@
-//! Text of others as text: nothing in it moves a cursor, ends a line unseen or turns the direction of writing.
+//! Sanitises untrusted text for display, so that it cannot move the cursor, break a line invisibly
+//! or change the text direction.
 
-/// The text with a sign for each control character but line ends and tabs. Columns stay as they are.
+/// Replaces each control character except line breaks and tabs with a visible symbol. Columns are
+/// preserved.
 #[must_use]
 pub fn visible(text: &str) -> String {
     let is_kept =
@@ -10,14 +12,15 @@ pub fn visible(text: &str) -> String {
         .collect()
 }
 
-/// The same for a name or message, whose line ends are signs, too.
+/// Replaces each control character in a name or message, including line breaks, with a visible
+/// symbol. Tabs become spaces.
 pub(crate) fn visible_line(text: &str) -> String {
     text.chars()
         .map(|char| if char == '\t' { ' ' } else { sign(char) })
         .collect()
 }
 
-/// A JSON document in which such characters are escapes, with a line end.
+/// Escapes control and text-direction characters in a JSON document, and appends a newline.
 pub(crate) fn json_text(json: &str) -> String {
     let mut text = String::with_capacity(json.len() + 1);
     for char in json.chars() {

@@ -1,4 +1,4 @@
-//! `-A`, `-W` and `-D`, of which the last one for a lint counts.
+//! The options `-A`, `-W` and `-D`. The last one given for a lint wins.
 
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
 use interlock_lints::{Level, find, lints, normalised_id};
@@ -19,10 +19,10 @@ const FLAGS: [(&str, char, Level, &str); 3] = [
     ),
 ];
 
-/// The levels that the command line sets.
+/// The lint levels set on the command line.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct LevelArgs {
-    /// Lints and levels in the order in which they were given.
+    /// The lints and their levels, in command-line order.
     pub(crate) levels: Vec<(String, Level)>,
     pub(crate) denies_warnings: bool,
 }
@@ -42,6 +42,7 @@ impl FromArgMatches for LevelArgs {
             );
         }
         given.sort_unstable();
+
         let mut args = LevelArgs::default();
         for (_, name, level) in given {
             args.denies_warnings |= name == "warnings";

@@ -1,4 +1,4 @@
-//! The command line of `model`.
+//! The command-line arguments of the `model` subcommand.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -16,15 +16,15 @@ pub(crate) struct ModelArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ModelCommand {
-    /// Build the models, and say what each one asks and how it searches
+    /// Build the models, and print each one's question and search strategy
     List(ModelListArgs),
-    /// Run models and their twins, each in a process of its own, or join the shards of such a run
+    /// Run models and their twins, each in its own process, or merge the shards of such a run
     Run(ModelRunArgs),
-    /// Run the one execution that a failure's token names, and print its steps
+    /// Run the single execution that a failure's replay token describes, and print its steps
     Replay(ModelReplayArgs),
 }
 
-/// What is built, and how.
+/// The options that select and build the models.
 #[derive(Args, Clone, Debug, Default)]
 pub(crate) struct ModelBuildArgs {
     /// The workspace's Cargo.toml; by default the nearest above the current directory
@@ -33,13 +33,13 @@ pub(crate) struct ModelBuildArgs {
     /// Only models of this package
     #[arg(long = "package", short, value_name = "PACKAGE")]
     pub(crate) packages: Vec<String>,
-    /// Build with these features, instead of with those that each model's test target requires
+    /// Build with these features instead of those that each model's test target requires
     #[arg(long, short = 'F', value_name = "FEATURES", value_delimiter = ',')]
     pub(crate) features: Vec<String>,
-    /// Do not turn the default features on
+    /// Do not enable the default features
     #[arg(long)]
     pub(crate) no_default_features: bool,
-    /// Build with a cfg, such as `loom`, in every crate; means --own-tests
+    /// Build every crate with a cfg, such as `loom`; implies --own-tests
     #[arg(long = "cfg", value_name = "CFG")]
     pub(crate) cfgs: Vec<String>,
     /// Only models of this test target
@@ -48,35 +48,35 @@ pub(crate) struct ModelBuildArgs {
     /// Only models among the unit tests of the library
     #[arg(long)]
     pub(crate) lib: bool,
-    /// Take every test for a model: one of loom, shuttle or another library, whose bound is its own
+    /// Treat every test as a model of loom, shuttle or another library, which sets its own bound
     #[arg(long)]
     pub(crate) own_tests: bool,
-    /// Take the tests of a crate that knows nothing of models: its unchanged source is built with threads, locks and
-    /// tasks of the checker
+    /// Run the ordinary tests of a crate as models: its unchanged source is built with the
+    /// checker's threads, locks and tasks
     #[arg(long, conflicts_with_all = ["own_tests", "cfgs"])]
     pub(crate) overlay: bool,
-    /// With --overlay: a test file more, which is not the crate's
+    /// With --overlay: an additional test file that is not part of the crate
     #[arg(long, value_name = "FILE", requires = "overlay")]
     pub(crate) add_test: Vec<PathBuf>,
     /// With --overlay: overlay a dependency from crates.io, too
     #[arg(long, value_name = "PACKAGE", requires = "overlay")]
     pub(crate) also: Vec<String>,
-    /// With --overlay: leave the standard library's threads and locks real
+    /// With --overlay: keep the standard library's real threads and locks
     #[arg(long, requires = "overlay")]
     pub(crate) keep_std: bool,
-    /// As for cargo
+    /// Same as cargo's `--locked`
     #[arg(long)]
     pub(crate) locked: bool,
-    /// As for cargo
+    /// Same as cargo's `--offline`
     #[arg(long)]
     pub(crate) offline: bool,
-    /// No progress on stderr
+    /// Do not print progress to stderr
     #[arg(long, short)]
     pub(crate) quiet: bool,
 }
 
 impl ModelBuildArgs {
-    /// What decides which models are built and how, as words for a shell.
+    /// Returns the options that select and build the models, quoted for a shell.
     pub(crate) fn as_given(&self) -> Vec<String> {
         let path = |path: &PathBuf| path.display().to_string();
         let mut given: Vec<(&str, String)> = Vec::new();
@@ -99,6 +99,7 @@ impl ModelBuildArgs {
         given.extend(self.tests.iter().map(|test| ("--test", test.clone())));
         given.extend(self.add_test.iter().map(|test| ("--add-test", path(test))));
         given.extend(self.also.iter().map(|package| ("--also", package.clone())));
+
         let flags = [
             ("--no-default-features", self.no_default_features),
             ("--lib", self.lib),
@@ -120,7 +121,7 @@ impl ModelBuildArgs {
     }
 }
 
-/// A word as a shell reads it.
+/// Quotes a word for a shell, if necessary.
 fn quoted(word: &str) -> String {
     let is_plain = |char: char| char.is_ascii_alphanumeric() || "-_./=,:@+".contains(char);
     if word.chars().all(is_plain) {
@@ -142,19 +143,19 @@ pub(crate) struct ModelOutputArgs {
 
 #[derive(Args, Clone, Debug)]
 pub(crate) struct ModelLimitArgs {
-    /// Time for each model, and for each twin: 90s, 5m
+    /// Time budget for each model and each twin, such as 90s or 5m
     #[arg(long, value_name = "TIME", default_value = "60s", value_parser = duration)]
     pub(crate) budget: Duration,
-    /// A process that gives no sign of life for so long is stopped: `hung`
+    /// Stop a process that shows no sign of life for this long, with the verdict `hung`
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = duration)]
     pub(crate) hang_after: Duration,
-    /// A process that takes more memory is stopped (watched on Linux only)
+    /// Stop a process that uses more memory than this (monitored on Linux only)
     #[arg(long, value_name = "SIZE", default_value = "4GiB", value_parser = size)]
     pub(crate) memory: u64,
 }
 
 impl Default for ModelLimitArgs {
-    /// As clap has them.
+    /// Returns the same defaults as the clap attributes.
     fn default() -> ModelLimitArgs {
         ModelLimitArgs {
             budget: Duration::from_secs(60),
@@ -174,22 +175,22 @@ pub(crate) struct ModelListArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct ModelRunArgs {
-    /// The models: those of these names, or all whose names contain one
+    /// The models to run: those with these names, or else all whose names contain one of them
     #[arg(value_name = "NAME")]
     pub(crate) names: Vec<String>,
-    /// All models (the default where no name is given)
+    /// Run all models (the default if no name is given)
     #[arg(long, conflicts_with = "names")]
     pub(crate) all: bool,
-    /// Only shard I of N, counted from 0
+    /// Run only shard I of N, counted from 0
     #[arg(long, value_name = "I/N")]
     pub(crate) shard: Option<Shard>,
-    /// Processes side by side; by default as many as there are processors
+    /// Number of parallel processes; by default the number of processors
     #[arg(long, short, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) jobs: Option<u16>,
-    /// Build and run nothing: join the JSON lines of all shards, and say what is missing
+    /// Do not build or run anything: merge the JSON lines of all shards, and report what is missing
     #[arg(long, value_name = "FILE", num_args = 1.., conflicts_with_all = ["names", "all", "shard", "jobs"])]
     pub(crate) merge: Vec<PathBuf>,
-    /// Print the steps of twins that were caught, too
+    /// Also print the steps of twins that were caught
     #[arg(long, short)]
     pub(crate) verbose: bool,
     #[command(flatten)]
@@ -202,7 +203,7 @@ pub(crate) struct ModelRunArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct ModelReplayArgs {
-    /// What a failure printed as its replay token, or a file that holds it
+    /// The replay token that a failure printed, or a file that contains it
     pub(crate) token: String,
     #[command(flatten)]
     pub(crate) limits: ModelLimitArgs,
@@ -212,7 +213,7 @@ pub(crate) struct ModelReplayArgs {
     pub(crate) output: ModelOutputArgs,
 }
 
-/// A number and its unit.
+/// Parses a positive number with a unit, and multiplies it by that unit's factor.
 fn amount<'a>(text: &'a str, units: &[(&'a str, u64)]) -> Option<u64> {
     let digits = text
         .find(|char: char| !char.is_ascii_digit())

@@ -7,14 +7,14 @@ use anyhow::Context;
 
 use crate::args::CheckArgs;
 
-/// The answer of cargo.
+/// The result of `cargo check`.
 pub(super) struct Compiled {
-    /// Its stdout without `build-finished`, at which a reader may stop.
+    /// Cargo's stdout without the `build-finished` line, at which a reader might stop.
     pub(super) lines: String,
     pub(super) is_success: bool,
 }
 
-/// Runs cargo with one of its own message formats; its stderr is ours.
+/// Runs `cargo check` with one of cargo's message formats. Its stderr is inherited.
 pub(super) fn run(args: &CheckArgs, root: &Path, format: &str) -> anyhow::Result<Compiled> {
     let (own, mut cargo) = (
         &args.workspace,
@@ -28,6 +28,7 @@ pub(super) fn run(args: &CheckArgs, root: &Path, format: &str) -> anyhow::Result
             .target_directory
             .map(|folder| ("CARGO_TARGET_DIR", folder)),
     );
+
     let flags = [
         (
             "--workspace",
@@ -53,6 +54,7 @@ pub(super) fn run(args: &CheckArgs, root: &Path, format: &str) -> anyhow::Result
     ] {
         cargo.args(values.iter().map(|value| format!("{option}={value}")));
     }
+
     let output = cargo
         .stderr(Stdio::inherit())
         .output()

@@ -1,6 +1,8 @@
-//! A change to a workspace, and the workspace as it was before: a temporary copy in which git has undone the change.
+//! A change to a workspace, and the workspace's state before it: a temporary copy in which git has
+//! undone the change.
 //!
-//! The lines of a diff would not do: a new lock in one file makes a deadlock of an old call in another.
+//! Filtering findings by the lines of a diff would not work: a new lock in one file can turn an old
+//! call in another into a deadlock.
 
 use std::collections::BTreeSet;
 use std::io::Read;
@@ -13,24 +15,24 @@ use crate::exit_code::UsageError;
 use crate::git::{command, commit_of, git, output, repository_root};
 use crate::input::as_utf8;
 
-/// The ends of the names of files that decide what is found.
+/// The file name suffixes of the files that affect the analysis.
 const INPUTS: [&str; 3] = [".rs", "Cargo.toml", "Cargo.lock"];
 
-/// The difference between the tree and an earlier state.
+/// The difference between the working tree and an earlier state.
 pub(super) struct Change {
-    /// The name of that state.
+    /// A description of the earlier state, for messages.
     pub(super) before: String,
     undo: Undo,
 }
 
 enum Undo {
-    /// Files by their paths, each with what it held; `None` for a new one.
+    /// The changed files, each with its old content, or `None` for a new file.
     Files(Vec<(PathBuf, Option<Vec<u8>>)>),
     Diff(Vec<u8>),
 }
 
 impl Change {
-    /// All that the tree has gained since its branch left a revision.
+    /// Returns all changes in the working tree since its branch diverged from `revision`.
     pub(super) fn since(sources: &Sources, revision: &str) -> anyhow::Result<Change> {
         let (root, ends) = (&sources.project.root, input_ends(sources));
         let outside = || {
@@ -41,6 +43,7 @@ impl Change {
         };
         let top = repository_root(root).ok_or_else(outside)?;
         let base = base_of(top, revision)?;
+
         let names = |args: &[&str]| -> anyhow::Result<BTreeSet<String>> {
             let listed = output(command(top).args(args))?;
             Ok(String::from_utf8_lossy(&listed)
@@ -65,6 +68,7 @@ impl Change {
             "--others",
             "--exclude-standard",
         ])?);
+
         let file = |name: &String| {
             let content = old.contains(name).then(|| {
                 output(command(top).args(["cat-file", "blob", &format!("{base}:{name}")]))
@@ -78,7 +82,7 @@ impl Change {
         })
     }
 
-    /// The unified diff of a file, or of stdin.
+    /// Reads a unified diff from a file, or from stdin.
     pub(super) fn of_diff(file: &Path) -> anyhow::Result<Change> {
         let mut bytes = Vec::new();
         let read = match file.as_os_str() == "-" {
@@ -99,7 +103,7 @@ impl Change {
         })
     }
 
-    /// Runs `work` on the files of the workspace as they were before.
+    /// Runs `work` on the workspace's files as they were before the change.
     pub(super) fn with_undone<T>(
         &self,
         sources: &Sources,
@@ -121,6 +125,7 @@ impl Change {
             Undo::Diff(diff) => copy.revert(sources, diff)?,
         }
         copy.follow_links()?;
+
         let packages = &sources.project.packages;
         if !packages.iter().any(|package| package.manifest.is_file()) {
             let files: Vec<PathBuf> = packages
@@ -130,6 +135,7 @@ impl Change {
                 .collect();
             return Ok(work(Sources::of_files(&copy.path(root), &files, options)));
         }
+
         let mut options = LoadOptions {
             manifest_path: Some(copy.path(root).join("Cargo.toml")),
             use_cache: false,
@@ -137,7 +143,7 @@ impl Change {
         };
         loop {
             match Sources::load(&options) {
-                // The change has brought the feature, or the whole workspace.
+                // The change introduced this feature or, in the next arm, the whole workspace.
                 Err(LoadError::UnknownFeature(new)) if options.features.contains(&new) => {
                     options.features.retain(|own| *own != new)
                 }
@@ -154,7 +160,8 @@ impl Change {
     }
 }
 
-/// The commit at which `HEAD` left a revision. A clean tree that is only behind it is compared with the revision itself.
+/// Returns the merge base of `HEAD` and `revision`. A clean tree that is merely behind the revision
+/// is compared with the revision itself.
 fn base_of(top: &Path, revision: &str) -> anyhow::Result<String> {
     let is_shallow =
         output(command(top).args(["rev-parse", "--is-shallow-repository"]))?.starts_with(b"true");
@@ -174,9 +181,9 @@ fn base_of(top: &Path, revision: &str) -> anyhow::Result<String> {
     Ok(if is_behind { commit } else { base })
 }
 
-/// The sources and manifests of a workspace, in a temporary folder.
+/// A copy of a workspace's sources and manifests in a temporary directory.
 struct TreeCopy {
-    /// The folder above the repository and all files of the workspace.
+    /// The common ancestor directory of the repository and all files of the workspace.
     from: PathBuf,
     folder: PathBuf,
     files: BTreeSet<PathBuf>,
@@ -201,6 +208,7 @@ impl TreeCopy {
         {
             add_inputs(&member, &mut Vec::new(), &mut files);
         }
+
         let top = repository_root(root).unwrap_or(root);
         let from = top
             .ancestors()
@@ -223,7 +231,7 @@ impl TreeCopy {
         )
     }
 
-    /// Gives the copy of each link what the copy of its target has now.
+    /// Updates the copy of each symbolic link with the current content of its target's copy.
     fn follow_links(&self) -> anyhow::Result<()> {
         let targets = self
             .files
@@ -235,7 +243,7 @@ impl TreeCopy {
         })
     }
 
-    /// A file that cannot be read is missing in both states.
+    /// Copies a file. An unreadable file is treated as missing in both states.
     fn add(&self, file: &Path) -> anyhow::Result<()> {
         self.put(
             file,
@@ -251,7 +259,7 @@ impl TreeCopy {
         let done = match content {
             Some(content) => std::fs::create_dir_all(path.with_file_name(""))
                 .and_then(|()| std::fs::write(&path, with_line_feeds(content))),
-            // An empty folder that a pattern of `members` matches is an error to cargo.
+            // Remove empty directories too: cargo rejects one that matches a `members` pattern.
             None if path.is_file() => std::fs::remove_file(&path).map(|()| {
                 let mut folders = path
                     .ancestors()
@@ -264,11 +272,13 @@ impl TreeCopy {
         done.with_context(|| format!("failed to write {}", path.display()))
     }
 
-    /// Applies a diff backwards. Its paths start at the repository or at the workspace, with `a/` and `b/` or without.
+    /// Applies a diff in reverse. Its paths may be relative to the repository or to the workspace,
+    /// with or without `a/` and `b/`.
     fn revert(&self, sources: &Sources, diff: &[u8]) -> anyhow::Result<()> {
         let root = sources.project.root.as_path();
         let file = self.folder.join("change.diff");
         std::fs::write(&file, diff).context("failed to write a temporary file")?;
+
         let top = repository_root(root).unwrap_or(root);
         let attempt = |(base, strip): (&Path, &str)| {
             let apply = |options: &[&str]| {
@@ -300,6 +310,7 @@ impl TreeCopy {
                 .try_for_each(|name| self.add(&base.join(name)))?;
             apply(&["--reverse"])
         };
+
         match attempt((top, "-p1")) {
             Err(error)
                 if [(root, "-p1"), (top, "-p0"), (root, "-p0")]
@@ -316,7 +327,8 @@ impl TreeCopy {
     }
 }
 
-/// Adds the sources and manifests below a folder. `above` are the folders on the way there, to which a link may lead back.
+/// Adds the sources and manifests under a directory. `above` holds the directories being traversed,
+/// to detect symbolic link cycles.
 fn add_inputs(folder: &Path, above: &mut Vec<PathBuf>, files: &mut BTreeSet<PathBuf>) {
     let is_built = folder.join("CACHEDIR.TAG").exists()
         || [".git", "node_modules"]
@@ -329,6 +341,7 @@ fn add_inputs(folder: &Path, above: &mut Vec<PathBuf>, files: &mut BTreeSet<Path
     else {
         return;
     };
+
     above.push(real);
     for path in std::fs::read_dir(folder)
         .into_iter()
@@ -345,7 +358,8 @@ fn add_inputs(folder: &Path, above: &mut Vec<PathBuf>, files: &mut BTreeSet<Path
     above.pop();
 }
 
-/// The usual ends, and the names of modules that `#[path]` gives another one.
+/// Returns the file name suffixes of the inputs: the usual ones, plus the names of module files
+/// that have another extension through `#[path]`.
 fn input_ends(sources: &Sources) -> Vec<&str> {
     sources
         .files
@@ -360,7 +374,7 @@ fn is_input(name: &str) -> bool {
     INPUTS.iter().any(|end| name.ends_with(end))
 }
 
-/// A diff and a checkout may differ in their line ends.
+/// Converts CRLF to LF, because a diff and a checkout may differ in their line endings.
 fn with_line_feeds(bytes: &[u8]) -> Vec<u8> {
     let kept = bytes
         .iter()

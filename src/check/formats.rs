@@ -1,4 +1,4 @@
-//! The documents of `check`.
+//! The output formats of `check`.
 
 use interlock_lints::{Level, Report};
 use interlock_reports::{self as reports, Heading, HumanStyle, RepositoryFiles};
@@ -40,7 +40,7 @@ pub(super) const FORMATS: [(&str, Format); 11] = [
 ];
 
 impl Format {
-    /// True if the document names what could not be read.
+    /// Returns `true` if the format reports the code that could not be read.
     pub(super) fn has_coverage(self) -> bool {
         !matches!(
             self,
@@ -49,13 +49,13 @@ impl Format {
     }
 }
 
-/// The result of a run.
+/// The result of a `check` run.
 pub(super) struct Checked<'a> {
     pub(super) workspace: &'a Workspace,
     pub(super) report: &'a Report,
     pub(super) fail_on: Level,
     pub(super) outcome: Outcome,
-    /// Sentences on the findings that were left out.
+    /// Remarks on the findings that were omitted.
     pub(super) remarks: Vec<String>,
     pub(super) advice: Vec<String>,
     /// The JSON lines of `--also-check`.
@@ -89,6 +89,7 @@ impl Checked<'_> {
             .iter()
             .map(|remark| reports::visible(remark) + "\n")
             .collect();
+
         match target.format {
             Format::Human => reports::overview(
                 report,
@@ -124,7 +125,7 @@ impl Checked<'_> {
         }
     }
 
-    /// The report with the remarks as notes of its coverage.
+    /// Returns the report with the remarks added to its coverage notes.
     fn with_remarks(&self) -> Report {
         let mut report = self.report.clone();
         report.coverage.notes.extend(self.remarks.iter().cloned());

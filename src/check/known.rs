@@ -1,4 +1,5 @@
-//! The findings that a run leaves out as old: those of the baseline, and those from before a change.
+//! The findings that a run omits as already known: those in the baseline, and those that existed
+//! before a change.
 
 use std::collections::BTreeSet;
 
@@ -12,18 +13,19 @@ use crate::config::Settings;
 use crate::exit_code::UsageError;
 use crate::levels::Levels;
 
-/// Mended findings that are named; more are counted.
+/// The maximum number of fixed findings that are listed. The rest are only counted.
 const N_GONE_MAX: usize = 10;
 
-/// The old findings.
+/// The findings that are already known.
 pub(super) struct Known {
     accepted: Option<Baseline>,
-    /// Those from before a change, with the name of that state.
+    /// The findings from before a change, with a description of that state.
     earlier: Option<(Baseline, String)>,
 }
 
 impl Known {
-    /// Reads the baseline, and analyses the workspace as it was before the change, with today's configuration.
+    /// Reads the baseline, and analyses the workspace as it was before the change, using the
+    /// current configuration.
     pub(super) fn of(
         sources: &Sources,
         settings: &Settings,
@@ -39,6 +41,7 @@ impl Known {
                 None if args.no_baseline => None,
                 None => baseline::read(&root.join(baseline::FILE))?,
             };
+
         let change = match (&args.since, &args.in_diff) {
             (Some(revision), _) => Change::since(sources, revision)?,
             (None, Some(file)) => Change::of_diff(file)?,
@@ -49,6 +52,7 @@ impl Known {
                 });
             }
         };
+
         let earlier = change.with_undone(sources, &args.workspace.options(), |before| {
             let before = Workspace::analyse(
                 before
@@ -67,7 +71,8 @@ impl Known {
         self.accepted.is_none() && self.earlier.is_none()
     }
 
-    /// Removes the places that are known and no louder than they were. Returns sentences on what that leaves out.
+    /// Removes the findings that are already known and whose level has not risen. Returns remarks
+    /// on what was omitted.
     pub(super) fn remove_from(
         &self,
         findings: &mut Vec<Finding>,
@@ -79,6 +84,7 @@ impl Known {
         }
         let today = Baseline::of(workspace, findings);
         let (mut old, mut remarks) = (BTreeSet::new(), Vec::new());
+
         if let Some((earlier, before)) = &self.earlier {
             let positions = earlier.positions_of(&today);
             let is_old = |at: &usize| {
@@ -90,7 +96,8 @@ impl Known {
                 "compared with {before}: old findings at {} are left out",
                 places(old.len())
             ));
-            // A function that is missing may be in what was not read.
+
+            // A missing function may be in code that could not be parsed.
             let is_unread =
                 |entry| !workspace.coverage().unparsed.is_empty() && !today.has_functions_of(entry);
             let stays = |at: &usize| {
@@ -102,9 +109,10 @@ impl Known {
                 &positions.into_iter().flatten().chain(staying).collect(),
             ));
         }
+
         if let Some(accepted) = &self.accepted {
             let (positions, n_before) = (accepted.positions_of(&today), old.len());
-            // To raise a lint's level does not take back what was accepted.
+            // Raising a lint's level in the configuration does not revoke accepted findings.
             let is_set = |finding: &Finding| {
                 levels
                     .config_of(workspace, finding)
@@ -114,7 +122,9 @@ impl Known {
             let is_covered = |entry: &BaselineEntry, finding: &Finding| {
                 finding.level <= entry.level || is_set(finding)
             };
-            // A baseline tells equal statements of one function apart by their order alone: any of them may be the new one.
+
+            // A baseline distinguishes identical statements in one function only by their order, so
+            // any of them may be the new one.
             let statement = |at: usize| {
                 let BaselineEntry {
                     lint,
@@ -146,6 +156,7 @@ impl Known {
                 )
             }));
         }
+
         *findings = (0..)
             .zip(findings.drain(..))
             .filter(|(at, _)| !old.contains(at))
@@ -165,7 +176,7 @@ impl Known {
     }
 }
 
-/// Sentences on the findings that the change has removed, the loudest first.
+/// Returns remarks on the findings that the change removed, most severe first.
 fn gone(earlier: &Baseline, left: &BTreeSet<usize>) -> Vec<String> {
     let sentence = |(_, entry): (usize, &BaselineEntry)| {
         let functions: String = entry
@@ -181,6 +192,7 @@ fn gone(earlier: &Baseline, left: &BTreeSet<usize>) -> Vec<String> {
             ),
         )
     };
+
     let all: BTreeSet<_> = earlier
         .entries
         .iter()

@@ -1,6 +1,7 @@
-//! The part of a workspace that is reported on: packages, paths, or the member whose folder the user is in.
+//! The part of a workspace that is reported on: packages, paths, or the member in whose directory
+//! the command runs.
 //!
-//! The whole workspace is read all the same.
+//! The whole workspace is still analysed.
 
 use std::path::{Path, PathBuf};
 
@@ -14,13 +15,13 @@ use crate::exit_code::UsageError;
 /// The conditions that a finding must meet to be reported.
 pub(super) struct Scope<'a> {
     args: &'a CheckArgs,
-    /// Without symbolic links.
+    /// The requested paths, canonicalised.
     paths: Vec<PathBuf>,
     member: Option<String>,
 }
 
 impl<'a> Scope<'a> {
-    /// Reads the workspace of the first path, or of the current folder.
+    /// Loads the workspace that contains the first path, or the current directory.
     pub(super) fn read(
         args: &'a CheckArgs,
         paths: &[PathBuf],
@@ -35,6 +36,7 @@ impl<'a> Scope<'a> {
         } else {
             read_paths(&paths, &options)?
         };
+
         let names: Vec<&str> = sources
             .project
             .packages
@@ -53,6 +55,7 @@ impl<'a> Scope<'a> {
             ))
             .into());
         }
+
         let is_open = paths.is_empty()
             && args.packages.is_empty()
             && args.exclude.is_empty()
@@ -69,7 +72,8 @@ impl<'a> Scope<'a> {
         ))
     }
 
-    /// Removes the findings outside of it, and says so where the user has not asked for that.
+    /// Removes the findings outside the scope. Returns a remark if the user did not choose that
+    /// scope explicitly.
     pub(super) fn narrow(&self, report: &mut Report, workspace: &Workspace) -> Option<String> {
         let (n_before, packages) = (report.findings.len(), workspace.packages());
         let has = |finding: &Finding| self.has(finding, workspace, &packages);
@@ -82,7 +86,7 @@ impl<'a> Scope<'a> {
     }
 
     fn has(&self, finding: &Finding, workspace: &Workspace, packages: &[(String, String)]) -> bool {
-        // The innermost package whose folder holds the file.
+        // The innermost package whose directory contains the file.
         let owner = |file| {
             let holding = packages
                 .iter()
@@ -91,6 +95,7 @@ impl<'a> Scope<'a> {
                 .max_by_key(|(_, folder)| folder.len())
                 .map(|(name, _)| name)
         };
+
         let CheckArgs {
             packages: wanted,
             exclude,
@@ -111,6 +116,7 @@ impl<'a> Scope<'a> {
                         .any(|path| workspace.file(file).absolute.starts_with(path))
             }
         };
+
         let primary = finding.primary.span.file;
         owner(primary).is_none_or(is_wanted)
             && finding
@@ -122,7 +128,7 @@ impl<'a> Scope<'a> {
     }
 }
 
-/// A manifest stands for its folder.
+/// Canonicalises a path. A manifest is replaced by its directory.
 fn resolved(path: &Path) -> Result<PathBuf, UsageError> {
     let mut real = path
         .canonicalize()
@@ -133,7 +139,8 @@ fn resolved(path: &Path) -> Result<PathBuf, UsageError> {
     Ok(real)
 }
 
-/// The workspace that has all the paths; or, where no target has any of them, the files alone.
+/// Loads the workspace that contains all the paths or, if no target includes any of them, just
+/// those files.
 fn read_paths(paths: &[PathBuf], options: &LoadOptions) -> anyhow::Result<(Sources, Settings)> {
     let are_files = paths
         .iter()
@@ -156,6 +163,7 @@ fn read_paths(paths: &[PathBuf], options: &LoadOptions) -> anyhow::Result<(Sourc
         }
         read => read?,
     };
+
     let unread: Vec<&PathBuf> = paths
         .iter()
         .filter(|path| {
@@ -184,7 +192,7 @@ fn read_paths(paths: &[PathBuf], options: &LoadOptions) -> anyhow::Result<(Sourc
     }
 }
 
-/// The member of the nearest manifest, unless that is the workspace's own.
+/// Returns the member that owns the nearest manifest, unless that is the workspace's root manifest.
 fn member_at(sources: &Sources, folder: &Path) -> Option<String> {
     let nearest = folder
         .ancestors()

@@ -1,4 +1,5 @@
-//! Channels between tasks: many to one, one value once, and the latest value.
+//! Channels between tasks: `mpsc` (many producers, one consumer), `oneshot` (a single value) and
+//! `watch` (the latest value).
 
 #[cfg(any(feature = "model-loom", feature = "model-shuttle"))]
 pub use crate::model::{mpsc, notify::Notify, oneshot};

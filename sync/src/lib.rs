@@ -1,21 +1,22 @@
-//! Locks, channels, tasks, time, randomness and the concurrent map, as the engine uses them. A production build maps
-//! each name to a library; the engine names none of those, so that a model checker can stand in their place.
+//! The facade through which the engine uses locks, channels, tasks, time, randomness and the
+//! concurrent map. A production build maps each name to a library. The engine never names those
+//! libraries directly, so a model checker can replace them.
 //!
-//! The features `model-shuttle` and `model-loom` put one there: the module `model` says what is a step then, and what
-//! is not modelled.
+//! The features `model-shuttle` and `model-loom` select a model checker. The module `model`
+//! documents which operations are then scheduling steps, and what is not modelled.
 
 #[cfg(all(feature = "model-loom", feature = "model-shuttle"))]
 compile_error!("`model-loom` and `model-shuttle` exclude each other");
 
-// A feature that some other package turns on must not end up in what is shipped.
+// Guards against shipping a model-checker build because another package enabled the feature.
 #[cfg(any(feature = "model-loom", feature = "model-shuttle"))]
 const _: () = assert!(
     matches!(option_env!("INTERLOCK_MODEL_BUILD"), Some(value) if matches!(value.as_bytes(), b"1")),
     "the features `model-loom` and `model-shuttle` are for model checkers: build with INTERLOCK_MODEL_BUILD=1"
 );
 
-/// Whether this is the facade of a model checker. Points where tests hold a task are none then: the checker holds tasks
-/// at any step.
+/// `true` if the facade is built for a model checker. The pause points at which tests hold a task
+/// are then disabled, because the checker can pause a task at any step.
 pub const IS_MODEL: bool = cfg!(any(feature = "model-loom", feature = "model-shuttle"));
 
 pub mod channel;

@@ -1,4 +1,5 @@
-//! Locks. The blocking ones do not poison: a guard's owner that panics ends its process or its test.
+//! Locks. The blocking locks do not poison, because a panic in a guard's owner ends the process or
+//! the test.
 
 #[cfg(any(feature = "model-loom", feature = "model-shuttle"))]
 pub use crate::model::async_lock::{AsyncMutex, AsyncMutexGuard, OwnedSemaphorePermit, Semaphore};
@@ -9,9 +10,9 @@ pub use crate::model::lock::{
 
 #[cfg(not(any(feature = "model-loom", feature = "model-shuttle")))]
 pub use parking_lot::{Condvar, Mutex, MutexGuard, RwLock, RwLockReadGuard, RwLockWriteGuard};
-/// A mutual exclusion that may be held over an await point.
+/// A mutex that may be held across an await point.
 #[cfg(not(any(feature = "model-loom", feature = "model-shuttle")))]
 pub use tokio::sync::{Mutex as AsyncMutex, MutexGuard as AsyncMutexGuard};
-/// A counted permission that may be held over an await point.
+/// A semaphore whose permits may be held across an await point.
 #[cfg(not(any(feature = "model-loom", feature = "model-shuttle")))]
 pub use tokio::sync::{OwnedSemaphorePermit, Semaphore};

@@ -1,4 +1,4 @@
-//! Sockets, the process's signals and child processes, as servers and their clients use them.
+//! Sockets, process signals and child processes, for servers and their clients.
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
@@ -7,17 +7,18 @@ pub use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 pub use tokio::net::{TcpListener, TcpStream};
 pub use tokio::process::{Child, ChildStdin, Command};
 
-/// The signals that ask a process to end: a terminal's interrupt, and termination.
+/// A listener for the shutdown signals `SIGINT` and `SIGTERM`.
 pub struct EndSignals {
     interrupt: Signal,
     terminate: Signal,
 }
 
 impl EndSignals {
-    /// Takes both from here on: neither ends the process by itself any more.
+    /// Installs handlers for both signals, so that neither terminates the process by itself any
+    /// more.
     ///
     /// # Errors
-    /// The system refuses to tell of signals.
+    /// The operating system refuses to install a signal handler.
     pub fn take() -> std::io::Result<Self> {
         Ok(Self {
             interrupt: signal(SignalKind::interrupt())?,
@@ -25,7 +26,7 @@ impl EndSignals {
         })
     }
 
-    /// Waits for the next one.
+    /// Waits for the next shutdown signal.
     pub async fn next(&mut self) {
         tokio::select! {
             biased;
@@ -35,11 +36,11 @@ impl EndSignals {
     }
 }
 
-/// Runs a future on a runtime of its own, with as many threads as the machine has cores. What still runs when it ends is
-/// left behind: a disk that hangs must not keep the process.
+/// Runs a future on a new runtime with one thread per core. Tasks that still run when the future
+/// completes are abandoned, so that a hung disk cannot keep the process alive.
 ///
 /// # Errors
-/// The system refuses threads or event queues.
+/// The operating system refuses to create threads or event queues.
 pub fn run<T>(future: impl Future<Output = T>) -> std::io::Result<T> {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()

@@ -1,4 +1,5 @@
-//! Where a model's records say that something was asked for: in other builds nothing, at no cost.
+//! Caller locations for the recorder of a model build. In other builds they are zero-sized and cost
+//! nothing.
 
 #[cfg(any(feature = "model-loom", feature = "model-shuttle"))]
 mod recorded {
@@ -8,7 +9,7 @@ mod recorded {
 
     pub(crate) use crate::model::recorder::Place;
 
-    /// The lock around a watched value, which the records call by that name.
+    /// The lock around a watched value. The recorder labels it `watch`.
     pub(crate) type Lock<T> = RwLock<T>;
 
     #[track_caller]
@@ -44,7 +45,7 @@ mod recorded {
 mod unrecorded {
     use crate::lock::{RwLock, RwLockReadGuard, RwLockWriteGuard};
 
-    /// No place.
+    /// A zero-sized placeholder for a caller location.
     #[derive(Clone, Copy)]
     pub(crate) struct Place;
 

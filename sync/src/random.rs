@@ -1,18 +1,20 @@
-//! Randomness from a seed: one generator per owner, so that a run replays from its seeds.
+//! Seeded randomness. Each owner has its own generator, so that a run can be replayed from its
+//! seeds.
 
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
-/// A generator that a seed determines.
+/// A deterministic random number generator.
 pub struct Random(SmallRng);
 
 impl Random {
-    /// The generator of this seed.
+    /// Creates a generator from a seed.
     pub fn from_seed(seed: u64) -> Self {
         Self(SmallRng::seed_from_u64(seed))
     }
 
-    /// A generator for an owner inside this one's: independent of how often this one was asked before.
+    /// Derives a generator for the component `owner` from its parent's seed. The result does not
+    /// depend on how many numbers the parent has generated.
     pub fn split(seed: u64, owner: &str) -> Self {
         let mixed = owner
             .bytes()
@@ -22,7 +24,7 @@ impl Random {
         Self::from_seed(mixed)
     }
 
-    /// A number of `0..bound`; 0 where the bound is 0.
+    /// Returns a random number in `0..bound`, or 0 if `bound` is 0.
     pub fn below(&mut self, bound: u64) -> u64 {
         if bound == 0 {
             0
@@ -31,7 +33,7 @@ impl Random {
         }
     }
 
-    /// True in `percent` of 100 draws.
+    /// Returns `true` with a probability of `percent` in 100.
     pub fn chance(&mut self, percent: u64) -> bool {
         self.below(100) < percent
     }

@@ -1,4 +1,4 @@
-//! Tasks: spawned, counted, joined. Blocking work goes to threads of its own.
+//! Spawning, tracking and joining tasks. Blocking work runs on dedicated threads.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -13,7 +13,7 @@ use tokio::runtime::{Handle, RuntimeFlavor};
 #[cfg(not(any(feature = "model-loom", feature = "model-shuttle")))]
 pub use tokio::task::{JoinError, JoinHandle, JoinSet, yield_now};
 
-/// Starts a task. Whoever drops the handle leaves it running.
+/// Spawns a task. Dropping the handle leaves the task running.
 #[cfg(not(any(feature = "model-loom", feature = "model-shuttle")))]
 pub fn spawn<F>(future: F) -> JoinHandle<F::Output>
 where
@@ -23,19 +23,21 @@ where
     tokio::spawn(future)
 }
 
-/// A task's future that has begun and waits for something.
+/// A future that has been polled once and is still pending.
 pub type Begun<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 
-/// Begins a future here and now: its answer where it has one at once, else the rest, to be spawned. What it does before
-/// it first waits is done when this returns; so callers can keep an order that spawned tasks do not have.
+/// Polls a future once, inline. Returns its output if it is ready, and otherwise the pending
+/// future, to be spawned. Everything before the future's first wait has run when this returns, so
+/// callers can guarantee an order that spawned tasks would not have.
 ///
 /// # Errors
-/// The rest of the future.
+/// The future is still pending, and is returned as the error.
 pub fn begin<F>(future: F) -> Result<F::Output, Begun<F::Output>>
 where
     F: Future + Send + 'static,
 {
-    // Unconstrained: a spent budget of the calling task must not keep the first poll from getting anywhere.
+    // Unconstrained, so that the first poll makes progress even if the calling task has used up its
+    // cooperative budget.
     let mut begun = Box::pin(tokio::task::unconstrained(future));
     match begun.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
         Poll::Ready(output) => Ok(output),
@@ -43,10 +45,10 @@ where
     }
 }
 
-/// Runs a closure that blocks (disk, compression) on a thread kept for that, and waits for it without blocking.
+/// Runs a blocking closure (disk, compression) on the blocking thread pool and awaits its result.
 ///
 /// # Panics
-/// Where the closure panics, with its panic.
+/// Resumes the closure's panic, if it panics.
 #[cfg(not(any(feature = "model-loom", feature = "model-shuttle")))]
 pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
     match tokio::task::spawn_blocking(work).await {
@@ -55,8 +57,8 @@ pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'stat
     }
 }
 
-/// Runs a closure that may wait for the disk here, because it needs what is locked here. Where the runtime has other
-/// threads they take over the tasks that wait for this one.
+/// Runs a closure that may block on the disk on the current thread, because it needs locks that the
+/// caller holds. On a multi-threaded runtime, other threads take over this thread's queued tasks.
 #[cfg(not(any(feature = "model-loom", feature = "model-shuttle")))]
 pub fn give_way<T>(work: impl FnOnce() -> T) -> T {
     let has_others = Handle::try_current()
@@ -68,13 +70,15 @@ pub fn give_way<T>(work: impl FnOnce() -> T) -> T {
     }
 }
 
-/// Runs a closure here. No step: the tasks that wait for this one are others to the scheduler anyway.
+/// Runs a closure inline. This is not a scheduling step, because the checker already schedules all
+/// other tasks independently of this one.
 #[cfg(any(feature = "model-loom", feature = "model-shuttle"))]
 pub fn give_way<T>(work: impl FnOnce() -> T) -> T {
     work()
 }
 
-/// Counts the tasks of an owner, refuses new ones once the owner closes, and can be waited for.
+/// Counts an owner's running tasks, refuses new ones once it is closed, and lets the owner wait for
+/// all of them to finish.
 #[derive(Clone)]
 pub struct Tracker {
     state: watch::Sender<Tracked>,
@@ -96,7 +100,7 @@ impl Default for Tracker {
 }
 
 impl Tracker {
-    /// Starts a task, unless the owner closes: whether it was started.
+    /// Spawns a task unless the tracker is closed. Returns `true` if the task was spawned.
     #[must_use]
     pub fn spawn(&self, future: impl Future<Output = ()> + Send + 'static) -> bool {
         let counted = self.state.send_if_modified(|tracked| {
@@ -105,7 +109,7 @@ impl Tracker {
         });
         if counted {
             let running = Running(self.state.clone());
-            // The tracker is who waits for the task, not the handle.
+            // The handle is not needed: the tracker waits for the task.
             drop(spawn(async move {
                 future.await;
                 drop(running);
@@ -114,30 +118,30 @@ impl Tracker {
         counted
     }
 
-    /// Refuses tasks from here on.
+    /// Closes the tracker, so that it refuses new tasks.
     pub fn close(&self) {
         self.state.send_modify(|tracked| tracked.is_closed = true);
     }
 
-    /// Tasks that run.
+    /// Returns the number of running tasks.
     pub fn n_running(&self) -> usize {
         self.state.borrow().n_running
     }
 
-    /// Tasks that ended by a panic.
+    /// Returns the number of tasks that panicked.
     pub fn n_panicked(&self) -> usize {
         self.state.borrow().n_panicked
     }
 
-    /// Waits until no task runs.
+    /// Waits until no task is running.
     pub async fn wait(&self) {
         let mut state = self.state.subscribe();
-        // The sender lives as long as this tracker.
+        // This cannot fail: the sender lives as long as the tracker.
         let _idle = state.wait_for(|tracked| tracked.n_running == 0).await;
     }
 }
 
-/// Counts down also when its task panics or is aborted.
+/// A guard that decrements the count of running tasks, even if its task panics or is aborted.
 struct Running(watch::Sender<Tracked>);
 
 impl Drop for Running {

@@ -1,4 +1,4 @@
-//! Time as timers see it: virtual where the runtime's clock is paused.
+//! Timers and clocks. Time is virtual if the runtime's clock is paused.
 
 #[cfg(not(any(feature = "model-loom", feature = "model-shuttle")))]
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -15,7 +15,8 @@ pub use tokio::time::{
     sleep_until, timeout,
 };
 
-/// Wall-clock time that follows the timers: nanoseconds since 1970, and virtual where the clock is paused.
+/// A wall clock, in nanoseconds since 1970, that advances with the timers. It is virtual if the
+/// runtime's clock is paused.
 #[derive(Clone, Copy, Debug)]
 pub struct WallClock {
     started: Instant,
@@ -23,7 +24,7 @@ pub struct WallClock {
 }
 
 impl WallClock {
-    /// The machine's clock.
+    /// Creates a clock that starts at the system time.
     #[cfg(not(any(feature = "model-loom", feature = "model-shuttle")))]
     pub fn system() -> Self {
         let since = SystemTime::now()
@@ -32,13 +33,14 @@ impl WallClock {
         Self::starting_at(u64::try_from(since.as_nanos()).unwrap_or(u64::MAX))
     }
 
-    /// The machine's clock; in a model the same moment in each execution.
+    /// Creates a clock that starts at a fixed time instead of the system time, so that every
+    /// execution of a model sees the same value.
     #[cfg(any(feature = "model-loom", feature = "model-shuttle"))]
     pub fn system() -> Self {
         Self::starting_at(1_700_000_000_000_000_000)
     }
 
-    /// A clock that shows this at the moment it is made.
+    /// Creates a clock whose current time is `started_unix_ns`.
     pub fn starting_at(started_unix_ns: u64) -> Self {
         Self {
             started: Instant::now(),
@@ -46,7 +48,7 @@ impl WallClock {
         }
     }
 
-    /// Nanoseconds since 1970.
+    /// Returns the current time in nanoseconds since 1970.
     pub fn now_ns(&self) -> u64 {
         let passed = u64::try_from(self.started.elapsed().as_nanos()).unwrap_or(u64::MAX);
         self.started_unix_ns.saturating_add(passed)

@@ -1,4 +1,4 @@
-//! Tokens: a signal that is given once, is never lost, and can be waited for.
+//! Cancellation tokens: a one-time signal that is never lost and can be awaited.
 
 #[cfg(any(feature = "model-loom", feature = "model-shuttle"))]
 pub use crate::model::token::Token;

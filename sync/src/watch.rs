@@ -1,5 +1,6 @@
-//! The latest value, as in `tokio::sync::watch`, but whoever waits is woken in the order of the waiting. Tokio's wakes
-//! in an order drawn from a generator that cannot be seeded, after which no simulation replays.
+//! A channel of the latest value, like `tokio::sync::watch`, except that waiters are woken in FIFO
+//! order. Tokio's wake-up order comes from a random generator that cannot be seeded, so simulations
+//! could not be replayed with it.
 
 use std::ops::Deref;
 use std::sync::Arc;
@@ -9,7 +10,7 @@ use tokio::sync::Notify;
 use crate::lock::RwLockReadGuard;
 use crate::place::{self, Lock, Place};
 
-/// Every sender is gone, and with them all further values.
+/// The error returned once all senders are dropped and no further value can arrive.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Closed;
 
@@ -24,7 +25,7 @@ struct Shared<T> {
     changed: Notify,
 }
 
-/// Closes the channel with the last sender.
+/// A guard shared by all senders. It closes the channel when the last sender is dropped.
 struct Open<T>(Arc<Shared<T>>);
 
 impl<T> Drop for Open<T> {
@@ -35,16 +36,16 @@ impl<T> Drop for Open<T> {
     }
 }
 
-/// Changes the value.
+/// The sending half, which changes the value.
 pub struct Sender<T>(Arc<Open<T>>);
 
-/// Sees the value, and waits for the next one.
+/// The receiving half, which reads the value and waits for changes.
 pub struct Receiver<T> {
     shared: Arc<Shared<T>>,
     seen: u64,
 }
 
-/// The value, which cannot change while this lives.
+/// A reference to the value. The value cannot change while the reference lives.
 pub struct Ref<'a, T>(RwLockReadGuard<'a, State<T>>);
 
 impl<T> Deref for Ref<'_, T> {
@@ -55,7 +56,7 @@ impl<T> Deref for Ref<'_, T> {
     }
 }
 
-/// A channel and a first value, which counts as seen.
+/// Creates a channel with an initial value, which counts as seen.
 #[cfg_attr(any(feature = "model-loom", feature = "model-shuttle"), track_caller)]
 pub fn channel<T>(value: T) -> (Sender<T>, Receiver<T>) {
     let sender = Sender::new(value);
@@ -67,7 +68,7 @@ pub fn channel<T>(value: T) -> (Sender<T>, Receiver<T>) {
 }
 
 impl<T> Sender<T> {
-    /// A channel without receivers yet.
+    /// Creates a channel that has no receivers yet.
     #[cfg_attr(any(feature = "model-loom", feature = "model-shuttle"), track_caller)]
     pub fn new(value: T) -> Self {
         let state = State {
@@ -81,7 +82,8 @@ impl<T> Sender<T> {
         }))))
     }
 
-    /// Changes the value where the closure says that it did, and says so too.
+    /// Runs `modify` on the value and notifies the receivers if it returns `true`. Returns the
+    /// result of `modify`.
     #[cfg_attr(any(feature = "model-loom", feature = "model-shuttle"), track_caller)]
     pub fn send_if_modified(&self, modify: impl FnOnce(&mut T) -> bool) -> bool {
         let shared = &self.0.0;
@@ -97,7 +99,7 @@ impl<T> Sender<T> {
         is_modified
     }
 
-    /// Changes the value.
+    /// Modifies the value and notifies the receivers.
     #[cfg_attr(any(feature = "model-loom", feature = "model-shuttle"), track_caller)]
     pub fn send_modify(&self, modify: impl FnOnce(&mut T)) {
         self.send_if_modified(|value| {
@@ -106,20 +108,20 @@ impl<T> Sender<T> {
         });
     }
 
-    /// Puts another value, and gives back the one before.
+    /// Replaces the value and returns the previous one.
     #[cfg_attr(any(feature = "model-loom", feature = "model-shuttle"), track_caller)]
     pub fn send_replace(&self, mut value: T) -> T {
         self.send_modify(|current| std::mem::swap(current, &mut value));
         value
     }
 
-    /// The value.
+    /// Returns a reference to the current value.
     #[cfg_attr(any(feature = "model-loom", feature = "model-shuttle"), track_caller)]
     pub fn borrow(&self) -> Ref<'_, T> {
         Ref(place::read(&self.0.0.state, place::here()))
     }
 
-    /// A receiver that has seen the value of now.
+    /// Creates a receiver for which the current value counts as seen.
     #[cfg_attr(any(feature = "model-loom", feature = "model-shuttle"), track_caller)]
     pub fn subscribe(&self) -> Receiver<T> {
         let shared = self.0.0.clone();
@@ -141,13 +143,13 @@ impl<T: Default> Default for Sender<T> {
 }
 
 impl<T> Receiver<T> {
-    /// The value. It is as seen as it was.
+    /// Returns a reference to the current value without marking it as seen.
     #[cfg_attr(any(feature = "model-loom", feature = "model-shuttle"), track_caller)]
     pub fn borrow(&self) -> Ref<'_, T> {
         Ref(place::read(&self.shared.state, place::here()))
     }
 
-    /// The value, which counts as seen.
+    /// Returns a reference to the current value and marks it as seen.
     #[cfg_attr(any(feature = "model-loom", feature = "model-shuttle"), track_caller)]
     pub fn borrow_and_update(&mut self) -> Ref<'_, T> {
         let state = place::read(&self.shared.state, place::here());
@@ -155,10 +157,10 @@ impl<T> Receiver<T> {
         Ref(state)
     }
 
-    /// Waits for a value that was not seen, and counts it as seen.
+    /// Waits for an unseen value and marks it as seen.
     ///
     /// # Errors
-    /// Where every sender is gone and the last value was seen.
+    /// All senders are dropped and the last value has been seen.
     #[cfg_attr(any(feature = "model-loom", feature = "model-shuttle"), track_caller)]
     pub fn changed(&mut self) -> impl Future<Output = Result<(), Closed>> {
         self.changed_at(place::here())
@@ -166,7 +168,7 @@ impl<T> Receiver<T> {
 
     async fn changed_at(&mut self, place: Place) -> Result<(), Closed> {
         loop {
-            // Made before the look: a change after the look wakes it.
+            // Created before the check, so that a change after the check is not missed.
             let changed = self.shared.changed.notified();
             {
                 let state = place::read(&self.shared.state, place);
@@ -182,10 +184,11 @@ impl<T> Receiver<T> {
         }
     }
 
-    /// Waits until the value is as wanted, which it may be already, and counts it as seen.
+    /// Waits until the value satisfies the predicate, which it may do already, and marks it as
+    /// seen.
     ///
     /// # Errors
-    /// Where every sender is gone and the last value is not as wanted.
+    /// All senders are dropped and the last value does not satisfy the predicate.
     #[cfg_attr(any(feature = "model-loom", feature = "model-shuttle"), track_caller)]
     pub fn wait_for(
         &mut self,
@@ -225,7 +228,7 @@ impl<T> Clone for Receiver<T> {
     }
 }
 
-// Model builds have tests of their own, on the model's tasks.
+// Model builds have their own tests, which run on the checker's tasks.
 #[cfg(all(test, not(any(feature = "model-loom", feature = "model-shuttle"))))]
 mod tests {
     use std::sync::Arc;

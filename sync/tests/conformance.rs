@@ -1,5 +1,6 @@
-//! Which small programs hang on the real libraries, on real threads and with a watchdog. The rules that model builds
-//! have for the same locks and the same map rest on these verdicts; there the same programs come to the same.
+//! Checks which small programs hang on the real libraries, using real threads and a watchdog. The
+//! lock and map policies of model builds are based on these verdicts, and the same programs must
+//! get the same verdicts there.
 #![cfg(not(any(feature = "model-loom", feature = "model-shuttle")))]
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -12,10 +13,11 @@ use std::time::Duration;
 use interlock_sync::map::ConcurrentMap;
 use programs::{MapOfTwo, Stage, Verdict, programs};
 
-/// Until one that is expected to hang is believed to, and until one that is not is.
+/// The watchdog timeouts: the first for a program that is expected to hang, the second for one that
+/// is expected to finish.
 const PATIENCE: [Duration; 2] = [Duration::from_secs(6), Duration::from_secs(60)];
 
-/// So long does a thread have to come to its wait.
+/// The time that a new thread gets to reach the point where it blocks.
 const WAY: Duration = Duration::from_millis(800);
 
 struct Threads;
@@ -51,7 +53,7 @@ impl Stage for Threads {
 
 fn verdict(program: fn(), expected: Verdict) -> Verdict {
     let (done, watched) = mpsc::channel();
-    // Where it hangs, it is left behind.
+    // If the program hangs, its thread is leaked.
     let running = std::thread::spawn(move || {
         program();
         done.send(()).ok();

@@ -1,19 +1,20 @@
-//! What the runtime asks a scheduler: who runs next.
+//! The runtime's request to a scheduler to pick the next task.
 
 use shuttle::scheduler::{Task, TaskId};
 
-/// A question for the next task.
+/// A request to pick the next task.
 pub(crate) struct Ask<'a> {
-    /// The tasks that may be picked, by their numbers. Some of them wait, and may wake without a reason.
+    /// The tasks that may be picked, ordered by id. Some of them may be blocked tasks that can wake
+    /// spuriously.
     pub(crate) tasks: &'a [&'a Task],
-    /// Who ran last.
+    /// The task that ran last.
     pub(crate) current: Option<TaskId>,
-    /// Whether it offers its place to the others.
+    /// `true` if the task that ran last is yielding.
     pub(crate) yields: bool,
 }
 
 impl<'a> Ask<'a> {
-    /// The same question where it has only one answer.
+    /// Restricts the request to its default pick, so that there is no choice.
     pub(crate) fn only_the_usual(self) -> Ask<'a> {
         let usual = self.usual();
         let at = self
@@ -26,7 +27,7 @@ impl<'a> Ask<'a> {
         }
     }
 
-    /// The task that ran last, if it can go on and does not yield.
+    /// Returns the task that ran last, if it is still runnable and is not yielding.
     pub(crate) fn goes_on(&self) -> Option<u32> {
         let current = self.current.filter(|_| !self.yields)?;
         self.tasks
@@ -35,14 +36,14 @@ impl<'a> Ask<'a> {
             .then(|| number(current))
     }
 
-    /// Whether the task that ran last could go on, and offers its place. One that parks does both in shuttle's words, and
-    /// cannot go on.
+    /// Returns `true` if the task that ran last is yielding and still runnable. Shuttle also marks
+    /// a task that parks as yielding, but that task is not runnable.
     pub(crate) fn gives_way(&self) -> bool {
         let can_go_on = |task: &&Task| Some(task.id()) == self.current && task.runnable();
         self.yields && self.tasks.iter().any(can_go_on)
     }
 
-    /// Tasks that can run.
+    /// Returns the runnable tasks.
     pub(crate) fn ready(&self) -> impl Iterator<Item = u32> {
         self.tasks
             .iter()
@@ -50,7 +51,7 @@ impl<'a> Ask<'a> {
             .map(|task| number(task.id()))
     }
 
-    /// Tasks that wait, and may wake without a reason, as `park` does.
+    /// Returns the blocked tasks that may wake spuriously, for example from `park`.
     pub(crate) fn sleepers(&self) -> impl Iterator<Item = u32> {
         self.tasks
             .iter()
@@ -58,13 +59,14 @@ impl<'a> Ask<'a> {
             .map(|task| number(task.id()))
     }
 
-    /// Every task that may be picked.
+    /// Returns every task that may be picked.
     pub(crate) fn all(&self) -> impl Iterator<Item = u32> {
         self.tasks.iter().map(|task| number(task.id()))
     }
 
-    /// The pick that needs no telling: whoever ran goes on; one that yields gives way to the next, and so each in turn;
-    /// else the first that is ready.
+    /// Returns the default pick, which a schedule need not record. The current task continues if it
+    /// can; a yielding task hands over to the next one, round-robin; otherwise the first runnable
+    /// task runs.
     pub(crate) fn usual(&self) -> u32 {
         let current = self.current.map(number);
         let next = || {
@@ -79,13 +81,14 @@ impl<'a> Ask<'a> {
             .unwrap_or(0)
     }
 
-    /// What a pick costs: one preemption where someone else could have gone on, or where the pick wakes without a reason.
+    /// Returns the cost of a pick in preemptions: 1 if it interrupts a task that could have
+    /// continued or is a spurious wake-up, otherwise 0.
     pub(crate) fn cost(&self, picked: u32) -> u32 {
         let interrupts = self.goes_on().is_some_and(|current| current != picked);
         u32::from(interrupts || self.sleepers().any(|task| task == picked))
     }
 
-    /// The task's own name for a reader.
+    /// Returns the task's name for display.
     pub(crate) fn name(&self, task: u32) -> String {
         let found = self.tasks.iter().find(|known| number(known.id()) == task);
         found.map_or_else(
@@ -95,7 +98,7 @@ impl<'a> Ask<'a> {
     }
 }
 
-/// A task's number.
+/// Converts a task id to a number.
 pub(crate) fn number(task: TaskId) -> u32 {
     u32::try_from(usize::from(task)).expect("an execution has fewer tasks than 2^32")
 }

@@ -1,31 +1,37 @@
-//! Bounded search: every schedule with at most so many preemptions, or with at most so many delays.
+//! Bounded search: explores every schedule with at most a given number of preemptions or delays.
 //!
-//! **Preemptions.** After Musuvathi and Qadeer, "Iterative Context Bounding for Systematic Testing of Multithreaded Programs" (PLDI 2007).
-//! A switch away from a task that could go on costs one preemption; most bugs need few of them, and the number of
-//! schedules grows with the length of the program only to the power of the bound. What a bound does not limit:
+//! **Preemptions.** Follows Musuvathi and Qadeer, "Iterative Context Bounding for Systematic
+//! Testing of Multithreaded Programs" (PLDI 2007). Switching away from a task that could continue
+//! costs one preemption. Most bugs need only a few, and the number of schedules is polynomial in
+//! the program's length, with the bound as the exponent. These cases are treated specially:
 //!
-//! - *Forced hand-overs.* Where the task blocks, ends or yields, each task that can run is taken in turn, at no cost. A
-//!   task that yields does not get its own yield, if there is anyone else.
-//! - *Fairness.* Tasks that yield to each other could leave out a third one for ever, so a task that can run is passed over
-//!   by yields a limited number of times, then it runs. Where that removes an option, `met_the_limit` says so, and so does
-//!   the verdict. A program whose tasks do not spin never meets the limit.
-//! - *Choices* of the model (`choose`) take each value, at no cost.
-//! - *A wake-up without a reason*, which shuttle offers where a task parks, costs one preemption.
+//! - *Forced switches.* When a task blocks, finishes or yields, each runnable task is tried in
+//!   turn, at no cost. A yielding task is not picked again immediately if another task can run.
+//! - *Fairness.* Tasks that yield to each other could starve a third task, so yields may skip a
+//!   runnable task only a limited number of times before it must run. If this removes an option,
+//!   `met_the_limit` is set and the verdict mentions it. A program whose tasks do not spin never
+//!   reaches the limit.
+//! - *Choices* made by the model (`choose`) are explored with every value, at no cost.
+//! - *A spurious wake-up*, which shuttle offers for a parked task, costs one preemption.
 //!
-//! **Delays** (`turns`) limit forced hand-overs as well, which is what models of many tasks need: one order is set for all of
-//! them, and to take the i-th task of that order instead of the first costs i delays. A preemption is a delay of the task that
-//! runs. The order leaves nobody out, so no limit on passing over is needed. Choices take each value here too.
+//! **Delays** (`turns`) also limit forced switches, which models with many tasks need. All tasks
+//! are put in one order, and picking the i-th task of that order instead of the first costs i
+//! delays. A preemption is a delay of the running task. The order starves no task, so no fairness
+//! limit is needed. Choices are explored with every value here too.
 //!
-//! The search is depth first over the points where there is more than one option, and runs each execution from its
-//! start. A point that offers other options than it did before ends the search: the model depends on something that is
-//! not its schedule.
+//! The search is depth-first over the points that have more than one option, and runs each
+//! execution from the start. If a point offers different options than before, the search stops: the
+//! model depends on something other than its schedule.
 //!
-//! **Shards.** The first so many points of an execution are its prefix. Prefixes are numbered in the order in which the
-//! search meets them and dealt out in turn; an execution of a foreign prefix is left where its prefix ends. So each
-//! execution belongs to exactly one shard. How long a prefix is, each shard finds out by itself, and all find the same:
-//! the shortest of 1, 2, 4, .. points with enough prefixes for the shards to be alike. Where delays are counted most of the
-//! search follows an early first delay, so the prefix is all up to the first delay, with it: each shard runs the executions
-//! without a delay, and knows from them which first delays there are, its own and the others'.
+//! **Shards.** The first few points of an execution are its prefix. Prefixes are numbered in search
+//! order and assigned to shards round-robin. An execution whose prefix belongs to another shard is
+//! abandoned at the end of the prefix, so each execution belongs to exactly one shard. Every shard
+//! computes the same prefix length independently: the shortest of 1, 2, 4, .. points that gives
+//! enough prefixes to balance the shards.
+//!
+//! In a delay-bounded search most executions follow an early first delay, so the prefix instead
+//! extends up to and including the first delay. Each shard runs the executions without delays, and
+//! learns from them all possible first delays, its own and those of other shards.
 
 use super::ask::Ask;
 use super::policy::{Next, Policy};
@@ -33,21 +39,21 @@ use super::record::{Record, Stop};
 use crate::outcome::Bound;
 use crate::shard::Shard;
 
-/// How a search is split.
+/// The division of a search among shards.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Split {
     pub(crate) shard: Shard,
     pub(crate) prefix: Prefix,
-    /// Whether prefixes are all that is asked for, and how many of them are enough.
+    /// If set, the search only counts prefixes, and stops once it has found this many.
     pub(crate) prefixes_only: Option<u64>,
 }
 
-/// What is the prefix of an execution.
+/// The extent of an execution's prefix, which decides the shard that owns the execution.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Prefix {
-    /// So many points.
+    /// A fixed number of points.
     Points(usize),
-    /// All up to the first delay, with it.
+    /// All points up to and including the first delay.
     FirstDelay,
 }
 
@@ -60,45 +66,45 @@ impl Split {
     };
 }
 
-/// A point with more than one option.
+/// A decision point with more than one option.
 #[derive(Debug, Default)]
 struct Point {
-    /// Tasks by their numbers, or the values of a choice.
+    /// The task ids, or the values of a choice.
     options: Vec<u32>,
     is_choice: bool,
-    /// The one that is being explored.
+    /// The index of the option being explored.
     at: usize,
 }
 
 impl Point {
-    /// Whether the option that is being explored passes over a task whose turn has come.
+    /// Returns `true` if the option being explored is a delay: it skips a task whose turn has come.
     fn delays(&self) -> bool {
         self.at > 0 && !self.is_choice
     }
 }
 
-/// The search at one bound.
+/// The state of the search at one bound.
 #[derive(Debug)]
 pub(crate) struct Bounded {
     bound: Bound,
     passed_over_max: u32,
     split: Split,
-    /// The points of the execution at hand, and where it is among them.
+    /// The decision points of the current execution. `depth` is the position among them.
     points: Vec<Point>,
     depth: usize,
     begun: bool,
     prefix: u64,
     is_foreign: bool,
-    /// Whether any execution was left at the end of its prefix.
+    /// `true` if any execution was abandoned at the end of its prefix.
     has_left: bool,
-    /// For each task: how often it was passed over since it ran.
+    /// For each task, the number of times that yields have skipped it since it last ran.
     passed_over: Vec<u32>,
-    /// Memory for the options of a question, and of points that are gone.
+    /// A reusable buffer for the current options. `spare` holds the buffers of removed points.
     options: Vec<u32>,
     spare: Vec<Vec<u32>>,
-    /// Whether the bound kept anything from being explored.
+    /// `true` if the bound excluded any schedule.
     pub(crate) met_the_bound: bool,
-    /// Whether the limit on passing over did.
+    /// `true` if the fairness limit excluded any schedule.
     pub(crate) met_the_limit: bool,
 }
 
@@ -122,7 +128,8 @@ impl Bounded {
         }
     }
 
-    /// Whether there are as many prefixes as were asked for, or no longer ones.
+    /// Returns `true` if the requested number of prefixes was found, or if no longer prefixes
+    /// exist.
     pub(crate) fn is_split_enough(&self) -> bool {
         !self.has_left
             || self
@@ -131,8 +138,9 @@ impl Bounded {
                 .is_some_and(|enough| self.prefix >= enough)
     }
 
-    /// Whether the rest of this execution is another shard's, and shows nothing that this one needs. An execution without a
-    /// delay shows where the first one may be.
+    /// Returns `true` if the rest of this execution belongs to another shard and can be abandoned.
+    /// With [`Prefix::FirstDelay`] it cannot: an execution without delays reveals the possible
+    /// first delays.
     fn is_left(&self) -> bool {
         match self.split.prefix {
             Prefix::Points(n) => self.is_foreign && self.depth >= n,
@@ -140,7 +148,8 @@ impl Bounded {
         }
     }
 
-    /// Goes to the next option of the last point that has one. `false` where there is none.
+    /// Backtracks to the next option of the last point that has one left. Returns `false` if there
+    /// is none.
     fn advance(&mut self) -> bool {
         while let Some(mut point) = self.points.pop() {
             point.at += 1;
@@ -153,7 +162,8 @@ impl Bounded {
                 Prefix::FirstDelay => !self.points.iter().any(Point::delays),
             };
             self.prefix += u64::from(is_in_prefix);
-            // A prefix that ends with this option is known without a run.
+            // A prefix that ends with this option is known without running it, so another shard's
+            // can be skipped.
             let is_known = self.split.prefix == Prefix::FirstDelay && point.delays();
             self.points.push(point);
             if !(is_in_prefix && is_known && !self.split.shard.has(self.prefix)) {
@@ -163,7 +173,8 @@ impl Bounded {
         false
     }
 
-    /// The option to take at the point that is next, from `self.options`, of which there is more than one.
+    /// Returns the option to take at the next point, from `self.options`, which has at least two
+    /// entries.
     fn take_option(&mut self, is_choice: bool, record: &mut Record) -> u32 {
         if let Some(point) = self.points.get(self.depth) {
             if point.options != self.options {
@@ -189,7 +200,7 @@ impl Bounded {
         point.options[point.at]
     }
 
-    /// Puts what may follow into `self.options`, whose turn it is first.
+    /// Fills `self.options` with the tasks that the bound allows next, in turn order.
     fn list_options(&mut self, ask: &Ask<'_>, record: &Record) {
         record.turns.order(ask, &mut self.options);
         match self.bound {
@@ -203,7 +214,8 @@ impl Bounded {
         }
     }
 
-    /// Leaves what costs no preemption, or may cost one.
+    /// Removes the options that cost a preemption unless `may_preempt` is set, and applies the
+    /// fairness limit.
     fn keep_within_preemptions(&mut self, ask: &Ask<'_>, may_preempt: bool) {
         let n_free = if ask.goes_on().is_some() {
             1
@@ -220,13 +232,13 @@ impl Bounded {
         }
     }
 
-    /// Leaves so many options at most.
+    /// Truncates the options to `n`, and notes if that excluded any.
     fn keep(&mut self, n: usize) {
         self.met_the_bound |= self.options.len() > n;
         self.options.truncate(n);
     }
 
-    /// Leaves only those that were passed over as often as is allowed, if there are any.
+    /// Keeps only the tasks that have been skipped the maximum number of times, if there are any.
     fn keep_the_overdue(&mut self) {
         let (passed_over, max) = (&self.passed_over, self.passed_over_max);
         let is_overdue = |task: &u32| {
@@ -241,7 +253,7 @@ impl Bounded {
         }
     }
 
-    /// Takes down who was passed over.
+    /// Updates the count of how often each task has been skipped.
     fn count(&mut self, ask: &Ask<'_>, picked: u32) {
         let n_tasks = ask.all().max().map_or(0, |task| task as usize + 1);
         if self.passed_over.len() < n_tasks {
@@ -277,6 +289,7 @@ impl Policy for Bounded {
                 return None;
             }
         }
+
         self.begun = true;
         if self
             .split
@@ -285,6 +298,7 @@ impl Policy for Bounded {
         {
             return None;
         }
+
         self.is_foreign = self.split.prefixes_only.is_some() || !self.split.shard.has(self.prefix);
         self.depth = 0;
         self.passed_over.clear();

@@ -1,4 +1,4 @@
-//! Searches on shuttle: bounded, sampled, each schedule twice, and one execution again.
+//! Searches on shuttle: bounded search, sampling, the determinism check, and replay.
 
 mod ask;
 mod bounded;
@@ -37,10 +37,11 @@ use crate::outcome::{Bound, Cut, Failure, Outcome, Verdict};
 use crate::plan::{Again, Body, Plan};
 use crate::{quiet, session};
 
-/// How many prefixes each shard gets at least, if there are as many: with fewer, one may have most of the work.
+/// The minimum number of prefixes per shard, if that many exist. With fewer, one shard could get
+/// most of the work.
 const PREFIXES_PER_SHARD: u64 = 8;
 
-/// A search that is running: what it may take, what it has found.
+/// A search in progress, with its budget and its results so far.
 struct Run<'a> {
     plan: &'a Plan,
     body: &'a Body,
@@ -62,6 +63,7 @@ pub(crate) fn run(plan: &Plan, body: &Body) -> Outcome {
         record,
         outcome: Outcome::of(Verdict::NothingExplored),
     };
+
     let early = run.check_twice();
     match early {
         Err(cause) => run.outcome.verdict = Verdict::NotDeterministic { cause },
@@ -74,6 +76,7 @@ pub(crate) fn run(plan: &Plan, body: &Body) -> Outcome {
             run.follow_the_failure();
         }
     }
+
     run.outcome.elapsed_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
     run.outcome
 }
@@ -95,6 +98,7 @@ impl Run<'_> {
             Search::Portfolio { schedules } => self.portfolio(schedules),
             Search::Loom { .. } => Verdict::NothingExplored,
         };
+
         let record = self.record.borrow();
         self.outcome.executions = record.own;
         self.outcome.prefixes = record.prefixes;
@@ -107,6 +111,7 @@ impl Run<'_> {
             self.outcome.notes.push(note.to_owned());
         }
         self.outcome.notes.extend(quiet::note());
+
         let is_clean = self.outcome.failure.is_none() && record.stop.is_none();
         self.outcome.verdict = if is_clean && !record.ever_chose {
             Verdict::NothingExplored
@@ -121,11 +126,13 @@ impl Run<'_> {
         }
     }
 
-    /// Bounds in turn, until one fails, is cut off, or keeps nothing out.
+    /// Searches at increasing bounds, until one finds a failure, is cut off, or excludes no
+    /// schedule.
     fn bounds(&mut self, last: Bound) -> Verdict {
         let Plan { limits, shard, .. } = self.plan;
         let mut done = None;
         let (mut is_limited, mut is_all) = (false, false);
+
         for bound in (0..=last.number()).map(|number| last.of_same(number)) {
             let before = self.record.borrow().own;
             let searched = self
@@ -135,6 +142,7 @@ impl Run<'_> {
                 Ok(policy) => policy,
                 Err(verdict) => return verdict,
             };
+
             let executions = self.record.borrow().own - before;
             let policy = policy.borrow();
             self.outcome.bounds.push((bound, executions));
@@ -142,15 +150,17 @@ impl Run<'_> {
             done = Some(bound);
             is_limited |= policy.met_the_limit;
             is_all = !policy.met_the_bound;
-            // A part cannot know whether the bound keeps something out of another part, and goes on to the last bound.
+            // A shard cannot know whether the bound excludes schedules in another shard, so it
+            // continues to the last bound.
             if is_all && shard.is_whole() {
                 break;
             }
         }
+
         let is_whole = !is_limited && !self.record.borrow().is_narrowed() && !quiet::was_on();
         match is_all {
             true if is_whole => Verdict::Complete,
-            // No bound keeps anything out; something else does.
+            // The bound excluded nothing, but something else narrowed the search.
             true => Verdict::CompleteUpTo {
                 bound: last,
                 passed_over: is_limited.then_some(limits.passed_over),
@@ -162,7 +172,8 @@ impl Run<'_> {
         }
     }
 
-    /// One bound. Without a failure, and to its end, it has no verdict.
+    /// Searches at one bound. Returns the verdict as an error if the search failed or stopped
+    /// early.
     fn bound(
         &mut self,
         bound: Bound,
@@ -183,7 +194,8 @@ impl Run<'_> {
         }
     }
 
-    /// How this bound is split: with prefixes that are long enough.
+    /// Returns the division of the search at this bound among the shards, with prefixes that are
+    /// long enough.
     fn split(&mut self, bound: Bound, done: Option<Bound>) -> Result<Split, Verdict> {
         let shard = self.plan.shard;
         if shard.is_whole() {
@@ -196,6 +208,7 @@ impl Run<'_> {
                 prefixes_only: None,
             });
         }
+
         let mut points = 1;
         loop {
             let prefix = Prefix::Points(points);
@@ -220,7 +233,7 @@ impl Run<'_> {
         }
     }
 
-    /// Samples, then searches for as many executions again.
+    /// Samples schedules, then runs a bounded search for at most the same number of executions.
     fn portfolio(&mut self, schedules: u64) -> Verdict {
         let Plan {
             name,
@@ -240,10 +253,12 @@ impl Run<'_> {
                 return stopped;
             }
         }
+
         let sampled = self.record.borrow().own;
         let all = self.record.borrow().allowance.executions;
         self.record.borrow_mut().allowance.executions = all.min(2 * sampled);
         let verdict = self.bounds(Bound::Preemptions(u32::MAX));
+
         let mut record = self.record.borrow_mut();
         match verdict {
             Verdict::CutOff {
@@ -258,7 +273,7 @@ impl Run<'_> {
         }
     }
 
-    /// The verdict of a search that was stopped.
+    /// Returns the verdict if the search was stopped early.
     fn stopped(&self, done: Option<Bound>) -> Option<Verdict> {
         let record = self.record.borrow();
         match record.stop.clone()? {
@@ -269,7 +284,8 @@ impl Run<'_> {
         }
     }
 
-    /// Runs some schedules twice. A failure on the way is kept for later: the search may find it with fewer preemptions.
+    /// Checks determinism by running some schedules twice. A failure found here is returned for
+    /// later use, because the search may find it with fewer preemptions.
     fn check_twice(&mut self) -> Result<Option<Failure>, String> {
         let Plan { limits, .. } = self.plan;
         let record = shared(new_record(self.plan, self.until));
@@ -287,7 +303,7 @@ impl Run<'_> {
         Ok(failure)
     }
 
-    /// Runs the failing execution again, for its steps.
+    /// Replays the failing execution to record its steps.
     fn follow_the_failure(&mut self) {
         let Some(failure) = &mut self.outcome.failure else {
             return;
@@ -295,7 +311,7 @@ impl Run<'_> {
         let again =
             session::muted(|| replay(&failure.way, &failure.scheduler, self.plan, self.body));
         match (again.failure, again.other) {
-            // The text may name tasks that only the recorder knows.
+            // The replay's message is ignored: it may use task names that only the recorder knows.
             (Some(again), None) => {
                 (failure.steps, failure.n_steps, failure.n_quiet) =
                     (again.steps, again.n_steps, again.n_quiet);
@@ -321,7 +337,7 @@ impl Run<'_> {
     }
 }
 
-/// Replays a way.
+/// Replays an encoded schedule.
 pub(crate) fn replay(way: &str, scheduler: &str, plan: &Plan, body: &Body) -> Again {
     let Some(route) = Route::read(way) else {
         return Again {
@@ -330,6 +346,7 @@ pub(crate) fn replay(way: &str, scheduler: &str, plan: &Plan, body: &Body) -> Ag
             cut: None,
         };
     };
+
     let record = shared(new_record(plan, Instant::now() + plan.budget));
     record.borrow_mut().switches = Some(Vec::new());
     recorder::start();
@@ -340,11 +357,12 @@ pub(crate) fn replay(way: &str, scheduler: &str, plan: &Plan, body: &Body) -> Ag
         &plan.limits,
         body,
     );
-    // Where nothing failed, nobody has taken what was recorded.
+    // Stop the recording. If nothing failed, it has not been taken yet.
     drop(recorder::take());
     #[cfg(feature = "model-overlay")]
     let failure =
         failure.map(|failure| watched(failure, &route, record.borrow().steps, plan, body));
+
     let record = record.borrow();
     let cut = match (&record.stop, &failure) {
         (Some(Stop::Cut(reason)), None) => Some(*reason),
@@ -367,6 +385,7 @@ pub(crate) fn replay(way: &str, scheduler: &str, plan: &Plan, body: &Body) -> Ag
             })
         }
     };
+
     Again {
         failure,
         other,
@@ -374,8 +393,9 @@ pub(crate) fn replay(way: &str, scheduler: &str, plan: &Plan, body: &Body) -> Ag
     }
 }
 
-/// The same failure with the steps that the stacks tell, seen in the same execution once more: whether it fails is known,
-/// and what a stack costs is spent on the last of its many steps only.
+/// Adds steps derived from stack traces to a failure, by replaying the execution once more. The
+/// execution's length is known by now, so the costly stack traces are captured only for its last
+/// steps.
 #[cfg(feature = "model-overlay")]
 fn watched(failure: Failure, route: &Route, n_steps: u32, plan: &Plan, body: &Body) -> Failure {
     if !watch::start(n_steps) {
@@ -396,7 +416,7 @@ fn watched(failure: Failure, route: &Route, n_steps: u32, plan: &Plan, body: &Bo
     watch::end(failure, failed)
 }
 
-/// Runs one policy to its end. The failure, if an execution failed.
+/// Runs one policy to completion. Returns the failure if an execution failed.
 fn run_policy<P: Policy + 'static>(
     policy: &Shared<P>,
     record: &Shared<Record>,
@@ -413,6 +433,7 @@ fn run_policy<P: Policy + 'static>(
     let (seen, scheduler) = (record.clone(), scheduler.to_owned());
     let describe = move |message| Some(failure(&seen, message, &scheduler));
     let again = describe.clone();
+
     let (result, first) = session::listen(describe, || {
         catch_unwind(AssertUnwindSafe(|| runner.run(move || body())))
     });
@@ -422,18 +443,19 @@ fn run_policy<P: Policy + 'static>(
         }
         return None;
     };
-    // The first panic of the execution may have been caught, and the one that ended it another.
+
+    // The execution's first panic may have been caught, and a different panic may have ended it.
     let text = session::payload_text(&*payload);
     first
         .filter(|first| first.message.starts_with(&text))
         .or_else(|| again(text))
 }
 
-/// What is known of the execution at hand, which has failed.
+/// Builds the failure report for the current execution.
 fn failure(record: &Shared<Record>, message: String, scheduler: &str) -> Failure {
     #[cfg(feature = "model-overlay")]
     watch::fails();
-    // The panic may come from within a scheduler, which holds the record.
+    // The panic may come from inside a scheduler, which has the record borrowed.
     let record = record.try_borrow();
     let record = record.as_deref().ok();
     let recorded = crate::table::recorded();
@@ -459,7 +481,8 @@ fn config(limits: &Limits) -> Config {
     config.stack_size = limits.stack_bytes;
     config.failure_persistence = FailurePersistence::None;
     config.silence_warnings = true;
-    // Ours is met first, and is no failure; this one is for destructors, which run without being asked for.
+    // The search's own step limit is reached first and is not a failure. This one bounds
+    // destructors, which run without consulting the scheduler.
     config.max_steps = MaxSteps::FailAfter(limits.steps as usize * 8 + 100_000);
     config
 }

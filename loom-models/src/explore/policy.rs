@@ -1,4 +1,5 @@
-//! Between shuttle and a way of searching: counts, limits and the way taken are the same for all of them.
+//! The adapter between shuttle and a search policy. Counting, limits and recording the schedule are
+//! shared by all policies.
 
 use interlock_sync::model::n_choices;
 use shuttle::scheduler::{Schedule, Scheduler, Task, TaskId};
@@ -7,33 +8,34 @@ use super::ask::Ask;
 use super::record::{Record, Shared, Stop};
 use crate::{quiet, session};
 
-/// An execution that is to begin.
+/// The parameters of the next execution.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Next {
-    /// The seed of its draws without a stated range.
+    /// The seed for the execution's random numbers that have no stated range.
     pub(crate) seed: u64,
-    /// Whether it belongs to another shard.
+    /// `true` if the execution belongs to another shard.
     pub(crate) is_foreign: bool,
 }
 
-/// A way of searching: which execution is next, and who runs in it.
+/// A search strategy, which decides the next execution and the task that runs at each step.
 pub(crate) trait Policy {
-    /// Prepares the next execution; `None` is the end.
+    /// Prepares the next execution. Returns `None` when the search is finished.
     fn next_execution(&mut self, record: &mut Record) -> Option<Next>;
 
-    /// Who runs next. `None` leaves this execution.
+    /// Picks the next task to run. Returns `None` to abandon this execution.
     fn pick(&mut self, ask: &Ask<'_>, record: &mut Record) -> Option<u32>;
 
-    /// A value below `n`, which is two or more.
+    /// Chooses a value below `n`, which is at least 2.
     fn choose(&mut self, n: u32, record: &mut Record) -> u32;
 
-    /// What progress is told of: the bound.
+    /// Returns the current bound, for progress reports.
     fn bound(&self) -> Option<u32> {
         None
     }
 }
 
-/// A scheduler of shuttle that asks a policy. Policy and record outlive it, for whoever started the search.
+/// A shuttle scheduler that delegates to a policy. The policy and the record are shared, so that
+/// the caller can read them after the search.
 pub(crate) struct Asking<P> {
     pub(crate) policy: Shared<P>,
     pub(crate) record: Shared<Record>,
@@ -67,10 +69,11 @@ impl<P: Policy> Scheduler for Asking<P> {
         if !record.step() {
             return None;
         }
-        // A replay may take long for its one execution.
+        // The single execution of a replay may take long, so report progress during it.
         if record.switches.is_some() && record.is_time_to_tell() {
             session::progress(None, record.own);
         }
+
         #[cfg(feature = "model-overlay")]
         super::watch::switches(current);
         #[cfg(feature = "model-overlay")]
@@ -91,6 +94,7 @@ impl<P: Policy> Scheduler for Asking<P> {
         } else {
             whole
         };
+
         let picked = policy.pick(&ask, &mut record)?;
         if record.stop.is_some() {
             return None;
@@ -105,6 +109,7 @@ impl<P: Policy> Scheduler for Asking<P> {
             )));
             return None;
         };
+
         record.picked(&ask, picked);
         #[cfg(feature = "model-overlay")]
         super::watch::goes_on(task.id(), tasks);
@@ -125,8 +130,9 @@ impl<P: Policy> Scheduler for Asking<P> {
     }
 }
 
-/// The tasks but the clock's, where someone else can go on: where tasks wait for what is not the facade's, nobody but the
-/// scheduler knows who can ([`interlock_sync::model::TimeMode::WhenAlone`]).
+/// Returns the tasks without the clock task, if another task is runnable. When tasks wait on
+/// primitives outside the facade, only the scheduler knows which can run
+/// ([`interlock_sync::model::TimeMode::WhenAlone`]).
 #[cfg(feature = "model-overlay")]
 fn without_the_clock<'a>(tasks: &[&'a Task]) -> Option<Vec<&'a Task>> {
     let is_clock = |task: &&Task| {

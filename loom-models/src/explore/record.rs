@@ -1,4 +1,4 @@
-//! What is seen of a search while it runs: the execution at hand, its way, and what stops it.
+//! The state of a running search: the current execution, its schedule, and the reason for stopping.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -11,23 +11,23 @@ use super::way::{Way, draw};
 use crate::outcome::Cut;
 use crate::table::Switch;
 
-/// A record that the runner, the scheduler and the panic hook share; all of them are on one thread.
+/// A value shared by the runner, the scheduler and the panic hook, which all run on one thread.
 pub(crate) type Shared<T> = Rc<RefCell<T>>;
 
-/// Shares a value within the thread.
+/// Wraps a value for sharing within the thread.
 pub(crate) fn shared<T>(value: T) -> Shared<T> {
     Rc::new(RefCell::new(value))
 }
 
-/// Why a search ended before its end.
+/// The reason why a search stopped early.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Stop {
     Cut(Cut),
-    /// The model did something else than before on the same way.
+    /// The model behaved differently than before under the same schedule.
     Diverged(String),
 }
 
-/// What a search may take, over all its bounds.
+/// The resource limits of a search, across all its bounds.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Allowance {
     pub(crate) steps: u32,
@@ -35,33 +35,35 @@ pub(crate) struct Allowance {
     pub(crate) until: Instant,
 }
 
-/// The execution at hand, and what is known of those before it.
+/// The state of the current execution, and totals over the earlier ones.
 #[derive(Debug)]
 pub(crate) struct Record {
-    /// Executions begun that belong to this shard, and those that only showed a foreign prefix.
+    /// The number of started executions that belong to this shard. `prefixes` counts those that
+    /// only ran another shard's prefix.
     pub(crate) own: u64,
     pub(crate) prefixes: u64,
-    /// Steps of this execution.
+    /// The number of steps in this execution.
     pub(crate) steps: u32,
-    /// Preemptions of this execution.
+    /// The number of preemptions in this execution.
     pub(crate) preemptions: u32,
-    /// Delays of this execution, where they are counted.
+    /// The number of delays in this execution, if delays are counted.
     pub(crate) delays: Option<u32>,
-    /// Whose turn it is.
+    /// The round-robin order of the tasks.
     pub(crate) turns: Turns,
-    /// Draws of this execution without a stated range, and with one that chance decides.
+    /// The number of random numbers without a stated range in this execution. `n_drawn_choices`
+    /// counts the choices that were decided at random.
     pub(crate) n_draws: u64,
     pub(crate) n_drawn_choices: u64,
     pub(crate) way: Way,
-    /// Whether two tasks could ever run at once, or a value was chosen.
+    /// `true` if two tasks were ever runnable at once, or a value was ever chosen.
     pub(crate) ever_chose: bool,
-    /// Whether any execution drew without a stated range.
+    /// `true` if any execution requested a random number without a stated range.
     pub(crate) ever_drew: bool,
-    /// Whether a timer could have fired where somebody else could go on, and was not allowed to.
+    /// `true` if a timer was ever kept from firing because another task was runnable.
     pub(crate) ever_held_time_back: bool,
     pub(crate) stop: Option<Stop>,
     pub(crate) allowance: Allowance,
-    /// The switches of this execution, where someone wants them.
+    /// The context switches of this execution, if they are being collected.
     pub(crate) switches: Option<Vec<Switch>>,
     pub(crate) last_progress: Instant,
 }
@@ -88,7 +90,7 @@ impl Record {
         }
     }
 
-    /// Whether executions were left out that no bound names.
+    /// Returns `true` if the search omitted executions for a reason other than its bound.
     pub(crate) fn is_narrowed(&self) -> bool {
         #[cfg(feature = "model-overlay")]
         if crate::overlaid::is_partly_real() {
@@ -97,7 +99,7 @@ impl Record {
         self.ever_drew || self.ever_held_time_back
     }
 
-    /// Whether another execution may begin; if so, it has.
+    /// Starts another execution if the limits allow it. Returns `true` if it was started.
     pub(crate) fn begin(&mut self, next: Next) -> bool {
         if self.stop.is_none() && self.own + self.prefixes >= self.allowance.executions {
             self.stop = Some(Stop::Cut(Cut::Executions));
@@ -106,11 +108,13 @@ impl Record {
         if self.stop.is_some() {
             return false;
         }
+
         *(if next.is_foreign {
             &mut self.prefixes
         } else {
             &mut self.own
         }) += 1;
+
         self.steps = 0;
         self.preemptions = 0;
         self.delays = self.delays.map(|_| 0);
@@ -121,6 +125,7 @@ impl Record {
         if let Some(switches) = &mut self.switches {
             switches.clear();
         }
+
         true
     }
 
@@ -130,20 +135,21 @@ impl Record {
         }
     }
 
-    /// One step more. `false` where the execution may not go on.
+    /// Counts a step. Returns `false` if the execution must stop.
     pub(crate) fn step(&mut self) -> bool {
         self.steps += 1;
         if self.steps > self.allowance.steps {
             self.stop = Some(Stop::Cut(Cut::Steps));
         }
-        // An execution of many slow steps must not outlast the time; the clock is not asked at each of them.
+        // Enforce the time budget within a long execution too, without reading the clock at every
+        // step.
         if self.steps.is_multiple_of(1024) {
             self.look_at_the_clock();
         }
         self.stop.is_none()
     }
 
-    /// Takes down who was picked.
+    /// Records the task that was picked.
     pub(crate) fn picked(&mut self, ask: &Ask<'_>, picked: u32) {
         let cost = ask.cost(picked);
         self.preemptions += cost;
@@ -163,26 +169,28 @@ impl Record {
         }
     }
 
-    /// Takes down a value that was chosen among `n`.
+    /// Records a value that was chosen among `n`.
     pub(crate) fn chose(&mut self, n: u32, chosen: u32) {
         self.ever_chose = true;
         self.way.push([n].into_iter(), chosen, 0);
     }
 
-    /// The next draw without a stated range.
+    /// Returns the next random number without a stated range.
     pub(crate) fn draw(&mut self) -> u64 {
         self.ever_drew = true;
         self.n_draws += 1;
         draw(self.way.seed, self.n_draws)
     }
 
-    /// The next draw for a choice. Its stream is apart: a replay has the choices, and draws the rest.
+    /// Returns the next random number for a choice. It comes from a separate stream, because a
+    /// replay reads the choices from the schedule and regenerates only the other numbers.
     pub(crate) fn draw_choice(&mut self) -> u64 {
         self.n_drawn_choices += 1;
         draw(!self.way.seed, self.n_drawn_choices)
     }
 
-    /// Whether a second has passed since progress was last told.
+    /// Returns `true`, and restarts the interval, if a second has passed since the last progress
+    /// report.
     pub(crate) fn is_time_to_tell(&mut self) -> bool {
         let is_time = self.last_progress.elapsed() >= Duration::from_secs(1);
         if is_time {

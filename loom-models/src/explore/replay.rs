@@ -1,15 +1,15 @@
-//! One execution again, along a way.
+//! Replays one execution from its schedule.
 
 use super::ask::Ask;
 use super::policy::{Next, Policy};
 use super::record::Record;
 use super::way::Route;
 
-/// Follows a route once.
+/// A policy that follows a recorded schedule once.
 #[derive(Debug)]
 pub(crate) struct Replay {
     route: Route,
-    /// Picks so far, and the next one that is not usual.
+    /// The number of picks so far. `at_unusual` is the index of the next non-default pick.
     n_picks: usize,
     at_unusual: usize,
     begun: bool,
@@ -25,7 +25,8 @@ impl Replay {
         }
     }
 
-    /// The pick at this place, if it is not the usual one. After the route's end, where a failure unwinds, all are usual.
+    /// Returns the pick at this position if it is not the default. Past the end of the schedule,
+    /// while a failure unwinds, all picks are the default.
     fn unusual(&mut self) -> Option<u32> {
         let (at, pick) = *self.route.unusual.get(self.at_unusual)?;
         let is_here = at == self.n_picks;

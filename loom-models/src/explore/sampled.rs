@@ -1,7 +1,9 @@
-//! Sampled schedules: shuttle's random, PCT and uniform random walk, in units that take turns.
+//! Sampled schedules: shuttle's random, PCT (probabilistic concurrency testing) and URW (uniform
+//! random walk) schedulers, which take turns in units.
 //!
-//! A unit is one scheduler with one seed and a hundred schedules; PCT and URW learn the length of the program from the
-//! first of them. Units are dealt to shards in turn, so that the shards' schedules are those of the whole run.
+//! A unit is one scheduler with one seed and a hundred schedules. PCT and URW learn the program's
+//! length from the first of these. Units are assigned to shards round-robin, so the shards together
+//! run the same schedules as an unsharded run.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -13,10 +15,10 @@ use super::record::Record;
 use super::way::draw;
 use crate::session;
 
-/// Schedules of one unit.
+/// The number of schedules in a unit.
 pub(crate) const UNIT: u64 = 100;
 
-/// Who chooses the schedules of a unit.
+/// The scheduler that generates the schedules of a unit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Sampler {
     Random,
@@ -24,7 +26,7 @@ pub(crate) enum Sampler {
     Urw,
 }
 
-/// The samplers, in the order of their turns.
+/// The samplers, in the order in which units use them.
 const TURNS: [Sampler; 6] = [
     Sampler::Random,
     Sampler::Pct(1),
@@ -35,7 +37,7 @@ const TURNS: [Sampler; 6] = [
 ];
 
 impl Sampler {
-    /// Whose turn a unit is.
+    /// Returns the sampler for a unit.
     pub(crate) fn of_unit(unit: u64) -> Sampler {
         TURNS[usize::try_from(unit % TURNS.len() as u64).expect("it is below the number of turns")]
     }
@@ -58,18 +60,18 @@ impl Sampler {
     }
 }
 
-/// One unit.
+/// The policy that runs one unit of sampled schedules.
 pub(crate) struct Sampled {
     sampler: Sampler,
     inner: Box<dyn Scheduler>,
     seed: u64,
     begun: u64,
-    /// Whether anything could be chosen in this unit.
+    /// `true` if any step in this unit had more than one task to pick from.
     chose: bool,
 }
 
 impl Sampled {
-    /// A unit whose seed comes from the model's name and the unit's number.
+    /// Creates a unit, with a seed derived from the model's name and the unit's number.
     pub(crate) fn new(unit: u64, name: &str, schedules: u64) -> Sampled {
         let sampler = Sampler::of_unit(unit);
         let of_name = name
@@ -85,8 +87,8 @@ impl Sampled {
         }
     }
 
-    /// Asks shuttle's scheduler. One that gives up by a panic (PCT does where a model has no concurrency) ends the unit
-    /// and says nothing about the model.
+    /// Calls shuttle's scheduler. A panic in the scheduler (PCT panics if a model has no
+    /// concurrency) ends the unit and is not a failure of the model.
     fn ask_inner<T>(
         &mut self,
         ask: impl FnOnce(&mut Box<dyn Scheduler>) -> Option<T>,
@@ -100,7 +102,7 @@ impl Sampled {
 
 impl Policy for Sampled {
     fn next_execution(&mut self, _: &mut Record) -> Option<Next> {
-        // PCT panics when it is asked for more of a program in which nothing can be chosen.
+        // PCT panics if it is asked for another execution of a program that offers no choices.
         if self.begun > 0 && !self.chose && matches!(self.sampler, Sampler::Pct(_)) {
             return None;
         }

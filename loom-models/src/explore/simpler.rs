@@ -1,4 +1,4 @@
-//! A failure that chance has found, in a schedule that reads better.
+//! Simplifies a failure found by sampling, by searching for a schedule that is easier to read.
 
 use std::time::{Duration, Instant};
 
@@ -8,12 +8,14 @@ use super::{Run, run_policy};
 use crate::outcome::{Bound, Failure};
 use crate::session;
 
-/// How much is spent on it: nobody waits long for a table that is shorter.
+/// The budget for simplification. It is small, because a shorter step table is not worth a long
+/// wait.
 const EXECUTIONS: u64 = 2_000;
 const TIME: Duration = Duration::from_secs(2);
 
 impl Run<'_> {
-    /// Looks for the same failure with fewer preemptions. What this runs is counted nowhere: the search has its answer.
+    /// Searches for the same failure with fewer preemptions. These executions are not counted,
+    /// because the search already has its verdict.
     pub(super) fn simplify(&mut self) {
         let Some(found) = self.outcome.failure.clone() else {
             return;
@@ -21,6 +23,7 @@ impl Run<'_> {
         let Some(preemptions) = found.preemptions else {
             return;
         };
+
         let until = self.until.min(Instant::now() + TIME);
         let allowance = Allowance {
             steps: self.plan.limits.steps,
@@ -28,6 +31,7 @@ impl Run<'_> {
             until,
         };
         let record = shared(Record::new(allowance, false));
+
         for bound in 0..preemptions {
             let policy = Bounded::new(
                 Bound::Preemptions(bound),
@@ -69,7 +73,8 @@ impl Run<'_> {
     }
 }
 
-/// Whether two failures say the same, whatever tasks and values they name.
+/// Returns `true` if two failure messages are the same, ignoring the tasks and values that they
+/// name.
 fn is_same(one: &str, other: &str) -> bool {
     let text = |message: &str| -> String {
         message

@@ -1,14 +1,16 @@
-//! Where a task stands: the frames of its stack that are of the source under test, and what the innermost of them calls.
+//! Finds a task's position from its stack: the frames in the source under test, and the function
+//! that the innermost of them calls.
 
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use backtrace::{Backtrace, BacktraceSymbol};
 
-/// The folders whose files are the source under test, as `PATH` lists its.
+/// The environment variable that lists the directories of the source under test, in the format of
+/// `PATH`.
 const SOURCES: &str = "INTERLOCK_OVERLAY_SOURCES";
 
-/// A function of the source under test, and the line in it.
+/// A stack frame in the source under test: the function, file and line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Frame {
     function: String,
@@ -16,33 +18,36 @@ pub(crate) struct Frame {
     pub(crate) line: u32,
 }
 
-/// What a task was about to do.
+/// The call that a task was about to make.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Call {
-    /// Frames of the source under test, the outermost first; there is one.
+    /// The frames in the source under test, outermost first. Never empty.
     pub(crate) frames: Vec<Frame>,
-    /// What the innermost of them calls: type and function.
+    /// The library function that the innermost frame calls, as `Type::function`.
     pub(crate) operation: String,
 }
 
 impl Call {
-    /// Its place.
+    /// Returns the file and line of the innermost frame.
     pub(crate) fn place(&self) -> Option<(String, u32)> {
         self.frames
             .last()
             .map(|frame| (frame.file.clone(), frame.line))
     }
 
-    /// Whether this only tells less of where the task stands: a future that is pending has left the stack.
+    /// Returns `true` if these frames are a proper prefix of `other`'s. That happens when a future
+    /// returns `Pending` and its frames leave the stack.
     pub(crate) fn is_outer_part_of(&self, other: &Call) -> bool {
         self.frames.len() < other.frames.len() && other.frames.starts_with(&self.frames)
     }
 }
 
-/// What this task is about to do. `None` where none of the source under test is on its stack.
+/// Returns the call that the current task is about to make, or `None` if its stack has no frame in
+/// the source under test.
 pub(crate) fn caller() -> Option<Call> {
     let stack = Backtrace::new();
-    // The innermost is first, and what was inlined stands before that which it is in.
+    // The symbols are innermost first, and an inlined function precedes the function that contains
+    // it.
     let symbols: Vec<&BacktraceSymbol> = stack
         .frames()
         .iter()
@@ -64,8 +69,8 @@ pub(crate) fn caller() -> Option<Call> {
     Some(Call { frames, operation })
 }
 
-/// What a function of a library is called; one without a name of its own, as the body of an async function that was
-/// inlined, by its file.
+/// Returns the name of a library function. A function without a name, such as an inlined async
+/// body, is named after its file.
 fn operation(symbol: &BacktraceSymbol) -> String {
     let name = symbol
         .name()
@@ -83,10 +88,10 @@ fn operation(symbol: &BacktraceSymbol) -> String {
     name.or_else(file).unwrap_or_default()
 }
 
-/// A frame of the source under test.
+/// Converts a symbol to a frame if it is in the source under test.
 fn frame(symbol: &BacktraceSymbol) -> Option<Frame> {
     let (path, line) = (symbol.filename()?, symbol.lineno()?);
-    // This library may lie in the target folder of the source under test.
+    // This library may be located in the target directory of the source under test.
     if path.starts_with(env!("CARGO_MANIFEST_DIR")) {
         return None;
     }
@@ -114,7 +119,8 @@ fn sources() -> &'static [PathBuf] {
     })
 }
 
-/// Type and function of a demangled name, without paths, generics, closures and the hash.
+/// Shortens a demangled name to `Type::function`, removing module paths, generics, closures and the
+/// hash.
 fn short(name: &str) -> String {
     let name = name.strip_prefix('<').map_or(name, |rest| rest);
     let mut plain = String::new();
@@ -136,6 +142,7 @@ fn short(name: &str) -> String {
         }
         rest = &rest[char.len_utf8()..];
     }
+
     let is_hash = |part: &str| {
         part.len() == 17
             && part.starts_with('h')

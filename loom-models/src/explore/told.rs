@@ -1,33 +1,35 @@
-//! What shuttle tells of its semaphores, in version 0 of its annotated schedules (shuttle-engine 0.1.7, `annotations`).
+//! Reads the semaphore events from shuttle's annotated schedules, format version 0 (shuttle-engine
+//! 0.1.7, `annotations`).
 
 use std::io::{Error, ErrorKind};
 use std::path::Path;
 
 use serde_json::Value;
 
-/// Something that happened to a semaphore or a task.
+/// An event on a semaphore or a task.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Event {
-    /// A task has permits at once.
+    /// The task acquired permits without waiting.
     Takes(usize),
-    /// It waits for them.
+    /// The task started waiting for permits.
     Waits(usize),
-    /// A task that waited has them.
+    /// A waiting task received its permits.
     Got(usize, u32),
-    /// It tried, and has them or not.
+    /// The task tried to acquire permits; the flag is `true` on success.
     Tries(usize, bool),
-    /// It gives permits back.
+    /// The task released permits.
     Frees(usize),
-    /// It has made a task.
+    /// The task spawned another task.
     Spawns(u32),
-    /// It is over.
+    /// The task finished.
     Ends,
 }
 
-/// All that is told of an execution.
+/// Shuttle's trace of one execution.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Told {
-    /// For each stretch, by its number: what happened in it, and to whom it is told of.
+    /// The events of each time slice (a task's run between two scheduling decisions), each with the
+    /// task that it is attributed to.
     pub(crate) stretches: Vec<Vec<(u32, Event)>>,
 }
 
@@ -45,11 +47,11 @@ pub(crate) fn read(path: &Path) -> std::io::Result<Told> {
 
 fn told(value: &Value) -> Told {
     let mut told = Told::default();
-    // Whose stretch it is, until that task offers a switch. What is told then, before anyone was picked, is of the taking
-    // down of the tasks that are left.
+    // The task that owns the time slice, until it reaches a scheduling point. Events between that
+    // point and the next pick come from tearing down the remaining tasks.
     let mut whose = None;
     for event in value["events"].as_array().into_iter().flatten() {
-        // The first event of a stretch carries the tasks that could have had it.
+        // The first event of a time slice lists the tasks that could have been picked.
         if event[4].is_array() {
             told.stretches.push(Vec::new());
             whose = index(&event[0]);

@@ -1,38 +1,41 @@
-//! Whose turn it is: the order that a search without deviations follows, and what it costs to leave it.
+//! The round-robin order that a search follows by default, and the cost of deviating from it.
 //!
-//! After Emmi, Qadeer and Rakamaric, "Delay-bounded Scheduling" (POPL 2011). One scheduler that leaves nothing open says who
-//! runs: whoever ran goes on as long as it can and does not yield; then whoever has had no turn for longest. Each *delay*
-//! passes over the task whose turn it is, which then waits as if it had had its turn. With at most k delays there are as
-//! many schedules as there are ways to place k marks among the steps, however many tasks could run at each of them.
+//! Follows Emmi, Qadeer and Rakamaric, "Delay-bounded Scheduling" (POPL 2011). A deterministic
+//! scheduler picks the tasks: the current task continues until it blocks or yields, and then the
+//! task that has waited longest for a turn runs. Each *delay* skips the task whose turn it is,
+//! which then waits as if it had run. The number of schedules with at most k delays is the number
+//! of ways to place k marks among the steps, regardless of how many tasks are runnable at each
+//! step.
 
 use super::ask::Ask;
 
-/// When each task had its last turn.
+/// The round-robin state: the time of each task's last turn.
 #[derive(Debug, Default)]
 pub(crate) struct Turns {
-    /// By task.
+    /// The number of each task's last turn, indexed by task.
     last: Vec<u32>,
     n_turns: u32,
-    /// Memory for the order of a question.
+    /// A reusable buffer for the order at one scheduling decision.
     order: Vec<u32>,
 }
 
 impl Turns {
-    /// An execution begins.
+    /// Resets the state for a new execution.
     pub(crate) fn restart(&mut self) {
         self.last.clear();
         self.n_turns = 0;
     }
 
-    /// Orders tasks: who has had no turn for longest is first.
+    /// Sorts tasks so that the one that has waited longest for a turn comes first.
     pub(crate) fn sort(&self, tasks: &mut [u32]) {
         tasks.sort_unstable_by_key(|task| {
             (self.last.get(*task as usize).copied().unwrap_or(0), *task)
         });
     }
 
-    /// Puts into `order` who may be picked, in the order of their turns: taking the i-th instead of the first costs i
-    /// delays. Who would wake without a reason comes last. One that yields is not picked, if there is anyone else.
+    /// Fills `order` with the tasks that may be picked, in turn order. Picking the i-th instead of
+    /// the first costs i delays. Spurious wake-ups come last. A yielding task is left out if
+    /// another task can run.
     pub(crate) fn order(&self, ask: &Ask<'_>, order: &mut Vec<u32>) {
         order.clear();
         let goes_on = ask.goes_on();
@@ -46,7 +49,7 @@ impl Turns {
         order.extend(ask.sleepers());
     }
 
-    /// Takes down who ran; nobody who was passed over has had a turn by that.
+    /// Records that `task` ran. Skipped tasks do not lose their turn.
     pub(crate) fn ran(&mut self, task: u32) {
         let at = task as usize;
         if self.last.len() <= at {
@@ -56,7 +59,8 @@ impl Turns {
         self.last[at] = self.n_turns;
     }
 
-    /// Takes down who ran, and that those before it in the order were delayed: how many.
+    /// Records that `picked` ran and that the tasks before it in the order were delayed. Returns
+    /// the number of delays.
     pub(crate) fn ran_in_order(&mut self, ask: &Ask<'_>, picked: u32) -> u32 {
         if ask.tasks.len() == 1 {
             self.ran(picked);

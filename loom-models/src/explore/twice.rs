@@ -1,4 +1,5 @@
-//! Each schedule twice: what a model does may depend on nothing but its schedule.
+//! The determinism check, which runs each schedule twice: a model's behaviour must depend only on
+//! its schedule.
 
 use super::ask::Ask;
 use super::policy::{Next, Policy};
@@ -6,14 +7,15 @@ use super::record::{Record, Stop};
 use super::way::draw;
 use crate::outcome::Bound;
 
-/// What is likely to be behind a model that is not deterministic.
+/// The hint that lists the likely causes of a non-deterministic model.
 pub(crate) const LIKELY_CAUSES: &str = "likely causes: a hash map's random order, `thread_rng` or another random \
     generator of its own, the real clock, a static that outlives the execution, a real thread, an address used as a number";
 
-/// At one in so many points a task may be delayed: few delays are to come anywhere in an execution.
+/// A delay is allowed at one in this many points, so that the few available delays are spread over
+/// the whole execution.
 const RARELY: usize = 16;
 
-/// A question and its answer, to be compared when the schedule is run again.
+/// A scheduling decision and its result, to be compared with the second run of the schedule.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Asked {
     Task {
@@ -36,14 +38,15 @@ impl Asked {
     }
 }
 
-/// Random schedules, each followed by itself.
+/// A policy that generates random schedules and runs each twice in a row.
 #[derive(Debug)]
 pub(crate) struct Twice {
     schedules: u64,
-    /// Schedules beyond it are not for the search that follows, and so not for this one.
+    /// The bound of the search that follows. The check stays within the same bound.
     bound: Bound,
     begun: u64,
-    /// What was asked in the first run of the schedule at hand, and how far the second is.
+    /// The decisions of the first run of the current schedule. `at` is the second run's position
+    /// among them.
     asked: Vec<Asked>,
     at: usize,
     n_random: u64,
@@ -65,7 +68,8 @@ impl Twice {
         self.begun.is_multiple_of(2)
     }
 
-    /// The answer of the first run, if the question is the same.
+    /// Returns the first run's decision at this position if it had the same options. Otherwise
+    /// stops the search as diverged.
     fn answer(&mut self, now: &Asked, record: &mut Record) -> Option<Asked> {
         let before = self.asked.get(self.at).cloned();
         self.at += 1;
@@ -87,7 +91,7 @@ impl Twice {
         None
     }
 
-    /// Who may be picked at random: those whom the bounded search may pick.
+    /// Returns the candidates for a random pick: the tasks that the bounded search may pick.
     fn among(&mut self, ask: &Ask<'_>, record: &Record) -> Vec<u32> {
         let bound = match self.bound {
             Bound::Preemptions(bound) => bound,
@@ -100,6 +104,7 @@ impl Twice {
                 return order;
             }
         };
+
         let current = ask.current.map(super::ask::number);
         match ask.goes_on() {
             Some(current) if record.preemptions >= bound => vec![current],
@@ -137,12 +142,14 @@ impl Policy for Twice {
         if self.begun >= 2 * self.schedules {
             return None;
         }
+
         self.begun += 1;
         self.at = 0;
         if !self.is_second() {
             self.asked.clear();
             self.n_random = 0;
         }
+
         Some(Next {
             seed: draw(0, self.begun.div_ceil(2)),
             is_foreign: false,

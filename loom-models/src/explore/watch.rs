@@ -1,8 +1,10 @@
-//! The steps of an execution of code that knows no recorder: read off the stacks of its tasks, and off what shuttle itself
-//! tells of its semaphores, which are under every lock and channel of its own.
+//! Reconstructs the steps of an execution whose code does not use the recorder. They are derived
+//! from the tasks' stack traces and from shuttle's trace of its semaphores, which underlie all its
+//! locks and channels.
 //!
-//! A task offers a switch *before* each operation. So where it stood when it last did is the place of what happens in its
-//! next stretch. Only a replay is watched: a stack costs more than most executions.
+//! A task reaches a scheduling point *before* each operation, so its position at the last such
+//! point is the source location of the events in its next time slice. Only replays are observed,
+//! because one stack trace costs more than most executions.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -18,7 +20,7 @@ use crate::outcome::{Failure, Step};
 use crate::table::Table;
 use crate::watched::{Stretch, steps};
 
-/// Where shuttle writes what it tells; without it, nothing is watched.
+/// The environment variable that names shuttle's trace file. If it is unset, nothing is observed.
 const TOLD: &str = "SHUTTLE_ANNOTATION_FILE";
 
 thread_local! {
@@ -26,19 +28,20 @@ thread_local! {
 }
 
 struct Watch {
-    /// The stretch from which on stacks are looked at.
+    /// The first time slice for which stack traces are captured.
     from: usize,
-    /// Where each task stood when it last offered a switch.
+    /// Each task's position at its last scheduling point.
     stood: Vec<Option<Call>>,
     stretches: Vec<Stretch>,
-    /// Names that tasks were given.
+    /// The names of the tasks that have one.
     names: BTreeMap<u32, String>,
 }
 
-/// Steps whose stacks are looked at: as many as anyone reads.
+/// The number of final steps for which stack traces are captured. No reader needs more.
 const WATCHED_STEPS: u32 = 2_000;
 
-/// Watches the execution that is to come, which has so many steps. Whether it is wanted.
+/// Starts observing the next execution, which has `n_steps` steps. Returns `false` if observation
+/// is not enabled.
 pub(crate) fn start(n_steps: u32) -> bool {
     if std::env::var_os(TOLD).is_none() {
         return false;
@@ -54,7 +57,7 @@ pub(crate) fn start(n_steps: u32) -> bool {
     true
 }
 
-/// The current task offers a switch.
+/// Records the current task's position at a scheduling point.
 pub(crate) fn switches(current: Option<TaskId>) {
     WATCH.with_borrow_mut(|watch| {
         if let (Some(watch), Some(task)) = (watch, current) {
@@ -63,9 +66,10 @@ pub(crate) fn switches(current: Option<TaskId>) {
     });
 }
 
-/// The execution has failed. Where that is a panic of a task, it stands where it failed.
+/// Records the current task's position when the execution fails. For a panic in a task, that is the
+/// location of the failure.
 pub(crate) fn fails() {
-    // A panic within this module finds it borrowed.
+    // The state is already borrowed if the panic comes from this module.
     let _ = WATCH.try_with(|watch| {
         let Ok(mut watch) = watch.try_borrow_mut() else {
             return;
@@ -78,7 +82,7 @@ pub(crate) fn fails() {
 }
 
 impl Watch {
-    /// Takes down where this task stands, which is the one that runs.
+    /// Records the position of `task`, which must be the running task.
     fn stands(&mut self, task: u32) {
         let at = task as usize;
         if self.stood.len() <= at {
@@ -97,7 +101,7 @@ impl Watch {
     }
 }
 
-/// A task goes on.
+/// Records that `task` was picked, which starts a new time slice.
 pub(crate) fn goes_on(task: TaskId, tasks: &[&Task]) {
     WATCH.with_borrow_mut(|watch| {
         let Some(watch) = watch else { return };
@@ -115,8 +119,9 @@ pub(crate) fn goes_on(task: TaskId, tasks: &[&Task]) {
     });
 }
 
-/// Gives a failure the steps that were seen, where the execution has failed again. Code under the checker knows no
-/// recorder; what this has told is of the clock.
+/// Stops observing and, if the execution failed again, replaces the failure's steps with the
+/// observed ones. Overlaid code does not use the recorder, so the recorded steps only cover the
+/// clock.
 pub(crate) fn end(mut failure: Failure, has_failed: bool) -> Failure {
     let Some(watch) = WATCH.take() else {
         return failure;
@@ -125,7 +130,8 @@ pub(crate) fn end(mut failure: Failure, has_failed: bool) -> Failure {
     let path = PathBuf::from(std::env::var_os(TOLD).unwrap_or_default());
     let told = told::read(&path);
     let _ = std::fs::remove_file(path);
-    // Without it the table would be of half of what happened: that of who ran is whole.
+    // Without the trace, the table would show only part of what happened. Keep the table of context
+    // switches, which is complete.
     let Ok(told) = told else { return failure };
     let seen: Vec<Step> = steps(
         &watch.stretches,

@@ -1,17 +1,18 @@
-//! The way that an execution took: what was picked wherever there was more than one thing to pick.
+//! The schedule of an execution: the pick at every point that had more than one option.
 
-/// The picks of one execution. Where they are those of [`usual`](crate::explore::ask::Ask::usual), none is written.
+/// The picks of one execution. Default picks (see [`usual`](crate::explore::ask::Ask::usual)) are
+/// omitted from the text form.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Way {
-    /// The seed of the draws without a stated range.
+    /// The seed for random numbers without a stated range.
     pub(crate) seed: u64,
-    /// Each pick, with what would have been usual.
+    /// The picks, each with the default at that point.
     pub(crate) picks: Vec<Pick>,
-    /// A digest of what there was to pick from.
+    /// A digest of the options at all points.
     pub(crate) digest: u64,
 }
 
-/// One pick.
+/// One scheduling decision: the option that was picked, and the default.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Pick {
     pub(crate) picked: u32,
@@ -19,14 +20,14 @@ pub(crate) struct Pick {
 }
 
 impl Way {
-    /// Starts anew, keeping the memory.
+    /// Resets the schedule, keeping its allocation.
     pub(crate) fn restart(&mut self, seed: u64) {
         self.seed = seed;
         self.picks.clear();
         self.digest = DIGEST_START;
     }
 
-    /// Adds a pick among options.
+    /// Appends a pick and adds its options to the digest.
     pub(crate) fn push(&mut self, options: impl Iterator<Item = u32>, picked: u32, usual: u32) {
         for option in options {
             self.digest = digest(self.digest, option);
@@ -35,8 +36,8 @@ impl Way {
         self.picks.push(Pick { picked, usual });
     }
 
-    /// As text: the seed, the number of picks and the digest; then for each pick that is not usual how many usual ones
-    /// are before it, and the pick.
+    /// Encodes the schedule as text: the seed, the number of picks and the digest; then, for each
+    /// non-default pick, the number of default picks before it and the pick itself.
     pub(crate) fn text(&self) -> String {
         let mut text = format!("{:x}.{}.{:x}", self.seed, self.picks.len(), self.digest);
         let mut n_usual = 0;
@@ -52,18 +53,18 @@ impl Way {
     }
 }
 
-/// A way read from text, to be followed.
+/// A schedule parsed from text, ready to be replayed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Route {
     pub(crate) seed: u64,
     pub(crate) n_picks: usize,
     pub(crate) digest: u64,
-    /// Position and pick of each pick that is not usual, in order.
+    /// The position and value of each non-default pick, in order.
     pub(crate) unusual: Vec<(usize, u32)>,
 }
 
 impl Route {
-    /// Reads [`Way::text`].
+    /// Parses the output of [`Way::text`].
     pub(crate) fn read(text: &str) -> Option<Route> {
         let mut parts = text.split('.');
         let seed = u64::from_str_radix(parts.next()?, 16).ok()?;
@@ -88,12 +89,13 @@ impl Route {
 
 const DIGEST_START: u64 = 0xcbf2_9ce4_8422_2325;
 
-/// One step of FNV-1a, on a whole number.
+/// Performs one round of FNV-1a on a whole `u32` instead of a byte.
 fn digest(so_far: u64, number: u32) -> u64 {
     (so_far ^ u64::from(number)).wrapping_mul(0x0100_0000_01b3)
 }
 
-/// The n-th draw of a seed (SplitMix64): draws depend on nothing but seed and position.
+/// Returns the n-th random number for a seed (SplitMix64). The result depends only on the seed and
+/// the position.
 pub(crate) fn draw(seed: u64, n: u64) -> u64 {
     let mut z = seed.wrapping_add(n.wrapping_add(1).wrapping_mul(0x9e37_79b9_7f4a_7c15));
     z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);

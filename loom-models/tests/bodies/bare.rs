@@ -1,4 +1,5 @@
-//! An engine with nothing in it but what a model puts there, on a server of a cluster whose others are the model.
+//! A bare engine that contains only what a model adds to it. It runs on one server of a cluster,
+//! and the model plays the other servers.
 
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, OnceLock, Weak};
@@ -18,16 +19,17 @@ use interlock_engine::stream::Stream;
 use interlock_sync::channel::mpsc;
 use interlock_sync::time::{Duration, sleep};
 
-/// The engine's server, and the one that leads whatever has a leader.
+/// The id of the engine's server. `OTHER` is the simulated peer, which leads the meta layer.
 pub(crate) const ME: ServerId = ServerId(1);
 pub(crate) const OTHER: ServerId = ServerId(2);
 
-/// The other server. It takes part in every group as a member that lacks nothing and answers at once; what is proposed
-/// to the meta layer arrives there.
+/// The simulated peer. It acts as a fully caught-up member of every group and replies immediately.
+/// It also receives the proposals to the meta layer.
 struct Other {
     engine: OnceLock<Weak<Engine>>,
     proposed: mpsc::UnboundedSender<Identity>,
-    /// What it was told to do by the raft groups. Not a part of the model: looking at it is no step.
+    /// The types of the raft messages that the peer received. This is outside the model: accessing
+    /// it is not a scheduling step.
     told: Mutex<Vec<MessageType>>,
 }
 
@@ -59,13 +61,13 @@ impl PeerNetwork for Other {
     }
 }
 
-/// What the other server says to a message of raft.
+/// Returns the simulated peer's reply to a raft message.
 fn reply(message: &Message) -> Option<Message> {
     let kind = match message.get_msg_type() {
         MessageType::MsgRequestPreVote => MessageType::MsgRequestPreVoteResponse,
         MessageType::MsgRequestVote => MessageType::MsgRequestVoteResponse,
         MessageType::MsgAppend => MessageType::MsgAppendResponse,
-        // It is elected.
+        // The peer acts as if it had won the election.
         MessageType::MsgTimeoutNow => MessageType::MsgHeartbeat,
         _ => return None,
     };
@@ -79,7 +81,7 @@ fn reply(message: &Message) -> Option<Message> {
     Some(reply)
 }
 
-/// An engine, and the removals that it proposes.
+/// A bare engine, and a channel of the consumer removals that it proposes.
 pub(crate) struct Bare {
     pub(crate) engine: Arc<Engine>,
     pub(crate) disk: SimulatedDisk,
@@ -87,7 +89,7 @@ pub(crate) struct Bare {
     other: Arc<Other>,
 }
 
-/// Nothing happens by time's passing but what a model is about.
+/// Returns a timing whose raft tick is so long that only the timers under test fire.
 fn timing() -> Timing {
     Timing {
         tick: Duration::from_secs(1 << 20),
@@ -100,7 +102,7 @@ impl Bare {
         Self::adjusted(|_| {})
     }
 
-    /// The same on a server that is told otherwise.
+    /// Creates a bare engine with settings that `adjust` has modified.
     pub(crate) fn adjusted(adjust: impl FnOnce(&mut Settings)) -> Self {
         let disk = SimulatedDisk::default();
         let mut settings = Settings {
@@ -108,6 +110,7 @@ impl Bare {
             ..Settings::new(ME, vec![ME, OTHER], PathBuf::from("/s1"))
         };
         adjust(&mut settings);
+
         let (sender, proposed) = mpsc::unbounded_channel();
         let other = Arc::new(Other {
             engine: OnceLock::new(),
@@ -124,6 +127,7 @@ impl Bare {
             .engine
             .set(Arc::downgrade(&engine))
             .expect("it is the first");
+
         Self {
             engine,
             disk,
@@ -132,7 +136,7 @@ impl Bare {
         }
     }
 
-    /// Whether the other server was told this by a raft group.
+    /// Returns `true` if a raft group sent the peer a message of this type.
     pub(crate) fn was_told(&self, kind: MessageType) -> bool {
         self.other
             .told
@@ -141,7 +145,7 @@ impl Bare {
             .contains(&kind)
     }
 
-    /// Places the stream on both servers, and has this one lead it.
+    /// Assigns the stream to both servers and makes this server its leader.
     pub(crate) async fn lead_stream(&self) -> Arc<Stream> {
         self.engine
             .decide(MetaChange::AssignStream(stream(group("t", &[ME, OTHER]))))
@@ -157,7 +161,7 @@ impl Bare {
         stream
     }
 
-    /// Has a message published.
+    /// Publishes one message.
     pub(crate) async fn publish(&self) -> Response {
         let message = Publish {
             subject: "T.a".into(),
@@ -167,7 +171,7 @@ impl Bare {
         self.engine.handle(Request::Publish(message)).await
     }
 
-    /// Gives the engine a member of the meta layer that follows the other server.
+    /// Gives the engine a meta-layer node that follows the peer.
     pub(crate) async fn follow_meta(&self) {
         let name = GroupName::new("meta");
         let options = GroupOptions {
@@ -187,6 +191,7 @@ impl Bare {
         )
         .await;
         let (node, queue) = started.expect("the disk is well");
+
         node.step(from_other(MessageType::MsgHeartbeat, 1));
         let known = node
             .watch()
@@ -194,12 +199,12 @@ impl Bare {
             .await
             .is_ok();
         assert!(known, "it is not closed");
-        // Nobody monitors the meta layer: the model decides.
+        // No monitor runs for the meta layer: the model applies its decisions directly.
         drop(queue);
         drop(self.engine.swap_meta(Some(node)));
     }
 
-    /// Ends what is left.
+    /// Shuts down the engine and waits for its remaining tasks.
     pub(crate) async fn end(self) {
         let context = self.engine.context().clone();
         context.quit.cancel();
@@ -216,7 +221,7 @@ fn from_other(kind: MessageType, term: u64) -> Message {
     message
 }
 
-/// A stream's group, and its name.
+/// Creates a raft group for a stream, with this name and these peers.
 pub(crate) fn group(name: &str, peers: &[ServerId]) -> RaftGroup {
     RaftGroup::fresh(GroupName::new(name), peers.to_vec())
 }

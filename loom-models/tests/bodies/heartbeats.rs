@@ -1,4 +1,4 @@
-//! Programs over the heartbeat table (`engine/src/heartbeat`), for shuttle and for loom.
+//! Model bodies for the heartbeat table (`engine/src/heartbeat`), shared by shuttle and loom.
 
 use std::sync::Arc;
 
@@ -7,7 +7,7 @@ use interlock_sync::model::{block_on, name_task};
 use interlock_sync::task::spawn;
 use interlock_sync::time::Instant;
 
-/// One partition is heard of and one is silent as the table is swept.
+/// Sweeps the table while one partition sends a heartbeat and another stays silent.
 pub(crate) fn one_sweep() {
     block_on(async {
         let timing = Timing::default();
@@ -19,6 +19,7 @@ pub(crate) fn one_sweep() {
         }
         let (sender, queue) = triggers(2);
         let monitor = TimeoutMonitor::new(table.clone(), sender, timing);
+
         let frames = spawn({
             let (table, heard) = (table.clone(), heard.clone());
             async move {
@@ -28,6 +29,7 @@ pub(crate) fn one_sweep() {
         });
         monitor.scan(later).await;
         frames.await.expect("it does not panic");
+
         assert_eq!(
             table.last_seen(&heard),
             Some(later),

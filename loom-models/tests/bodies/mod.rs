@@ -1,4 +1,4 @@
-//! What models on shuttle and models on loom both run.
+//! Model bodies shared by the models on shuttle and on loom.
 #![allow(dead_code, reason = "a target runs some of it")]
 
 #[cfg(feature = "model-shuttle")]

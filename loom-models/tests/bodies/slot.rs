@@ -1,4 +1,4 @@
-//! Programs over the monitor slot (`engine/src/slot.rs`), for shuttle and for loom.
+//! Model bodies for the monitor slot (`engine/src/slot.rs`), shared by shuttle and loom.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -14,7 +14,8 @@ pub(crate) fn put_back(bug: &str) {
     ));
 }
 
-/// What the monitors of one slot have done. Not a part of the model: looking at it is no step.
+/// Counters of what the monitors of one slot have done. They are outside the model: accessing them
+/// is not a scheduling step.
 #[derive(Default)]
 struct Seen {
     n_running: AtomicUsize,
@@ -22,7 +23,8 @@ struct Seen {
     was_turned_away: AtomicBool,
 }
 
-/// A monitor as streams and consumers have it: it enters, takes its token, drives until it is told, and leaves.
+/// A monitor like those of streams and consumers. It enters the slot, takes its cancellation token,
+/// runs until cancelled, and leaves.
 async fn monitor(slot: Slot, mut presence: Presence, seen: Arc<Seen>) {
     name_task("monitor");
     if !presence.enter() {
@@ -37,14 +39,14 @@ async fn monitor(slot: Slot, mut presence: Presence, seen: Arc<Seen>) {
     drop(presence);
 }
 
-/// What a change of the assignment does: it stops whoever drives, and has a successor drive.
+/// Simulates an assignment change: stops the running monitor and spawns its successor.
 async fn replace(slot: &Slot, seen: &Arc<Seen>) -> JoinHandle<()> {
     slot.stop().await;
     let presence = slot.register().await;
     spawn(monitor(slot.clone(), presence, seen.clone()))
 }
 
-/// Stops, waits for all monitors, and looks.
+/// Stops the slot, waits for all monitors, and checks the results.
 async fn end(slot: &Slot, monitors: Vec<JoinHandle<()>>, seen: &Seen) {
     slot.stop().await;
     let n_monitors = monitors.len();
@@ -79,7 +81,7 @@ pub(crate) fn two_remaps() {
     remaps(2);
 }
 
-/// So many changes of the assignment, one behind the other.
+/// Runs `n` assignment changes in a row.
 pub(crate) fn remaps(n: usize) {
     block_on(async {
         let (slot, seen) = (Slot::default(), Arc::default());
@@ -136,7 +138,8 @@ pub(crate) fn start_races_close() {
     });
 }
 
-/// A remap gives the entity a new monitor as a deletion closes it, and stops whoever drives it.
+/// A remap starts a new monitor for the entity while a deletion closes the entity and stops its
+/// running monitor.
 #[allow(
     clippy::async_yields_async,
     reason = "the remap ends, and the monitor that it has started goes on"
@@ -152,12 +155,14 @@ pub(crate) fn deletion_meets_remap() {
                 replace(&slot, &seen).await
             }
         });
+
         slot.close();
         slot.stop().await;
         let second = remap.await.expect("a remap does not panic");
         for monitor in [first, second] {
             monitor.await.expect("a monitor does not panic");
         }
+
         assert!(
             !seen.was_turned_away.load(Ordering::SeqCst),
             "a successor was turned away: unmonitored"

@@ -1,4 +1,5 @@
-//! Two tasks that take two locks of the facade in opposite orders, and what the table of their deadlock says.
+//! Two tasks that acquire two facade locks in opposite orders, and checks on the step table of
+//! their deadlock.
 
 use std::sync::Arc;
 
@@ -22,7 +23,7 @@ fn body() {
     block_on(other).expect("it is not aborted");
 }
 
-/// A line as a person reads it, without the numbers of lines.
+/// Formats a step as the report shows it, without line numbers.
 fn line(step: &Step) -> String {
     let held = step
         .holders
@@ -45,6 +46,7 @@ pub(crate) fn check(search: Search) {
     assert!(failure.message.contains("deadlock"), "{}", failure.message);
     assert_eq!(failure.preemptions, Some(1));
     assert_eq!(outcome.notes, Vec::<String>::new());
+
     let lines: Vec<String> = failure.steps.iter().map(line).collect();
     let of = |task: &str| {
         lines
@@ -70,6 +72,7 @@ pub(crate) fn check(search: Search) {
         ],
         "{lines:?}"
     );
+
     let step = &failure.steps[0];
     assert!(
         step.place

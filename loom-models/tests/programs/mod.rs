@@ -1,24 +1,24 @@
-//! Small programs that are run under shuttle, and whose schedules are counted by hand: a recursion over an abstract
-//! machine that shares nothing with the scheduler under test.
+//! Small programs that run under shuttle and whose schedules are also counted independently, by a
+//! recursion over an abstract machine that shares no code with the scheduler under test.
 
 use std::sync::Arc;
 
 use interlock_models::{Bound, Limits, Outcome, Plan, Search, Shard};
 use shuttle::sync::atomic::{AtomicU32, Ordering};
 
-/// What a task does. Each comes after a point where another task may run, as in shuttle.
+/// An operation of a task. As in shuttle, a scheduling point precedes it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Op {
     Step,
     Yield,
-    /// A value is chosen among so many. No point comes before it.
+    /// Chooses one of this many values. No scheduling point precedes a choice.
     Choose(usize),
 }
 
-/// Tasks with their operations. The main task spawns each of them, and then joins each.
+/// The operations of each task. The main task spawns all tasks and then joins them.
 pub(crate) type Program = Vec<Vec<Op>>;
 
-/// A task for each length, of plain steps.
+/// Creates a program with one task per length, each consisting of plain steps.
 pub(crate) fn steps(lengths: &[usize]) -> Program {
     lengths
         .iter()
@@ -45,19 +45,19 @@ fn run(program: &Program) {
     }
 }
 
-/// The executions that the search takes at each bound.
+/// Searches a program up to `bound`. The outcome has the number of executions at each bound.
 pub(crate) fn searched(program: &Program, bound: Bound, shard: Shard) -> Outcome {
     let program = program.clone();
     searched_of(move || run(&program), bound, shard)
 }
 
-/// The same of any body.
+/// Searches an arbitrary body up to `bound`.
 pub(crate) fn searched_of(
     body: impl Fn() + Send + Sync + 'static,
     bound: Bound,
     shard: Shard,
 ) -> Outcome {
-    // A yield that is met more often than this takes programs longer than these.
+    // These programs are too short to reach this fairness limit.
     let limits = Limits {
         checked_twice: 2,
         passed_over: 1_000,
@@ -75,14 +75,14 @@ pub(crate) fn searched_of(
     plan.run(body)
 }
 
-/// One operation of the machine.
+/// One operation of the abstract machine.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Do {
-    /// The task's own, after a point.
+    /// An operation of the program, preceded by a scheduling point.
     Own(Op),
     Spawn(usize),
     Join(usize),
-    /// The main task's end, which has a point of its own.
+    /// The end of the main task, which has its own scheduling point.
     Exit,
 }
 
@@ -91,7 +91,7 @@ struct Machine {
     bound: Bound,
 }
 
-/// Where each task is: not spawned, not begun, before an operation, ended.
+/// The position of a task: not spawned, not started, before an operation, or finished.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum At {
     NotSpawned,
@@ -112,7 +112,8 @@ impl Machine {
         }
     }
 
-    /// Moves on to what comes after operation `from`, through choices, which have no point. How many values they have.
+    /// Advances a task to operation `from`, and past any choices there, which have no scheduling
+    /// point. Returns the number of value combinations of those choices.
     fn arrive(&self, at: &mut [At], task: usize, from: usize) -> u64 {
         let (mut op, mut values) = (from, 1);
         while let Some(Do::Own(Op::Choose(n))) = self.tasks[task].get(op) {
@@ -127,7 +128,7 @@ impl Machine {
         values
     }
 
-    /// Lets a task make its step. How many values it chooses from.
+    /// Runs one step of a task. Returns the number of value combinations that it chooses from.
     fn step(&self, at: &mut [At], task: usize) -> u64 {
         match at[task] {
             At::NotBegun => self.arrive(at, task, 0),
@@ -145,7 +146,7 @@ impl Machine {
         matches!(at[task], At::Before(op) if self.tasks[task][op] == Do::Own(Op::Yield))
     }
 
-    /// Schedules from here on, with `used` preemptions so far.
+    /// Counts the schedules from this state, with `used` preemptions already spent.
     fn count_preempted(&self, at: &[At], current: usize, used: u32) -> u64 {
         let runnable: Vec<usize> = (0..at.len())
             .filter(|task| self.can_run(at, *task))
@@ -171,8 +172,9 @@ impl Machine {
         sum
     }
 
-    /// Schedules from here on with so many delays left. The tasks stand in a queue: the first that can run does, and goes on
-    /// as long as it can and does not yield; each delay sends the one whose turn it is to the end.
+    /// Counts the schedules from this state, with `left` delays remaining. The tasks form a queue:
+    /// the first runnable task runs until it blocks or yields, and each delay moves the task whose
+    /// turn it is to the back.
     fn count_delayed(&self, at: &[At], queue: &[usize], current: usize, left: u32) -> u64 {
         let mut waiting: Vec<usize> = queue
             .iter()
@@ -182,12 +184,14 @@ impl Machine {
         if waiting.is_empty() {
             return 1;
         }
+
         if let Some(place) = waiting.iter().position(|task| *task == current) {
             waiting.remove(place);
             if !self.yields(at, current) || waiting.is_empty() {
                 waiting.insert(0, current);
             }
         }
+
         let (mut queue, mut sum) = (queue.to_vec(), 0);
         for (delays, task) in (0..=left).zip(waiting) {
             queue.retain(|other| *other != task);
@@ -200,7 +204,7 @@ impl Machine {
     }
 }
 
-/// The schedules of a program within a bound.
+/// Counts the schedules of a program within a bound.
 pub(crate) fn counted(program: &Program, bound: Bound) -> u64 {
     let others = 1..=program.len();
     let main = others
@@ -224,7 +228,7 @@ pub(crate) fn counted(program: &Program, bound: Bound) -> u64 {
     }
 }
 
-/// A program from a seed: two or three tasks with up to three operations each.
+/// Generates a program from a seed: two or three tasks with up to three operations each.
 pub(crate) fn drawn(seed: u64) -> Program {
     let mut state = seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1;
     let mut below = |n: u64| {

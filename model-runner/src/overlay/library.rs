@@ -1,4 +1,5 @@
-//! The library that overlaid crates run with: our own packages, unpacked into the overlay's workspace.
+//! The support library of overlaid crates: this project's own packages, unpacked into the overlay's
+//! workspace.
 
 use std::path::Path;
 
@@ -6,11 +7,11 @@ use toml::{Table, Value};
 
 use super::OverlayError;
 
-/// The folder of the packages, in the overlay's.
+/// The directory of the library's packages, relative to the overlay.
 const FOLDER: &str = "library";
-/// The folder of the stand-ins, in the overlay's.
+/// The directory of the replacement crates, relative to the overlay.
 pub(super) const SHIMS: &str = "library/loom-models/overlay";
-/// The packages that the overlay's workspace has of ours.
+/// The library packages that are members of the overlay's workspace.
 const MEMBERS: [&str; 6] = [
     "sync",
     "loom-models",
@@ -20,17 +21,18 @@ const MEMBERS: [&str; 6] = [
     "loom-models/overlay/tokio",
 ];
 
-/// The sources of the library, as the command carries them: paths from our workspace's folder, with what is in them.
+/// The library sources embedded in the command: paths relative to this project's workspace, with
+/// their contents.
 #[derive(Clone, Debug, Default)]
 pub struct OverlayLibrary {
     /// The files of the packages `sync` and `loom-models`.
     pub files: Vec<(String, Vec<u8>)>,
-    /// Our workspace's manifest.
+    /// The workspace manifest of this project.
     pub manifest: String,
 }
 
 impl OverlayLibrary {
-    /// Writes the packages into the overlay's folder.
+    /// Writes the packages into the overlay's directory.
     pub(super) fn unpack(&self, overlay: &Path) -> Result<(), OverlayError> {
         for (path, bytes) in &self.files {
             let target = overlay.join(FOLDER).join(path);
@@ -42,7 +44,8 @@ impl OverlayLibrary {
         Ok(())
     }
 
-    /// The manifest of the overlay's workspace: our members and its own, what our packages inherit, and patches.
+    /// Builds the overlay's workspace manifest: the library's members and the overlaid ones, the
+    /// settings that the library's packages inherit, and the patches.
     pub(super) fn workspace(
         &self,
         members: &[String],
@@ -64,6 +67,7 @@ impl OverlayLibrary {
         );
         workspace.remove("default-members");
         workspace.remove("exclude");
+
         if let Some(dependencies) = workspace
             .get_mut("dependencies")
             .and_then(Value::as_table_mut)
@@ -78,6 +82,7 @@ impl OverlayLibrary {
                 }
             }
         }
+
         let parts = [
             ("workspace".to_owned(), Value::Table(workspace)),
             ("patch".to_owned(), Value::Table(patches)),
@@ -86,7 +91,7 @@ impl OverlayLibrary {
     }
 }
 
-/// The manifest of a package without its tests, which depend on packages that are not here.
+/// Returns a package's manifest without its tests, whose dependencies are not unpacked.
 fn without_tests(path: &str, manifest: &[u8]) -> Result<String, OverlayError> {
     let text = String::from_utf8_lossy(manifest);
     let mut manifest: Table = text.parse().map_err(|error| unreadable(path, &error))?;

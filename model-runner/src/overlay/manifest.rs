@@ -1,4 +1,5 @@
-//! The manifest of an overlaid package: the package's own, with other dependencies and without what is not modelled.
+//! Generates the manifest of an overlaid package: the original one, with replaced dependencies and
+//! without the targets that are not modelled.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -9,21 +10,21 @@ use toml::{Table, Value};
 use super::library::SHIMS;
 use super::swap;
 
-/// The package that stands in for the standard library.
+/// The package that replaces the standard library.
 const STD: &str = "interlock-overlay-std";
 
-/// What the manifests of an overlay are made from.
+/// The inputs for generating an overlay's manifests.
 pub(super) struct Overlaid<'a> {
-    /// Where each overlaid package's own manifest is, and the folder of its overlaid one, by name of the folder.
+    /// Maps each overlaid package's original directory to the name of its directory in the overlay.
     pub(super) folders: &'a BTreeMap<PathBuf, String>,
-    /// Test files that are not the package's.
+    /// Additional test files that do not belong to the package.
     pub(super) tests: &'a [PathBuf],
-    /// Whether the standard library is replaced.
+    /// `true` if the standard library is replaced.
     pub(super) with_std: bool,
 }
 
 impl Overlaid<'_> {
-    /// The manifest of a package. What it does not keep is told by notes.
+    /// Generates the manifest of a package. Anything that is dropped is reported in `notes`.
     pub(super) fn manifest(
         &self,
         package: &Package,
@@ -35,6 +36,7 @@ impl Overlaid<'_> {
         if let Some(library) = package.targets.iter().find(|target| is_library(target)) {
             manifest.insert("lib".to_owned(), Value::Table(target(library)));
         }
+
         if is_asked {
             let own = package
                 .targets
@@ -54,6 +56,7 @@ impl Overlaid<'_> {
             let tests: Vec<Value> = own.chain(more).map(Value::Table).collect();
             manifest.insert("test".to_owned(), Value::Array(tests));
         }
+
         manifest.insert("features".to_owned(), Value::Table(features(package)));
         self.add_dependencies(&mut manifest, package, is_asked, notes);
         manifest.to_string()
@@ -84,6 +87,7 @@ impl Overlaid<'_> {
             let said = self.dependency(dependency, package, notes);
             table(place, section).insert(key, Value::Table(said));
         }
+
         if self.with_std {
             let said = [
                 ("package", STD.to_owned()),
@@ -103,7 +107,7 @@ impl Overlaid<'_> {
         package: &Package,
         notes: &mut Vec<String>,
     ) -> Table {
-        // A build script is run while the crate is built, and not under the checker.
+        // A build script runs at build time, not under the checker.
         let swapped = if dependency.kind == DependencyKind::Build {
             None
         } else {
@@ -122,6 +126,7 @@ impl Overlaid<'_> {
             }
             None => self.real(dependency),
         };
+
         if dependency.optional {
             said.insert("optional".to_owned(), true.into());
         }
@@ -131,7 +136,8 @@ impl Overlaid<'_> {
         said
     }
 
-    /// A dependency that stays what it is; one by path is the overlaid package, if that is overlaid.
+    /// Returns the manifest entry of a dependency that is not replaced. A path dependency points to
+    /// its overlaid package, if there is one.
     fn real(&self, dependency: &Dependency) -> Table {
         let mut said = Table::new();
         if dependency.rename.is_some() {
@@ -155,6 +161,7 @@ impl Overlaid<'_> {
                 said.insert("registry-index".to_owned(), registry.as_str().into());
             }
         }
+
         if !dependency.features.is_empty() {
             said.insert(
                 "features".to_owned(),
@@ -165,7 +172,7 @@ impl Overlaid<'_> {
     }
 }
 
-/// What is said of a git source `git+URL?branch=NAME`.
+/// Converts a git source `git+URL?branch=NAME` to manifest keys.
 fn from_git(source: &str) -> Table {
     let mut said = Table::new();
     let Some(source) = source.strip_prefix("git+") else {
@@ -203,7 +210,7 @@ fn head(package: &Package) -> Table {
     head
 }
 
-/// Whether a target is a library that is not a macro's.
+/// Returns `true` if a target is a library other than a procedural macro.
 pub(super) fn is_library(target: &Target) -> bool {
     let is_one = |kind: &TargetKind| {
         matches!(
@@ -218,7 +225,7 @@ pub(super) fn is_library(target: &Target) -> bool {
     target.kind.iter().any(is_one)
 }
 
-/// A library or a test, by its file.
+/// Returns the manifest entry of a library or test target, with its source path.
 fn target(target: &Target) -> Table {
     let mut table = Table::new();
     table.insert("name".to_owned(), target.name.as_str().into());
@@ -230,7 +237,7 @@ fn target(target: &Target) -> Table {
     table
 }
 
-/// What a test file is called as a target.
+/// Returns the target name for a test file.
 pub(super) fn test_name(path: &Path) -> String {
     path.file_stem()
         .unwrap_or_default()
@@ -247,7 +254,7 @@ fn extra_test(path: &Path) -> Table {
     ])
 }
 
-/// The features, without those of a stand-in that it does not have.
+/// Returns the package's features, without references to features that a replacement crate lacks.
 fn features(package: &Package) -> Table {
     let is_kept = |value: &&String| {
         let Some((name, feature)) = value.split_once('/') else {
@@ -273,7 +280,7 @@ fn features(package: &Package) -> Table {
         .collect()
 }
 
-/// The table of a key, which is made where it is missing.
+/// Returns the table at `key`, creating it if it is missing.
 fn table<'a>(parent: &'a mut Table, key: &str) -> &'a mut Table {
     let value = parent
         .entry(key.to_owned())

@@ -1,13 +1,13 @@
-//! What the overlay's workspace puts in the place of packages: what the user's does, and packages of the registry in
-//! their overlaid form.
+//! The `[patch]` section of the overlay's workspace: the user's own patches, plus the overlaid
+//! registry packages.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use toml::{Table, Value};
 
-/// The section `patch` of the user's workspace, with its paths as they are seen from the overlay's, and each package of
-/// the registry that is overlaid, by its folder.
+/// Returns the user's `[patch]` section with its paths adjusted for the overlay, plus a path patch
+/// for each overlaid registry package.
 pub(super) fn patches(
     workspace: &Path,
     folders: &BTreeMap<PathBuf, String>,
@@ -31,6 +31,7 @@ pub(super) fn patches(
             }
         }
     }
+
     let registry = patches
         .entry("crates-io".to_owned())
         .or_insert_with(|| Value::Table(Table::new()));
@@ -40,7 +41,7 @@ pub(super) fn patches(
     patches
 }
 
-/// The patch of a package of the registry: under any key that no other has.
+/// Returns the patch entry for an overlaid registry package, under a unique key.
 fn own(folder: &str, name: &str) -> (String, Value) {
     let said = [
         ("package", name.to_owned()),
@@ -56,7 +57,7 @@ fn own(folder: &str, name: &str) -> (String, Value) {
     )
 }
 
-/// Gives a patch the folder where its package is: the overlaid one, if there is one.
+/// Sets a patch's path to its package's directory, or to the overlaid directory if there is one.
 fn move_to(patch: &mut Value, path: &Path, folders: &BTreeMap<PathBuf, String>) {
     let path = path.canonicalize().unwrap_or_else(|_| path.to_owned());
     let overlaid = folders.get(&path).map(|folder| format!("crates/{folder}"));

@@ -1,5 +1,5 @@
-//! What of an overlaid crate stays real, and so is not the checker's: dependencies with locks, threads or tasks of their
-//! own.
+//! Finds the parts of an overlaid crate that stay real, outside the checker's control: dependencies
+//! with their own locks, threads or tasks.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
@@ -8,10 +8,11 @@ use cargo_metadata::{DependencyKind, Metadata, Package, PackageId};
 
 use super::{source_signs, swap};
 
-/// Words by which a source file has threads or locks that block, where it names `std::sync` as well.
+/// Names that indicate threads or blocking locks in a source file that also mentions `std::sync`.
 const SIGNS: [&str; 5] = ["Condvar", "Mutex", "RwLock", "mpsc", "Barrier"];
 
-/// A note for each dependency of these packages that stays real and that the checker would have to see.
+/// Returns a note for each dependency of these packages that is not overlaid although the checker
+/// would need to control it.
 pub(super) fn notes(
     metadata: &Metadata,
     asked: &BTreeSet<PackageId>,
@@ -50,11 +51,12 @@ pub(super) fn notes(
             ));
         }
     }
+
     notes.extend(wrong_versions(&packages, overlaid));
     notes
 }
 
-/// Dependencies that are not replaced because their versions are others.
+/// Returns a note for each dependency that is not replaced because its version is not supported.
 fn wrong_versions(
     packages: &BTreeMap<&PackageId, &Package>,
     overlaid: &BTreeSet<PackageId>,
@@ -76,7 +78,8 @@ fn wrong_versions(
     notes.into_iter().collect()
 }
 
-/// The packages that these are built with, and they themselves; what a stand-in replaces is not followed.
+/// Returns these packages and their transitive dependencies, without following dependencies that
+/// are replaced.
 fn reachable(metadata: &Metadata, from: &BTreeSet<PackageId>) -> BTreeSet<PackageId> {
     let Some(resolve) = &metadata.resolve else {
         return BTreeSet::new();
@@ -88,6 +91,7 @@ fn reachable(metadata: &Metadata, from: &BTreeSet<PackageId>) -> BTreeSet<Packag
             .find(|package| package.id == *id)
             .map(|package| package.name.to_string())
     };
+
     let mut found = from.clone();
     let mut open: VecDeque<PackageId> = from.iter().cloned().collect();
     while let Some(id) = open.pop_front() {
@@ -95,7 +99,7 @@ fn reachable(metadata: &Metadata, from: &BTreeSet<PackageId>) -> BTreeSet<Packag
             continue;
         };
         for dependency in &node.deps {
-            // The tests that are run are built with what they depend on.
+            // The requested packages' tests are run, so their dev-dependencies are built too.
             let is_built = |kind: DependencyKind| {
                 kind == DependencyKind::Normal
                     || (kind == DependencyKind::Development && from.contains(&id))
@@ -118,7 +122,7 @@ fn is_direct(metadata: &Metadata, overlaid: &BTreeSet<PackageId>, id: &PackageId
         .any(|node| node.deps.iter().any(|dependency| dependency.pkg == *id))
 }
 
-/// Whether a package's source names threads or locks that block.
+/// Returns `true` if a package's source mentions threads or blocking locks.
 fn blocks(package: &Package) -> bool {
     let library = package.targets.iter().find(|target| target.is_lib());
     let folder = library
@@ -135,7 +139,8 @@ fn any_sign(folder: &Path) -> bool {
     })
 }
 
-/// What in the source of these packages, and in the tests of one of them, the checker does not see or does not undo.
+/// Returns notes on what the checker cannot observe or reset in the overlaid packages' source and
+/// in the tests of `asked`.
 pub(super) fn source_notes(
     asked: &Package,
     overlaid: &[&Package],
@@ -160,6 +165,7 @@ pub(super) fn source_notes(
         .filter_map(library)
         .chain(own_tests)
         .chain(tests.iter().cloned());
+
     let root = asked
         .manifest_path
         .parent()

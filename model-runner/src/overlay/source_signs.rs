@@ -1,9 +1,10 @@
-//! What in the source of an overlaid package the checker does not see or does not undo: told, and then nothing is called
-//! complete. Words are looked for, not meanings; what they miss is said in `docs/overlays.md`.
+//! Finds constructs in an overlaid package's source that the checker cannot observe or reset. Each
+//! gets a note, and no search then counts as complete. The scan is textual, not semantic;
+//! `docs/overlays.md` lists what it misses.
 
 use std::path::{Path, PathBuf};
 
-/// Words for accesses that are no steps.
+/// Text patterns of accesses that are not scheduling steps, each with its note.
 const NO_STEPS: [(&str, &str); 6] = [
     ("core::sync::atomic", "atomics of `core` are no steps"),
     (
@@ -16,7 +17,7 @@ const NO_STEPS: [(&str, &str); 6] = [
     (".upgrade()", "the count of an `Arc` is no step"),
 ];
 
-/// The Rust files of a folder and those below it; of a file, itself.
+/// Returns the Rust files under a directory, recursively, or the path itself if it is a file.
 pub(super) fn rust_files(path: &Path) -> Vec<PathBuf> {
     if !path.is_dir() {
         return path
@@ -40,7 +41,8 @@ pub(super) fn rust_files(path: &Path) -> Vec<PathBuf> {
         .collect()
 }
 
-/// One note for each kind of sign in a file, with the line of the first.
+/// Returns one note for each kind of construct found in a file, with the line of its first
+/// occurrence.
 pub(super) fn notes(file: &Path, name: &str) -> Vec<String> {
     let text = std::fs::read_to_string(file).unwrap_or_default();
     let numbered = || {
@@ -49,6 +51,7 @@ pub(super) fn notes(file: &Path, name: &str) -> Vec<String> {
             .zip(1..)
             .filter(|(line, _)| !line.starts_with("//"))
     };
+
     let mut notes = Vec::new();
     let mut before = "";
     let mut first_static = None;
@@ -60,6 +63,7 @@ pub(super) fn notes(file: &Path, name: &str) -> Vec<String> {
     }
     let outlives = "a `static` outlives an execution";
     notes.extend(first_static.map(|line| format!("{name}:{line}: {outlives}")));
+
     for (word, says) in NO_STEPS {
         let found = numbered().find(|(line, _)| line.contains(word));
         if let Some((_, line)) =
@@ -71,7 +75,8 @@ pub(super) fn notes(file: &Path, name: &str) -> Vec<String> {
     notes
 }
 
-/// Whether a line declares a `static` that may change: its type is more than numbers and text.
+/// Returns `true` if a line declares a `static` that may change: it is `mut`, or its type is not
+/// just numbers and strings.
 fn is_static(line: &str) -> bool {
     let line = line.strip_prefix("pub").map_or(line, |rest| {
         rest.trim_start_matches(|char| char != ' ').trim_start()

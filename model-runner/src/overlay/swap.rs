@@ -1,31 +1,32 @@
-//! Which dependencies of an overlaid crate are replaced, and by what.
+//! The dependencies of an overlaid crate that are replaced, and their replacements.
 
 use cargo_metadata::Dependency;
 use toml::{Table, Value};
 
 use super::library::SHIMS;
 
-/// A dependency that stands in for another, under the other's name.
+/// A crate that replaces a dependency, under that dependency's name.
 struct Swap {
-    /// What it stands in for, and for which versions of it.
+    /// The name of the replaced crate. `majors` lists the versions that can be replaced.
     name: &'static str,
     majors: &'static [(u64, u64)],
-    /// The package that does, and where it is.
+    /// The name of the replacement package.
     package: &'static str,
     from: From,
-    /// The features that it knows.
+    /// The features that the replacement supports.
     features: &'static [&'static str],
 }
 
-/// Where a package is from.
+/// The source of a replacement package.
 enum From {
-    /// The registry; with its feature `shuttle`.
+    /// This version from the registry, with its `shuttle` feature enabled.
     Registry(&'static str),
-    /// The folder of our own.
+    /// A directory of the overlay library.
     Shim(&'static str),
 }
 
-/// Majors with their minors below 1.0: semver calls versions alike that share the first number that is not 0.
+/// The replacements. Versions are `(major, minor)`, and the minor matters only below 1.0, because
+/// semver compatibility goes by the first non-zero number.
 const SWAPS: [Swap; 6] = [
     Swap {
         name: "tokio",
@@ -113,12 +114,12 @@ const SWAPS: [Swap; 6] = [
     },
 ];
 
-/// The names that may be replaced.
+/// Returns the names of the crates that can be replaced.
 pub(super) fn names() -> impl Iterator<Item = &'static str> {
     SWAPS.iter().map(|swap| swap.name)
 }
 
-/// Whether this dependency is replaced, in the version that it asks for.
+/// Returns `true` if this dependency is replaced at the version that it requires.
 pub(super) fn is_swapped(dependency: &Dependency) -> bool {
     of(dependency).is_some()
 }
@@ -134,7 +135,8 @@ fn of(dependency: &Dependency) -> Option<&'static Swap> {
     swap.majors.iter().any(is_known).then_some(swap)
 }
 
-/// What a manifest says of the dependency that stands in for this one, and the features that it does not have.
+/// Returns the manifest entry of this dependency's replacement, and the requested features that the
+/// replacement lacks.
 pub(super) fn stand_in(dependency: &Dependency) -> Option<(Table, Vec<String>)> {
     let swap = of(dependency)?;
     let (known, unknown): (Vec<String>, Vec<String>) = dependency
@@ -157,7 +159,8 @@ pub(super) fn stand_in(dependency: &Dependency) -> Option<(Table, Vec<String>)> 
     Some((table, unknown))
 }
 
-/// Whether a feature of a crate, such as `tokio/rt`, is one that a stand-in has.
+/// Returns `true` if a dependency's feature, such as `rt` in `tokio/rt`, still exists after
+/// replacement.
 pub(super) fn has_feature(dependency: &Dependency, feature: &str) -> bool {
     of(dependency).is_none_or(|swap| feature == "default" || swap.features.contains(&feature))
 }

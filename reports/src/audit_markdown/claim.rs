@@ -1,4 +1,5 @@
-//! One claim: its verdict, the original issue, the implementation, the verification, the status.
+//! Renders one claim: its verdict, the original issue, the implementation, the verification and the
+//! status.
 
 use interlock_claims::{CheckKind, CheckResult, ClaimResult, Evidence, Status, Verdict};
 use interlock_lints::Certainty;
@@ -24,24 +25,28 @@ pub(crate) fn push_claim(
         flat(&claim.title)
     ));
     text.push_str(&format!("**{}**{}\n\n", result.verdict, because(result)));
+
     text.push_str(&format!("- id: {}\n", code(&claim.id)));
     text.push_str(&format!("- origin: {}\n", stated(claim.origin.as_deref())));
     let statements = claim.checks.iter().map(|check| check.kind.to_string());
     text.push_str(&format!("- decided: {}\n", super::listed(statements)));
     text.push_str(&format!("- method: {}\n", method(result)));
+
     push_issue(text, result);
     text.push_str("\n### Implementation\n");
     push_symbols(text, links, result);
+
     text.push_str("\n### Verification\n");
     for (position, check) in (1..).zip(&result.checks) {
         push_check(text, links, position, check);
     }
     push_controls(text, links, result);
     push_digests(text, &result.rests_on);
+
     push_status(text, result, command);
 }
 
-/// What the verdict rests on, after its word.
+/// Returns the explanation that follows the verdict's name.
 pub(crate) fn because(result: &ClaimResult) -> String {
     match &result.verdict {
         Verdict::Verified => format!(": {}{}", verified(result), on_assumptions(result)),
@@ -111,7 +116,7 @@ fn method(result: &ClaimResult) -> String {
     parts.into_iter().flatten().collect::<Vec<_>>().join("; ")
 }
 
-/// The kinds by name, each once; `None` without any.
+/// Lists the distinct check kinds after `label`. Returns `None` if there are none.
 fn words(label: &str, kinds: &[&CheckKind]) -> Option<String> {
     let words = each_once(kinds.iter().map(|kind| code(kind.word())));
     (!words.is_empty()).then(|| format!("{label}{}", words.join(", ")))
@@ -157,6 +162,7 @@ fn push_check(text: &mut String, links: &Links, position: usize, result: &CheckR
     text.push_str(&format!(
         "{statement} ({kind}, line {line} of the manifest)\n"
     ));
+
     if let Some(why) = outcome.status.reason() {
         text.push_str(&format!("\nReason: {}\n", flat(why)));
     }
@@ -200,7 +206,8 @@ fn push_status(text: &mut String, result: &ClaimResult, command: &str) {
     text.push_str(&format!("- re-check: {}\n", code(command)));
 }
 
-/// The words that follow a verdict or confidence which rests on somebody's word.
+/// Returns the suffix for a verdict or confidence that depends on assumptions stated in the
+/// manifest.
 pub(crate) fn on_assumptions(result: &ClaimResult) -> String {
     match result.assumed.len() {
         0 => String::new(),

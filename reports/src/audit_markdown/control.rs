@@ -1,4 +1,4 @@
-//! Controls: what was edited, which failure was expected, which was observed.
+//! Renders controls: the edit, the expected failure and the observed result.
 
 use interlock_claims::{
     AppliedEdit, Change, CheckKind, ClaimResult, Control, ControlEdit, ControlResult,
@@ -11,7 +11,7 @@ use super::link::Links;
 use crate::coverage_text::counted;
 use crate::markdown_text::{code, fenced};
 
-/// Most failures that are shown of one control: one is enough to see that it works.
+/// The maximum number of failures shown per control. One is enough to show that the control works.
 const N_FAILURES_MAX: usize = 3;
 
 pub(crate) fn push_controls(text: &mut String, links: &Links, result: &ClaimResult) {
@@ -51,12 +51,14 @@ fn push_control(
     if let Some(title) = &result.title {
         text.push_str(&format!("{}\n\n", flat(title)));
     }
+
     for edit in &result.edits {
         push_applied(text, links, edit);
     }
     if let Some(wanted) = wanted.filter(|_| result.edits.is_empty()) {
         wanted.edits.iter().for_each(|edit| push_wanted(text, edit));
     }
+
     text.push_str(&format!("- expected: {}\n", expected(wanted)));
     text.push_str(&format!("- observed: {}\n", observed(result)));
     push_failures(text, result);
@@ -102,7 +104,7 @@ fn observed(result: &ControlResult) -> String {
     }
 }
 
-/// `check 1 fails`, `checks 1, 2 fail`.
+/// Formats failing checks as `check 1 fails` or `checks 1, 2 fail`.
 fn failing(checks: &[usize]) -> String {
     let numbers: Vec<String> = checks.iter().map(|idx| (idx + 1).to_string()).collect();
     match numbers.as_slice() {
@@ -124,7 +126,7 @@ fn push_applied(text: &mut String, links: &Links, edit: &AppliedEdit) {
     text.push_str(&format!("{}\n", fenced("diff", &body)));
 }
 
-/// The edit as the manifest asks for it: there is no other where it was not made.
+/// Appends an edit as the manifest specifies it. Used if the edit could not be applied.
 fn push_wanted(text: &mut String, edit: &ControlEdit) {
     let (n_places, symbol) = (counted(edit.matches, "place"), code(&edit.symbol));
     let at = |preposition: &str, pattern: &str| {

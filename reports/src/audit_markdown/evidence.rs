@@ -1,4 +1,4 @@
-//! Evidence and sites: each place by symbol, the argument as numbered steps.
+//! Renders evidence and sites: each location by its symbol, and the reasoning as numbered steps.
 
 use interlock_claims::{Evidence, Place, Site};
 use interlock_lints::Certainty;
@@ -8,10 +8,10 @@ use super::link::Links;
 use crate::coverage_text::counted;
 use crate::markdown_text::code;
 
-/// Longest list of sites, symbols or digests.
+/// The maximum length of a list of sites, symbols or digests.
 pub(crate) const N_LISTED_MAX: usize = 20;
 
-/// The number of sites and the first of them.
+/// Appends the number of sites and lists the first few.
 pub(crate) fn push_sites(text: &mut String, links: &Links, sites: &[Site]) {
     if sites.is_empty() {
         text.push_str("\nIt examined no site.\n");
@@ -32,7 +32,7 @@ pub(crate) fn push_sites(text: &mut String, links: &Links, sites: &[Site]) {
     push_more(text, sites.len(), N_LISTED_MAX);
 }
 
-/// The list item that says how many items are left out.
+/// Appends the list item that says how many items were omitted.
 pub(crate) fn push_more(text: &mut String, n_items: usize, n_listed_max: usize) {
     if n_items > n_listed_max {
         text.push_str(&format!(
@@ -42,7 +42,7 @@ pub(crate) fn push_more(text: &mut String, n_items: usize, n_listed_max: usize) 
     }
 }
 
-/// At most `n_max` pieces of evidence, numbered, each under `label`.
+/// Appends at most `n_max` numbered pieces of evidence, each headed by `label`.
 pub(crate) fn push_evidence(
     text: &mut String,
     links: &Links,
@@ -76,6 +76,7 @@ fn push_one(text: &mut String, links: &Links, label: &str, evidence: &Evidence) 
     text.push_str(&format!(
         "\n**{label}** ({certainty}): {message}, at {place}{line}\n"
     ));
+
     if !evidence.steps.is_empty() {
         text.push('\n');
     }
@@ -88,7 +89,7 @@ fn push_one(text: &mut String, links: &Links, label: &str, evidence: &Evidence) 
     }
 }
 
-/// The source line of a place, after what is said of it.
+/// Returns the source line of a location, formatted to follow its description.
 fn line_of(place: &Place) -> String {
     if place.line_text.is_empty() {
         String::new()

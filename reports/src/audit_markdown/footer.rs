@@ -1,4 +1,5 @@
-//! How the verdicts came about, what was not analysed, how to reproduce them.
+//! The closing sections of an audit: the methodology, what was not analysed, and how to reproduce
+//! the verdicts.
 
 use interlock_claims::{Audit, Confidence, ControlMode};
 

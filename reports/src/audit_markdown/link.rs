@@ -1,4 +1,4 @@
-//! Links to source: the symbol is named first, the lines say where it stands.
+//! Links to source code. A link shows the symbol first, followed by its lines.
 
 use interlock_claims::{Place, Target, TargetSource};
 use interlock_source::TextRange;
@@ -7,7 +7,8 @@ use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use crate::markdown_text::code;
 use crate::visible::visible_line;
 
-/// Characters of a file's name that would end a link, or change what it names.
+/// The characters of a file name that must be escaped, because they would end a link or change its
+/// target.
 const NOT_IN_LINKS: &AsciiSet = &CONTROLS
     .add(b'%')
     .add(b'#')
@@ -16,14 +17,15 @@ const NOT_IN_LINKS: &AsciiSet = &CONTROLS
     .add(b'`')
     .add(b'\\');
 
-/// How places are linked.
+/// A builder of links to source locations.
 pub(crate) struct Links {
-    /// What stands before a path of the target; `None` for source that only existed in memory.
+    /// The prefix of links to the target's files, or `None` for source that only existed in memory.
     base: Option<String>,
 }
 
 impl Links {
-    /// Links that start at `source_base`; without one, at the target as its manifest names it.
+    /// Creates links that start with `source_base`, or else with the target as its manifest names
+    /// it.
     pub(crate) fn of(target: &Target, source_base: Option<&str>) -> Links {
         let base = source_base.map_or_else(|| named_base(target), str::to_owned);
         let is_open = base.is_empty() || base.ends_with('/');
@@ -32,12 +34,13 @@ impl Links {
         }
     }
 
-    /// No links: the lines of an edited source are not those of the tree.
+    /// Creates a builder that makes no links, for edited source whose lines differ from those in
+    /// the tree.
     pub(crate) fn none() -> Links {
         Links { base: None }
     }
 
-    /// The symbol, as a link to its lines where there is one, then the lines.
+    /// Formats a location as its symbol, linked if possible, followed by its lines.
     pub(crate) fn place(&self, place: &Place) -> String {
         let name = code(if place.item.is_empty() {
             &place.file
@@ -85,7 +88,7 @@ fn named_base(target: &Target) -> String {
     }
 }
 
-/// `line 3`, `lines 3-6`.
+/// Formats a range as `line 3` or `lines 3-6`.
 fn lines(range: TextRange) -> String {
     match first_and_last(range) {
         (first, last) if first == last => format!("line {first}"),
@@ -93,7 +96,8 @@ fn lines(range: TextRange) -> String {
     }
 }
 
-/// The end of a range is exclusive: one that ends before a line's first character does not touch it.
+/// Returns the first and last line of a range. The end is exclusive, so a range that ends at the
+/// start of a line does not include that line.
 fn first_and_last(range: TextRange) -> (u32, u32) {
     let first = range.start.line;
     let last = if range.end.column > 1 {

@@ -1,4 +1,4 @@
-//! What the claims add up to: the executive summary, the table, the conclusion.
+//! The overall results of an audit: the executive summary, the table and the conclusion.
 
 use interlock_claims::{
     Audit, CheckResult, ClaimResult, ControlMode, ControlResult, ControlVerdict, Status,
@@ -10,7 +10,7 @@ use super::link::Links;
 use crate::coverage_text::counted;
 use crate::markdown_text::cell;
 
-/// The words of the verdicts, worst first, with what a reader does about each.
+/// The verdict names, worst first, each with advice for the reader.
 const VERDICTS: [(&str, &str); 5] = [
     (
         "REFUTED",
@@ -34,7 +34,7 @@ const VERDICTS: [(&str, &str); 5] = [
     ),
 ];
 
-/// The worst verdict, then how many claims have which.
+/// Returns the worst verdict, followed by the number of claims per verdict.
 pub(crate) fn status(audit: &Audit) -> String {
     format!("{} ({})", worst(audit), counts(audit))
 }
@@ -55,7 +55,7 @@ fn counts(audit: &Audit) -> String {
     }
 }
 
-/// The verdicts that occur, worst first: word, number, what to do.
+/// Returns the verdicts that occur, worst first, each with its count and its advice.
 fn present(audit: &Audit) -> impl Iterator<Item = (&'static str, usize, &'static str)> {
     let words: Vec<String> = audit
         .claims
@@ -132,10 +132,11 @@ fn row(links: &Links, position: usize, result: &ClaimResult) -> String {
             format!("{confidence}{}", on_assumptions(result))
         }),
     ];
+
     format!("| {} |\n", cells.join(" | "))
 }
 
-/// `cell` escapes by itself: it is given the words only.
+/// Collapses whitespace without escaping, because `cell` does its own escaping.
 fn flat_source(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }

@@ -1,4 +1,4 @@
-//! The symbols of a claim: where they stand, their digests, their lines.
+//! Renders the symbols of a claim: their locations, digests and source lines.
 
 use std::collections::BTreeSet;
 
@@ -9,14 +9,14 @@ use super::link::Links;
 use crate::coverage_text::counted;
 use crate::markdown_text::{code, listing};
 
-/// Most symbols whose lines are shown.
+/// The maximum number of symbols whose source is shown.
 const N_EXCERPTS_MAX: usize = 6;
-/// Longest excerpt of one symbol.
+/// The maximum number of lines in the excerpt of one symbol.
 const N_LINES_MAX: usize = 24;
-/// Lines shown on each side of a site, where the symbol is longer than an excerpt.
+/// The number of lines shown on each side of a site, if the symbol is too long to show in full.
 const N_LINES_AROUND: u32 = 2;
 
-/// The functions that a claim names.
+/// Appends the functions that a claim names.
 pub(crate) fn push_symbols(text: &mut String, links: &Links, result: &ClaimResult) {
     if result.symbols.is_empty() {
         text.push_str("\nNo function of the target has a name that this claim gives.\n");
@@ -45,7 +45,7 @@ fn push_symbol(text: &mut String, links: &Links, record: &SymbolRecord) {
     text.push_str(&format!("\n{place} of {file}, SHA-256 {digest}\n"));
 }
 
-/// Where the checks looked, and what they found there.
+/// Returns the locations of the sites that the checks examined, and of their evidence.
 fn looked_at(result: &ClaimResult) -> Vec<&Place> {
     let outcomes = || result.checks.iter().map(|check| &check.outcome);
     let sites = outcomes()
@@ -83,7 +83,8 @@ fn lines_of(record: &SymbolRecord, looked_at: &[&Place]) -> BTreeSet<u32> {
     in_file.map(|place| place.range.start.line).collect()
 }
 
-/// A short symbol whole; of a longer one its first line and the lines around the sites, as far as there is room.
+/// Selects the lines to show: all of a short symbol, or else its first line and as many lines
+/// around the sites as fit.
 fn shown_lines<'a>(numbered: &[(u32, &'a str)], sites: &BTreeSet<u32>) -> Vec<(u32, &'a str)> {
     if numbered.len() <= N_LINES_MAX {
         return numbered.to_vec();
@@ -108,7 +109,7 @@ fn shown_lines<'a>(numbered: &[(u32, &'a str)], sites: &BTreeSet<u32>) -> Vec<(u
     }
 }
 
-/// The digests of everything that a verdict rests on.
+/// Appends the digests of all functions that a verdict depends on.
 pub(crate) fn push_digests(text: &mut String, digests: &[SymbolDigest]) {
     if digests.is_empty() {
         return;

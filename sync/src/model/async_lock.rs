@@ -1,4 +1,5 @@
-//! The locks that may be held over an await point: tokio's own, in steps.
+//! Async locks under a model checker: tokio's own locks, with a scheduling step before each
+//! operation.
 
 use std::fmt;
 use std::ops::{Deref, DerefMut};
@@ -12,13 +13,14 @@ use super::operation::{Done, Operation};
 use super::platform;
 use super::recorder::{Kind, Place};
 
-/// `tokio::sync::Mutex`: who has waited longest is next. Freeing is no step.
+/// A modelled `tokio::sync::Mutex`. Waiters acquire the lock in FIFO order. Releasing the lock is
+/// not a scheduling step.
 pub struct AsyncMutex<T> {
     object: Object,
     inner: tokio::sync::Mutex<T>,
 }
 
-/// Holds an [`AsyncMutex`].
+/// The guard of an [`AsyncMutex`].
 pub struct AsyncMutexGuard<'a, T> {
     object: &'a Object,
     place: Place,
@@ -26,7 +28,7 @@ pub struct AsyncMutexGuard<'a, T> {
 }
 
 impl<T> AsyncMutex<T> {
-    /// A free one.
+    /// Creates an unlocked mutex.
     #[track_caller]
     pub fn new(data: T) -> Self {
         Self {
@@ -35,7 +37,7 @@ impl<T> AsyncMutex<T> {
         }
     }
 
-    /// Waits for it and takes it.
+    /// Waits until the mutex is free and acquires it.
     #[track_caller]
     pub fn lock(&self) -> impl Future<Output = AsyncMutexGuard<'_, T>> {
         let place = Location::caller();
@@ -49,12 +51,12 @@ impl<T> AsyncMutex<T> {
         }
     }
 
-    /// What it guards, once nobody shares it.
+    /// Consumes the mutex and returns the protected data.
     pub fn into_inner(self) -> T {
         self.inner.into_inner()
     }
 
-    /// What it guards, while nobody shares it.
+    /// Returns a mutable reference to the protected data, without locking.
     pub fn get_mut(&mut self) -> &mut T {
         self.inner.get_mut()
     }
@@ -99,13 +101,14 @@ impl<T> DerefMut for AsyncMutexGuard<'_, T> {
     }
 }
 
-/// `tokio::sync::Semaphore`. Giving a permit back is a step: others may try for it.
+/// A modelled `tokio::sync::Semaphore`. Releasing a permit is a scheduling step, because other
+/// tasks can try to acquire one without waiting.
 pub struct Semaphore {
     object: Arc<Object>,
     inner: Arc<tokio::sync::Semaphore>,
 }
 
-/// A permit, until it is dropped.
+/// A semaphore permit, released on drop.
 pub struct OwnedSemaphorePermit {
     object: Arc<Object>,
     place: Place,
@@ -113,7 +116,7 @@ pub struct OwnedSemaphorePermit {
 }
 
 impl Semaphore {
-    /// With so many permits.
+    /// Creates a semaphore with `n_permits` permits.
     #[track_caller]
     pub fn new(n_permits: usize) -> Self {
         Self {
@@ -142,10 +145,10 @@ impl Semaphore {
         }
     }
 
-    /// A permit, where one is free.
+    /// Acquires a permit if one is available, without waiting.
     ///
     /// # Errors
-    /// None is free, or the semaphore is closed.
+    /// No permit is available, or the semaphore is closed.
     #[track_caller]
     pub fn try_acquire_owned(self: Arc<Self>) -> Result<OwnedSemaphorePermit, TryAcquireError> {
         self.object.step();
@@ -164,13 +167,13 @@ impl Semaphore {
         })
     }
 
-    /// Free permits.
+    /// Returns the number of available permits.
     pub fn available_permits(&self) -> usize {
         self.object.step();
         self.inner.available_permits()
     }
 
-    /// Refuses all who wait and who come.
+    /// Closes the semaphore, so that all pending and future acquisitions fail.
     #[track_caller]
     pub fn close(&self) {
         self.object.does("close");

@@ -1,4 +1,4 @@
-//! Virtual time: it stands still but for the clock, a task that lets one pending timer fire a step.
+//! Virtual time. Time is advanced by the clock, a task that fires one pending timer per step.
 
 use std::future::poll_fn;
 use std::sync::Arc;
@@ -13,10 +13,11 @@ use super::platform::{Gate, choose, is_anyone_runnable, note, spawn_clock, world
 use super::recorder::{Kind, Place};
 use super::{Config, TIMERS_SPENT, TimeMode};
 
-/// What a look at the clock takes where code was not written for a clock that stands still: no two looks show the same.
+/// The time that reading the clock takes in [`TimeMode::WhenAlone`], so that two readings always
+/// differ. That mode is for code that does not expect time to stand still.
 const LOOK: Duration = Duration::from_nanos(1);
 
-/// A sleep that somebody waits for.
+/// A pending sleep that a task waits for.
 struct Timer {
     id: u64,
     deadline: Duration,
@@ -25,13 +26,13 @@ struct Timer {
     place: Place,
 }
 
-/// The time of an execution.
+/// The virtual clock of one execution.
 #[derive(Default)]
 pub(crate) struct Clock {
     now: Duration,
     task: Option<TaskId>,
     is_starting: bool,
-    /// By deadline, then by age.
+    /// The pending timers, sorted by deadline and then by creation order.
     timers: Vec<Timer>,
     n_timers: u64,
     n_fired: usize,
@@ -39,7 +40,8 @@ pub(crate) struct Clock {
 }
 
 impl Clock {
-    /// The time since the execution began. A step where it may pass while somebody can go on.
+    /// Returns the time since the execution began. This is a scheduling step if time may advance
+    /// while a task is runnable.
     pub(crate) fn now() -> Duration {
         if Self::may_pass() {
             Gate::new().step();
@@ -54,12 +56,12 @@ impl Clock {
         clock.now
     }
 
-    /// Whether time may pass while somebody can go on.
+    /// Returns `true` if time may advance while a task is runnable.
     fn may_pass() -> bool {
         world().is_some_and(|world| world.clock.borrow().is_eager(&world.config.borrow()))
     }
 
-    /// Adds a timer, and gives its number.
+    /// Adds a timer and returns its id.
     pub(crate) fn add(
         deadline: Duration,
         waker: Waker,
@@ -87,6 +89,7 @@ impl Clock {
             let starts = !std::mem::replace(&mut clock.is_starting, true);
             (id, starts)
         };
+
         if starts {
             let task = spawn_clock(poll_fn(Self::poll));
             world.clock.borrow_mut().task = Some(task);
@@ -95,10 +98,12 @@ impl Clock {
         if Self::may_pass() {
             note();
         }
+
         Some(id)
     }
 
-    /// Has another waker woken when the timer fires. False where it has fired.
+    /// Replaces the waker that is woken when the timer fires. Returns `false` if the timer has
+    /// already fired.
     pub(crate) fn renew(id: u64, waker: &Waker) -> bool {
         let Some(world) = world() else { return false };
         let mut clock = world.clock.borrow_mut();
@@ -106,7 +111,7 @@ impl Clock {
         timer.map(|timer| timer.waker.clone_from(waker)).is_some()
     }
 
-    /// Forgets a timer.
+    /// Removes a timer.
     pub(crate) fn remove(id: u64) {
         let Some(world) = world() else { return };
         let timer = {
@@ -114,12 +119,13 @@ impl Clock {
             let at = clock.timers.iter().position(|timer| timer.id == id);
             at.map(|at| clock.timers.remove(at))
         };
-        // Its waker may be the last owner of a task.
+        // Dropped outside the borrow: the timer's waker may be the last owner of a task.
         drop(timer);
         Self::settle();
     }
 
-    /// The task that runs is about to wait or to end: where nobody can go on then, time does.
+    /// Wakes the clock task if no other task is runnable. Called when the current task is about to
+    /// wait or to finish.
     pub(crate) fn somebody_waits() {
         let Some(world) = world() else { return };
         let clock = world.clock.borrow();
@@ -131,7 +137,7 @@ impl Clock {
         }
     }
 
-    /// Lets the clock run or sleep, as the mode says.
+    /// Wakes the clock task or puts it to sleep, according to the time mode.
     fn settle() {
         let Some(world) = world() else { return };
         let clock = world.clock.borrow();
@@ -143,24 +149,26 @@ impl Clock {
         }
     }
 
-    /// Whether timers may fire while somebody else could go on.
+    /// Returns `true` if timers may fire while another task is runnable.
     fn is_eager(&self, config: &Config) -> bool {
         let is_patient = matches!(config.time, TimeMode::WhenIdle | TimeMode::WhenAlone);
         !self.timers.is_empty() && !is_patient && self.n_early < config.max_early
     }
 
-    /// Whether the clock's task is to be ready: whether it runs is then the scheduler's choice.
+    /// Returns `true` if the clock task should be runnable. The scheduler then decides whether it
+    /// runs.
     fn is_ready(&self, config: &Config) -> bool {
         self.is_eager(config) || (config.time == TimeMode::WhenAlone && !self.timers.is_empty())
     }
 
-    /// One run of the clock's task.
+    /// Polls the clock task once, which fires at most one timer.
     fn poll(context: &mut Context<'_>) -> Poll<()> {
         Self::fire();
         if world().is_some_and(|world| world.clock.borrow().is_ready(&world.config.borrow())) {
             context.waker().wake_by_ref();
         }
-        // Who was woken goes first, at no cost in a search that counts preemptions.
+        // Yield so that the woken task runs first, without counting as a preemption in a bounded
+        // search.
         ExecutionState::request_yield();
         Poll::Pending
     }
@@ -176,6 +184,7 @@ impl Clock {
         if n_timers == 0 || !may_fire {
             return;
         }
+
         let idx = if config.time == TimeMode::AnyOrder {
             choose(n_timers)
         } else {
@@ -194,6 +203,7 @@ impl Clock {
             );
             timer
         };
+
         timer.object.tell(Kind::Fires, "fire", timer.place);
         timer.waker.wake();
     }

@@ -1,4 +1,4 @@
-//! The locks that block: mutual exclusion, and waiting for a word under it.
+//! The blocking `Mutex` and `Condvar` under a model checker.
 
 use std::cell::Cell;
 use std::collections::VecDeque;
@@ -12,15 +12,17 @@ use super::object::Object;
 use super::platform::Monitor;
 use super::recorder::{Kind, Place};
 
-/// One at a time; who waits is let in any order. Freeing is no step: it delays nobody.
+/// A modelled mutex. Waiters may acquire the lock in any order. Releasing the lock is not a
+/// scheduling step, because it delays no task.
 pub struct Mutex<T> {
     object: Object,
     is_held: Monitor<bool>,
-    /// Never contended: `is_held` lets one in.
+    /// The protected data. This inner lock is never contended, because `is_held` admits one task at
+    /// a time.
     data: parking_lot::Mutex<T>,
 }
 
-/// Holds a [`Mutex`].
+/// The guard of a [`Mutex`].
 pub struct MutexGuard<'a, T> {
     mutex: &'a Mutex<T>,
     place: Place,
@@ -28,7 +30,7 @@ pub struct MutexGuard<'a, T> {
 }
 
 impl<T> Mutex<T> {
-    /// A free one.
+    /// Creates an unlocked mutex.
     #[track_caller]
     pub fn new(data: T) -> Self {
         let object = Object::of_monitor("Mutex", Location::caller());
@@ -39,7 +41,7 @@ impl<T> Mutex<T> {
         }
     }
 
-    /// Takes it.
+    /// Acquires the mutex, blocking until it is free.
     #[track_caller]
     pub fn lock(&self) -> MutexGuard<'_, T> {
         self.object.step();
@@ -62,12 +64,12 @@ impl<T> Mutex<T> {
         self.data.try_lock().expect("`is_held` lets one in")
     }
 
-    /// What it guards, once nobody shares it.
+    /// Consumes the mutex and returns the protected data.
     pub fn into_inner(self) -> T {
         self.data.into_inner()
     }
 
-    /// What it guards, while nobody shares it.
+    /// Returns a mutable reference to the protected data, without locking.
     pub fn get_mut(&mut self) -> &mut T {
         self.data.get_mut()
     }
@@ -118,7 +120,7 @@ impl<T> DerefMut for MutexGuard<'_, T> {
     }
 }
 
-/// What the recorder is told of one acquisition.
+/// Reports the progress of one lock acquisition to the recorder.
 pub(crate) struct Entry<'a> {
     object: &'a Object,
     operation: &'static str,
@@ -152,14 +154,15 @@ impl<'a> Entry<'a> {
     }
 }
 
-/// Who waits on a [`Condvar`], and who was woken and has not seen it yet.
+/// The queue of a [`Condvar`]. Each waiter takes a ticket, and counts as notified once its ticket
+/// has left the queue.
 #[derive(Default)]
 struct Tickets {
     n_given: u64,
     waiting: VecDeque<u64>,
 }
 
-/// Waits for a word of others. Nobody wakes without one.
+/// A modelled condition variable. There are no spurious wake-ups.
 pub struct Condvar {
     object: Object,
     tickets: Monitor<Tickets>,
@@ -176,13 +179,14 @@ impl Default for Condvar {
 }
 
 impl Condvar {
-    /// Without anyone who waits.
+    /// Creates a condition variable with no waiters.
     #[track_caller]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Frees the lock and waits, in one step, and takes the lock again.
+    /// Releases the lock and starts waiting in a single step, then reacquires the lock when
+    /// notified.
     #[track_caller]
     pub fn wait<T>(&self, guard: &mut MutexGuard<'_, T>) {
         let place = Location::caller();
@@ -217,7 +221,7 @@ impl Condvar {
         }
     }
 
-    /// Wakes who has waited longest. Whether anyone did.
+    /// Wakes the task that has waited longest. Returns `true` if there was a waiter.
     #[track_caller]
     pub fn notify_one(&self) -> bool {
         self.object.does("notify_one");
@@ -227,7 +231,7 @@ impl Condvar {
         has_woken
     }
 
-    /// Wakes all. How many they were.
+    /// Wakes all waiters and returns their number.
     #[track_caller]
     pub fn notify_all(&self) -> usize {
         self.object.does("notify_all");

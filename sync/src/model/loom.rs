@@ -1,5 +1,6 @@
-//! Steps, waiting and tasks by loom: a task is a thread, and each step an access that its search for conflicts sees.
-//! Nobody is woken while a panic unwinds: loom would panic again.
+//! The loom implementation of steps, blocking and tasks. A task is a loom thread, and each step is
+//! an atomic access that loom's conflict search sees. No thread is woken while a panic unwinds,
+//! because loom would panic again.
 
 use std::cell::Cell;
 use std::pin::pin;
@@ -21,16 +22,18 @@ thread_local! {
 }
 
 loom::thread_local! {
-    // The first thread has none, and is 0.
+    // The id of the current task. It is never set on the first thread, whose id is 0.
     static TASK: Cell<u64> = Cell::new(0);
 }
 
-/// The task that runs, for the recorder. Nothing while a panic unwinds: what is dropped then explains nothing.
+/// Returns the id of the current task for the recorder. Returns `None` while a panic unwinds,
+/// because drops during unwinding do not help to explain the failure.
 pub(crate) fn recorded_task() -> Option<u64> {
     (recorder::is_on() && !std::thread::panicking()).then(|| TASK.with(Cell::get))
 }
 
-/// Before an operation that others can see: two on one primitive conflict.
+/// The scheduling point before an operation that other tasks can observe. Two steps on the same
+/// primitive conflict.
 pub(crate) struct Gate(Option<AtomicUsize>);
 
 impl Gate {
@@ -38,7 +41,7 @@ impl Gate {
         Self(Some(AtomicUsize::new(0)))
     }
 
-    /// Of a primitive whose [`Monitor`] is the conflict.
+    /// Creates a no-op gate, for a primitive whose [`Monitor`] already provides the conflict.
     pub(crate) fn of_monitor() -> Self {
         Self(None)
     }
@@ -52,30 +55,31 @@ impl Gate {
     }
 }
 
-/// A task has ended, which others may look for.
+/// Takes a step when a task finishes, because other tasks can observe that.
 pub(crate) fn ends(gate: &Gate) {
     gate.step();
 }
 
-/// Nothing is between the steps of a thread.
+/// Does nothing: under loom, no bookkeeping is needed between the steps of a thread.
 pub(crate) fn note() {}
 
-/// Loom has no use for moments.
+/// A position in an execution. Loom does not need positions, so all marks are equal.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Mark;
 
-/// This moment.
+/// Returns the current position in the execution.
 pub(crate) fn mark() -> Mark {
     Mark
 }
 
-/// State that blocks who cannot go on by it. Entering conflicts with entering; leaving delays nobody, and is no conflict.
+/// Shared state that blocks a thread until a condition on the state holds. Two calls of `enter`
+/// conflict. Leaving delays no thread, so it is not a conflict.
 pub(crate) struct Monitor<S> {
     gate: Gate,
     watched: Mutex<Watched<S>>,
 }
 
-/// What a thread waits to be true of the state.
+/// The condition on the state that a blocked thread waits for.
 type Ready<S> = Box<dyn Fn(&S) -> bool + Send>;
 
 struct Watched<S> {
@@ -94,7 +98,8 @@ impl<S> Monitor<S> {
         }
     }
 
-    /// Blocks until the state is ready for it, then enters. Says so before it blocks.
+    /// Blocks until `ready` holds for the state, then runs `enter` on it. Calls `says` once before
+    /// blocking.
     pub(crate) fn enter<R>(
         &self,
         ready: impl Fn(&S) -> bool + Copy + Send + 'static,
@@ -120,7 +125,7 @@ impl<S> Monitor<S> {
         }
     }
 
-    /// Changes the state, and unblocks who can go on by it.
+    /// Changes the state and unblocks the threads whose condition now holds.
     pub(crate) fn change(&self, change: impl FnOnce(&mut S)) {
         let mut watched = self.watched.lock();
         let Watched { state, waiting } = &mut *watched;
@@ -138,17 +143,18 @@ impl<S> Monitor<S> {
     }
 }
 
-/// Loom draws nothing: always the first.
+/// Always returns 0, because loom makes no random choices.
 pub(crate) fn choose(_n: usize) -> usize {
     0
 }
 
-/// Says what this execution is like. Only what is said of shards is of use here.
+/// Sets the configuration of this execution. Only the shard setting has an effect under loom.
 pub(crate) fn configure(config: Config) {
     CONFIG.set(config);
 }
 
-/// How the keys of maps fall into shards: where they are to be drawn, all into one, which blocks most.
+/// Returns the assignment of map keys to shards. [`Shards::Drawn`] becomes [`Shards::Together`],
+/// the assignment that blocks most.
 pub(crate) fn shards() -> Shards {
     match CONFIG.get().shards {
         Shards::Drawn => Shards::Together,
@@ -156,7 +162,8 @@ pub(crate) fn shards() -> Shards {
     }
 }
 
-/// Wakes a thread that waits for a future. What is waited for has its own conflicts; a wake-up adds none.
+/// The waker of a thread that is blocked on a future. Waking adds no conflict, because the awaited
+/// primitive has its own.
 struct Signal {
     thread: Thread,
     is_given: AtomicBool,
@@ -174,7 +181,7 @@ impl Wake for Signal {
     }
 }
 
-/// Runs a future on the thread that calls.
+/// Runs a future to completion on the calling thread.
 pub(crate) fn block_on<F: Future>(future: F) -> F::Output {
     let signal = Arc::new(Signal {
         thread: loom::thread::current(),
@@ -194,10 +201,10 @@ pub(crate) fn block_on<F: Future>(future: F) -> F::Output {
     }
 }
 
-/// A thread runs to its end, whoever has its handle.
+/// A no-op task handle: a loom thread runs to completion whether or not its handle is dropped.
 pub(crate) struct Detach;
 
-/// Starts a task, on a thread of its own.
+/// Spawns a task on its own thread.
 pub(crate) fn spawn(future: impl Future<Output = ()> + Send + 'static, place: Place) -> Detach {
     let task = N_TASKS.get() + 1;
     N_TASKS.set(task);
@@ -209,14 +216,14 @@ pub(crate) fn spawn(future: impl Future<Output = ()> + Send + 'static, place: Pl
     Detach
 }
 
-/// Names the task that runs.
+/// Sets the name of the current task.
 pub(crate) fn name_task(name: &str) {
     if let Some(task) = recorded_task() {
         recorder::rename(task, name);
     }
 }
 
-/// Lets other threads go on.
+/// Yields to other threads.
 pub(crate) async fn yield_now() {
     loom::thread::yield_now();
 }

@@ -1,5 +1,6 @@
-//! The concurrent map in two shards, each with a lock by DashMap's rule. Which shard a key is in is the scheduler's
-//! choice, once an execution: any two keys may share a shard in the real one.
+//! The concurrent map under a model checker: two shards, each with a lock that follows DashMap's
+//! policy. The scheduler chooses each key's shard once per execution, because any two keys may
+//! share a shard in the real map.
 
 use std::borrow::Borrow;
 use std::collections::BTreeMap;
@@ -23,14 +24,15 @@ type Row<K, V> = (K, V);
 
 struct Shard<K, V> {
     raw: RawRwLock,
-    /// Never contended: `raw` lets in. Its guards may go to other threads, as DashMap's.
+    /// The entries. This inner lock is never contended, because `raw` controls access. Its guards
+    /// are `Send`, like DashMap's.
     rows: RwLock<Vec<Row<K, V>>>,
 }
 
-/// As `DashMap`. A reference, entry or iterator holds the lock of its shard while it lives.
+/// A modelled `DashMap`. A reference, entry or iterator holds the lock of its shard while it lives.
 pub struct ConcurrentMap<K, V> {
     shards: [Shard<K, V>; N_SHARDS],
-    /// Hashes of the keys that were used, and their shards.
+    /// The shard chosen for each key used so far, by the key's hash.
     choices: Mutex<BTreeMap<u64, usize>>,
 }
 
@@ -42,7 +44,7 @@ impl<K: Eq + Hash, V> Default for ConcurrentMap<K, V> {
 }
 
 impl<K: Eq + Hash, V> ConcurrentMap<K, V> {
-    /// An empty map.
+    /// Creates an empty map.
     #[track_caller]
     pub fn new() -> Self {
         let place = Location::caller();
@@ -57,7 +59,7 @@ impl<K: Eq + Hash, V> ConcurrentMap<K, V> {
         }
     }
 
-    /// An empty map. It has two shards whatever is asked for.
+    /// Creates an empty map. The arguments are ignored: the map always has two shards.
     #[track_caller]
     pub fn with_hasher_and_shard_amount(
         _hasher: BuildHasherDefault<FxHasher>,
@@ -74,7 +76,7 @@ impl<K: Eq + Hash, V> ConcurrentMap<K, V> {
         };
         let chosen = chosen.unwrap_or_else(|| {
             let chosen = match platform::shards() {
-                // Which of two empty shards makes no difference.
+                // Both shards are still empty, so the choice makes no difference.
                 Shards::Drawn if n_keys == 0 => 0,
                 Shards::Drawn => platform::choose(N_SHARDS),
                 Shards::Together => 0,
@@ -89,7 +91,7 @@ impl<K: Eq + Hash, V> ConcurrentMap<K, V> {
         &self.shards[chosen]
     }
 
-    /// The value of a key.
+    /// Returns a reference to the value of `key`.
     #[track_caller]
     pub fn get<Q: Hash + Eq + ?Sized>(&self, key: &Q) -> Option<Ref<'_, K, V>>
     where
@@ -103,7 +105,7 @@ impl<K: Eq + Hash, V> ConcurrentMap<K, V> {
         })
     }
 
-    /// The value of a key, to be changed.
+    /// Returns a mutable reference to the value of `key`.
     #[track_caller]
     pub fn get_mut<Q: Hash + Eq + ?Sized>(&self, key: &Q) -> Option<RefMut<'_, K, V>>
     where
@@ -114,7 +116,7 @@ impl<K: Eq + Hash, V> ConcurrentMap<K, V> {
         Some(RefMut::new(hold, at))
     }
 
-    /// Whether a key is there.
+    /// Returns `true` if the map contains `key`.
     #[track_caller]
     pub fn contains_key<Q: Hash + Eq + ?Sized>(&self, key: &Q) -> bool
     where
@@ -124,7 +126,7 @@ impl<K: Eq + Hash, V> ConcurrentMap<K, V> {
         position(&hold, key).is_some()
     }
 
-    /// Puts a value, and gives back the one before.
+    /// Inserts a value and returns the previous value of the key.
     #[track_caller]
     pub fn insert(&self, key: K, value: V) -> Option<V> {
         let mut hold = self.shard(&key).write("insert", Location::caller());
@@ -137,7 +139,7 @@ impl<K: Eq + Hash, V> ConcurrentMap<K, V> {
         }
     }
 
-    /// Takes a key out.
+    /// Removes `key` and returns its entry.
     #[track_caller]
     pub fn remove<Q: Hash + Eq + ?Sized>(&self, key: &Q) -> Option<(K, V)>
     where
@@ -147,7 +149,7 @@ impl<K: Eq + Hash, V> ConcurrentMap<K, V> {
         position(&hold, key).map(|at| hold.remove(at))
     }
 
-    /// Takes a key out where its value is as wanted.
+    /// Removes `key` if its entry satisfies the predicate.
     #[track_caller]
     pub fn remove_if<Q: Hash + Eq + ?Sized>(
         &self,
@@ -162,7 +164,7 @@ impl<K: Eq + Hash, V> ConcurrentMap<K, V> {
         is_wanted(&hold[at].0, &hold[at].1).then(|| hold.remove(at))
     }
 
-    /// A key's place, taken or free. Its shard is held to write.
+    /// Returns the entry of `key`, occupied or vacant, with its shard locked for writing.
     #[track_caller]
     pub fn entry(&self, key: K) -> Entry<'_, K, V> {
         let hold = self.shard(&key).write("entry", Location::caller());
@@ -172,7 +174,7 @@ impl<K: Eq + Hash, V> ConcurrentMap<K, V> {
         }
     }
 
-    /// Keeps what is wanted, shard after shard.
+    /// Keeps only the entries that satisfy the predicate, locking one shard at a time.
     #[track_caller]
     pub fn retain(&self, mut is_wanted: impl FnMut(&K, &mut V) -> bool) {
         for shard in &self.shards {
@@ -182,13 +184,13 @@ impl<K: Eq + Hash, V> ConcurrentMap<K, V> {
         }
     }
 
-    /// Takes everything out, shard after shard.
+    /// Removes all entries, locking one shard at a time.
     #[track_caller]
     pub fn clear(&self) {
         self.retain(|_, _| false);
     }
 
-    /// How many keys there are, counted shard after shard.
+    /// Returns the number of keys, counted one shard at a time.
     #[track_caller]
     pub fn len(&self) -> usize {
         let place = Location::caller();
@@ -198,13 +200,13 @@ impl<K: Eq + Hash, V> ConcurrentMap<K, V> {
             .sum()
     }
 
-    /// Whether there is no key.
+    /// Returns `true` if the map has no keys.
     #[track_caller]
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// All keys and values. Holds the lock of the shard that it is in.
+    /// Returns an iterator over all entries. The iterator holds the lock of its current shard.
     #[track_caller]
     pub fn iter(&self) -> Iter<'_, K, V> {
         Iter {
@@ -287,24 +289,24 @@ impl<K, V> DerefMut for WriteHold<'_, K, V> {
     }
 }
 
-/// A key and its value. Holds the lock of their shard to read.
+/// A reference to an entry. Holds the read lock of the entry's shard.
 pub struct Ref<'a, K, V> {
     hold: Arc<ReadHold<'a, K, V>>,
     at: usize,
 }
 
 impl<K, V> Ref<'_, K, V> {
-    /// The key.
+    /// Returns the key.
     pub fn key(&self) -> &K {
         &self.hold[self.at].0
     }
 
-    /// The value.
+    /// Returns the value.
     pub fn value(&self) -> &V {
         &self.hold[self.at].1
     }
 
-    /// Both.
+    /// Returns the key and the value.
     pub fn pair(&self) -> (&K, &V) {
         (self.key(), self.value())
     }
@@ -318,7 +320,7 @@ impl<K, V> Deref for Ref<'_, K, V> {
     }
 }
 
-/// A key and its value, to be changed. Holds the lock of their shard to write.
+/// A mutable reference to an entry. Holds the write lock of the entry's shard.
 pub struct RefMut<'a, K, V> {
     hold: WriteHold<'a, K, V>,
     at: usize,
@@ -329,17 +331,17 @@ impl<'a, K, V> RefMut<'a, K, V> {
         Self { hold, at }
     }
 
-    /// The key.
+    /// Returns the key.
     pub fn key(&self) -> &K {
         &self.hold[self.at].0
     }
 
-    /// The value.
+    /// Returns the value.
     pub fn value(&self) -> &V {
         &self.hold[self.at].1
     }
 
-    /// The value, to be changed.
+    /// Returns a mutable reference to the value.
     pub fn value_mut(&mut self) -> &mut V {
         &mut self.hold[self.at].1
     }
@@ -359,29 +361,29 @@ impl<K, V> DerefMut for RefMut<'_, K, V> {
     }
 }
 
-/// A key's place in the map. Holds the lock of its shard to write.
+/// An occupied or vacant entry of the map. Holds the write lock of the entry's shard.
 pub enum Entry<'a, K, V> {
-    /// The key is there.
+    /// The key is in the map.
     Occupied(OccupiedEntry<'a, K, V>),
-    /// It is not.
+    /// The key is not in the map.
     Vacant(VacantEntry<'a, K, V>),
 }
 
-/// The place of a key that is there.
+/// The entry of a key that is in the map.
 pub struct OccupiedEntry<'a, K, V> {
     hold: WriteHold<'a, K, V>,
     at: usize,
     key: K,
 }
 
-/// The place of a key that is not there.
+/// The entry of a key that is not in the map.
 pub struct VacantEntry<'a, K, V> {
     hold: WriteHold<'a, K, V>,
     key: K,
 }
 
 impl<'a, K, V> Entry<'a, K, V> {
-    /// The key.
+    /// Returns the key.
     pub fn key(&self) -> &K {
         match self {
             Self::Occupied(entry) => entry.key(),
@@ -389,12 +391,12 @@ impl<'a, K, V> Entry<'a, K, V> {
         }
     }
 
-    /// The value, or this one where there was none.
+    /// Returns the value, inserting `value` first if the entry is vacant.
     pub fn or_insert(self, value: V) -> RefMut<'a, K, V> {
         self.or_insert_with(|| value)
     }
 
-    /// The value, or a new one where there was none.
+    /// Returns the value, inserting the result of `value` first if the entry is vacant.
     pub fn or_insert_with(self, value: impl FnOnce() -> V) -> RefMut<'a, K, V> {
         match self {
             Self::Occupied(entry) => entry.into_ref(),
@@ -402,7 +404,7 @@ impl<'a, K, V> Entry<'a, K, V> {
         }
     }
 
-    /// The value, or the default where there was none.
+    /// Returns the value, inserting the default first if the entry is vacant.
     pub fn or_default(self) -> RefMut<'a, K, V>
     where
         V: Default,
@@ -412,44 +414,44 @@ impl<'a, K, V> Entry<'a, K, V> {
 }
 
 impl<'a, K, V> OccupiedEntry<'a, K, V> {
-    /// The key.
+    /// Returns the key.
     pub fn key(&self) -> &K {
         &self.key
     }
 
-    /// The value.
+    /// Returns the value.
     pub fn get(&self) -> &V {
         &self.hold[self.at].1
     }
 
-    /// The value, to be changed.
+    /// Returns a mutable reference to the value.
     pub fn get_mut(&mut self) -> &mut V {
         &mut self.hold[self.at].1
     }
 
-    /// Puts a value, and gives back the one before.
+    /// Replaces the value and returns the previous one.
     pub fn insert(&mut self, value: V) -> V {
         std::mem::replace(self.get_mut(), value)
     }
 
-    /// Takes the key out.
+    /// Removes the entry and returns its value.
     pub fn remove(mut self) -> V {
         self.hold.remove(self.at).1
     }
 
-    /// The value, for as long as the shard is held.
+    /// Converts the entry into a mutable reference that keeps the shard locked.
     pub fn into_ref(self) -> RefMut<'a, K, V> {
         RefMut::new(self.hold, self.at)
     }
 }
 
 impl<'a, K, V> VacantEntry<'a, K, V> {
-    /// The key.
+    /// Returns the key.
     pub fn key(&self) -> &K {
         &self.key
     }
 
-    /// Puts a value.
+    /// Inserts a value and returns a mutable reference to it.
     pub fn insert(mut self, value: V) -> RefMut<'a, K, V> {
         self.hold.push((self.key, value));
         let at = self.hold.len() - 1;
@@ -457,7 +459,7 @@ impl<'a, K, V> VacantEntry<'a, K, V> {
     }
 }
 
-/// Goes through a map, shard after shard.
+/// An iterator over a map, one shard at a time.
 pub struct Iter<'a, K, V> {
     shards: std::slice::Iter<'a, Shard<K, V>>,
     inside: Option<(Arc<ReadHold<'a, K, V>>, usize)>,
@@ -478,7 +480,7 @@ impl<'a, K, V> Iterator for Iter<'a, K, V> {
                     at: *at - 1,
                 });
             }
-            // As the real one: the next shard is taken before this one is let go.
+            // Like DashMap, lock the next shard before releasing the current one.
             let hold = self.shards.next()?.read("iter", self.place);
             self.inside = Some((Arc::new(hold), 0));
         }

@@ -1,41 +1,50 @@
-//! The facade under a model checker: each operation is a step, at which the checker chooses who goes on.
+//! The facade under a model checker. Each operation is a *step*: a scheduling point at which the
+//! checker chooses the next task to run.
 //!
-//! One task runs at a time, and what it does between two steps nobody comes between. The primitives that are awaited
-//! (`mpsc`, `oneshot`, `watch`, `Notify`, `Semaphore`, `AsyncMutex`, `Token`) are the real ones, so that they behave as
-//! in production; only a step is put before each operation. The locks that block are state machines with the rule of the
-//! library that they stand for: see `rwlock` and `map`. `tests/conformance.rs` runs the same small programs on the real
-//! libraries.
+//! One task runs at a time, and the code between two steps runs without interruption. The async
+//! primitives (`mpsc`, `oneshot`, `watch`, `Notify`, `Semaphore`, `AsyncMutex`,
+//! `CancellationToken`) wrap the real ones, so they behave as in production, with a step added
+//! before each operation. The blocking locks are state machines that follow the policy of the
+//! library they replace: see `rwlock` and `map`. `tests/conformance.rs` runs the same small
+//! programs on the real libraries.
 //!
 //! # What is a step
 //!
-//! Each step more multiplies what a search has to go through, so they are as few as lose nothing:
+//! Each additional step multiplies the number of schedules to search, so there are as few steps as
+//! possible without losing behaviours:
 //!
-//! - Taking a `Mutex`, `AsyncMutex`, `RwLock` or a shard of a map is one. Freeing it is none: it delays nobody, and
-//!   nobody can try a lock without waiting for it (the facade has no `try_lock`).
-//! - Each operation of a channel, notification, token or semaphore is one, also a look (`is_cancelled`, `is_closed`);
-//!   so is the end of a last sender, of a receiver and of a permit. A change of a watched value and the waking by it are
-//!   one; what `borrow` gives keeps the value locked.
-//! - Each poll of what is awaited is one, in a `select!` one for each branch, in their order. A task that was woken has
-//!   just been chosen, so its first poll is none.
-//! - `len`, `retain` and an iterator of a map take one a shard. Starting a task, aborting it and seeing its end are one
-//!   each. Yielding is one that hands over.
-//! - A timer that fires is a step of the clock's. Reading the clock, also by polling a timer, is one where it may go on
-//!   while a task can, and else none.
-//! - Under shuttle, an operation of a task that has done nothing since it was chosen needs no step of its own.
-//! - Atomics of `std` and whatever else is shared without the facade are no steps: nothing comes
-//!   between them and the step before.
+//! - Acquiring a `Mutex`, `AsyncMutex`, `RwLock` or a shard of a map is a step. Releasing is not:
+//!   it delays no task, and no task can probe a lock without waiting for it (the facade has no
+//!   `try_lock`).
+//! - Each operation on a channel, notification, cancellation token or semaphore is a step,
+//!   including queries (`is_cancelled`, `is_closed`). So is dropping the last sender, a receiver or
+//!   a permit. Changing a watched value and waking its receivers is a single step; the result of
+//!   `borrow` keeps the value locked.
+//! - Each poll of an awaited primitive is a step; a `select!` has one per branch, in branch order.
+//!   A task that was woken has just been scheduled, so its first poll is not a step.
+//! - `len`, `retain` and iteration on a map take one step per shard. Spawning a task, aborting it
+//!   and observing its end are one step each. Yielding is a step that switches to another task.
+//! - Firing a timer is a step of the clock task. Reading the clock, including by polling a timer,
+//!   is a step only if time may advance while a task is runnable.
+//! - Under shuttle, an operation needs no step of its own if its task has done nothing since it was
+//!   scheduled.
+//! - `std` atomics and other state shared outside the facade are not steps: no task can run between
+//!   such an access and the preceding step.
 //!
 //! # Shuttle and loom
 //!
-//! Under shuttle all of the facade is modelled but sockets. Timers fire as [`TimeMode`] says; a key's shard and
-//! [`choose`] are draws of the scheduler ([`n_choices`]). `model::clock` and `model::task` say what fails an execution.
-//! A task whose handle was dropped may be stuck without a deadlock being reported, and is cut off where it stands when
-//! the execution ends; a `Drop` that has to wait then aborts the process. So a model ends what it starts.
+//! Under shuttle, the whole facade is modelled except sockets. Timers fire according to
+//! [`TimeMode`]; a key's shard and [`choose`] are random choices of the scheduler ([`n_choices`]).
+//! `model::clock` and `model::task` document what fails an execution. A task whose handle was
+//! dropped may be stuck without a deadlock being reported, and is cancelled wherever it is when the
+//! execution ends; a `Drop` that has to wait then aborts the process. A model should therefore stop
+//! every task that it starts.
 //!
-//! Under loom a task is a thread, of which there are at most four beside the first. Locks, channels, tokens and tasks
-//! are modelled. Not modelled are time (timers are tokio's, and panic without a runtime), and random choices ([`choose`]
-//! always gives 0, and keys of a map share a shard unless [`Config`] says otherwise). Freeing a lock orders nothing
-//! for loom's own atomics and cells: what a lock guards belongs into it.
+//! Under loom, a task is a thread, and there are at most four besides the first. Locks, channels,
+//! cancellation tokens and tasks are modelled. Time is not (timers are tokio's, and panic without a
+//! runtime), nor are random choices ([`choose`] always returns 0, and the keys of a map share a
+//! shard unless [`Config`] says otherwise). Releasing a lock creates no ordering for loom's own
+//! atomics and cells, so the data that a lock protects must be stored inside the lock.
 
 #[cfg(feature = "model-loom")]
 #[path = "loom.rs"]
@@ -64,44 +73,47 @@ pub(crate) mod token;
 
 use std::cell::Cell;
 
-/// When timers fire.
+/// The policy for firing timers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum TimeMode {
-    /// In the order of their deadlines, and only when nothing else can go on: the code takes no time.
+    /// Timers fire in deadline order, and only when no task is runnable, as if the code took no
+    /// time.
     #[default]
     WhenIdle,
-    /// The same where tasks also wait for what is none of the facade's: the task [`CLOCK`] is always ready while there are
-    /// timers, and the scheduler lets it run only where nobody else can. Looking at the clock takes a nanosecond.
+    /// Like `WhenIdle`, for tasks that also wait on primitives outside the facade. The task
+    /// [`CLOCK`] is always runnable while timers are pending, and the scheduler runs it only when
+    /// no other task can run. Reading the clock takes a nanosecond.
     WhenAlone,
-    /// In the order of their deadlines, at any step: the code may be as slow as it likes.
+    /// Timers fire in deadline order at any step, as if the code could be arbitrarily slow.
     DeadlineOrder,
-    /// Any that is pending, at any step: also what happens late may happen in any order.
+    /// Any pending timer may fire at any step, so delayed events may also happen in any order.
     AnyOrder,
 }
 
-/// How the keys of a concurrent map fall into its two shards.
+/// The assignment of a concurrent map's keys to its two shards.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Shards {
-    /// Each key as the scheduler chooses, once an execution.
+    /// The scheduler chooses each key's shard, once per execution.
     #[default]
     Drawn,
-    /// All into one.
+    /// All keys share one shard.
     Together,
-    /// By turns, in the order in which the keys are first used.
+    /// Keys alternate between the shards, in order of first use.
     Apart,
 }
 
-/// What an execution is to be like. Set at its beginning.
+/// The settings of one execution, set when the execution begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Config {
-    /// When timers fire.
+    /// The policy for firing timers.
     pub time: TimeMode,
-    /// How many may fire while somebody else could go on; after that, they fire when nothing else can.
+    /// The maximum number of timers that may fire while a task is runnable. Further timers fire
+    /// only when no task can run.
     pub max_early: usize,
-    /// How many may fire at all. One more is a failure, which says [`TIMERS_SPENT`]: a model that still runs then does
-    /// nothing but wait.
+    /// The maximum number of timers that may fire in total. One more fails the execution with
+    /// [`TIMERS_SPENT`], because a model that is still running by then is only waiting.
     pub max_fired: usize,
-    /// How keys fall into shards.
+    /// The assignment of map keys to shards.
     pub shards: Shards,
 }
 
@@ -116,38 +128,39 @@ impl Default for Config {
     }
 }
 
-/// What the task is called that lets timers fire.
+/// The name of the task that fires timers.
 pub const CLOCK: &str = "the clock of interlock-sync";
 
-/// Begins the message of an execution that ended because its timers fired as often as they may.
+/// The prefix of the failure message of an execution that exceeded its limit of fired timers.
 pub const TIMERS_SPENT: &str = "the execution waits for nothing but time: timers have fired";
 
 thread_local! {
     static N_CHOICES: Cell<Option<usize>> = const { Cell::new(None) };
 }
 
-/// While a scheduler is asked for a number: how many there are, where the facade asks. It may then answer with a number
-/// below that, and come back for each other one.
+/// Returns the number of alternatives while the facade is requesting a random number from the
+/// scheduler. A searching scheduler can then return a number below that count, and explore each of
+/// the others later.
 pub fn n_choices() -> Option<usize> {
     N_CHOICES.get()
 }
 
-/// Says what this execution is to be like. Call it first.
+/// Sets the configuration of this execution. Call this before anything else.
 pub fn configure(config: Config) {
     platform::configure(config);
 }
 
-/// Runs a future on the task that calls, which waits for it.
+/// Runs a future to completion, blocking the calling task.
 pub fn block_on<F: Future>(future: F) -> F::Output {
     platform::block_on(future)
 }
 
-/// A choice of the scheduler: a number of `0..n`.
+/// Returns a number in `0..n`, chosen by the scheduler.
 pub fn choose(n: usize) -> usize {
     platform::choose(n)
 }
 
-/// Names the task that calls, for the records.
+/// Sets the name of the calling task in the recording.
 pub fn name_task(name: &str) {
     platform::name_task(name);
 }

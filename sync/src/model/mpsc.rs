@@ -1,4 +1,5 @@
-//! Channels from many to one: tokio's own, in steps.
+//! Multi-producer, single-consumer channels under a model checker: tokio's own, with a scheduling
+//! step before each operation.
 
 use std::panic::Location;
 use std::sync::Arc;
@@ -10,31 +11,31 @@ use super::recorder::Kind;
 use tokio::sync::mpsc as real;
 pub use tokio::sync::mpsc::error;
 
-/// Sends, and waits for room.
+/// The sending half of a bounded channel. Sending waits for capacity.
 pub struct Sender<T> {
     object: Arc<Object>,
     inner: real::Sender<T>,
 }
 
-/// Receives, alone.
+/// The receiving half of a bounded channel.
 pub struct Receiver<T> {
     object: Arc<Object>,
     inner: real::Receiver<T>,
 }
 
-/// Sends without ever waiting.
+/// The sending half of an unbounded channel. Sending never waits.
 pub struct UnboundedSender<T> {
     object: Arc<Object>,
     inner: real::UnboundedSender<T>,
 }
 
-/// Receives, alone.
+/// The receiving half of an unbounded channel.
 pub struct UnboundedReceiver<T> {
     object: Arc<Object>,
     inner: real::UnboundedReceiver<T>,
 }
 
-/// A channel with room for so many values.
+/// Creates a bounded channel that buffers up to `capacity` values.
 #[track_caller]
 pub fn channel<T>(capacity: usize) -> (Sender<T>, Receiver<T>) {
     let (sender, receiver) = real::channel(capacity);
@@ -51,7 +52,7 @@ pub fn channel<T>(capacity: usize) -> (Sender<T>, Receiver<T>) {
     )
 }
 
-/// A channel with room for all values.
+/// Creates an unbounded channel.
 #[track_caller]
 pub fn unbounded_channel<T>() -> (UnboundedSender<T>, UnboundedReceiver<T>) {
     let (sender, receiver) = real::unbounded_channel();
@@ -69,10 +70,10 @@ pub fn unbounded_channel<T>() -> (UnboundedSender<T>, UnboundedReceiver<T>) {
 }
 
 impl<T> Sender<T> {
-    /// Waits for room and sends.
+    /// Sends a value, waiting for capacity.
     ///
     /// # Errors
-    /// Nobody will receive it: the value.
+    /// The channel is closed. The error contains the value.
     #[track_caller]
     pub fn send(&self, value: T) -> impl Future<Output = Result<(), error::SendError<T>>> {
         Operation::new(
@@ -84,10 +85,10 @@ impl<T> Sender<T> {
         )
     }
 
-    /// Sends where there is room.
+    /// Sends a value if there is capacity, without waiting.
     ///
     /// # Errors
-    /// No room, or nobody will receive it: the value.
+    /// The channel is full or closed. The error contains the value.
     #[track_caller]
     pub fn try_send(&self, value: T) -> Result<(), error::TrySendError<T>> {
         self.object.does("try_send");
@@ -96,10 +97,10 @@ impl<T> Sender<T> {
 }
 
 impl<T> UnboundedSender<T> {
-    /// Sends.
+    /// Sends a value.
     ///
     /// # Errors
-    /// Nobody will receive it: the value.
+    /// The channel is closed. The error contains the value.
     #[track_caller]
     pub fn send(&self, value: T) -> Result<(), error::SendError<T>> {
         self.object.does("send");
@@ -110,7 +111,7 @@ impl<T> UnboundedSender<T> {
 macro_rules! both_senders {
     ($sender:ident) => {
         impl<T> $sender<T> {
-            /// Waits until nobody will receive.
+            /// Waits until the receiver is closed or dropped.
             #[track_caller]
             pub fn closed(&self) -> impl Future<Output = ()> {
                 Operation::new(
@@ -122,7 +123,7 @@ macro_rules! both_senders {
                 )
             }
 
-            /// Whether nobody will receive.
+            /// Returns `true` if the receiver is closed or dropped.
             pub fn is_closed(&self) -> bool {
                 self.object.step();
                 self.inner.is_closed()
@@ -140,7 +141,7 @@ macro_rules! both_senders {
 
         impl<T> Drop for $sender<T> {
             fn drop(&mut self) {
-                // Only the last one's going is seen by the receiver.
+                // The receiver can only observe the drop of the last sender.
                 if self.inner.strong_count() == 1 {
                     self.object.ends("drop the last sender");
                 }
@@ -152,7 +153,7 @@ macro_rules! both_senders {
 macro_rules! both_receivers {
     ($receiver:ident) => {
         impl<T> $receiver<T> {
-            /// Waits for the next value; `None` where every sender is gone.
+            /// Waits for the next value. Returns `None` once all senders are dropped.
             #[track_caller]
             pub fn recv(&mut self) -> impl Future<Output = Option<T>> {
                 Operation::new(
@@ -164,7 +165,8 @@ macro_rules! both_receivers {
                 )
             }
 
-            /// Waits for values and takes no more than so many of them. How many; 0 where every sender is gone.
+            /// Waits for values and appends at most `limit` of them to `values`. Returns their
+            /// number, or 0 once all senders are dropped.
             #[track_caller]
             pub fn recv_many(
                 &mut self,
@@ -181,10 +183,10 @@ macro_rules! both_receivers {
                 )
             }
 
-            /// The next value, where one is there.
+            /// Returns the next value if one is queued, without waiting.
             ///
             /// # Errors
-            /// None is there, or none will come.
+            /// The channel is empty or disconnected.
             #[track_caller]
             pub fn try_recv(&mut self) -> Result<T, error::TryRecvError> {
                 self.object.step();
@@ -192,20 +194,20 @@ macro_rules! both_receivers {
                 self.inner.try_recv()
             }
 
-            /// Receives what is there, and nothing that is sent from here on.
+            /// Closes the channel. Queued values can still be received, but further sends fail.
             #[track_caller]
             pub fn close(&mut self) {
                 self.object.does("close");
                 self.inner.close();
             }
 
-            /// Values that wait.
+            /// Returns the number of queued values.
             pub fn len(&self) -> usize {
                 self.object.step();
                 self.inner.len()
             }
 
-            /// Whether no value waits.
+            /// Returns `true` if no value is queued.
             pub fn is_empty(&self) -> bool {
                 self.len() == 0
             }

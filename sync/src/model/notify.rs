@@ -1,11 +1,11 @@
-//! Wakes who waits: tokio's own, in steps.
+//! `Notify` under a model checker: tokio's own, with a scheduling step before each operation.
 
 use std::panic::Location;
 
 use super::object::Object;
 use super::operation::{Done, Operation};
 
-/// `tokio::sync::Notify`.
+/// A modelled `tokio::sync::Notify`.
 pub struct Notify {
     object: Object,
     inner: tokio::sync::Notify,
@@ -22,28 +22,28 @@ impl Default for Notify {
 }
 
 impl Notify {
-    /// Without a permit.
+    /// Creates a `Notify` with no stored permit.
     #[track_caller]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Wakes who has waited longest, or leaves a permit.
+    /// Wakes the task that has waited longest, or stores a permit if there is no waiter.
     #[track_caller]
     pub fn notify_one(&self) {
         self.object.does("notify_one");
         self.inner.notify_one();
     }
 
-    /// Wakes all who wait, and leaves no permit.
+    /// Wakes all waiters without storing a permit.
     #[track_caller]
     pub fn notify_waiters(&self) {
         self.object.does("notify_waiters");
         self.inner.notify_waiters();
     }
 
-    /// Waits for a permit. From here on, waking all wakes it too: so this is a step, and one with the first poll where
-    /// nothing is between them.
+    /// Waits for a notification. The future receives `notify_waiters` from its creation on, so
+    /// creating it is a step. The first poll shares that step if nothing happens in between.
     #[track_caller]
     pub fn notified(&self) -> impl Future<Output = ()> {
         self.object.step();

@@ -1,4 +1,5 @@
-//! A primitive as the checker and the recorder see it: where its steps begin, and what is said of it.
+//! The state that the checker and the recorder keep for each primitive: its scheduling point and
+//! its identity in the recording.
 
 use std::panic::Location;
 use std::sync::Arc;
@@ -6,11 +7,11 @@ use std::sync::Arc;
 use super::platform::{self, Gate};
 use super::recorder::{self, Kind, Place};
 
-/// Stands beside the real primitive.
+/// The checker's and recorder's state for one primitive, stored next to the real primitive.
 pub(crate) struct Object {
     gate: Gate,
     made: Place,
-    /// In the record, where this execution is recorded.
+    /// The index of the object in the recording, if this execution is recorded.
     index: Option<usize>,
 }
 
@@ -23,13 +24,13 @@ impl Object {
         }
     }
 
-    /// Of a primitive that is made at the caller's place.
+    /// Creates the state of a primitive that is constructed at the caller's source location.
     #[track_caller]
     pub(crate) fn new(kind: &'static str) -> Self {
         Self::of(kind, Gate::new(), Location::caller())
     }
 
-    /// Of a lock that blocks by a monitor.
+    /// Creates the state of a lock that blocks through a monitor.
     pub(crate) fn of_monitor(kind: &'static str, made: Place) -> Self {
         Self::of(kind, Gate::of_monitor(), made)
     }
@@ -43,17 +44,17 @@ impl Object {
         Arc::new(Self::new(kind))
     }
 
-    /// A scheduling point, before an operation on the primitive.
+    /// Takes a scheduling step before an operation on the primitive.
     pub(crate) fn step(&self) {
         self.gate.step();
     }
 
-    /// The task that this stands for has ended.
+    /// Signals that the task which this object represents has finished.
     pub(crate) fn has_ended(&self) {
         platform::ends(&self.gate);
     }
 
-    /// Tells the recorder.
+    /// Reports an event on this object to the recorder.
     pub(crate) fn tell(&self, kind: Kind, operation: &'static str, place: Place) {
         if let Some(index) = self.index
             && let Some(task) = platform::recorded_task()
@@ -62,14 +63,15 @@ impl Object {
         }
     }
 
-    /// A step that is an operation of its own and never waits.
+    /// Takes a step and records an operation that never waits.
     #[track_caller]
     pub(crate) fn does(&self, operation: &'static str) {
         self.step();
         self.tell(Kind::Does, operation, Location::caller());
     }
 
-    /// A step that is the end of a part of the primitive. A drop has no place, so this is told of the making's.
+    /// Takes a step and records that a handle of the primitive is dropped. A drop has no caller
+    /// location, so the event uses the location where the primitive was created.
     pub(crate) fn ends(&self, operation: &'static str) {
         self.step();
         self.tell(Kind::Does, operation, self.made);

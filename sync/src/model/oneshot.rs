@@ -1,4 +1,5 @@
-//! Channels for one value: tokio's own, in steps.
+//! One-shot channels under a model checker: tokio's own, with a scheduling step before each
+//! operation.
 
 use std::panic::Location;
 use std::pin::Pin;
@@ -12,14 +13,14 @@ use super::recorder::{Kind, Place};
 use tokio::sync::oneshot as real;
 pub use tokio::sync::oneshot::error;
 
-/// Sends one value.
+/// The sending half of a one-shot channel.
 pub struct Sender<T> {
     object: Arc<Object>,
-    /// Until it has sent.
+    /// The real sender, or `None` after sending.
     inner: Option<real::Sender<T>>,
 }
 
-/// The value, once it is there.
+/// The receiving half of a one-shot channel: a future of the value.
 pub struct Receiver<T> {
     object: Arc<Object>,
     inner: real::Receiver<T>,
@@ -27,7 +28,7 @@ pub struct Receiver<T> {
     is_waiting: bool,
 }
 
-/// A channel for one value.
+/// Creates a channel for a single value.
 #[track_caller]
 pub fn channel<T>() -> (Sender<T>, Receiver<T>) {
     let (sender, receiver) = real::channel();
@@ -48,10 +49,10 @@ pub fn channel<T>() -> (Sender<T>, Receiver<T>) {
 }
 
 impl<T> Sender<T> {
-    /// Sends.
+    /// Sends the value.
     ///
     /// # Errors
-    /// Nobody will receive it: the value.
+    /// The receiver is closed or dropped. The error is the value.
     #[track_caller]
     pub fn send(mut self, value: T) -> Result<(), T> {
         self.object.does("send");
@@ -60,13 +61,13 @@ impl<T> Sender<T> {
             .map_or(Ok(()), |sender| sender.send(value))
     }
 
-    /// Whether nobody will receive.
+    /// Returns `true` if the receiver is closed or dropped.
     pub fn is_closed(&self) -> bool {
         self.object.step();
         self.inner.as_ref().is_none_or(real::Sender::is_closed)
     }
 
-    /// Waits until nobody will receive.
+    /// Waits until the receiver is closed or dropped.
     #[track_caller]
     pub fn closed(&mut self) -> impl Future<Output = ()> {
         let inner = &mut self.inner;
@@ -94,17 +95,17 @@ impl<T> Drop for Sender<T> {
 }
 
 impl<T> Receiver<T> {
-    /// The value, where it is there.
+    /// Returns the value if it has been sent, without waiting.
     ///
     /// # Errors
-    /// It is not there, or will not come.
+    /// The value has not been sent yet, or never will be.
     #[track_caller]
     pub fn try_recv(&mut self) -> Result<T, error::TryRecvError> {
         self.object.does("try_recv");
         self.inner.try_recv()
     }
 
-    /// Refuses the value from here on.
+    /// Closes the channel, so that a later send fails.
     #[track_caller]
     pub fn close(&mut self) {
         self.object.does("close");

@@ -1,4 +1,4 @@
-//! A future of the real primitive, polled in steps.
+//! A wrapper that adds scheduling steps to a future of a real primitive.
 
 use std::ops::Deref;
 use std::pin::Pin;
@@ -8,26 +8,28 @@ use super::object::Object;
 use super::platform;
 use super::recorder::{Kind, Place};
 
-/// Polls the real primitive's future; each poll that may come to something is a step.
+/// A future that polls the real primitive's future. Each poll that may make progress is a
+/// scheduling step.
 pub(crate) struct Operation<O: Deref<Target = Object>, F> {
     future: Pin<Box<F>>,
     object: O,
     name: &'static str,
     place: Place,
-    /// What is said when it is done: whoever receives a value holds nothing.
+    /// Selects the event that is recorded on completion. For example, receiving a value leaves the
+    /// task holding nothing.
     done: Done,
     is_waiting: bool,
     is_step: bool,
-    /// When it was made, until it is polled.
+    /// The position in the execution at which the future was created. Cleared by the first poll.
     begun: Option<platform::Mark>,
 }
 
-/// What having done it means.
+/// The effect of completing an operation.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Done {
-    /// The task holds something until it frees it.
+    /// The task holds a lock or permit until it releases it.
     Holds,
-    /// It is over.
+    /// The task holds nothing afterwards.
     Over,
 }
 
@@ -45,14 +47,16 @@ impl<O: Deref<Target = Object>, F: Future> Operation<O, F> {
         }
     }
 
-    /// One whose polls come after a step that belongs to them.
+    /// Creates an operation whose polls take no step, because the caller has already taken one for
+    /// them.
     pub(crate) fn unstepped(object: O, name: &'static str, place: Place, future: F) -> Self {
         let mut operation = Self::new(object, name, place, Done::Over, future);
         operation.is_step = false;
         operation
     }
 
-    /// One whose making was a step: the first poll belongs to that step, unless something is between them.
+    /// Creates an operation whose construction was a step. The first poll shares that step unless
+    /// something happens in between.
     pub(crate) fn begun(
         object: O,
         name: &'static str,

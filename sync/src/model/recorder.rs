@@ -1,5 +1,6 @@
-//! What the tasks of an execution did and waited for, with the places in the source. Off in a search; a replay turns it
-//! on and reads it afterwards, also where the execution ended by a panic or a deadlock.
+//! Records the operations and waits of an execution's tasks, with their source locations. Recording
+//! is off during a search. A replay turns it on and reads the record afterwards, even if the
+//! execution ended in a panic or a deadlock.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -8,98 +9,101 @@ use std::panic::Location;
 pub use super::spot::Spot;
 use super::spot::{self, spot};
 
-/// A place in the source.
+/// A caller's location in the source code.
 pub type Place = &'static Location<'static>;
 
-/// What happened to an object, or to what a task wants of it.
+/// The kind of an event between a task and an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// The task has it at once.
+    /// The task acquired the object without waiting.
     Takes,
-    /// The task cannot have it and waits.
+    /// The task cannot proceed and starts waiting for the object.
     Waits,
-    /// The task has what it waited for.
+    /// The task acquired the object after waiting.
     Got,
-    /// What the task waited for has come, and it goes on without holding anything: a value was received.
+    /// The task's wait ended and it continues without holding anything, for example after receiving
+    /// a value.
     GoesOn,
-    /// The task waits for it no more: the future was dropped.
+    /// The task stopped waiting because the future was dropped.
     Leaves,
-    /// The task gives back what it held.
+    /// The task released the object.
     Frees,
-    /// Done without ever waiting: a value was sent, a token cancelled.
+    /// The operation completed without waiting, for example sending a value or cancelling a
+    /// cancellation token.
     Does,
-    /// The clock lets a timer fire.
+    /// The clock fired a timer.
     Fires,
 }
 
-/// An object of the execution.
+/// A synchronisation primitive that was created during the execution.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Object {
-    /// `Mutex`, `mpsc`, `timer` ..
+    /// The type of the primitive, such as `Mutex`, `mpsc` or `timer`.
     pub kind: &'static str,
-    /// Counted from 1 within the kind, in the order of the making.
+    /// The object's number among those of its kind, from 1, in creation order.
     pub number: usize,
-    /// Where it was made.
+    /// The source location where the object was created.
     pub made: Spot,
 }
 
-/// One event.
+/// One recorded event of a task on an object.
 #[derive(Clone, Copy, Debug)]
 pub struct Event {
     /// Index into [`Record::tasks`].
     pub task: usize,
-    /// What happened.
+    /// The kind of the event.
     pub kind: Kind,
     /// The operation: `lock`, `read`, `send` ..
     pub operation: &'static str,
     /// Index into [`Record::objects`].
     pub object: usize,
-    /// Where the code asked for it.
+    /// The source location of the call.
     pub place: Spot,
-    /// Whether it happened where the model runs in one order: before its question begins, or after it.
+    /// `true` if the event happened while schedules were not being explored: before or after the
+    /// part of the model that is under test.
     pub is_quiet: bool,
 }
 
-/// An execution as recorded.
+/// The record of one execution.
 #[derive(Clone, Debug, Default)]
 pub struct Record {
     /// Names of the tasks.
     pub tasks: Vec<String>,
-    /// The objects, in the order of their making.
+    /// The objects, in creation order.
     pub objects: Vec<Object>,
-    /// The events, in their order.
+    /// The events, in execution order.
     pub events: Vec<Event>,
-    /// Whether two keys of a concurrent map were in one shard.
+    /// `true` if two keys of a concurrent map shared a shard.
     pub keys_together: bool,
 }
 
-/// Who holds something, and since where.
+/// A task that holds an object, with the location of the acquisition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Holder {
     /// Index into [`Record::tasks`].
     pub task: usize,
-    /// The operation that it holds it by.
+    /// The operation that acquired the object.
     pub operation: &'static str,
-    /// Where it was taken.
+    /// The source location of the acquisition.
     pub place: Spot,
 }
 
-/// A line of the table that people read.
+/// A row of the step table that reports show.
 #[derive(Clone, Debug)]
 pub struct Step {
-    /// What happened.
+    /// The event that the row shows.
     pub event: Event,
-    /// The task waits for this to the end of the execution.
+    /// `true` if the task is still waiting for this object when the execution ends.
     pub is_stuck: bool,
-    /// Where the task waits: who holds the object then. No line for who only waits as well.
+    /// For a wait, the tasks that hold the object at that moment. Other waiters are not listed.
     pub held_by: Vec<Holder>,
 }
 
 struct Recording {
     record: Record,
-    /// The checker's number of a task, to its index in the record.
+    /// Maps the checker's task ids to indices in the record.
     tasks: BTreeMap<u64, usize>,
-    /// Objects so far, by their kind.
+    /// The number of objects created so far, by kind.
     n_made: BTreeMap<&'static str, usize>,
 }
 
@@ -108,7 +112,8 @@ thread_local! {
     static IS_QUIET: Cell<bool> = const { Cell::new(false) };
 }
 
-/// Records from here on, and forgets what was recorded. Call it before the one execution that is replayed.
+/// Starts recording and discards any earlier record. Call this before the execution that is
+/// replayed.
 pub fn start() {
     spot::restart();
     RECORDING.set(Some(Recording {
@@ -118,22 +123,22 @@ pub fn start() {
     }));
 }
 
-/// Says whether what happens from here on is run in one order.
+/// Marks whether the following events happen without exploration, in one fixed order.
 pub fn set_quiet(is_quiet: bool) {
     IS_QUIET.set(is_quiet);
 }
 
-/// Ends the recording: what was recorded since [`start`], or nothing where that was not called.
+/// Stops recording and returns the record since [`start`], or `None` if recording was not started.
 pub fn take() -> Option<Record> {
     RECORDING.take().map(|recording| recording.record)
 }
 
-/// Whether this thread records.
+/// Returns `true` if this thread is recording.
 pub fn is_on() -> bool {
     RECORDING.with_borrow(Option::is_some)
 }
 
-/// A place as people read it: the file's name and the line.
+/// Formats a source location as `file name:line`.
 pub(crate) fn short(place: Place) -> String {
     let spot = if is_on() {
         spot(place)
@@ -147,7 +152,7 @@ pub(crate) fn short(place: Place) -> String {
     )
 }
 
-/// A new object: its index where this thread records.
+/// Registers a new object and returns its index, or `None` if this thread is not recording.
 pub(crate) fn object(kind: &'static str, made: Place) -> Option<usize> {
     if !is_on() {
         return None;
@@ -166,7 +171,7 @@ pub(crate) fn object(kind: &'static str, made: Place) -> Option<usize> {
     })
 }
 
-/// Names a task. It keeps a name that it has.
+/// Sets the name of a task, unless it already has one.
 pub(crate) fn name(task: u64, name: impl FnOnce() -> String) {
     if !is_on() {
         return;
@@ -179,7 +184,7 @@ pub(crate) fn name(task: u64, name: impl FnOnce() -> String) {
     });
 }
 
-/// Gives a task another name.
+/// Replaces the name of a task.
 pub(crate) fn rename(task: u64, name: &str) {
     RECORDING.with_borrow_mut(|recording| {
         if let Some(recording) = recording {
@@ -189,7 +194,7 @@ pub(crate) fn rename(task: u64, name: &str) {
     });
 }
 
-/// Two keys of a map are in one shard.
+/// Records that two keys of a map share a shard.
 pub(crate) fn keys_are_together() {
     RECORDING.with_borrow_mut(|recording| {
         if let Some(recording) = recording {
@@ -198,7 +203,7 @@ pub(crate) fn keys_are_together() {
     });
 }
 
-/// Something happened.
+/// Records an event.
 pub(crate) fn event(task: u64, kind: Kind, operation: &'static str, object: usize, place: Place) {
     if !is_on() {
         return;
@@ -235,10 +240,12 @@ impl Recording {
 }
 
 impl Record {
-    /// The events with what a reader needs beside them.
+    /// Returns the events, with each wait annotated with the object's holders and with whether the
+    /// wait ever ends.
     pub fn steps(&self) -> Vec<Step> {
         let mut held: Vec<(usize, Holder)> = Vec::new();
         let is_answered = self.are_answered();
+
         let step = |(event, is_answered): (&Event, bool)| {
             let holder = Holder {
                 task: event.task,
@@ -261,10 +268,12 @@ impl Record {
                 held_by,
             }
         };
+
         self.events.iter().zip(is_answered).map(step).collect()
     }
 
-    /// What each task waits for at the end of the execution. `held_by` is who holds it at the end.
+    /// Returns the waits that are still pending when the execution ends. `held_by` lists the
+    /// holders at the end.
     pub fn blocked(&self) -> Vec<Step> {
         let mut held: Vec<(usize, Holder)> = Vec::new();
         for event in &self.events {
@@ -279,6 +288,7 @@ impl Record {
                 Kind::Waits | Kind::GoesOn | Kind::Leaves | Kind::Does | Kind::Fires => {}
             }
         }
+
         let mut blocked: Vec<Step> = self
             .steps()
             .into_iter()
@@ -293,7 +303,8 @@ impl Record {
         blocked
     }
 
-    /// Of each event, whether a later one of the same task ends a waiting that it may be.
+    /// Returns a flag for each event: `true` if a later event of the same task would end the wait,
+    /// assuming that the event is a wait.
     fn are_answered(&self) -> Vec<bool> {
         let mut later = BTreeSet::new();
         let mut answered = vec![false; self.events.len()];
@@ -308,7 +319,8 @@ impl Record {
     }
 }
 
-/// Takes the holder off that freed the object. A guard may be dropped by another task than the one that took it.
+/// Removes the holder that a release event refers to. A guard may be dropped by a different task
+/// than the one that acquired it.
 fn forget(held: &mut Vec<(usize, Holder)>, event: &Event) {
     let fits = |(object, holder): &(usize, Holder)| {
         *object == event.object && holder.operation == event.operation

@@ -1,4 +1,5 @@
-//! Locks for many readers or one writer, by the rule of the library that they stand for.
+//! Reader-writer locks under a model checker. Each follows the fairness policy of the library that
+//! it replaces.
 
 use std::fmt;
 use std::ops::{Deref, DerefMut};
@@ -10,12 +11,13 @@ use super::operation::Operation;
 use super::platform::Monitor;
 use super::recorder::{Kind, Place};
 
-/// Who is let in.
+/// The policy for admitting readers while a writer waits.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Policy {
-    /// `parking_lot`: a reader waits behind a writer that waits for readers.
+    /// The policy of `parking_lot`: a new reader queues behind a writer that is waiting for
+    /// readers.
     Fair,
-    /// A shard of `DashMap`: a reader passes a writer that waits.
+    /// The policy of a `DashMap` shard: a new reader overtakes a waiting writer.
     ReadersFirst,
 }
 
@@ -23,11 +25,12 @@ struct State {
     policy: Policy,
     n_readers: usize,
     is_written: bool,
-    /// A writer waits for the readers that are in, and nobody else is let in.
+    /// `true` if a writer is waiting for the current readers to leave. No other task is admitted
+    /// meanwhile.
     is_claimed: bool,
 }
 
-/// The rule, without what it guards.
+/// The state machine of a reader-writer lock, without the protected data.
 pub(crate) struct RawRwLock {
     object: Object,
     state: Monitor<State>,
@@ -47,7 +50,7 @@ impl RawRwLock {
         }
     }
 
-    /// A step.
+    /// Acquires the read lock. This is a scheduling step.
     pub(crate) fn read(&self, operation: &'static str, place: Place) {
         self.object.step();
         let entry = Entry::new(&self.object, operation, place);
@@ -59,7 +62,7 @@ impl RawRwLock {
         entry.is_in();
     }
 
-    /// A step.
+    /// Acquires the write lock. This is a scheduling step.
     pub(crate) fn write(&self, operation: &'static str, place: Place) {
         self.object.step();
         let entry = Entry::new(&self.object, operation, place);
@@ -107,21 +110,22 @@ impl State {
     }
 }
 
-/// As `parking_lot::RwLock`: a reader waits behind a writer that waits, so that reading twice at once can deadlock.
+/// A modelled `parking_lot::RwLock`. A reader queues behind a waiting writer, so a recursive read
+/// can deadlock.
 pub struct RwLock<T> {
     raw: RawRwLock,
-    /// Never contended: `raw` lets in.
+    /// The protected data. This inner lock is never contended, because `raw` controls access.
     data: parking_lot::RwLock<T>,
 }
 
-/// Holds a [`RwLock`] to read.
+/// The read guard of a [`RwLock`].
 pub struct RwLockReadGuard<'a, T> {
     raw: &'a RawRwLock,
     place: Place,
     data: Option<parking_lot::RwLockReadGuard<'a, T>>,
 }
 
-/// Holds a [`RwLock`] to write.
+/// The write guard of a [`RwLock`].
 pub struct RwLockWriteGuard<'a, T> {
     raw: &'a RawRwLock,
     place: Place,
@@ -129,13 +133,13 @@ pub struct RwLockWriteGuard<'a, T> {
 }
 
 impl<T> RwLock<T> {
-    /// A free one.
+    /// Creates an unlocked lock.
     #[track_caller]
     pub fn new(data: T) -> Self {
         Self::of_kind("RwLock", data)
     }
 
-    /// A free one that records call by another name.
+    /// Creates an unlocked lock that the recorder labels as `kind`.
     #[track_caller]
     pub(crate) fn of_kind(kind: &'static str, data: T) -> Self {
         Self {
@@ -144,7 +148,7 @@ impl<T> RwLock<T> {
         }
     }
 
-    /// Takes it to read.
+    /// Acquires the read lock.
     #[track_caller]
     pub fn read(&self) -> RwLockReadGuard<'_, T> {
         self.read_at(Location::caller())
@@ -159,7 +163,8 @@ impl<T> RwLock<T> {
         }
     }
 
-    /// A future that the records tell of as waiting for this; its polls are no steps.
+    /// Wraps a future so that its waits are recorded as waits for this lock. Its polls are not
+    /// scheduling steps.
     pub(crate) fn told<F: Future>(
         &self,
         name: &'static str,
@@ -169,7 +174,7 @@ impl<T> RwLock<T> {
         Operation::unstepped(&self.raw.object, name, place, future)
     }
 
-    /// Takes it to write.
+    /// Acquires the write lock.
     #[track_caller]
     pub fn write(&self) -> RwLockWriteGuard<'_, T> {
         let place = Location::caller();
@@ -181,12 +186,12 @@ impl<T> RwLock<T> {
         }
     }
 
-    /// What it guards, once nobody shares it.
+    /// Consumes the lock and returns the protected data.
     pub fn into_inner(self) -> T {
         self.data.into_inner()
     }
 
-    /// What it guards, while nobody shares it.
+    /// Returns a mutable reference to the protected data, without locking.
     pub fn get_mut(&mut self) -> &mut T {
         self.data.get_mut()
     }

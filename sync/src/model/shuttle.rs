@@ -1,4 +1,5 @@
-//! Steps, waiting and tasks by shuttle: one task runs at a time, and its scheduler chooses at each step which.
+//! The shuttle implementation of steps, blocking and tasks. One task runs at a time, and shuttle's
+//! scheduler chooses the task at each step.
 
 use std::cell::{Cell, RefCell};
 use std::pin::Pin;
@@ -17,22 +18,23 @@ use super::clock::Clock;
 use super::recorder::{self, Place};
 use super::{Config, Shards};
 
-/// What belongs to one execution and is forgotten with it.
+/// The per-execution state, dropped when the execution ends.
 pub(crate) struct World {
     execution: usize,
-    /// The task that made the last step, and how often the scheduler had been asked then.
+    /// The task that took the last step, and the number of scheduling decisions at that time.
     last_step: Cell<Mark>,
     pub(crate) config: RefCell<Config>,
     pub(crate) clock: RefCell<Clock>,
 }
 
-/// A name of ours in the storage that shuttle keeps for an execution.
+/// The key of the [`World`] in shuttle's per-execution storage.
 const WORLD: StorageKey = StorageKey(0x1417_e410, 0x10c0);
 
-/// Of no execution.
+/// A process-wide counter that gives each execution a unique id.
 static N_EXECUTIONS: AtomicUsize = AtomicUsize::new(0);
 
-/// The execution's world, unless there is no execution, or one that is being torn down.
+/// Returns the state of the current execution, or `None` if there is no execution or it is being
+/// torn down.
 pub(crate) fn world() -> Option<Rc<World>> {
     let find = |state: &mut ExecutionState| {
         state.try_current().filter(|_| !state.in_cleanup())?;
@@ -51,7 +53,8 @@ pub(crate) fn world() -> Option<Rc<World>> {
     ExecutionState::try_with(find).ok().flatten()
 }
 
-/// The task that runs, for the recorder. Nothing while a panic unwinds: what is dropped then explains nothing.
+/// Returns the id of the current task for the recorder. Returns `None` while a panic unwinds,
+/// because drops during unwinding do not help to explain the failure.
 pub(crate) fn recorded_task() -> Option<u64> {
     if std::thread::panicking() {
         return None;
@@ -63,10 +66,10 @@ pub(crate) fn recorded_task() -> Option<u64> {
     ExecutionState::try_with(running).ok().flatten()
 }
 
-/// A moment of an execution: the task that runs, and how often the scheduler was asked.
+/// A position in an execution: the current task, and the number of scheduling decisions so far.
 pub(crate) type Mark = (usize, usize);
 
-/// This moment.
+/// Returns the current position in the execution.
 pub(crate) fn mark() -> Mark {
     if world().is_some() {
         now()
@@ -82,7 +85,7 @@ fn now() -> Mark {
     )
 }
 
-/// Before an operation that others can see.
+/// The scheduling point before an operation that other tasks can observe.
 #[derive(Default)]
 pub(crate) struct Gate;
 
@@ -91,13 +94,13 @@ impl Gate {
         Self
     }
 
-    /// Of a primitive that has a [`Monitor`].
+    /// Creates the gate of a primitive that has a [`Monitor`].
     pub(crate) fn of_monitor() -> Self {
         Self
     }
 
-    /// Lets the scheduler choose who goes on. Where the task has done nothing since it was chosen last, there is nothing
-    /// to choose again.
+    /// Lets the scheduler choose the next task. Skipped if the current task has done nothing since
+    /// it was last scheduled.
     pub(crate) fn step(&self) {
         if std::thread::panicking() {
             return;
@@ -114,20 +117,21 @@ impl Gate {
     }
 }
 
-/// A task has ended. The scheduler chooses then anyway.
+/// Does nothing: shuttle already makes a scheduling decision when a task finishes.
 pub(crate) fn ends(_gate: &Gate) {}
 
-/// Something has changed for others without a step before it: the next operation of this task is a step again.
+/// Notes a change that other tasks can observe and that had no step before it, so that this task's
+/// next operation is a step again.
 pub(crate) fn note() {
     if let Some(world) = world() {
         world.last_step.set(now());
     }
 }
 
-/// State that blocks who cannot go on by it.
+/// Shared state that blocks a task until a condition on the state holds.
 pub(crate) struct Monitor<S>(Mutex<Watched<S>>);
 
-/// What a task waits to be true of the state.
+/// The condition on the state that a blocked task waits for.
 type Ready<S> = Box<dyn Fn(&S) -> bool + Send>;
 
 struct Watched<S> {
@@ -143,7 +147,8 @@ impl<S> Monitor<S> {
         }))
     }
 
-    /// Blocks until the state is ready for it, then enters. Says so before it blocks.
+    /// Blocks until `ready` holds for the state, then runs `enter` on it. Calls `says` once before
+    /// blocking.
     pub(crate) fn enter<R>(
         &self,
         ready: impl Fn(&S) -> bool + Copy + Send + 'static,
@@ -168,7 +173,7 @@ impl<S> Monitor<S> {
         }
     }
 
-    /// Changes the state, and unblocks who can go on by it.
+    /// Changes the state and unblocks the tasks whose condition now holds.
     pub(crate) fn change(&self, change: impl FnOnce(&mut S)) {
         let mut watched = self.0.lock();
         let Watched { state, waiting } = &mut *watched;
@@ -197,11 +202,11 @@ fn unblock(task: TaskId) {
             task.unblock();
         }
     };
-    // Outside an execution nobody is blocked.
+    // The error is ignored: outside an execution, no task is blocked.
     ExecutionState::try_with(unblock).ok();
 }
 
-/// Whether anyone but these two could go on.
+/// Returns `true` if any task other than the two given ones is runnable.
 pub(crate) fn is_anyone_runnable(but: TaskId, and: Option<TaskId>) -> bool {
     ExecutionState::with(|state| {
         let all = (0..).map_while(|id| state.try_get(TaskId::from(id)));
@@ -210,7 +215,8 @@ pub(crate) fn is_anyone_runnable(but: TaskId, and: Option<TaskId>) -> bool {
     })
 }
 
-/// A choice of the scheduler: a number of `0..n`. Schedulers that search may ask [`super::n_choices`] how many there are.
+/// Returns a number in `0..n`, chosen by the scheduler. A searching scheduler can get `n` from
+/// [`super::n_choices`].
 pub(crate) fn choose(n: usize) -> usize {
     if n < 2 || world().is_none() {
         return 0;
@@ -221,19 +227,20 @@ pub(crate) fn choose(n: usize) -> usize {
     usize::try_from(drawn % n as u64).unwrap_or(0)
 }
 
-/// Says what this execution is like.
+/// Sets the configuration of this execution.
 pub(crate) fn configure(config: Config) {
     if let Some(world) = world() {
         *world.config.borrow_mut() = config;
     }
 }
 
-/// How the keys of maps fall into shards.
+/// Returns the assignment of map keys to shards.
 pub(crate) fn shards() -> Shards {
     world().map_or(Shards::Drawn, |world| world.config.borrow().shards)
 }
 
-/// Wakes a task that sleeps. Shuttle's own waker makes a task that slept run twice.
+/// A waker for a sleeping task. Shuttle's own waker is not used, because it makes such a task run
+/// twice.
 struct TaskWaker {
     task: usize,
     execution: usize,
@@ -249,7 +256,8 @@ impl Wake for TaskWaker {
         if world().is_none_or(|world| world.execution != self.execution) {
             return;
         }
-        // Kept also where the task sleeps: it may sleep within a poll of what this wakes.
+        // Set the flag even if the task is asleep: it may be sleeping inside a poll of the woken
+        // future.
         self.is_woken.store(true, Ordering::Relaxed);
         let unblock = |state: &mut ExecutionState| {
             let task = state.try_get_mut(TaskId::from(self.task));
@@ -261,7 +269,7 @@ impl Wake for TaskWaker {
     }
 }
 
-/// A future as shuttle polls it.
+/// A future that shuttle polls, wrapped so that it uses a [`TaskWaker`].
 struct Polled<F> {
     future: Pin<Box<F>>,
     waker: Option<Arc<TaskWaker>>,
@@ -283,6 +291,7 @@ impl<F: Future> Future for Polled<F> {
         let Some(world) = world() else {
             return self.future.as_mut().poll(context);
         };
+
         let waker = self.waker.get_or_insert_with(|| {
             let task = usize::from(shuttle_engine::current::me());
             Arc::new(TaskWaker {
@@ -294,6 +303,7 @@ impl<F: Future> Future for Polled<F> {
         let waker = waker.clone();
         waker.is_woken.store(false, Ordering::Relaxed);
         drop(world);
+
         let polled = self
             .future
             .as_mut()
@@ -307,7 +317,7 @@ impl<F: Future> Future for Polled<F> {
     }
 }
 
-/// Leaves the task running when it is dropped.
+/// A task handle that detaches the task on drop, leaving it running.
 pub(crate) struct Detach(TaskId);
 
 impl Drop for Detach {
@@ -321,10 +331,10 @@ impl Drop for Detach {
     }
 }
 
-/// Starts a task. That is a step.
+/// Spawns a task. This is a scheduling step.
 pub(crate) fn spawn(future: impl Future<Output = ()> + Send + 'static, place: Place) -> Detach {
     let stack_size = ExecutionState::with(|state| state.config.stack_size);
-    // Without a name of its own it would go by its parent's.
+    // Without its own name, the task would inherit its parent's.
     let name = recorder::short(place);
     let task = ExecutionState::spawn_future(Polled::new(future), stack_size, Some(name), place);
     recorder::name(usize::from(task) as u64, || recorder::short(place));
@@ -332,7 +342,7 @@ pub(crate) fn spawn(future: impl Future<Output = ()> + Send + 'static, place: Pl
     Detach(task)
 }
 
-/// Starts a task that the end of the execution does not wait for.
+/// Spawns the clock task, detached so that the execution can end without waiting for it.
 pub(crate) fn spawn_clock(future: impl Future<Output = ()> + 'static) -> TaskId {
     let stack_size = ExecutionState::with(|state| state.config.stack_size);
     let place = std::panic::Location::caller();
@@ -343,12 +353,12 @@ pub(crate) fn spawn_clock(future: impl Future<Output = ()> + 'static) -> TaskId 
     task
 }
 
-/// Runs a future on the task that calls.
+/// Runs a future to completion on the calling task.
 pub(crate) fn block_on<F: Future>(future: F) -> F::Output {
     shuttle_engine::future::block_on(Polled::new(future))
 }
 
-/// Names the task that runs.
+/// Sets the name of the current task.
 pub(crate) fn name_task(name: &str) {
     if recorder::is_on()
         && let Some(task) = recorded_task()
@@ -358,7 +368,7 @@ pub(crate) fn name_task(name: &str) {
     }
 }
 
-/// Hands over to whoever else can go on.
+/// Yields to the other runnable tasks.
 pub(crate) async fn yield_now() {
     shuttle_engine::future::yield_now().await;
 }

@@ -1,9 +1,11 @@
-//! Places as readers are told of them: in the code that is modelled, not in what it goes through.
+//! Source locations for reports. They point into the modelled code, not into the libraries that it
+//! calls through.
 //!
-//! `#[track_caller]` names who calls. Where generic code of `std` is between (`Arc::<Mutex<T>>::default()`,
-//! `entry(..).or_default()`, `map(Mutex::new)`), that is a line of `std`, the same for every lock that is made so. The
-//! nearest frame of the stack that is in none of the libraries is named then. This is looked for while an execution is
-//! recorded, never in a search.
+//! `#[track_caller]` gives the direct caller. If that is generic code of `std`
+//! (`Arc::<Mutex<T>>::default()`, `entry(..).or_default()`, `map(Mutex::new)`), the location is a
+//! line of `std`, identical for every lock created that way. The nearest stack frame outside the
+//! libraries is then used instead. The stack is only inspected while an execution is recorded,
+//! never during a search.
 
 use std::backtrace::Backtrace;
 use std::cell::{Cell, RefCell};
@@ -11,7 +13,7 @@ use std::collections::BTreeSet;
 
 use super::recorder::Place;
 
-/// A place in the source.
+/// A file and a line in the source code.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Spot {
     file: &'static str,
@@ -19,7 +21,7 @@ pub struct Spot {
 }
 
 impl Spot {
-    /// As the compiler was told it.
+    /// Converts the location that the compiler reported, unchanged.
     pub(crate) fn of(place: Place) -> Spot {
         Spot {
             file: place.file(),
@@ -27,34 +29,38 @@ impl Spot {
         }
     }
 
-    /// The file, as the compiler was given it; absolute where it was found on the stack.
+    /// Returns the file path as it was passed to the compiler, or an absolute path if it came from
+    /// a backtrace.
     #[must_use]
     pub fn file(self) -> &'static str {
         self.file
     }
 
-    /// The line, counted from 1.
+    /// Returns the line number, starting at 1.
     #[must_use]
     pub fn line(self) -> u32 {
         self.line
     }
 }
 
-/// How many stacks are looked at in one recording: each takes about a millisecond. Places of `std` remain after that.
+/// The maximum number of backtraces per recording; each takes about a millisecond. Beyond this
+/// limit, locations inside `std` are reported unchanged.
 const STACKS_MAX: u32 = 2_000;
 
 thread_local! {
     static N_STACKS: Cell<u32> = const { Cell::new(0) };
-    /// Names of files that were found on stacks; they are few, and live as long as the process.
+    /// Interned file names from backtraces. There are few of them, and they are leaked for the life
+    /// of the process.
     static FILES: RefCell<BTreeSet<&'static str>> = const { RefCell::new(BTreeSet::new()) };
 }
 
-/// A recording begins.
+/// Resets the backtrace count for a new recording.
 pub(crate) fn restart() {
     N_STACKS.set(0);
 }
 
-/// The place, or the nearest one of the modelled code where this one is in a library.
+/// Returns `place`, or the nearest calling location in the modelled code if `place` is in a
+/// library.
 pub(crate) fn spot(place: Place) -> Spot {
     let told = Spot::of(place);
     if !is_foreign(told.file) {
@@ -64,9 +70,11 @@ pub(crate) fn spot(place: Place) -> Spot {
     }
 }
 
-/// Whether a file belongs to the compiler's libraries, to a dependency that was downloaded, or to this facade.
+/// Returns `true` if the file belongs to the standard library, a downloaded dependency or this
+/// facade.
 fn is_foreign(file: &str) -> bool {
-    // The form of this file's name is that of all places of this crate: relative in its own workspace, else absolute.
+    // All paths of this crate have the same form as this file's: relative in its own workspace,
+    // absolute otherwise.
     let own = file!().strip_suffix("model/spot.rs").unwrap_or(file!());
     let of_libraries = [
         "/rustc/",
@@ -81,7 +89,8 @@ fn is_foreign(file: &str) -> bool {
             .any(|part| file.replace('\\', "/").contains(part))
 }
 
-/// The innermost frame of this stack in the modelled code, as far as there are line tables.
+/// Returns the innermost frame of the current stack that is in the modelled code. Requires line
+/// tables.
 fn nearest() -> Option<Spot> {
     let n_stacks = N_STACKS.get();
     if n_stacks == STACKS_MAX {
@@ -89,7 +98,7 @@ fn nearest() -> Option<Spot> {
     }
     N_STACKS.set(n_stacks + 1);
     let stack = Backtrace::force_capture();
-    // The stacks of a checker's tasks are small, and names are looked up with large ones.
+    // Symbolise on a new thread: it needs a large stack, and the checker's tasks have small ones.
     let text = std::thread::spawn(move || stack.to_string()).join().ok()?;
     let (file, line) = text
         .lines()
@@ -101,12 +110,12 @@ fn nearest() -> Option<Spot> {
     })
 }
 
-/// The place of a line `at FILE:LINE:COLUMN` of a printed stack.
+/// Parses the file and line from a backtrace line of the form `at FILE:LINE:COLUMN`.
 fn frame(line: &str) -> Option<(String, u32)> {
     let place = line.trim_start().strip_prefix("at ")?;
     let mut parts = place.rsplitn(3, ':');
     let (_column, line, file) = (parts.next()?, parts.next()?.parse().ok()?, parts.next()?);
-    // What lies below the current directory is printed relative to it.
+    // Paths below the current directory are printed relative to it.
     let file = match file.strip_prefix("./") {
         Some(below) => std::env::current_dir()
             .ok()?

@@ -1,4 +1,4 @@
-//! Tasks of an execution. One that panics ends the execution: a model that fails in any task has failed.
+//! Tasks under a model checker. A panic in any task ends the execution and fails the model.
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -14,17 +14,17 @@ use super::object::Object;
 use super::platform::{self, Detach};
 use super::recorder::{Kind, Place};
 
-/// A task was aborted before it ended.
+/// The error for a task that was aborted before it finished.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct JoinError;
 
 impl JoinError {
-    /// Whether it was aborted: always.
+    /// Always returns `true`: aborting is the only cause of this error.
     pub fn is_cancelled(&self) -> bool {
         true
     }
 
-    /// Whether it panicked: never, that ends the execution.
+    /// Always returns `false`: a panic ends the whole execution instead.
     pub fn is_panic(&self) -> bool {
         false
     }
@@ -38,7 +38,7 @@ impl fmt::Display for JoinError {
 
 impl std::error::Error for JoinError {}
 
-/// What a task and its handle share.
+/// The state shared by a task and its handle.
 struct Shared<T> {
     output: Option<Result<T, JoinError>>,
     joiner: Option<Waker>,
@@ -47,7 +47,7 @@ struct Shared<T> {
     is_finished: bool,
 }
 
-/// Waits for a task. Whoever drops it leaves the task running.
+/// A future of a task's output. Dropping the handle leaves the task running.
 pub struct JoinHandle<T> {
     object: Arc<Object>,
     shared: Arc<Mutex<Shared<T>>>,
@@ -56,7 +56,7 @@ pub struct JoinHandle<T> {
     _detach: Detach,
 }
 
-/// The future of a task that can be aborted.
+/// The future of a spawned task, wrapped so that it can be aborted.
 struct Spawned<F: Future> {
     object: Arc<Object>,
     future: Option<Pin<Box<F>>>,
@@ -65,7 +65,7 @@ struct Spawned<F: Future> {
 
 impl<F: Future> Spawned<F> {
     fn finish(&mut self, output: Result<F::Output, JoinError>) {
-        // What the future owns goes before anyone hears that the task has ended.
+        // Drop the future and everything it owns before the task's end becomes observable.
         self.future = None;
         self.object.has_ended();
         let joiner = {
@@ -103,7 +103,7 @@ impl<F: Future> Future for Spawned<F> {
     }
 }
 
-/// Starts a task. Whoever drops the handle leaves it running.
+/// Spawns a task. Dropping the handle leaves the task running.
 #[track_caller]
 pub fn spawn<F>(future: F) -> JoinHandle<F::Output>
 where
@@ -113,7 +113,7 @@ where
     spawn_at(Location::caller(), future)
 }
 
-/// Starts a task for code at that place.
+/// Spawns a task and records `spawned` as its spawn location.
 fn spawn_at<F>(spawned: Place, future: F) -> JoinHandle<F::Output>
 where
     F: Future + Send + 'static,
@@ -127,6 +127,7 @@ where
         is_finished: false,
     };
     let shared = Arc::new(Mutex::new(shared));
+
     let object = Object::made("task", spawned);
     let task = Spawned {
         object: object.clone(),
@@ -134,6 +135,7 @@ where
         shared: shared.clone(),
     };
     let detach = platform::spawn(task, spawned);
+
     JoinHandle {
         object,
         shared,
@@ -144,7 +146,7 @@ where
 }
 
 impl<T> JoinHandle<T> {
-    /// Ends the task where it waits next. A step.
+    /// Aborts the task at its next await point. This is a scheduling step.
     #[track_caller]
     pub fn abort(&self) {
         self.object.does("abort");
@@ -162,7 +164,7 @@ impl<T> JoinHandle<T> {
         }
     }
 
-    /// Whether the task has ended.
+    /// Returns `true` if the task has finished.
     pub fn is_finished(&self) -> bool {
         self.object.step();
         self.shared.lock().is_finished
@@ -200,7 +202,7 @@ impl<T> Drop for JoinHandle<T> {
     }
 }
 
-/// Runs a closure on a task of its own, and waits for it.
+/// Runs a closure on a new task and waits for its result.
 #[track_caller]
 pub fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
@@ -214,12 +216,12 @@ pub fn blocking<T: Send + 'static>(
     }
 }
 
-/// Lets others go on.
+/// Yields to the other tasks.
 pub async fn yield_now() {
     platform::yield_now().await;
 }
 
-/// Tasks that are waited for together, and aborted where that is dropped.
+/// A set of tasks that are awaited together. Dropping the set aborts them.
 pub struct JoinSet<T> {
     running: VecDeque<JoinHandle<T>>,
 }
@@ -233,28 +235,28 @@ impl<T> Default for JoinSet<T> {
 }
 
 impl<T: Send + 'static> JoinSet<T> {
-    /// Without tasks.
+    /// Creates an empty set.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Starts a task.
+    /// Spawns a task into the set.
     #[track_caller]
     pub fn spawn(&mut self, future: impl Future<Output = T> + Send + 'static) {
         self.running.push_back(spawn(future));
     }
 
-    /// Tasks whose end was not seen.
+    /// Returns the number of tasks that have not been joined yet.
     pub fn len(&self) -> usize {
         self.running.len()
     }
 
-    /// Whether there are no such tasks.
+    /// Returns `true` if all tasks have been joined.
     pub fn is_empty(&self) -> bool {
         self.running.is_empty()
     }
 
-    /// Waits for the end of any task; `None` where there is none.
+    /// Waits for any task to finish. Returns `None` if the set is empty.
     pub async fn join_next(&mut self) -> Option<Result<T, JoinError>> {
         poll_fn(|context| {
             for at in 0..self.running.len() {
@@ -272,10 +274,10 @@ impl<T: Send + 'static> JoinSet<T> {
         .await
     }
 
-    /// Waits for all tasks: their outputs, in the order of their ends.
+    /// Waits for all tasks and returns their outputs in completion order.
     ///
     /// # Panics
-    /// One was aborted.
+    /// A task was aborted.
     pub async fn join_all(mut self) -> Vec<T> {
         let mut outputs = Vec::new();
         while let Some(ended) = self.join_next().await {
@@ -286,7 +288,7 @@ impl<T: Send + 'static> JoinSet<T> {
 }
 
 impl<T> JoinSet<T> {
-    /// Ends all tasks where they wait next.
+    /// Aborts every task at its next await point.
     #[track_caller]
     pub fn abort_all(&mut self) {
         for task in &self.running {

@@ -13,45 +13,46 @@ use super::clock::Clock;
 use super::object::Object;
 use super::recorder::{Kind, Place};
 
-/// So much has passed before the execution begins: code may look back from its first moment.
+/// The clock's value at the start of an execution. It is large so that code can subtract from its
+/// first `Instant`.
 const BEFORE: Duration = Duration::from_secs(1 << 32);
 
-/// A moment of the execution's clock.
+/// An instant on the execution's virtual clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Instant(Duration);
 
 impl Instant {
-    /// What the clock shows.
+    /// Returns the current virtual time.
     pub fn now() -> Self {
         Self(BEFORE + Clock::now())
     }
 
-    /// Since an earlier moment; nothing since a later one.
+    /// Returns the time since `earlier`, or zero if `earlier` is later than `self`.
     pub fn duration_since(&self, earlier: Self) -> Duration {
         self.0.saturating_sub(earlier.0)
     }
 
-    /// Since an earlier moment; nothing since a later one.
+    /// Returns the time since `earlier`, or zero if `earlier` is later than `self`.
     pub fn saturating_duration_since(&self, earlier: Self) -> Duration {
         self.duration_since(earlier)
     }
 
-    /// Since an earlier moment; `None` since a later one.
+    /// Returns the time since `earlier`, or `None` if `earlier` is later than `self`.
     pub fn checked_duration_since(&self, earlier: Self) -> Option<Duration> {
         self.0.checked_sub(earlier.0)
     }
 
-    /// What has passed since.
+    /// Returns the time elapsed since this instant.
     pub fn elapsed(&self) -> Duration {
         Self::now().duration_since(*self)
     }
 
-    /// Later by so much, where there is such a moment.
+    /// Adds `duration`, returning `None` on overflow.
     pub fn checked_add(&self, duration: Duration) -> Option<Self> {
         self.0.checked_add(duration).map(Self)
     }
 
-    /// Earlier by so much, where there is such a moment.
+    /// Subtracts `duration`, returning `None` on underflow.
     pub fn checked_sub(&self, duration: Duration) -> Option<Self> {
         self.0.checked_sub(duration).map(Self)
     }
@@ -93,16 +94,16 @@ impl Sub for Instant {
     }
 }
 
-/// Waits for a moment.
+/// A future that completes at a deadline.
 pub struct Sleep {
     deadline: Instant,
     object: Arc<Object>,
     place: Place,
-    /// The timer that it waits for.
+    /// The id of the timer registered with the clock, if any.
     timer: Option<u64>,
 }
 
-/// Waits so long.
+/// Waits until `duration` has elapsed.
 #[track_caller]
 pub fn sleep(duration: Duration) -> Sleep {
     let deadline = Instant::now()
@@ -111,7 +112,7 @@ pub fn sleep(duration: Duration) -> Sleep {
     sleep_until(deadline)
 }
 
-/// Waits for a moment.
+/// Waits until `deadline`.
 #[track_caller]
 pub fn sleep_until(deadline: Instant) -> Sleep {
     Sleep {
@@ -123,17 +124,17 @@ pub fn sleep_until(deadline: Instant) -> Sleep {
 }
 
 impl Sleep {
-    /// The moment.
+    /// Returns the deadline.
     pub fn deadline(&self) -> Instant {
         self.deadline
     }
 
-    /// Whether the moment has come.
+    /// Returns `true` if the deadline has been reached.
     pub fn is_elapsed(&self) -> bool {
         Instant::now() >= self.deadline
     }
 
-    /// Waits for another moment.
+    /// Sets a new deadline.
     pub fn reset(mut self: Pin<&mut Self>, deadline: Instant) {
         self.forget();
         self.deadline = deadline;
@@ -150,7 +151,7 @@ impl Future for Sleep {
     type Output = ();
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<()> {
-        // Looking at the clock is the step.
+        // Reading the clock is the scheduling step of this poll.
         if self.is_elapsed() {
             let kind = if self.timer.is_some() {
                 Kind::GoesOn
@@ -161,6 +162,7 @@ impl Future for Sleep {
             self.forget();
             return Poll::Ready(());
         }
+
         if !self
             .timer
             .is_some_and(|timer| Clock::renew(timer, context.waker()))
@@ -187,7 +189,7 @@ impl Drop for Sleep {
     }
 }
 
-/// It did not end in time.
+/// The error for a future that did not complete before its timeout.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Elapsed;
 
@@ -199,10 +201,10 @@ impl fmt::Display for Elapsed {
 
 impl std::error::Error for Elapsed {}
 
-/// Waits for a future so long, and drops it then.
+/// Awaits a future for at most `duration`, and drops it on timeout.
 ///
 /// # Errors
-/// It did not end in time.
+/// The future did not complete in time.
 #[track_caller]
 pub fn timeout<F: IntoFuture>(
     duration: Duration,
@@ -220,19 +222,19 @@ pub fn timeout<F: IntoFuture>(
     }
 }
 
-/// What an interval does that was not asked for a while.
+/// The behaviour of an [`Interval`] after it has missed ticks.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum MissedTickBehavior {
-    /// The missed ticks come at once.
+    /// The missed ticks fire immediately.
     #[default]
     Burst,
-    /// The next tick comes a period after this one.
+    /// The next tick fires one period after the late one.
     Delay,
-    /// The missed ticks never come.
+    /// The missed ticks are skipped.
     Skip,
 }
 
-/// Ticks at once and then once a period.
+/// A timer that ticks immediately and then once per period.
 pub struct Interval {
     next: Instant,
     period: Duration,
@@ -240,7 +242,7 @@ pub struct Interval {
     place: Place,
 }
 
-/// Ticks at once and then once a period.
+/// Creates an interval that ticks immediately and then once per period.
 ///
 /// # Panics
 /// The period is zero.
@@ -255,7 +257,7 @@ pub fn interval(period: Duration) -> Interval {
     }
 }
 
-/// Ticks at a moment and then once a period.
+/// Creates an interval that ticks at `start` and then once per period.
 ///
 /// # Panics
 /// The period is zero.
@@ -268,7 +270,7 @@ pub fn interval_at(start: Instant, period: Duration) -> Interval {
 }
 
 impl Interval {
-    /// Waits for the next tick, and gives the moment that it was meant for.
+    /// Waits for the next tick and returns the instant at which it was due.
     pub fn tick(&mut self) -> impl Future<Output = Instant> + '_ {
         let object = Object::made("timer", self.place);
         let mut sleep = Sleep {
@@ -292,17 +294,17 @@ impl Interval {
         }
     }
 
-    /// Says what happens to missed ticks.
+    /// Sets the behaviour for missed ticks.
     pub fn set_missed_tick_behavior(&mut self, behavior: MissedTickBehavior) {
         self.behavior = behavior;
     }
 
-    /// The next tick comes a period from here on.
+    /// Schedules the next tick one period from now.
     pub fn reset(&mut self) {
         self.next = Instant::now() + self.period;
     }
 
-    /// The period.
+    /// Returns the period.
     pub fn period(&self) -> Duration {
         self.period
     }

@@ -1,4 +1,5 @@
-//! Cancellation tokens: tokio's own, in steps.
+//! Cancellation tokens under a model checker: tokio's own, with a scheduling step before each
+//! operation.
 
 use std::panic::Location;
 use std::sync::Arc;
@@ -8,7 +9,7 @@ use tokio_util::sync::CancellationToken;
 use super::object::Object;
 use super::operation::{Done, Operation};
 
-/// `tokio_util::sync::CancellationToken`.
+/// A modelled `tokio_util::sync::CancellationToken`.
 #[derive(Clone)]
 pub struct Token {
     object: Arc<Object>,
@@ -26,13 +27,14 @@ impl Default for Token {
 }
 
 impl Token {
-    /// Not cancelled.
+    /// Creates a cancellation token that is not cancelled.
     #[track_caller]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// A token that is cancelled with this one, and alone.
+    /// Creates a child that is cancelled along with `self`. Cancelling the child does not affect
+    /// `self`.
     #[track_caller]
     pub fn child_token(&self) -> Self {
         self.object.step();
@@ -42,20 +44,20 @@ impl Token {
         }
     }
 
-    /// Gives the signal.
+    /// Signals cancellation.
     #[track_caller]
     pub fn cancel(&self) {
         self.object.does("cancel");
         self.inner.cancel();
     }
 
-    /// Whether the signal was given.
+    /// Returns `true` if cancellation has been signalled.
     pub fn is_cancelled(&self) -> bool {
         self.object.step();
         self.inner.is_cancelled()
     }
 
-    /// Waits for the signal.
+    /// Waits for cancellation.
     #[track_caller]
     pub fn cancelled(&self) -> impl Future<Output = ()> {
         Operation::new(
@@ -67,7 +69,7 @@ impl Token {
         )
     }
 
-    /// Waits for the signal, and keeps the token.
+    /// Waits for cancellation. The returned future owns the cancellation token.
     #[track_caller]
     pub fn cancelled_owned(self) -> impl Future<Output = ()> {
         Operation::new(
@@ -79,20 +81,20 @@ impl Token {
         )
     }
 
-    /// Cancels when it is dropped.
+    /// Returns a guard that signals cancellation when it is dropped.
     pub fn drop_guard(self) -> DropGuard {
         DropGuard(Some(self))
     }
 }
 
-/// Cancels its token when it is dropped.
+/// A guard that cancels its cancellation token on drop.
 pub struct DropGuard(Option<Token>);
 
 impl DropGuard {
-    /// The token, which is not cancelled by this.
+    /// Returns the cancellation token without cancelling it.
     ///
     /// # Panics
-    /// Never: the token is there until this or the drop.
+    /// Never panics: the guard owns the cancellation token until it is disarmed or dropped.
     pub fn disarm(mut self) -> Token {
         self.0.take().expect("taken once")
     }

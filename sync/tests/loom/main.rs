@@ -1,4 +1,4 @@
-//! The facade under loom: the rules of the locks, and what waits for a signal.
+//! Tests of the facade under loom: the lock policies, and the primitives that wait for a signal.
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -19,7 +19,8 @@ use interlock_sync::token::Token;
 
 use programs::{MapOfTwo, Stage, Verdict, programs};
 
-/// Every interleaving: how many there were, or the message of the one that failed.
+/// Runs every interleaving of `body`. Returns their number, or the panic message of the one that
+/// failed.
 fn every(body: impl Fn() + Send + Sync + 'static) -> Result<usize, String> {
     let n_executions = Arc::new(AtomicUsize::new(0));
     let counted = n_executions.clone();
@@ -87,7 +88,7 @@ fn the_rules_hang_where_the_real_ones_do() {
     }
 }
 
-/// Takes two locks in two orders.
+/// Acquires two locks in opposite orders from two tasks.
 fn two_orders() {
     let locks = Arc::new((Mutex::new(()), Mutex::new(())));
     let other = spawn({
@@ -113,6 +114,7 @@ fn a_deadlock_of_two_orders_is_told() {
         two_orders();
     });
     assert!(is_deadlock(&result), "{result:?}");
+
     let record = recorder::take().expect("it was started");
     let blocked = record.blocked();
     let told = blocked.iter().map(|step| {
@@ -125,6 +127,7 @@ fn a_deadlock_of_two_orders_is_told() {
     });
     let mut told: Vec<_> = told.collect();
     told.sort_unstable();
+
     assert_eq!(told, [("first", 2, "second"), ("second", 1, "first")]);
     assert_eq!(
         record
@@ -221,10 +224,11 @@ fn a_watched_value_and_a_token_are_waited_for() {
             async move {
                 sender.send_replace(1);
                 token.cancel();
-                // Held so long: it is not the end of the sender that ends the wait.
+                // Keep the sender until here, so that the wait is not ended by the channel closing.
                 drop(sender);
             }
         });
+
         block_on(async {
             assert_eq!(
                 receiver
@@ -263,6 +267,7 @@ fn a_lock_held_over_a_full_channel_deadlocks() {
             });
         }
     };
+
     assert!(every(body(1)).is_ok());
     let stuck = every(body(3));
     assert!(is_deadlock(&stuck), "{stuck:?}");

@@ -1,35 +1,37 @@
-//! Small programs on the facade's locks and map, with what becomes of each. They run on real threads against the real
-//! libraries, and in a model against the rules that the model has for them: to the same verdicts.
+//! Small programs that use the facade's locks and map, each with its expected verdict. They run on
+//! real threads against the real libraries, and under a model checker against the modelled
+//! policies. Both must give the same verdicts.
 
 use std::sync::Arc;
 
 use interlock_sync::lock::{Mutex, RwLock};
 use interlock_sync::map::{ConcurrentMap, Entry};
 
-/// What becomes of a program.
+/// The outcome of a program.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
-    /// It ends, in every schedule.
+    /// The program finishes under every schedule.
     Ends,
-    /// There is a schedule in which it does not end: this one, where the threads are real.
+    /// The program hangs under some schedule. On real threads, the test forces that schedule.
     Hangs,
 }
 
 use Verdict::{Ends, Hangs};
 
-/// A map with two keys that share no shard, or do, in the order of an iteration over them.
+/// A map and its two keys, in iteration order. The keys may or may not share a shard.
 pub(crate) type MapOfTwo = (Arc<ConcurrentMap<u32, u32>>, [u32; 2]);
 
-/// What a program runs on.
+/// The environment that a program runs in: real threads or a model checker.
 pub(crate) trait Stage: 'static {
-    /// Starts something beside the caller and returns once it waits, or can wait no more. The answer joins it.
+    /// Starts `work` concurrently and returns once it is blocked or has finished. The returned
+    /// closure joins it.
     fn beside(work: impl FnOnce() + Send + 'static) -> Box<dyn FnOnce()>;
 
-    /// A map of two keys.
+    /// Creates a map with two keys, in one shard or in different shards.
     fn map_of_two(share_a_shard: bool) -> MapOfTwo;
 }
 
-/// All programs, by name.
+/// Returns all programs, each with its name and expected verdict.
 pub(crate) fn programs<S: Stage>() -> [(&'static str, Verdict, fn()); 22] {
     [
         ("a mutex is locked twice", Hangs, lock_twice),
@@ -230,7 +232,8 @@ fn get_while_removing(map: &ConcurrentMap<u32, u32>, [a, _]: [u32; 2]) {
     map.remove_if(&a, |key, _| map.get(key).is_some());
 }
 
-/// One of the keys is in the shard that the iterator was in last.
+/// Inserts both keys while an exhausted iterator is alive. One of them is in the shard that the
+/// iterator visited last.
 fn insert_beside_an_iterator(map: &ConcurrentMap<u32, u32>, keys: [u32; 2]) {
     let mut entries = map.iter();
     while entries.next().is_some() {}

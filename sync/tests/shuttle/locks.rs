@@ -1,4 +1,4 @@
-//! Who is let in by which lock.
+//! Tests of which tasks each lock admits.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! The facade under shuttle: what is a step, who is let in, when timers fire, and what is recorded.
+//! Tests of the facade under shuttle: scheduling steps, lock policies, timers and the recorder.
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -19,7 +19,8 @@ use std::sync::{Arc, Mutex};
 use shuttle::scheduler::{DfsScheduler, RandomScheduler, Scheduler};
 use shuttle::{Config, FailurePersistence, Runner};
 
-/// Runs a body under a scheduler: how many executions there were, or the message of the one that failed.
+/// Runs `body` under a scheduler. Returns the number of executions, or the panic message of the one
+/// that failed.
 fn run(
     scheduler: impl Scheduler + 'static,
     body: impl Fn() + Send + Sync + 'static,
@@ -36,7 +37,7 @@ fn run(
     })
 }
 
-/// Every schedule of a body that draws nothing.
+/// Runs every schedule of a body that makes no random choices.
 fn every(body: impl Fn() + Send + Sync + 'static) -> Result<usize, String> {
     let executions = run(DfsScheduler::new(Some(200_000), false), body);
     assert_ne!(
@@ -47,17 +48,17 @@ fn every(body: impl Fn() + Send + Sync + 'static) -> Result<usize, String> {
     executions
 }
 
-/// Many schedules of a body that draws, from one seed.
+/// Runs many random schedules, from a fixed seed, of a body that makes random choices.
 fn many(body: impl Fn() + Send + Sync + 'static) -> Result<usize, String> {
     run(RandomScheduler::new_from_seed(7, 2000), body)
 }
 
-/// The outcomes of a body over every schedule.
+/// Returns the distinct results of `body` over every schedule.
 fn outcomes<T: Ord + Send + 'static>(body: impl Fn() -> T + Send + Sync + 'static) -> Vec<T> {
     collected(every, body)
 }
 
-/// The outcomes of a body over many schedules.
+/// Returns the distinct results of `body` over many random schedules.
 fn drawn_outcomes<T: Ord + Send + 'static>(body: impl Fn() -> T + Send + Sync + 'static) -> Vec<T> {
     collected(many, body)
 }

@@ -1,4 +1,4 @@
-//! The map: which keys are in one shard, and what a reference into it keeps others from.
+//! Tests of the map: which keys share a shard, and which operations a live reference blocks.
 
 use std::sync::Arc;
 
@@ -19,7 +19,7 @@ fn with(shards: Shards) -> ConcurrentMap<u32, u32> {
     map
 }
 
-/// A reference to one key is held while another key is inserted.
+/// Holds a reference to one key while inserting another.
 fn get_then_insert(shards: Shards) {
     let map = with(shards);
     let held = map.get(&1);
@@ -45,7 +45,7 @@ fn the_scheduler_chooses_the_shards_of_keys() {
         }
         map.iter().map(|entry| *entry.key()).collect::<Vec<_>>()
     });
-    // The first key is in the first shard; each of the others in either.
+    // The first key is in the first shard; each other key may be in either.
     assert_eq!(shared, [vec![1, 2, 3], vec![1, 3, 2]]);
 }
 

@@ -1,4 +1,5 @@
-//! Records name places of the modelled code, also where code of std or of the facade makes and takes what is recorded.
+//! Tests that recorded locations point into the modelled code, even if `std` or the facade creates
+//! or acquires the object.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
@@ -20,7 +21,8 @@ fn recorded(body: impl Fn() + Send + Sync + 'static) -> Record {
     recorder::take().expect("it was started")
 }
 
-/// The lines that the objects were made in, counted from the first one; every one has to be of this file.
+/// Checks the kind and creation line of each object, with lines relative to the first. All objects
+/// must be created in this file.
 #[track_caller]
 fn check_made(record: &Record, expected: &[(&str, u32)]) {
     let first = record

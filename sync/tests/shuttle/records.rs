@@ -1,4 +1,5 @@
-//! What is recorded: who did what where, and of an execution that is stuck, who waits for what and who holds it.
+//! Tests of the recorder: each task's operations and their locations, and for a deadlock, the
+//! waiting tasks and the lock holders.
 
 use std::fmt::Write;
 use std::sync::Arc;
@@ -15,7 +16,8 @@ use interlock_sync::token::Token;
 
 use crate::{every, is_deadlock};
 
-/// The execution that fails, or the last one.
+/// Runs every schedule, and returns the result with the record of the failing execution, or else of
+/// the last one.
 fn recorded(body: impl Fn() + Send + Sync + 'static) -> (Result<usize, String>, Record) {
     let result = every(move || {
         recorder::start();
@@ -25,7 +27,7 @@ fn recorded(body: impl Fn() + Send + Sync + 'static) -> (Result<usize, String>, 
     (result, recorder::take().expect("it was started"))
 }
 
-/// Lines are counted from the first one in the record.
+/// Formats the steps, with line numbers relative to the lowest one in the record.
 fn table(record: &Record, steps: &[Step]) -> Vec<String> {
     let first_line = record
         .events
@@ -33,6 +35,7 @@ fn table(record: &Record, steps: &[Step]) -> Vec<String> {
         .map(|event| event.place.line())
         .min()
         .unwrap_or(0);
+
     let line = |step: &Step| {
         let event = step.event;
         let object = record.objects[event.object];
@@ -57,6 +60,7 @@ fn table(record: &Record, steps: &[Step]) -> Vec<String> {
         }
         text
     };
+
     steps.iter().map(line).collect()
 }
 
@@ -68,7 +72,7 @@ fn check(body: impl Fn() + Send + Sync + 'static, expected: &[&str]) {
     assert_eq!(table, expected, "\n{}", table.join("\n"));
 }
 
-/// Takes two locks in two orders.
+/// Acquires two locks in opposite orders from two tasks.
 fn two_orders() {
     let locks = Arc::new((Mutex::new(()), Mutex::new(())));
     let other = spawn({

@@ -1,4 +1,5 @@
-//! The programs of the conformance test on the rules of the model: they hang where the real libraries do.
+//! Runs the programs of the conformance test on the modelled locks. They must hang exactly when
+//! they do on the real libraries.
 
 use std::sync::Arc;
 
@@ -13,7 +14,7 @@ struct Tasks;
 
 impl Stage for Tasks {
     fn beside(work: impl FnOnce() + Send + 'static) -> Box<dyn FnOnce()> {
-        // Some schedule lets it come to its wait.
+        // No delay is needed: in some schedule, the task runs until it blocks.
         let task = spawn(async { work() });
         Box::new(|| block_on(task).unwrap())
     }

@@ -1,4 +1,5 @@
-//! How many steps an operation is: each one more multiplies what a search has to go through.
+//! Tests of the number of scheduling steps per operation. Each additional step multiplies the
+//! number of schedules to search.
 
 use std::sync::Arc;
 
@@ -11,7 +12,8 @@ use interlock_sync::token::Token;
 
 use crate::every;
 
-/// Runs the operation twice after another one, and counts the steps of the second run: all have something before them.
+/// Runs `operation` twice and checks the number of steps in the second run. The first run ensures
+/// that no step is skipped for being the task's first.
 #[track_caller]
 fn check(n_steps: usize, operation: impl AsyncFn() + Send + Sync + 'static) {
     let caller = std::panic::Location::caller();
@@ -54,7 +56,7 @@ fn a_channel_s_operation_is_one_step() {
         receiver.recv().await.unwrap();
         std::mem::forget((sender, receiver));
     });
-    // The end of the last sender and that of the receiver can be seen too.
+    // Dropping the last sender and dropping the receiver are observable, so they are steps too.
     check(2, || async { drop(mpsc::unbounded_channel::<()>()) });
     check(3, || async {
         let (sender, receiver) = oneshot::channel();
@@ -111,7 +113,8 @@ fn two_tasks_with_one_lock_have_so_many_schedules() {
         drop(lock.lock());
         block_on(other).unwrap();
     });
-    // Before the other locks, and after; and where this one is first, the other ends before the join or after.
+    // The main task locks after the other task, or before it. In the second case, the other task
+    // finishes before or after the join begins.
     assert_eq!(schedules, Ok(3));
 }
 

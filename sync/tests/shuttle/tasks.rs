@@ -1,4 +1,4 @@
-//! Tasks, their ends, and channels between them.
+//! Tests of tasks, their termination, and the channels between them.
 
 use std::future::poll_fn;
 use std::pin::Pin;
@@ -38,7 +38,7 @@ fn an_abort_drops_what_the_task_owns() {
             (ended, receiver.await.is_ok())
         })
     });
-    // It may have sent and ended before, or have sent nothing and never ended.
+    // The task either sent and finished before the abort, or sent nothing and never finished.
     assert_eq!(ends, [(Ok(1), true), (Err(true), false)]);
 }
 
@@ -97,6 +97,7 @@ fn a_flag_seen_before_the_notice_is_awaited_is_a_lost_wake_up() {
             setter.await.unwrap();
         });
     };
+
     assert!(every(move || body(true)).is_ok());
     let lost = every(move || body(false));
     assert!(is_deadlock(&lost), "{lost:?}");
@@ -161,7 +162,8 @@ fn a_select_may_see_the_second_before_the_first() {
             first
         })
     });
-    // The first is looked at, both are cancelled, and then the second is looked at.
+    // Result 2 arises if the first branch is polled, both are cancelled, and then the second branch
+    // is polled.
     assert_eq!(first, [1, 2]);
 }
 

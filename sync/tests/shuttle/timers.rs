@@ -1,4 +1,4 @@
-//! When timers fire.
+//! Tests of when timers fire.
 
 use std::sync::Arc;
 
@@ -25,7 +25,7 @@ const fn seconds(n: u64) -> Duration {
     Duration::from_secs(n)
 }
 
-/// Three sleeps, and the order of their ends.
+/// Runs three concurrent sleeps and returns the order in which they finish.
 fn order_of_three() -> Vec<u64> {
     let ended = Arc::new(Mutex::new(Vec::new()));
     block_on(async {
@@ -61,7 +61,7 @@ fn by_deadline_an_earlier_one_fires_first() {
     assert!(by_deadline.contains(&vec![1, 2, 3]), "{by_deadline:?}");
 }
 
-/// Whether work that takes no time ends before a timeout.
+/// Returns `true` if work that takes no time finishes before a timeout.
 fn work_within(limit: Duration) -> bool {
     block_on(async {
         let (sender, receiver) = oneshot::channel();
@@ -165,7 +165,7 @@ fn timers_that_are_dropped_do_not_fire() {
             });
             notify.notify_one();
             waiter.await.unwrap();
-            // Nothing is pending: this can only deadlock.
+            // No timer is pending, so this can only deadlock.
             notify.notified().await;
             notify.notified().await;
         });
@@ -218,6 +218,7 @@ fn early_firings_have_a_limit() {
             ticker.await.unwrap()
         })
     });
+
     assert_eq!(early, [0, 1]);
 }
 

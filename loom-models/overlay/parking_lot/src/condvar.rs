@@ -1,4 +1,5 @@
-//! A condition variable for the locks of `parking_lot`. Who waits first is woken first, and nobody without a reason.
+//! A condition variable for `parking_lot` locks. Waiters are woken in FIFO order, and there are no
+//! spurious wake-ups.
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -9,7 +10,7 @@ use interlock_sync::time::{Instant, sleep};
 use shuttle::thread::Thread;
 use shuttle_parking_lot_impl::MutexGuard;
 
-/// Someone who waits.
+/// A thread that waits on a [`Condvar`].
 #[derive(Debug)]
 struct Waiter {
     thread: Thread,
@@ -24,29 +25,30 @@ impl Waiter {
     }
 }
 
-/// Those who wait. The lock is real and never held over a switch, so nobody is ever waited for.
+/// The queue of waiters. Its lock is a real one and is never held across a context switch, so it is
+/// never contended.
 type Queue = Arc<Real<VecDeque<Arc<Waiter>>>>;
 
 /// A condition variable.
 #[derive(Debug, Default)]
 pub struct Condvar {
-    /// Made at its first use, as it may stand in a `static`.
+    /// The waiters. Initialised lazily, so that the condition variable can be a `static`.
     queue: std::sync::OnceLock<Queue>,
 }
 
-/// Whether a wait ended because its time was over.
+/// The result of a timed wait, which says whether the wait timed out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct WaitTimeoutResult(bool);
 
 impl WaitTimeoutResult {
-    /// Whether it did.
+    /// Returns `true` if the wait timed out.
     pub fn timed_out(&self) -> bool {
         self.0
     }
 }
 
 impl Condvar {
-    /// One that nobody waits for.
+    /// Creates a condition variable with no waiters.
     pub const fn new() -> Self {
         Self {
             queue: std::sync::OnceLock::new(),
@@ -57,7 +59,7 @@ impl Condvar {
         self.queue.get_or_init(Queue::default)
     }
 
-    /// Waits until it is notified.
+    /// Waits for a notification.
     pub fn wait<T: ?Sized>(&self, guard: &mut MutexGuard<'_, T>) {
         let waiter = self.join();
         sleep_unlocked(&waiter, guard);
@@ -74,7 +76,7 @@ impl Condvar {
         }
     }
 
-    /// Waits until it is notified or the time is over.
+    /// Waits for a notification, for at most `duration`.
     pub fn wait_for<T: ?Sized>(
         &self,
         guard: &mut MutexGuard<'_, T>,
@@ -97,7 +99,7 @@ impl Condvar {
         WaitTimeoutResult(waiter.is_late.load(Ordering::SeqCst))
     }
 
-    /// Waits until it is notified or the moment has come.
+    /// Waits for a notification, until the deadline `moment` at the latest.
     pub fn wait_until<T: ?Sized>(
         &self,
         guard: &mut MutexGuard<'_, T>,
@@ -106,7 +108,7 @@ impl Condvar {
         self.wait_for(guard, moment.saturating_duration_since(Instant::now()))
     }
 
-    /// Waits as long as the condition holds, until the time is over.
+    /// Waits while the condition holds, for at most `duration`.
     pub fn wait_while_for<T: ?Sized>(
         &self,
         guard: &mut MutexGuard<'_, T>,
@@ -116,7 +118,7 @@ impl Condvar {
         self.wait_while_until(guard, condition, Instant::now() + duration)
     }
 
-    /// Waits as long as the condition holds, until the moment has come.
+    /// Waits while the condition holds, until the deadline `moment` at the latest.
     pub fn wait_while_until<T: ?Sized>(
         &self,
         guard: &mut MutexGuard<'_, T>,
@@ -130,7 +132,7 @@ impl Condvar {
         WaitTimeoutResult(waited.timed_out() && condition(&mut **guard))
     }
 
-    /// Wakes one that waits; whether there was one.
+    /// Wakes one waiter. Returns `true` if there was one.
     pub fn notify_one(&self) -> bool {
         shuttle::thread::yield_now();
         let first = self
@@ -141,7 +143,7 @@ impl Condvar {
         first.inspect(|waiter| waiter.wake()).is_some()
     }
 
-    /// Wakes all that wait; how many there were.
+    /// Wakes all waiters and returns their number.
     pub fn notify_all(&self) -> usize {
         shuttle::thread::yield_now();
         let all = std::mem::take(&mut *self.queue().lock().unwrap_or_else(PoisonError::into_inner));
@@ -149,7 +151,8 @@ impl Condvar {
         all.len()
     }
 
-    /// Joins those who wait, before the lock is given up: what is notified from then on is not missed.
+    /// Adds the current thread to the queue. Called before the lock is released, so that no later
+    /// notification is missed.
     fn join(&self) -> Arc<Waiter> {
         let (is_woken, is_late) = (AtomicBool::new(false), AtomicBool::new(false));
         let waiter = Arc::new(Waiter {
@@ -165,7 +168,7 @@ impl Condvar {
     }
 }
 
-/// Gives the lock up until somebody wakes this one.
+/// Releases the lock, parks until `waiter` is woken, and reacquires the lock.
 fn sleep_unlocked<T: ?Sized>(waiter: &Waiter, guard: &mut MutexGuard<'_, T>) {
     MutexGuard::unlocked(guard, || {
         while !waiter.is_woken.load(Ordering::SeqCst) {

@@ -1,4 +1,5 @@
-//! What an overlaid crate has for `parking_lot`: shuttle's, and the condition variables that this lacks.
+//! The replacement for `parking_lot` in an overlaid crate: shuttle's implementation, plus the
+//! condition variable that it lacks.
 
 mod condvar;
 

@@ -1,4 +1,4 @@
-//! A condition variable whose time-outs are on the execution's clock.
+//! A condition variable whose timeouts use the execution's virtual clock.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LockResult, OnceLock, PoisonError};
@@ -10,22 +10,23 @@ use shuttle::sync::{Condvar as Untimed, MutexGuard};
 /// A condition variable.
 #[derive(Debug, Default)]
 pub struct Condvar {
-    /// Made at its first use, as it may stand in a `static`.
+    /// Shuttle's condition variable. Initialised lazily, so that this one can be a `static`.
     untimed: OnceLock<Arc<Untimed>>,
 }
 
-/// Whether a wait ended because its time was over.
+/// The result of a timed wait, which says whether the wait timed out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct WaitTimeoutResult(bool);
 
 impl WaitTimeoutResult {
-    /// Whether it did.
+    /// Returns `true` if the wait timed out.
     pub fn timed_out(&self) -> bool {
         self.0
     }
 }
 
-/// Wakes whoever waits when the time is over; it may wake others too, as any condition variable may.
+/// A timer that wakes all waiters on timeout. The other waiters see a spurious wake-up, which any
+/// condition variable may cause.
 struct Alarm {
     task: JoinHandle<()>,
     has_rung: Arc<AtomicBool>,
@@ -37,7 +38,7 @@ impl Alarm {
         let rings = Arc::clone(&has_rung);
         let task = shuttle::future::spawn(async move {
             interlock_sync::time::sleep(duration).await;
-            // One thread runs at a time, so an order is there anyway.
+            // Only one thread runs at a time, so the memory ordering does not matter.
             rings.store(true, Ordering::SeqCst);
             wakes.notify_all();
         });
@@ -56,7 +57,7 @@ impl Drop for Alarm {
 }
 
 impl Condvar {
-    /// One that nobody waits for.
+    /// Creates a condition variable with no waiters.
     pub const fn new() -> Self {
         Self {
             untimed: OnceLock::new(),
@@ -67,7 +68,7 @@ impl Condvar {
         self.untimed.get_or_init(Arc::default)
     }
 
-    /// Waits until it is notified.
+    /// Waits for a notification.
     ///
     /// # Errors
     /// The lock is poisoned.
@@ -87,7 +88,7 @@ impl Condvar {
         self.untimed().wait_while(guard, condition)
     }
 
-    /// Waits until it is notified or the time is over.
+    /// Waits for a notification, for at most `duration`.
     ///
     /// # Errors
     /// The lock is poisoned.
@@ -101,7 +102,7 @@ impl Condvar {
         with(waited, WaitTimeoutResult(alarm.has_rung()))
     }
 
-    /// Waits as long as the condition holds, until the time is over.
+    /// Waits while the condition holds, for at most `duration`.
     ///
     /// # Errors
     /// The lock is poisoned.
@@ -124,18 +125,18 @@ impl Condvar {
         Ok((guard, WaitTimeoutResult(false)))
     }
 
-    /// Wakes one that waits.
+    /// Wakes one waiter.
     pub fn notify_one(&self) {
         self.untimed().notify_one();
     }
 
-    /// Wakes all that wait.
+    /// Wakes all waiters.
     pub fn notify_all(&self) {
         self.untimed().notify_all();
     }
 }
 
-/// The same answer with something beside the guard.
+/// Pairs the guard in a lock result with another value, whether or not the lock is poisoned.
 fn with<G, R>(result: LockResult<G>, beside: R) -> LockResult<(G, R)> {
     match result {
         Ok(guard) => Ok((guard, beside)),

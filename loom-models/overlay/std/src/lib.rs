@@ -1,9 +1,9 @@
-//! What an overlaid crate has for `std`: the standard library, with its threads, locks, channels, atomics and tests under
-//! the checker.
+//! The replacement for `std` in an overlaid crate: the standard library, with threads, locks,
+//! channels, atomics and tests run under the checker.
 //!
-//! A dependency that is called `std` takes the place of the standard one, in paths, in macros and as the prelude. What is
-//! not named here is the real one: files, sockets, clocks, and cells that are made once (`OnceLock`, `LazyLock`), whose
-//! making is one step unless it blocks.
+//! A dependency named `std` replaces the standard library in paths, in macros and as the prelude.
+//! Everything not listed here is the real thing: files, sockets, clocks, and once-initialised cells
+//! (`OnceLock`, `LazyLock`), whose initialisation is a single step unless it blocks.
 
 mod condvar;
 
@@ -24,7 +24,8 @@ pub mod sync {
     pub use crate::condvar::{Condvar, WaitTimeoutResult};
 
     pub mod atomic {
-        //! Atomics, each access a step; sequentially consistent, whatever ordering is asked for.
+        //! Atomics. Each access is a scheduling step and is sequentially consistent, regardless of
+        //! the requested ordering.
 
         pub use ::std::sync::atomic::*;
 
@@ -55,7 +56,8 @@ pub mod thread {
         scope, spawn, yield_now,
     };
 
-    /// Parks until somebody unparks this thread, or the time is over on the execution's clock.
+    /// Parks the thread until it is unparked or `duration` has elapsed on the execution's virtual
+    /// clock.
     pub fn park_timeout(duration: ::std::time::Duration) {
         let thread = current();
         let alarm = shuttle::future::spawn(async move {
@@ -66,14 +68,14 @@ pub mod thread {
         alarm.abort();
     }
 
-    /// Sleeps on the execution's clock, which goes on when nobody else can.
+    /// Sleeps on the execution's virtual clock, which advances when no task is runnable.
     pub fn sleep(duration: ::std::time::Duration) {
         interlock_sync::model::block_on(interlock_sync::time::sleep(duration));
     }
 }
 
 pub mod time {
-    //! Moments of the execution's clock. The time of day is the real one.
+    //! `Instant` on the execution's virtual clock. `SystemTime` remains real.
 
     pub use ::std::time::*;
 
@@ -81,7 +83,7 @@ pub mod time {
 }
 
 pub mod hint {
-    //! Spinning gives way.
+    //! Hints. `spin_loop` yields to other threads.
 
     pub use ::std::hint::*;
 
@@ -89,7 +91,7 @@ pub mod hint {
 }
 
 pub mod prelude {
-    //! The preludes, in which `test` is the overlay's.
+    //! The preludes, with `test` replaced by the overlay's attribute.
 
     macro_rules! prelude {
         ($($name:ident)*) => {$(
@@ -109,7 +111,7 @@ pub mod prelude {
 pub mod interlock {
     pub use interlock_models::overlaid;
 
-    /// Holds a test to what it returns.
+    /// Panics if a test's return value signals failure.
     pub fn ended_well(returned: impl ::std::process::Termination) {
         let is_well = returned.report() == ::std::process::ExitCode::SUCCESS;
         assert!(is_well, "the test returned an error");

@@ -1,11 +1,13 @@
-//! `#[test]` of an overlaid crate: the test's body is run by the checker, under every schedule that it searches.
+//! The `#[test]` attribute of an overlaid crate. The checker runs the test's body under every
+//! schedule that it explores.
 //!
-//! The standard `std` brings its `test` into every module by its prelude, and so does the overlay's, so that the tests of
-//! a crate need not be changed to be models.
+//! The overlay's `std` exports this `test` through its prelude, as the real `std` does, so a
+//! crate's tests become models without being changed.
 
 use proc_macro::{Delimiter, Group, Ident, Span, TokenStream, TokenTree};
 
-/// Wraps a test's function. A test that has to panic is left as it is: what the checker finds is a panic, too.
+/// Wraps a test function so that the checker runs it. A `should_panic` test is left unchanged,
+/// because the checker also reports its findings by panicking.
 #[proc_macro_attribute]
 pub fn test(_: TokenStream, item: TokenStream) -> TokenStream {
     let (attributes, function) = split(item);
@@ -30,7 +32,7 @@ pub fn test(_: TokenStream, item: TokenStream) -> TokenStream {
     [plain, attributes, wrapped].into_iter().collect()
 }
 
-/// Whether one of the attributes is `should_panic`.
+/// Returns `true` if one of the attributes is `should_panic`.
 fn has_to_panic(attributes: &TokenStream) -> bool {
     let is_it = |token: TokenTree| match token {
         TokenTree::Group(brackets) => match brackets.stream().into_iter().next() {
@@ -42,7 +44,7 @@ fn has_to_panic(attributes: &TokenStream) -> bool {
     attributes.clone().into_iter().any(is_it)
 }
 
-/// The attributes that an item begins with, and the rest of it.
+/// Splits an item into its leading attributes and the rest.
 fn split(item: TokenStream) -> (TokenStream, TokenStream) {
     let mut tokens = item.into_iter().peekable();
     let mut attributes = Vec::new();
@@ -50,14 +52,14 @@ fn split(item: TokenStream) -> (TokenStream, TokenStream) {
         .peek()
         .is_some_and(|token| matches!(token, TokenTree::Punct(sign) if sign.as_char() == '#'))
     {
-        // The sign, and its brackets.
+        // The `#` and the bracketed group after it.
         attributes.extend(tokens.next());
         attributes.extend(tokens.next());
     }
     (attributes.into_iter().collect(), tokens.collect())
 }
 
-/// The name of a function.
+/// Returns the name of a function item.
 fn name(function: &TokenStream) -> Option<Ident> {
     let mut tokens = function.clone().into_iter();
     tokens.find(|token| matches!(token, TokenTree::Ident(word) if word.to_string() == "fn"))?;
@@ -68,6 +70,6 @@ fn name(function: &TokenStream) -> Option<Ident> {
 }
 
 fn stream(text: &str) -> TokenStream {
-    // The texts are ours.
+    // Parsing cannot fail: this crate generates the text itself.
     text.parse().unwrap_or_default()
 }

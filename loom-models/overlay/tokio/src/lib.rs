@@ -1,9 +1,10 @@
-//! What an overlaid crate has for `tokio`: shuttle's, with our clock, and with tests that our checker searches.
+//! The replacement for `tokio` in an overlaid crate: shuttle's implementation, with the facade's
+//! virtual clock and with tests run by this project's checker.
 
 pub use shuttle_tokio_impl::*;
 
 pub mod sync {
-    //! Channels and locks. The barrier is tokio's own: it needs nothing but wakers.
+    //! Channels and locks. The barrier is the real tokio one, because it depends only on wakers.
 
     pub use shuttle_tokio_impl::sync::*;
 
@@ -11,7 +12,7 @@ pub mod sync {
 }
 
 pub mod time {
-    //! Timers on the execution's clock, which goes on when nobody else can.
+    //! Timers on the execution's virtual clock, which advances when no task is runnable.
 
     pub use shuttle_tokio_impl::time::*;
 
@@ -21,15 +22,15 @@ pub mod time {
     };
 
     pub mod error {
-        //! What a time-out is told by.
+        //! The timeout error.
 
         pub use interlock_sync::time::Elapsed;
     }
 
-    /// Waits for a future until a moment, and drops it then.
+    /// Awaits a future until `deadline`, and drops it on timeout.
     ///
     /// # Errors
-    /// It did not end in time.
+    /// The future did not complete in time.
     pub fn timeout_at<F: IntoFuture>(
         deadline: Instant,
         future: F,
