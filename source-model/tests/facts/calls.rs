@@ -10,11 +10,11 @@ use interlock_source::{
     Workspace,
 };
 
+use crate::probe;
+
 /// The functions and locks that the examples use.
 const SUPPORT: &str = "
 use std::sync::{Arc, Mutex, MutexGuard, RwLock};
-
-use crate::probe;
 fn at() {}
 struct Shelf { n: u32 }
 impl Shelf { fn count(&self) -> u32 { 0 } }

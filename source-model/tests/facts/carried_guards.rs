@@ -5,12 +5,12 @@
 
 use interlock_source::{Edition, Held, LineCol, PointKind, Workspace};
 
+use crate::probe;
+
 const SUPPORT: &str = "
 use std::sync::{Mutex, MutexGuard};
 use std::task::Poll;
 use dashmap::{DashMap, try_result::TryResult};
-
-use crate::probe;
 type G<'a> = MutexGuard<'a, u32>;
 fn at() {}
 struct Depot { shelf: Mutex<u32>, desk: Mutex<u32>, bays: DashMap<u32, u32> }

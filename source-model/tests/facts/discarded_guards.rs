@@ -2,10 +2,10 @@
 
 use interlock_source::{Edition, LineCol, PointKind, Workspace};
 
+use crate::probe;
+
 const SUPPORT: &str = "
 use std::sync::{Condvar, Mutex, MutexGuard, RwLock};
-
-use crate::probe;
 struct Depot { shelf: Mutex<u32>, desk: tokio::sync::Mutex<u32>, rate: RwLock<u32>, bell: Condvar }
 struct Two<'a> { shelf: MutexGuard<'a, u32>, n: u32 }
 fn enter(d: &Depot) -> MutexGuard<'_, u32> { d.enter() }

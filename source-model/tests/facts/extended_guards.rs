@@ -2,11 +2,11 @@
 
 use interlock_source::{Edition, LineCol, PointKind, Workspace};
 
+use crate::probe;
+
 const SUPPORT: &str = "
 use std::collections::HashMap;
 use std::sync::{Mutex, RwLock};
-
-use crate::probe;
 fn at() {}
 async fn tick() {}
 fn num(_: u32) -> u32 { 0 }

@@ -4,10 +4,10 @@
 
 use interlock_source::{Edition, LineCol, PointKind, Workspace};
 
+use crate::probe;
+
 const SUPPORT: &str = "
 use std::sync::{Arc, Mutex};
-
-use crate::probe;
 #[derive(PartialEq)] enum Kind { Full, Delta }
 struct Depot { shelf: Mutex<u32>, desk: Mutex<u32>, tag: Option<u32>, kind: Kind, closed: bool }
 impl Depot {

@@ -5,10 +5,10 @@
 
 use interlock_source::{Edition, LineCol, PointKind, Workspace};
 
+use crate::probe;
+
 const SUPPORT: &str = "
 use std::sync::{Arc, Mutex};
-
-use crate::probe;
 struct Order { now: bool, tag: Option<u32> }
 struct Depot { shelf: Mutex<u32>, desk: Mutex<u32> }
 impl Depot {

@@ -6,12 +6,12 @@
 
 use interlock_source::{Body, Edition, Held, LineCol, Point, PointKind, Sources, Workspace};
 
+use crate::probe;
+
 /// The functions and locks that the examples use.
 const SUPPORT: &str = "
 use std::sync::{Condvar, Mutex, MutexGuard, RwLock};
 use dashmap::DashMap;
-
-use crate::probe;
 fn at() {}
 fn pair(_: u32, _: u32) -> u32 { 0 }
 fn sink(_: MutexGuard<'_, Shelf>) {}

@@ -4,11 +4,11 @@
 
 use interlock_source::{Dispatch, Edition, LineCol, PointKind, Workspace};
 
+use crate::probe;
+
 const SUPPORT: &str = "
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, Weak};
-
-use crate::probe;
 static LOG: Mutex<u32> = Mutex::new(0);
 struct Entry { n: u32 }
 impl Drop for Entry { fn drop(&mut self) { *LOG.lock().unwrap() -= 1; } }
