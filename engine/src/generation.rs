@@ -1,5 +1,16 @@
 //! One generation (run) of a monitor task: its start, the events it waits for, and its exit.
 //! Streams and consumers share this code and handle the events themselves.
+//!
+//! A monitor handles ready events in this order of priority:
+//!
+//! 1. Server shutdown or a stop of the slot: exit, with a last snapshot if the engine is stopping.
+//! 2. The node has stopped: exit without a snapshot.
+//! 3. A leadership change: a new leader starts its leadership token and brings members and
+//!    configuration in line with the assignment. A consumer also arms its inactivity timer.
+//! 4. Committed entries: apply them in order, write the store and check the snapshot triggers.
+//! 5. An assignment update: read the latest assignment.
+//! 6. A finished snapshot: compact the log and allow removed messages to be reclaimed.
+//! 7. Timers: members and snapshots, and for a stream also expiry and the sync pass.
 
 use std::sync::Arc;
 

@@ -1,5 +1,15 @@
 //! Tracks the liveness of the other servers and of the groups they lead, by sending and handling
 //! heartbeats. It builds on [`crate::heartbeat`], with raft groups as the partitions.
+//!
+//! Raft elects a leader within an election timeout by itself, so the response to a longer silence
+//! depends on the state of the group's local member:
+//!
+//! - If the member is gone or leads, nothing is done: the group was deleted or renamed, or this
+//!   server leads it.
+//! - If the member follows a silent leader, the election fails with that reason: the leader's raft
+//!   node is alive, but no monitor applies its entries.
+//! - If the member is an observer, the election fails, because an observer must not lead.
+//! - If the member follows no leader, it campaigns. Without a majority, the election times out.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;

@@ -1,4 +1,17 @@
 //! The server, which starts and stops its components in the right order.
+//!
+//! A server runs these tasks:
+//!
+//! - the handler for fatal error classes, and the heartbeat sender, monitor and election worker;
+//! - the meta monitor and the search for orphans;
+//! - one driver per raft node, and one flusher per open store;
+//! - one monitor per replicated stream or consumer, or one task per unreplicated one;
+//! - on a leader, one task for a stream's staged batches or for a consumer's inactivity timer;
+//! - one task per peer connection and two per client connection.
+//!
+//! Cancellation tokens (server, engine, meta layer, node, slot and leadership) and committed
+//! entries are never lost. Node status and assignment updates may be coalesced, but the latest
+//! value is always read. Frames between servers may be dropped.
 
 use std::sync::Arc;
 

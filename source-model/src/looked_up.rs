@@ -1,5 +1,8 @@
 //! Recognises function bodies that look up an element of their receiver and either return a clone
 //! of it or fail.
+//!
+//! The result of such a function, like `self.map.lock().get(id).cloned()`, is an element of the
+//! collection, as if the expression were written at the call. Statements may precede the expression.
 
 use crate::flow::control::is_diverging_macro;
 use crate::ir::{Block, Expr, ExprKind, Name, Pat, PathRef, Stmt, StmtKind};

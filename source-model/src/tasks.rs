@@ -1,4 +1,16 @@
 //! Analyses how each spawned task ends, and whether any code would notice.
+//!
+//! A loop is endless only if it has no exit. `for` and `while` conditions, `break`, `return`, `?`,
+//! `bail!`, a jump to an outer loop, `process::exit` and `recv().unwrap()` are exits.
+//!
+//! A dropped handle stays a `note` in these cases:
+//!
+//! - The task's error is logged, passed to a closure, `()`, or only says that a channel was closed.
+//! - The task serves one connection and ends with its peer.
+//! - A program spawns the task once, and only a stream `read` or a process `wait` can fail.
+//! - An endless task uses only statics, or panics only on a poisoned lock or closed channel.
+//! - The sender of the task's channel is stored elsewhere, or a message ends the loop.
+//! - The task writes one file and ends.
 
 mod endings;
 mod kept;

@@ -1,4 +1,11 @@
 //! Determines which bodies can run concurrently, and which have exclusive access to a lock.
+//!
+//! `&mut self` and `Pin<&mut Self>` give exclusive access to the locks that the receiver holds by
+//! value, including in its parts (`threads/parts.rs`). Locks behind an `Arc` or a reference remain
+//! shared. A closure passed to external code may run on another thread only if it borrows nothing.
+//!
+//! Declarations are read when files are linked. Roots, opponents and exclusive ownership are computed
+//! lazily, only for findings.
 
 mod branches;
 mod clones;

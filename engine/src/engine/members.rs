@@ -4,6 +4,11 @@
 //! A joining server is a learner until it has almost caught up. Once the membership equals the
 //! target, the meta layer is notified and the departed servers remove their copies. A copy is
 //! therefore never removed while an acknowledged write depends on it.
+//!
+//! A joining member may have the log and still lack messages. During a membership change it
+//! reports its progress to the leader twice a second, and becomes a voter only once that progress
+//! reaches the leader's last snapshot. Otherwise it could end up as the only voter, with no member
+//! to fetch the messages from.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -9,6 +9,11 @@
 //! The table's guards are leaves of the lock order: nothing is called, sent or awaited while one is
 //! held. A key is removed only after its trigger was queued, and only if no frame has arrived since
 //! (I-S21).
+//!
+//! A shard's lock is not re-entrant and blocks the thread, not just the task. The monitor never
+//! calls the elector, because the elector waits for the raft node and the task that drives the
+//! node also uses the table. Up to four elections run concurrently, each with a time limit, so a
+//! stuck election does not delay the others.
 
 mod election;
 mod monitor;

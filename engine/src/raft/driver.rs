@@ -2,6 +2,20 @@
 //! state before it sends messages that depend on that state.
 //!
 //! Between taking a `Ready` and advancing raft, the driver makes no other call to the node.
+//!
+//! One turn has these steps:
+//!
+//! 1. Take a bounded number of inputs, and a tick if one is due.
+//! 2. Take a `Ready`. A leader sends its messages now.
+//! 3. Persist the snapshot, entries and hard state. On failure nothing more is sent or advanced,
+//!    the error's class handler starts, and the node stops.
+//! 4. Send the messages that waited for the write, apply membership changes, and consume the
+//!    `LightReady`.
+//! 5. Publish the status, and then deliver the committed entries.
+//!
+//! A node behind a shared lock advances the `Ready` early and confirms it once it is durable. The
+//! lock is therefore never held during disk I/O, and no other holder can act between taking a
+//! `Ready` and advancing it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,8 @@
 //! Starts a node: opens or creates its log and spawns the driver.
+//!
+//! All founding members start with the same log: one membership change per member, in term 1. A
+//! server that joins later starts with no members and an empty log, and learns the membership from
+//! the log or a snapshot.
 
 use std::path::Path;
 use std::sync::Arc;

@@ -2,6 +2,13 @@
 //!
 //! A removal record must be durable before its message is dropped from a file. The message must be
 //! durably gone before the removal record is dropped.
+//!
+//! The *reclaim floor* is the highest raft index that a durable snapshot covers. A message whose
+//! removal is above the floor is kept, and so is a block whose last index is above the floor. A
+//! stream without a group has no floor, and a new group continues the indices of its predecessor.
+//!
+//! A `remove` record is kept until the block with its message has been rewritten or deleted and
+//! the directory has been synced.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -6,6 +6,9 @@
 //! Methods are synchronous and may block on the disk. `flush`, `sync_pass`, `open`, `truncate` and
 //! `close` can block for a long time and belong in `Disk::run`. The lock order is sync → store →
 //! block, and no lock is acquired under a block's lock.
+//!
+//! The store does not enforce limits, purges or expiry. `core::stream` decides those and calls
+//! [`Store::remove`] and [`Store::compact`].
 
 mod block;
 mod compaction;

@@ -1,4 +1,13 @@
 //! Catch-up: a follower that received a snapshot fetches the messages it lacks from the leader.
+//!
+//! The follower requests the messages that existed at the snapshot's index. Members also serve
+//! messages that were removed later, as long as they still hold the records. A gap after the
+//! follower's last message leads to a reset.
+//!
+//! A lost connection or a stopping server ends the request at once on both sides, and each side
+//! emits an event. The follower then asks another member after the usual pause. Such a failure
+//! says nothing about the messages, so it does not count as an attempt until as much time has
+//! passed as three unanswered attempts would take.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;

@@ -1,4 +1,7 @@
 //! Requests a newer snapshot when no member has the messages of the current one any more.
+//!
+//! Meanwhile the replica drops committed entries, because the newer snapshot covers them. A leader
+//! cannot request a snapshot, so it transfers leadership first.
 
 use std::sync::Arc;
 

@@ -4,6 +4,16 @@
 //! Every member of the stream has a replica of each consumer, so the stream's leader sees which
 //! messages are settled. It removes them through log entries. Each new leader scans the stream once
 //! for messages that an earlier leader or server run failed to remove.
+//!
+//! The leader examines a message a few milliseconds after it is settled or, under interest
+//! retention, published. It scans the whole stream when it becomes leader and when a consumer is
+//! added, removed, reconfigured or loaded. It rechecks proposed removals after a second, because
+//! proposals can be lost.
+//!
+//! Under interest retention, the leader first waits for everything that the meta layer has decided
+//! so far. Nothing is removed while an assigned consumer is not yet running on the leader's
+//! server, because that consumer may want any message. A consumer's creation is confirmed only
+//! once its log records its start position.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

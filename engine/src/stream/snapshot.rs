@@ -1,5 +1,9 @@
 //! Takes stream snapshots, with the flush, the encoding of the state and the installation in the
 //! required order.
+//!
+//! The checkpoint is refused while a peer is catching up, while another snapshot is being written,
+//! or if nothing new was applied. A refusal counts as a failure, and after a failure the timer
+//! forces the next snapshot.
 
 use std::sync::Arc;
 

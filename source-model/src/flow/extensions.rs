@@ -1,5 +1,10 @@
 //! Temporaries that live longer than needed because an enclosing construct, such as `match` or
 //! `if let`, keeps them alive.
+//!
+//! The result is `Held::extended_by`. The type of the expression decides whether the guard is still
+//! needed: numbers, owned collections and types without references do not need it. If the type borrows
+//! or is unknown, the pattern decides: an arm or `else` that binds nothing (`None`) or only copies
+//! (`Some(&n)`) does not need the guard. In all other cases the guard counts as needed.
 
 use serde::{Deserialize, Serialize};
 

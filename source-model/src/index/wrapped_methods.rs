@@ -4,6 +4,9 @@
 //! A call of such a method counts as an acquisition of the same kind as the library call in its
 //! body. These bodies are therefore part of their file's signature (`lower/guard_givers.rs`). Any
 //! other method is analysed as an ordinary call.
+//!
+//! The library operation in the method's body determines the mode, whether it waits, and the lock's
+//! other properties. A body that tries on one path and waits on another counts as waiting.
 
 use rustc_hash::FxHashSet as HashSet;
 

@@ -4,6 +4,23 @@
 //! A clustered consumer is never deleted locally; its deletion is proposed to the meta layer, with
 //! retries (O-13). The caller captures [`Facts`] under the consumer's lock and releases the lock
 //! before acting (O-14). `docs/engine/inactivity.md` has the decision tables.
+//!
+//! When the timer fires, [`on_fire`] does nothing for a consumer that is closed or led elsewhere,
+//! or for a push consumer with a listener, whose departure arms the timer. It rearms the timer for
+//! a consumer that was used recently, has a waiting pull request or has pending messages.
+//! Otherwise the consumer is inactive, and [`decide`] chooses the action:
+//!
+//! | situation | action |
+//! | --- | --- |
+//! | standalone server or direct consumer | delete locally |
+//! | no handle to the meta layer | warn, and check again after 30 s |
+//! | no own assignment, and the recovered meta layer has none either | delete locally |
+//! | no own assignment otherwise | warn, and check again after 30 s |
+//! | the meta layer has the same identity | propose the removal and start the retry loop |
+//! | the meta layer has the consumer in another group | check again after the threshold |
+//! | the meta layer has a different consumer, or none | do nothing |
+//!
+//! The requesting client, the reply address and the configuration are not part of the identity.
 
 mod retry;
 #[cfg(test)]

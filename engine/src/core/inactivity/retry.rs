@@ -4,6 +4,9 @@
 //! A forwarded proposal returns no result, so the meta layer's assignments are the only evidence of
 //! success. The driver waits for the interval and for the cancellation tokens of the server, the
 //! cluster and the leadership. It uses one timer that is reset in place.
+//!
+//! The loop ends with a single warning if the consumer is closed but still assigned, because a
+//! retry loop needs an exit condition that does not depend on the retried operation.
 
 use std::time::Duration;
 

@@ -3,6 +3,16 @@
 //! A call is expanded if its definition is unambiguous, its arguments match a rule and the result
 //! parses at the call's position. For any other call, only the arguments are lowered and counted
 //! (`lower/macros`, `lower/item_macros`).
+//!
+//! A definition is looked up in this order:
+//!
+//! 1. in textual scope in the same file;
+//! 2. in the package: exported, re-exported by a `use` in its file, in an ancestor of the calling file,
+//!    or in a `#[macro_use]` module;
+//! 3. in another workspace package: exported, and named by a path, an import, a glob import or
+//!    `#[macro_use] extern crate`.
+//!
+//! A source range that would start in one file and end in another is reduced to its first token.
 
 mod find;
 mod hygiene;
