@@ -1,4 +1,5 @@
-//! Servers as processes: a cluster that loses its leader to kill -9, and the order of a start.
+//! Tests of servers as processes: a cluster that loses its leader to `kill -9`, and the startup
+//! order.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use std::io::{BufRead, BufReader};
@@ -9,10 +10,10 @@ use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
 const ENGINE: &str = env!("CARGO_BIN_EXE_interlock-engine");
-/// Far longer than any step takes on a slow machine.
+/// Timeout for every wait; far longer than any step takes on a slow machine.
 const LIMIT: Duration = Duration::from_secs(60);
 
-/// A running `cluster` with what it has printed.
+/// A running `cluster` subcommand and its output so far.
 struct Cluster {
     child: Child,
     printed: mpsc::Receiver<String>,
@@ -22,13 +23,14 @@ struct Cluster {
 }
 
 impl Cluster {
-    /// A cluster of three, with quick elections, in a folder of its own.
+    /// Starts a cluster of three servers with short election timeouts, in its own directory.
     fn start(name: &str, mutation: Option<&str>) -> Self {
         let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(name);
         if folder.exists() {
             std::fs::remove_dir_all(&folder).unwrap();
         }
         let port = free_ports();
+
         let mut command = Command::new(ENGINE);
         command.args([
             "--log",
@@ -47,6 +49,7 @@ impl Cluster {
         if let Some(mutation) = mutation {
             command.env("INTERLOCK_MUTATION", mutation);
         }
+
         let mut child = command.spawn().unwrap();
         let printed = lines_of(child.stdout.take().unwrap());
         Self {
@@ -58,7 +61,7 @@ impl Cluster {
         }
     }
 
-    /// Waits for a line that contains this text.
+    /// Waits for an output line that contains `text`.
     fn line_with(&mut self, text: &str, limit: Duration) -> Option<String> {
         self.line_where(|line| line.contains(text), limit)
     }
@@ -80,7 +83,8 @@ impl Cluster {
         line.unwrap_or_else(|| panic!("`{text}` never came; printed: {:#?}", self.seen))
     }
 
-    /// A client's command, which must succeed: what it prints.
+    /// Runs a client command against the cluster and returns its stdout. Panics if the command
+    /// fails.
     #[track_caller]
     fn client(&self, args: &[&str]) -> String {
         let servers: Vec<String> = (0..3)
@@ -89,7 +93,7 @@ impl Cluster {
         client(args, &servers.join(","))
     }
 
-    /// The process of a server that leads a stream, and the server.
+    /// Returns the name and the process id of the server that leads `stream`.
     fn leader_of(&mut self, stream: &str) -> (String, String) {
         let info = self.client(&["stream", "info", stream]);
         let leader = info
@@ -105,14 +109,14 @@ impl Cluster {
 
 impl Drop for Cluster {
     fn drop(&mut self) {
-        // Its children end with it: their stdin ends.
+        // The server processes exit with their parent, because their stdin is closed.
         let _killed = self.child.kill();
         let _reaped = self.child.wait();
         let _kept = std::fs::remove_dir_all(&self.folder);
     }
 }
 
-/// A client's command, which must succeed: what it prints.
+/// Runs a client command against `servers` and returns its stdout. Panics if the command fails.
 #[track_caller]
 fn client(args: &[&str], servers: &str) -> String {
     let mut command = Command::new(ENGINE);
@@ -143,8 +147,9 @@ fn lines_of(stdout: ChildStdout) -> mpsc::Receiver<String> {
     receiver
 }
 
-/// A port with which those of three nodes are free: three each, at 0, 100 and 200 above. No two calls give the same, and
-/// all are below those that systems give to outgoing connections.
+/// Returns a base port such that the ports of three nodes are free: three consecutive ports each at
+/// offsets 0, 100 and 200. No two calls return the same port, and all ports are below the ephemeral
+/// range.
 fn free_ports() -> u16 {
     static N_CALLS: AtomicU16 = AtomicU16::new(0);
     let call = N_CALLS.fetch_add(1, Ordering::Relaxed);
@@ -174,12 +179,15 @@ fn kill(signal: &str, process: &str) {
 fn nothing_acknowledged_is_lost_when_the_leader_is_killed() {
     let mut cluster = Cluster::start("killed-leader", None);
     cluster.expect_line("ready after");
+
     cluster.client(&["stream", "add", "ORDERS", "--replicas", "3"]);
     let first = cluster.client(&["publish", "ORDERS", "--count", "2000"]);
     assert!(first.starts_with("2000 of 2000 acknowledged"), "{first}");
+
     let (leader, process) = cluster.leader_of("ORDERS");
     kill("-9", &process);
     cluster.expect_line(&format!("{leader} was killed (signal 9)"));
+
     cluster.client(&["publish", "ORDERS", "--stream", "ORDERS", "--count", "1"]);
     let verified = cluster.client(&["get", "ORDERS", "--verify", "2000"]);
     assert!(
@@ -187,12 +195,14 @@ fn nothing_acknowledged_is_lost_when_the_leader_is_killed() {
         "{verified}"
     );
     assert!(verified.contains("1 more in the stream"), "{verified}");
+
     let is_restart =
         |line: &str| line.starts_with(&format!("{leader} runs as")) && !line.ends_with(&process);
     assert!(
         cluster.line_where(is_restart, LIMIT).is_some(),
         "{leader} is not started again"
     );
+
     let interrupt = cluster.child.id().to_string();
     kill("-INT", &interrupt);
     for server in ["s1", "s2", "s3"] {
@@ -201,7 +211,7 @@ fn nothing_acknowledged_is_lost_when_the_leader_is_killed() {
     assert!(cluster.child.wait().unwrap().success());
 }
 
-/// Listeners that wait for a leader leave the cluster without one.
+/// If the servers wait for a leader before they start listening, the cluster never elects one.
 #[test]
 fn s_106_a_cluster_gets_no_leader_when_listeners_wait_for_one() {
     let mut cluster = Cluster::start("listeners-wait", Some("M-117"));
@@ -211,7 +221,7 @@ fn s_106_a_cluster_gets_no_leader_when_listeners_wait_for_one() {
     );
 }
 
-/// A server that stands alone, as a process.
+/// A standalone server process.
 struct Alone {
     child: Child,
     clients: String,
@@ -247,7 +257,7 @@ impl Alone {
         client(args, &self.clients)
     }
 
-    /// Asks it to end, and waits.
+    /// Sends `SIGTERM` to the server and waits for it to exit.
     fn terminate(mut self) -> ExitStatus {
         kill("-TERM", &self.child.id().to_string());
         self.child.wait().unwrap()

@@ -1,7 +1,8 @@
-//! A production build has no bugs to put back and no fault hooks: it is built here as anybody builds it, searched, and
-//! told to put a bug back.
+//! Checks that a production build contains no mutations and no failpoints. The test builds the
+//! binary as a user would, searches it for their names, and runs it with a mutation requested.
 //!
-//! The same search of the binary that the tests use, which has the feature `mutation`, finds all of them.
+//! The same search finds all of these names in the binary that the tests use, which has the feature
+//! `mutation`.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use std::collections::BTreeSet;
@@ -12,12 +13,15 @@ use std::process::{Command, Stdio};
 
 use interlock_engine::mutation::VARIABLE;
 
-/// Builds the binary without the features of the tests, into a folder of its own. It is not optimised: what is not there is
-/// not there before, either. Libraries are those of the tests, where they are the same: so it is built as a part of the
-/// workspace, whose other members ask for features of them, and for none of the engine's.
+/// Builds the binary without the test features, into a separate directory, and returns its path.
+///
+/// The build is not optimised: code that is absent here is absent from a release build too. To
+/// reuse the libraries already compiled for the tests, the binary is built as part of the
+/// workspace, whose other members enable features of those libraries but none of the engine's.
 fn production_build() -> PathBuf {
     let scratch = Path::new(env!("CARGO_TARGET_TMPDIR"));
     let folder = scratch.join("production");
+
     let mut cargo = Command::new(env!("CARGO"));
     cargo
         .args([
@@ -32,6 +36,7 @@ fn production_build() -> PathBuf {
         .arg(&folder);
     cargo.env("CARGO_BUILD_BUILD_DIR", scratch.parent().unwrap());
     cargo.current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join(".."));
+
     let output = cargo.output().unwrap();
     assert!(
         output.status.success(),
@@ -41,7 +46,7 @@ fn production_build() -> PathBuf {
     folder.join("debug/interlock-engine")
 }
 
-/// Names of fault hooks, as the source has them.
+/// Collects the names of all failpoints in the source files under `folder`.
 fn hooks(folder: &Path, names: &mut BTreeSet<String>) {
     for entry in std::fs::read_dir(folder).unwrap() {
         let path = entry.unwrap().path();
@@ -49,7 +54,7 @@ fn hooks(folder: &Path, names: &mut BTreeSet<String>) {
             hooks(&path, names);
         } else {
             let text = std::fs::read_to_string(&path).unwrap();
-            // Not those of comments.
+            // Skip failpoints that are mentioned in comments.
             for line in text
                 .lines()
                 .filter(|line| !line.trim_start().starts_with("//"))
@@ -63,7 +68,8 @@ fn hooks(folder: &Path, names: &mut BTreeSet<String>) {
     }
 }
 
-/// What shows that mutations and hooks are in a binary: the modules in its symbols, the variable, the hooks' names.
+/// Returns the strings that reveal mutations and failpoints in a binary: the mangled module names,
+/// the environment variable and the failpoint names.
 fn traces() -> BTreeSet<String> {
     let mut traces = BTreeSet::new();
     hooks(
@@ -80,7 +86,8 @@ fn traces() -> BTreeSet<String> {
 
 fn found_in(binary: &Path, traces: &BTreeSet<String>) -> BTreeSet<String> {
     let bytes = std::fs::read(binary).unwrap();
-    // As text the search is the library's, which is fast here too.
+    // Searching a `str` uses the standard library's precompiled code, which is fast in a debug
+    // build too.
     let text = String::from_utf8_lossy(&bytes);
     traces
         .iter()
@@ -89,7 +96,7 @@ fn found_in(binary: &Path, traces: &BTreeSet<String>) -> BTreeSet<String> {
         .collect()
 }
 
-/// A port with which those of three servers are free.
+/// Returns a base port such that the ports of three servers are free.
 fn free_port() -> u16 {
     let is_free = |port: u16| TcpListener::bind(("127.0.0.1", port)).is_ok();
     let spread = u16::try_from(std::process::id() % 40).unwrap() * 300;
@@ -103,12 +110,14 @@ fn free_port() -> u16 {
         .unwrap()
 }
 
-/// Whether a cluster gets a leader although its servers are told to put back that they wait for one before they listen.
+/// Returns `true` if a cluster elects a leader although it is started with the mutation that makes
+/// servers wait for a leader before they listen.
 fn has_a_leader_under_m_117(binary: &Path) -> bool {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("production-cluster");
     if folder.exists() {
         std::fs::remove_dir_all(&folder).unwrap();
     }
+
     let mut command = Command::new(binary);
     command
         .args([
@@ -127,7 +136,7 @@ fn has_a_leader_under_m_117(binary: &Path) -> bool {
         .stderr(Stdio::null())
         .spawn()
         .unwrap();
-    // It says that it is ready, or after a minute that it will not be.
+    // The cluster prints that it is ready, or after a minute that it has no leader.
     let lines = BufReader::new(child.stdout.take().unwrap())
         .lines()
         .map_while(Result::ok);
@@ -136,6 +145,7 @@ fn has_a_leader_under_m_117(binary: &Path) -> bool {
     let is_led = said
         .next()
         .is_some_and(|line| line.starts_with("ready after"));
+
     child.kill().unwrap();
     child.wait().unwrap();
     is_led

@@ -1,4 +1,5 @@
-//! A limit on the size of files (EFBIG): neither space nor permission, so nothing but what has failed ends.
+//! Tests with a limit on file size (EFBIG). The error class is neither "out of space" nor
+//! "permission", so only the component whose write failed stops.
 
 use interlock_engine::client::ClientError;
 use interlock_engine::core::api_error::ApiError;
@@ -9,9 +10,10 @@ use crate::servers::{Servers, Through, directly};
 const TOO_LARGE: &str = "File too large";
 const CLASS: &str = "(class: other)";
 
-/// Through a shell that lets no file be larger, and has the signal of that ignored: then it is an error of the write.
+/// Returns a shell wrapper that limits files to `kib` KiB. The shell ignores `SIGXFSZ`, so
+/// exceeding the limit makes the write fail instead of killing the process.
 fn limited(kib: u32) -> Through {
-    // Units of 512 bytes.
+    // `ulimit -f` counts in units of 512 bytes.
     let script = format!("trap '' XFSZ; ulimit -f {}; exec \"$@\"", kib * 2);
     ["sh", "-c", &script, "sh"].map(str::to_owned).to_vec()
 }
@@ -21,6 +23,7 @@ async fn a_stream_of_one_replica_latches() {
     let mut servers = Servers::lay_out("file-size-alone", 1, 8 << 20);
     servers.start_all(&limited(512));
     let mut publisher = servers.stream("T", 1, None, 4096).await;
+
     let refused = publisher.publish_until_refused().await;
     assert!(
         matches!(&refused, ClientError::Refused(error) if *error == ApiError::STORE_FAILED),
@@ -34,6 +37,7 @@ async fn a_stream_of_one_replica_latches() {
     servers.until_red(1, &["\"STREAM\"", "write error: ", TOO_LARGE, CLASS]);
     assert_eq!(servers.gauge(1, "interlock_streams_failed"), Some(1));
     assert_eq!(servers.gauge(1, "interlock_engine_enabled"), Some(1));
+
     servers.kill(1);
     servers.start_all(&directly());
     publisher
@@ -47,7 +51,8 @@ async fn a_stream_of_one_replica_latches() {
     );
 }
 
-/// The group's log is the file that grows: the node ends, its engine does not.
+/// The raft log is the file that reaches the limit: the raft node stops, but the server's engine
+/// keeps running.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_of_three_ends_its_node_and_the_others_go_on() {
     let mut servers = Servers::lay_out("file-size-leader", 3, 256 << 10);
@@ -55,11 +60,13 @@ async fn a_leader_of_three_ends_its_node_and_the_others_go_on() {
     servers.start(2, &directly());
     servers.start(3, &directly());
     servers.until_well();
+
     let mut publisher = servers.stream("T", 3, Some(1), 16 << 10).await;
     publisher.publish_up_to(200).await;
     servers.until_red(1, &["\"STREAM\"", "write error: ", TOO_LARGE, CLASS]);
     assert_eq!(servers.gauge(1, "interlock_engine_enabled"), Some(1));
     assert_eq!(servers.gauge(1, "interlock_groups_failed"), Some(1));
+
     let client = servers.client();
     let info = client.stream_info("T").await.unwrap();
     assert!(
@@ -67,6 +74,7 @@ async fn a_leader_of_three_ends_its_node_and_the_others_go_on() {
         "{:?}",
         info.cluster
     );
+
     servers.kill(1);
     servers.start(1, &directly());
     servers.until_well();

@@ -1,4 +1,5 @@
-//! No space left: under a stream of one replica, under the leader of three, and a file that cannot be extended.
+//! Tests with a full disk: under an unreplicated stream, under the leader of three replicas, and
+//! with a block file that cannot grow.
 
 use std::os::unix::fs::symlink;
 
@@ -12,7 +13,8 @@ use crate::servers::{Servers, directly};
 const NO_SPACE: &str = "No space left on device";
 const CLASS: &str = "(class: out of space)";
 
-/// A lone stream's store has failed: health is red and says so, and nothing but writing has ended.
+/// Checks that the store of an unreplicated stream has failed: the health check reports the error,
+/// and the engine is still enabled.
 async fn expect_failed_store(servers: &Servers, why: &[&str]) {
     servers.until_red(1, &[&["\"STREAM\"", "write error: "], why].concat());
     let jsz = servers.jsz(1);
@@ -32,6 +34,7 @@ async fn a_stream_of_one_replica_latches_and_the_server_goes_on() {
         return;
     };
     servers.start_all(&volume.enter());
+
     let mut publisher = servers.stream("T", 1, None, 4096).await;
     let refused = publisher.publish_until_refused().await;
     assert!(
@@ -44,7 +47,7 @@ async fn a_stream_of_one_replica_latches_and_the_server_goes_on() {
         publisher.acknowledged.len()
     );
     expect_failed_store(&servers, &[NO_SPACE, CLASS]).await;
-    // Reads go on, and room does not heal what has failed.
+    // Reads still work, and adding space does not recover the failed store.
     let client = servers.client();
     let readable = read(&client, "T").await;
     assert!(
@@ -58,6 +61,7 @@ async fn a_stream_of_one_replica_latches_and_the_server_goes_on() {
         "a failed store takes messages"
     );
     expect_failed_store(&servers, &[NO_SPACE, CLASS]).await;
+
     servers.kill(1);
     servers.start_all(&volume.enter());
     publisher
@@ -73,10 +77,12 @@ async fn a_leader_of_three_goes_down_and_the_others_go_on() {
     else {
         return;
     };
+
     servers.start(1, &volume.enter());
     servers.start(2, &directly());
     servers.start(3, &directly());
     servers.until_well();
+
     let mut publisher = servers.stream("T", 3, Some(1), 16 << 10).await;
     publisher.publish_up_to(600).await;
     let why = ["the stream engine is not enabled: ", NO_SPACE, CLASS];
@@ -90,6 +96,7 @@ async fn a_leader_of_three_goes_down_and_the_others_go_on() {
         "{jsz}"
     );
     assert_eq!(servers.gauge(1, "interlock_engine_enabled"), Some(0));
+
     let client = servers.client();
     let info = client.stream_info("T").await.unwrap();
     assert!(
@@ -97,10 +104,11 @@ async fn a_leader_of_three_goes_down_and_the_others_go_on() {
         "{:?}",
         info.cluster
     );
-    // A restart alone does not help, and does no harm.
+    // A restart without more space does not help, and does no harm.
     servers.kill(1);
     servers.start(1, &volume.enter());
     servers.until_red(1, &why);
+
     volume.resize("256m");
     servers.kill(1);
     servers.start(1, &volume.enter());
@@ -110,7 +118,7 @@ async fn a_leader_of_three_goes_down_and_the_others_go_on() {
     servers.until_all_have("T", compared.n_kept + compared.n_unacknowledged);
 }
 
-/// Needs no right at all: the next block is a device that is always full.
+/// Needs no privileges: the next block file is a symlink to `/dev/full`.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_block_that_takes_no_byte() {
     let mut servers = Servers::lay_out("full-block", 1, 32_000);
@@ -134,7 +142,8 @@ async fn a_block_that_takes_no_byte() {
     assert_eq!(check(&client, &[&publisher]).await.n_unacknowledged, 0);
 }
 
-/// The comparison sees what it looks for: with the failed writes acknowledged, messages are missing.
+/// Checks that these tests can detect a loss: with a mutation that acknowledges failed writes,
+/// messages are missing.
 #[tokio::test(flavor = "multi_thread")]
 async fn failed_writes_that_are_acknowledged_are_missing() {
     let mut servers = Servers::lay_out("full-lies", 1, 32_000);

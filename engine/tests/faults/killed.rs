@@ -1,6 +1,9 @@
-//! kill -9, round after round: a server at random, while clients publish to a stream of three replicas and to one of
-//! one, and an operator makes and removes others. After each round everybody goes on, and the last message that each was
-//! promised is there; after the last round all of them are.
+//! Kills a random server with `kill -9` in each of many rounds. Meanwhile clients publish to a
+//! stream with three replicas and to an unreplicated one, and an operator creates and deletes other
+//! streams.
+//!
+//! After each round, every publisher must make progress and its last acknowledged message must be
+//! stored. After the last round, all acknowledged messages must be stored.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -19,23 +22,24 @@ use crate::{LIMIT, is_full, tell};
 
 const N_ROUNDS_FULL: usize = 200;
 const N_ROUNDS: usize = 6;
-/// Twice as long as a follower waits for a leader at most.
+/// Duration for which a server is paused: twice the maximum election timeout.
 const PAUSE: Duration = Duration::from_millis(1800);
-/// The variable that has another run of victims and pauses.
+/// Environment variable with the seed that selects the victims and pauses.
 const SEED: &str = "INTERLOCK_SEED";
 
 type Shared = Arc<Mutex<Publisher>>;
 
-/// Publishes until the end.
+/// Publishes messages until `quit` is cancelled.
 async fn publish(publisher: Shared, quit: Token) {
     while !quit.is_cancelled() {
         let is_acknowledged = publisher.lock().await.publish().await.is_ok();
-        // Whoever looks at the publisher gets it in between.
+        // The lock is released during the sleep, so that the test can inspect the publisher.
         tokio::time::sleep(Duration::from_millis(if is_acknowledged { 1 } else { 20 })).await;
     }
 }
 
-/// Makes streams, uses them and removes them until the end: how many. What is not answered is asked again.
+/// Creates, uses and deletes streams until `quit` is cancelled, retrying failed requests. Returns
+/// the number of streams.
 async fn operate(client: Client, quit: Token) -> usize {
     let mut n_streams = 0;
     while !quit.is_cancelled() {
@@ -48,9 +52,11 @@ async fn operate(client: Client, quit: Token) -> usize {
             replicas,
             ..StreamConfig::default()
         };
+
         insist(&name, || client.create_stream(config.clone())).await;
         let mut publisher = Publisher::new(client.clone(), &name, "p", 0);
         publisher.publish_up_to(5).await;
+
         insist(&name, || async {
             if publisher.last_is_there().await? {
                 Ok(())
@@ -59,7 +65,7 @@ async fn operate(client: Client, quit: Token) -> usize {
             }
         })
         .await;
-        // One that is gone was removed by an attempt whose answer was lost.
+        // If the stream is not found, an earlier attempt deleted it and the response was lost.
         insist(&name, || async {
             match client.delete_stream(&name).await {
                 Err(ClientError::Refused(error)) if error == ApiError::STREAM_NOT_FOUND => Ok(()),
@@ -68,6 +74,7 @@ async fn operate(client: Client, quit: Token) -> usize {
         })
         .await;
     }
+
     n_streams
 }
 
@@ -85,7 +92,8 @@ async fn insist<T, F: Future<Output = Result<T, ClientError>>>(
     }
 }
 
-/// Waits until a publisher has one more acknowledgement, and looks whether the last message is there.
+/// Waits until the publisher has received another acknowledgement and its last acknowledged message
+/// can be read.
 async fn look(publisher: &Shared, round: usize) {
     let before = publisher.lock().await.acknowledged.len();
     let deadline = Instant::now() + LIMIT;
@@ -120,10 +128,13 @@ fn milliseconds(random: &mut Random, bound: u64) -> Duration {
     Duration::from_millis(random.below(bound))
 }
 
-/// Kills and starts again: how many were killed. One round in four takes two servers at once, and with them the majority.
-/// In another one a second server stands still for longer than an election takes, and goes on as if nothing had been.
+/// Kills and restarts a server, and returns the number of servers killed.
+///
+/// One round in four kills two servers at once, so the cluster loses its quorum. Another one in
+/// four pauses a second server for longer than an election takes, and then resumes it.
 async fn round(servers: &mut Servers, random: &mut Random) -> usize {
     tokio::time::sleep(Duration::from_millis(200) + milliseconds(random, 500)).await;
+
     let first = 1 + random.below(3) as usize;
     let second = 1 + first % 3;
     let (is_killed, is_paused) = match random.below(4) {
@@ -136,12 +147,14 @@ async fn round(servers: &mut Servers, random: &mut Random) -> usize {
     } else {
         vec![first]
     };
+
     if is_paused {
         servers.signal(second, "-STOP");
     }
     for victim in &victims {
         servers.kill(*victim);
     }
+
     tokio::time::sleep(milliseconds(random, 600)).await;
     for victim in &victims {
         servers.start(*victim, &directly());
@@ -162,10 +175,12 @@ async fn nothing_acknowledged_is_lost() {
     let n_rounds = if is_full() { N_ROUNDS_FULL } else { N_ROUNDS };
     let mut random = Random::from_seed(seed);
     let mut servers = Servers::lay_out("killed", 3, 1 << 20);
+
     servers.start_all(&directly());
     for (stream, replicas) in [("THREE", 3), ("ONE", 1)] {
         servers.stream(stream, replicas, None, 0).await;
     }
+
     let (three, one) = (
         publishers(&|| servers.client(), "THREE", 4),
         publishers(&|| servers.client(), "ONE", 2),
@@ -177,6 +192,7 @@ async fn nothing_acknowledged_is_lost() {
         .map(|own| tokio::spawn(publish(own.clone(), quit.clone())))
         .collect();
     let operating = tokio::spawn(operate(servers.client(), quit.clone()));
+
     let begun = Instant::now();
     let mut n_kills = 0;
     for number in 1..=n_rounds {
@@ -186,6 +202,7 @@ async fn nothing_acknowledged_is_lost() {
         }
         servers.until_well();
     }
+
     quit.cancel();
     for task in publishing {
         task.await.unwrap();
@@ -195,6 +212,7 @@ async fn nothing_acknowledged_is_lost() {
         servers.client().stream_names().await.unwrap(),
         ["ONE", "THREE"]
     );
+
     let took = begun.elapsed().as_secs();
     tell(&format!(
         "killed: seed {seed}, {n_rounds} rounds, {n_kills} kills, {n_streams} streams made and removed in {took} s; comparing"

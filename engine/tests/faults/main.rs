@@ -1,9 +1,9 @@
-//! Servers as processes on disks that really fail: a full volume, a limit on files, a volume that became read-only; and
-//! servers that are killed again and again. Whatever was acknowledged is there afterwards, and health says what is wrong
-//! for as long as it is.
+//! Runs servers as processes under real faults: a full volume, a file size limit, a volume that
+//! becomes read-only, and repeated kills. Every acknowledged message must survive, and the health
+//! check must report the fault for as long as it lasts.
 //!
-//! `docs/engine/faults.md` has the outcomes. Where the machine does not let a test have its fault, it says so on stderr,
-//! counted; with `INTERLOCK_SCALE=full` it fails instead.
+//! `docs/engine/faults.md` lists the outcomes. If the machine does not allow a test to set up its
+//! fault, the test is skipped and counted on stderr; with `INTERLOCK_SCALE=full` it fails instead.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod file_size;
@@ -17,23 +17,23 @@ mod servers;
 use std::io::Write;
 use std::time::{Duration, Instant};
 
-/// Far longer than any step takes on a slow machine.
+/// Timeout for every wait; far longer than any step takes on a slow machine.
 const LIMIT: Duration = Duration::from_secs(90);
-/// Between two looks.
+/// Interval between two polls of a condition.
 const LOOK: Duration = Duration::from_millis(50);
 
-/// Whether this is a run for an acceptance.
+/// Returns `true` in a full-scale acceptance run (`INTERLOCK_SCALE=full`).
 fn is_full() -> bool {
     std::env::var("INTERLOCK_SCALE").as_deref() == Ok("full")
 }
 
-/// Says something where the test's output is captured too.
+/// Prints a line to stderr, bypassing the test harness's output capture.
 fn tell(text: &str) {
-    // Nothing can be done about a stderr that is closed.
+    // Nothing can be done if stderr is closed.
     let _told = writeln!(std::io::stderr(), "faults: {text}");
 }
 
-/// Waits until something is there.
+/// Polls until the closure returns a value, and panics after `LIMIT`.
 #[track_caller]
 fn until<T>(what: &str, look: impl FnMut() -> Option<T>) -> T {
     within(LIMIT, look).unwrap_or_else(|| panic!("never: {what}"))

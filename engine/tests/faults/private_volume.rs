@@ -1,5 +1,5 @@
-//! A volume of so many bytes that only the processes of a test see: a tmpfs in a mount namespace. Root is not needed
-//! where the system lets its users have namespaces.
+//! A volume of limited size that only the processes of one test see: a tmpfs in a mount namespace.
+//! Root is not needed if the system allows unprivileged user namespaces.
 
 use std::io::{BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
@@ -8,13 +8,15 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use crate::{is_full, tell};
 
-/// Mounts, says so, and stays until its stdin ends.
+/// Shell script that mounts the tmpfs, prints `mounted`, and keeps running until its stdin is
+/// closed.
 const KEEP: &str =
     r#"mount -t tmpfs -o size="$1",mode=755 tmpfs "$2" && echo mounted && exec cat > /dev/null"#;
-/// With a user namespace, as anybody; without, as root.
+/// Flags for `unshare`, tried in order: with a user namespace (for any user), and without (for
+/// root).
 const NAMESPACES: [&str; 2] = ["-Urm", "-m"];
 
-/// A mounted volume. It is gone when this is dropped and no process uses it.
+/// A mounted volume. It disappears once this value is dropped and no process uses the volume.
 pub(crate) struct PrivateVolume {
     keeper: Child,
     folder: PathBuf,
@@ -22,8 +24,8 @@ pub(crate) struct PrivateVolume {
 }
 
 impl PrivateVolume {
-    /// A volume of this size (`2m`) at a folder. `None` where the system refuses: then the test has not looked, and that
-    /// is said.
+    /// Mounts a volume of `size` (such as `2m`) at `folder`. If the system refuses, reports the
+    /// test as skipped and returns `None`.
     pub(crate) fn mount(test: &str, folder: &Path, size: &str) -> Option<Self> {
         static N_SKIPPED: AtomicUsize = AtomicUsize::new(0);
         std::fs::create_dir_all(folder).unwrap();
@@ -56,6 +58,7 @@ impl PrivateVolume {
         let mut keeper = command
             .spawn()
             .map_err(|error| format!("unshare: {error}"))?;
+
         let mut said = String::new();
         BufReader::new(keeper.stdout.take().unwrap())
             .read_line(&mut said)
@@ -67,6 +70,7 @@ impl PrivateVolume {
                 has_users: namespaces.contains('U'),
             });
         }
+
         let mut reason = String::new();
         keeper
             .stderr
@@ -78,7 +82,7 @@ impl PrivateVolume {
         Err(reason.trim().to_owned())
     }
 
-    /// What a command begins with that sees the volume.
+    /// Returns the `nsenter` prefix that runs a command in the volume's mount namespace.
     pub(crate) fn enter(&self) -> Vec<String> {
         let process = self.keeper.id().to_string();
         let mut words = vec![
@@ -109,20 +113,20 @@ impl PrivateVolume {
         );
     }
 
-    /// Gives the volume another size.
+    /// Changes the size of the volume.
     #[track_caller]
     pub(crate) fn resize(&self, size: &str) {
         self.run(&["mount", "-o", &format!("remount,size={size}")]);
     }
 
-    /// Takes the right to change anything away: what is opened from here on is read-only.
+    /// Makes the volume read-only for all files that are opened from now on.
     #[track_caller]
     pub(crate) fn protect(&self) {
         let folder = self.folder.to_str().unwrap();
         self.run(&["mount", "-o", "bind,ro", folder]);
     }
 
-    /// Gives it back.
+    /// Makes the volume writable again.
     #[track_caller]
     pub(crate) fn unprotect(&self) {
         self.run(&["umount", "-l"]);

@@ -1,25 +1,27 @@
-//! Publishers that know what they were promised, and the comparison of a stream with it.
+//! Publishers that record their acknowledgements, and the comparison of a stream's contents with
+//! these records.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use interlock_engine::api::{MessageAt, Publish, Request, Response};
 use interlock_engine::client::{Client, ClientError};
 
-/// Messages that are read at once.
+/// Maximum number of read requests in flight.
 const IN_FLIGHT: usize = 256;
 
-/// Numbered messages, one after the other. One that is not acknowledged is sent again under its id.
+/// Publishes numbered messages one at a time. An unacknowledged message is sent again with the same
+/// message id.
 pub(crate) struct Publisher {
     client: Client,
     stream: String,
     name: String,
     payload_bytes: usize,
-    /// The sequences that were promised, by the numbers of the messages.
+    /// The acknowledged stream sequences, indexed by message number.
     pub(crate) acknowledged: Vec<u64>,
 }
 
 impl Publisher {
-    /// A publisher of this name to a stream.
+    /// Creates a publisher called `name` for `stream`.
     pub(crate) fn new(client: Client, stream: &str, name: &str, payload_bytes: usize) -> Self {
         let (stream, name) = (stream.to_owned(), name.to_owned());
         Self {
@@ -37,7 +39,7 @@ impl Publisher {
         payload
     }
 
-    /// Sends the next message, once.
+    /// Sends the next message, without retrying.
     pub(crate) async fn publish(&mut self) -> Result<u64, ClientError> {
         let number = self.acknowledged.len();
         let publish = Publish {
@@ -51,7 +53,7 @@ impl Publisher {
         Ok(seq)
     }
 
-    /// Publishes until so many are acknowledged, whatever breaks in between.
+    /// Publishes until `n_messages` are acknowledged in total, retrying after any error.
     pub(crate) async fn publish_up_to(&mut self, n_messages: usize) {
         let deadline = tokio::time::Instant::now() + crate::LIMIT * 2;
         while self.acknowledged.len() < n_messages {
@@ -66,7 +68,7 @@ impl Publisher {
         }
     }
 
-    /// Publishes until the stream declines, which it must.
+    /// Publishes until a message is rejected, and returns the error. Panics if that never happens.
     pub(crate) async fn publish_until_refused(&mut self) -> ClientError {
         const N_MAX: usize = 100_000;
         for _ in 0..N_MAX {
@@ -77,7 +79,7 @@ impl Publisher {
         panic!("{N_MAX} messages, and the disk does not fail");
     }
 
-    /// Whether the last message that was promised is there.
+    /// Returns `true` if the last acknowledged message is stored at its sequence.
     pub(crate) async fn last_is_there(&self) -> Result<bool, ClientError> {
         let Some(seq) = self.acknowledged.last() else {
             return Ok(true);
@@ -90,17 +92,17 @@ impl Publisher {
     }
 }
 
-/// What a stream has of what its publishers were promised.
+/// The result of comparing a stream with the acknowledgements that its publishers received.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Compared {
-    /// Messages that were acknowledged, and are there where they should be.
+    /// Number of acknowledged messages that are stored at the acknowledged sequence.
     pub(crate) n_kept: usize,
-    /// Messages that were stored, and whose acknowledgement did not arrive.
+    /// Number of stored messages whose acknowledgement did not arrive.
     pub(crate) n_unacknowledged: usize,
 }
 
-/// Reads a stream from its beginning: what was acknowledged is there once, at its sequence, and each publisher's
-/// messages are in order.
+/// Checks the payloads of a whole stream: every acknowledged message is stored exactly once, at its
+/// sequence, and each publisher's messages are in order.
 #[track_caller]
 pub(crate) fn compare(payloads: &[Vec<u8>], publishers: &[&Publisher]) -> Compared {
     let mut next: BTreeMap<&str, usize> = publishers
@@ -108,6 +110,7 @@ pub(crate) fn compare(payloads: &[Vec<u8>], publishers: &[&Publisher]) -> Compar
         .map(|publisher| (publisher.name.as_str(), 0))
         .collect();
     let mut compared = Compared::default();
+
     for (seq, payload) in (1..).zip(payloads) {
         let publisher = publishers.iter().find(|publisher| {
             let number = next[publisher.name.as_str()];
@@ -130,6 +133,7 @@ pub(crate) fn compare(payloads: &[Vec<u8>], publishers: &[&Publisher]) -> Compar
         }
         *number += 1;
     }
+
     let n_promised: usize = publishers
         .iter()
         .map(|publisher| publisher.acknowledged.len())
@@ -138,7 +142,7 @@ pub(crate) fn compare(payloads: &[Vec<u8>], publishers: &[&Publisher]) -> Compar
         compared.n_kept, n_promised,
         "acknowledged messages are lost: {next:?}"
     );
-    // Each has one message at a time on its way.
+    // Each publisher has at most one message in flight.
     assert!(
         compared.n_unacknowledged <= publishers.len(),
         "{compared:?}"
@@ -146,7 +150,7 @@ pub(crate) fn compare(payloads: &[Vec<u8>], publishers: &[&Publisher]) -> Compar
     compared
 }
 
-/// The payloads of a stream, in order; none of them was removed.
+/// Returns all payloads of a stream, in order. Assumes that no message was deleted.
 pub(crate) async fn read(client: &Client, stream: &str) -> Vec<Vec<u8>> {
     let last = client.stream_info(stream).await.unwrap().totals.last_seq;
     let (mut answers, mut payloads) = (VecDeque::new(), Vec::new());
@@ -168,7 +172,7 @@ pub(crate) async fn read(client: &Client, stream: &str) -> Vec<Vec<u8>> {
     payloads
 }
 
-/// Reads a stream and compares it.
+/// Reads the publishers' stream and compares it with their acknowledgements.
 pub(crate) async fn check(client: &Client, publishers: &[&Publisher]) -> Compared {
     compare(&read(client, &publishers[0].stream).await, publishers)
 }
@@ -179,7 +183,8 @@ mod tests {
 
     use super::{Compared, Publisher, compare};
 
-    /// Two publishers, one of which was promised 1 and 3, and the other one 2.
+    /// Returns two publishers: `a` has acknowledgements for sequences 1 and 3, and `b` for sequence
+    /// 2.
     fn promised() -> [Publisher; 2] {
         let publisher = |name: &str, acknowledged: &[u64]| {
             let client = Client::new(ClientOptions::new(Vec::new()));

@@ -1,5 +1,5 @@
-//! A volume that became read-only (EROFS), and a file that may not be made (EACCES): the engine of the server goes down,
-//! and keeps what it has.
+//! Tests with a volume that becomes read-only (EROFS) and a file that may not be created (EACCES):
+//! the server's engine shuts down and keeps its data.
 
 use std::os::unix::fs::symlink;
 
@@ -11,7 +11,7 @@ const READ_ONLY: &str = "Read-only file system";
 const NOT_PERMITTED: &str = "Permission denied";
 const CLASS: &str = "(class: permission)";
 
-/// The engine was shut down for what it was not permitted to write.
+/// Checks that the engine has shut down because of a write error of class "permission".
 fn expect_engine_down(servers: &Servers, why: &str) {
     servers.until_red(1, &["the stream engine is not enabled: ", why, CLASS]);
     let jsz = servers.jsz(1);
@@ -36,7 +36,7 @@ async fn a_server_alone_shuts_its_engine_down() {
     let mut publisher = servers.stream("T", 1, None, 1000).await;
     publisher.publish_up_to(50).await;
     volume.protect();
-    // Files that are open stay as they are: the next block is what cannot be made.
+    // Open files remain writable, so the first failure is the creation of the next block.
     publisher.publish_until_refused().await;
     expect_engine_down(&servers, READ_ONLY);
     servers.kill(1);
@@ -85,12 +85,15 @@ async fn a_server_that_starts_on_it_is_read_until_something_is_written() {
     servers.start_all(&volume.enter());
     let mut publisher = servers.stream("T", 1, None, 1000).await;
     publisher.publish_up_to(50).await;
+
     servers.kill(1);
     volume.protect();
     servers.start_all(&volume.enter());
     assert_eq!(check(&servers.client(), &[&publisher]).await.n_kept, 50);
+
     publisher.publish_until_refused().await;
     expect_engine_down(&servers, READ_ONLY);
+
     servers.kill(1);
     volume.unprotect();
     servers.start_all(&volume.enter());
@@ -103,7 +106,8 @@ async fn a_server_that_starts_on_it_is_read_until_something_is_written() {
     );
 }
 
-/// Needs no right at all: the next block would be a file where nobody can make one, root included.
+/// Needs no privileges: the next block file is a symlink into `/sys`, where not even root can
+/// create a file.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_block_that_may_not_be_made() {
     let mut servers = Servers::lay_out("read-only-block", 1, 32_000);

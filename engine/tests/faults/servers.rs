@@ -1,4 +1,4 @@
-//! Servers as processes, each with its folder, its ports and what it is started through.
+//! Servers that run as processes, each with its own directory, ports and wrapper command.
 
 use std::fs::File;
 use std::io::{Read, Write};
@@ -17,17 +17,17 @@ use crate::publishers::Publisher;
 use crate::{until, within};
 
 const ENGINE: &str = env!("CARGO_BIN_EXE_interlock-engine");
-/// Elections in well under a second.
+/// Timing configuration for elections in well under a second.
 const QUICK: &str =
     "[timing]\ntick_ms = 25\nheartbeat_ms = 100\nelection_min_ms = 400\nelection_max_ms = 900\n";
-/// How far the ports of peers and pages are above those of clients.
+/// Offsets of the peer port and the HTTP port from the client port.
 const PEERS_ABOVE: u16 = 100;
 const HTTP_ABOVE: u16 = 200;
 
-/// What a server is started through: a command that the server's own is added to.
+/// A wrapper command, such as `nsenter`, to which the server's command line is appended.
 pub(crate) type Through = Vec<String>;
 
-/// As it is.
+/// Returns the empty wrapper, which starts the server directly.
 pub(crate) fn directly() -> Through {
     Vec::new()
 }
@@ -38,16 +38,17 @@ struct Node {
     child: Option<Child>,
 }
 
-/// One server or three. They are killed when this is dropped.
+/// One or three server processes, which are killed on drop.
 pub(crate) struct Servers {
     folder: PathBuf,
     nodes: Vec<Node>,
-    /// The bug that is put back in all of them.
+    /// The mutation that is enabled in all servers.
     pub(crate) mutation: Option<&'static str>,
 }
 
 impl Servers {
-    /// The folders and configurations of so many servers that do not run yet.
+    /// Creates the directories and configuration files of `n_servers` servers, without starting
+    /// them.
     pub(crate) fn lay_out(name: &str, n_servers: u16, block_bytes: u64) -> Self {
         let folder = Path::new(env!("CARGO_TARGET_TMPDIR"))
             .join("faults")
@@ -55,6 +56,7 @@ impl Servers {
         if folder.exists() {
             std::fs::remove_dir_all(&folder).unwrap();
         }
+
         let first = free_ports();
         let mut nodes = Vec::new();
         for at in 0..n_servers {
@@ -68,6 +70,7 @@ impl Servers {
             std::fs::write(file, configuration(at, n_servers, first, block_bytes)).unwrap();
             nodes.push(node);
         }
+
         Self {
             folder,
             nodes,
@@ -75,12 +78,12 @@ impl Servers {
         }
     }
 
-    /// The folder of a server's data. Servers are numbered from 1.
+    /// Returns the data directory of a server. Servers are numbered from 1.
     pub(crate) fn data(&self, server: usize) -> PathBuf {
         self.nodes[server - 1].folder.join("data")
     }
 
-    /// A block file of the only stream of the first server.
+    /// Returns the path of a block file of the first server's only stream.
     pub(crate) fn block_of_only_stream(&self, number: u32) -> PathBuf {
         let mut folders = std::fs::read_dir(self.data(1).join("streams")).unwrap();
         folders
@@ -114,7 +117,7 @@ impl Servers {
         node.child = Some(command.stdin(Stdio::null()).stderr(log).spawn().unwrap());
     }
 
-    /// Starts all of them and waits until they are well.
+    /// Starts all servers and waits until they are healthy.
     #[track_caller]
     pub(crate) fn start_all(&mut self, through: &Through) {
         for server in 1..=self.nodes.len() {
@@ -123,7 +126,7 @@ impl Servers {
         self.until_well();
     }
 
-    /// Ends a server as a failing power supply does, as far as the process can tell.
+    /// Kills a server with `SIGKILL`, which to the process is like a power failure.
     pub(crate) fn kill(&mut self, server: usize) {
         let mut child = self.nodes[server - 1].child.take().unwrap();
         child.kill().unwrap();
@@ -148,7 +151,7 @@ impl Servers {
         );
     }
 
-    /// A client of all servers.
+    /// Returns a client that knows the addresses of all servers.
     pub(crate) fn client(&self) -> Client {
         let addresses = self
             .nodes
@@ -161,7 +164,8 @@ impl Servers {
         })
     }
 
-    /// A new stream and its publisher.
+    /// Creates a stream, moves its leadership to `leader` if given, and returns a publisher for the
+    /// stream.
     pub(crate) async fn stream(
         &self,
         name: &str,
@@ -178,17 +182,20 @@ impl Servers {
             ..StreamConfig::default()
         };
         client.create_stream(config).await.unwrap();
+
         let wanted = leader.map(ServerId);
         while wanted.is_some() && client.stream_info(&name).await.unwrap().cluster.leader != wanted
         {
-            // The wish counts only for a member that has everything.
+            // The preferred leader is only honoured once it has caught up.
             let _may_be_early = client.step_down_stream(&name, wanted).await;
             tokio::time::sleep(Duration::from_millis(200)).await;
         }
+
         Publisher::new(client, &name, "p", payload_bytes)
     }
 
-    /// A page of a server: its status and its body, unless it does not answer.
+    /// Fetches an HTTP page from a server. Returns the status and body, or `None` if the server
+    /// does not respond.
     pub(crate) fn page(&self, server: usize, path: &str) -> Option<(u16, String)> {
         let address = format!("127.0.0.1:{}", self.nodes[server - 1].port + HTTP_ABOVE);
         let mut stream = TcpStream::connect(&address).ok()?;
@@ -204,14 +211,14 @@ impl Servers {
         Some((head.split(' ').nth(1)?.parse().ok()?, body.to_owned()))
     }
 
-    /// A gauge of a server.
+    /// Returns the value of a gauge in a server's `/metrics`.
     pub(crate) fn gauge(&self, server: usize, name: &str) -> Option<u64> {
         let (_, text) = self.page(server, "/metrics")?;
         text.lines()
             .find_map(|line| line.strip_prefix(name)?.strip_prefix(' ')?.parse().ok())
     }
 
-    /// What runs on a server.
+    /// Returns a server's `/jsz` status page, with the details of its streams.
     #[track_caller]
     pub(crate) fn jsz(&self, server: usize) -> Value {
         let (_, text) = self
@@ -220,7 +227,7 @@ impl Servers {
         serde_json::from_str(&text).unwrap()
     }
 
-    /// What health says of a server.
+    /// Returns the status and body of a server's `/healthz` page.
     fn health(&self, server: usize) -> Option<(u16, String)> {
         self.page(server, "/healthz?details=true")
     }
@@ -229,7 +236,7 @@ impl Servers {
         self.health(server).is_some_and(|(status, _)| status == 200)
     }
 
-    /// Waits until health is red and says all of this.
+    /// Waits until the health check fails with a response that contains all of `words`.
     #[track_caller]
     pub(crate) fn until_red(&self, server: usize, words: &[&str]) {
         let says_all = |(status, text): &(u16, String)| {
@@ -243,7 +250,7 @@ impl Servers {
         );
     }
 
-    /// Waits until all servers are well.
+    /// Waits until all servers are healthy.
     #[track_caller]
     pub(crate) fn until_well(&self) {
         let all_well = || {
@@ -263,7 +270,7 @@ impl Servers {
         );
     }
 
-    /// Waits until the copies of a stream on all servers have this many messages.
+    /// Waits until the stream's replica on every server has `n_messages` messages.
     #[track_caller]
     pub(crate) fn until_all_have(&self, stream: &str, n_messages: usize) {
         for server in 1..=self.nodes.len() {
@@ -311,11 +318,12 @@ fn configuration(at: u16, n_servers: u16, first: u16, block_bytes: u64) -> Strin
     text
 }
 
-/// A port with which those of three servers are free: three each, at 0, 100 and 200 above. Each call begins to look at
-/// another one, and all are below those that systems give to outgoing connections.
+/// Returns a base port such that the ports of three servers are free: three consecutive ports each
+/// at offsets 0, 100 and 200. Each call starts its search at a different port, and all ports are
+/// below the ephemeral range.
 fn free_ports() -> u16 {
     static N_CALLS: AtomicU16 = AtomicU16::new(0);
-    /// So many threes are below a hundred.
+    /// Number of port triples that fit into a range of 100 ports.
     const N_PLACES: u16 = 33;
     let call = N_CALLS.fetch_add(1, Ordering::Relaxed);
     let is_free = |port: u16| TcpListener::bind(("127.0.0.1", port)).is_ok();

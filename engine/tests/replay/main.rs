@@ -1,5 +1,8 @@
-//! The same seed is the same run. In a process of its own: who listens to logs in one thread is deaf to a place of the
-//! source that another thread came to first (`tracing` asks that thread once whether anybody listens).
+//! Checks that the same seed produces the same simulation run.
+//!
+//! This test needs its own process: `tracing` asks only the first thread that reaches a call site
+//! whether a subscriber is interested, so a thread-local subscriber misses the call sites that
+//! another test's thread reached first.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use std::io;
@@ -12,8 +15,8 @@ mod runner;
 
 use runner::run;
 
-/// Everything that a run of a seed logs, to the last debugging line: it has each message that was acknowledged, each
-/// fault, each role and term.
+/// Runs the simulation with `seed` and returns its complete log at trace level, which includes
+/// every acknowledged message, fault, role and term.
 fn logged(seed: u64) -> String {
     let lines = Arc::new(Mutex::new(Vec::new()));
     let writer = {
@@ -32,7 +35,7 @@ fn logged(seed: u64) -> String {
     String::from_utf8(std::mem::take(&mut *lines.lock())).unwrap()
 }
 
-/// What is written, for later.
+/// A writer that collects the log output in memory.
 struct Lines(Arc<Mutex<Vec<u8>>>);
 
 impl io::Write for Lines {

@@ -1,4 +1,4 @@
-//! S-81 and S-82: how a staged batch ends, once and for a stated reason.
+//! S-81 and S-82: a staged batch ends exactly once, and the reason is reported.
 
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
@@ -17,7 +17,7 @@ use interlock_sync::token::Token;
 
 use crate::harness::expect;
 
-/// The staged batches of a stream, and what was told of them.
+/// The staged batches of a stream, with the reports of abandoned batches.
 struct Stage {
     batches: Arc<Batches>,
     disk: SimulatedDisk,
@@ -83,7 +83,7 @@ impl Drop for Stage {
     }
 }
 
-/// The number of messages that are handed out, or the refusal.
+/// Returns the number of messages that the batch released for storing, or the error.
 fn handed_out(outcome: Outcome) -> Result<usize, ApiError> {
     match outcome {
         Outcome::Staged => Ok(0),
@@ -106,7 +106,7 @@ scenario!(s_81_a_failed_flush_is_a_reason_of_its_own, "S-81", [M89 => "the batch
     expect(stage.batches.write_error() == cause, "the error of the staged batches is not kept")?;
     expect(stage.batches.n_cleaned() == 1, format!("cleaned {} times", stage.batches.n_cleaned()))?;
     expect(stage.disk.files().is_empty(), "staged messages are left")?;
-    // The next one finds a healthy stage.
+    // The next batch succeeds once the disk works again.
     stage.disk.heal();
     stage.message("b", 1, false).await;
     let outcome = handed_out(stage.message("b", 2, true).await);
@@ -116,12 +116,13 @@ scenario!(s_81_a_failed_flush_is_a_reason_of_its_own, "S-81", [M89 => "the batch
 });
 
 scenario!(s_82_a_batch_is_committed_or_timed_out, "S-82", [M90 => "the batch ended twice"], async {
-    // The timer fires before the last message, in the midst of it, and not at all.
+    // The timer fires before the last message, while that message is processed, or not at all.
     for last_after_s in [11, 9, 1] {
         let stage = Stage::new().await;
         stage.message("a", 1, false).await;
         sleep(Duration::from_secs(last_after_s)).await;
-        // One second before the timer fires the last message has found its batch, and is held there for two.
+        // The last message looks up its batch one second before the timer fires, and is paused
+        // there for two seconds.
         if last_after_s == 9 {
             failpoint::hold("batch_found");
         }

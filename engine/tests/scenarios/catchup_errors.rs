@@ -1,4 +1,4 @@
-//! Entries and messages that cannot be taken over: undecodable entries and failing catch-ups, scenarios S-74 to S-79.
+//! Scenarios S-74 to S-79: log entries that cannot be decoded, and catch-ups that fail.
 
 use std::time::Duration;
 
@@ -16,10 +16,10 @@ use crate::write_errors::{
     replicated, step_down, stream, told,
 };
 
-/// No entry of this engine begins with these bytes.
+/// Bytes with which no valid log entry begins.
 const GARBAGE: &[u8] = &[0xff, 0xff, 0xff];
 
-/// Asks for three replicas of a stream that has one: two servers are sent a snapshot and catch up.
+/// Scales a stream from one replica to three, so that two servers receive a snapshot and catch up.
 async fn scale_up(world: &World) {
     let config = world
         .engine(ServerId(1))
@@ -30,18 +30,20 @@ async fn scale_up(world: &World) {
         ..config.unwrap_or_default()
     };
     let request = world.ask(Request::StreamUpdate(config));
-    // It is answered once all is settled, which some of it never is.
+    // The response comes only when the new replicas have settled, which never happens in some
+    // scenarios.
     let _response = tokio::time::timeout(SOON, request).await;
 }
 
-/// The first sync is that of a new block's header; the second one is the flush.
+/// Makes the flush fail on a server. The first sync is for the header of a new block; the second is
+/// the flush.
 fn fail_the_flush(world: &World, id: ServerId) {
     world
         .disk(id)
         .fail(Fault::always(Operation::Sync, "streams/T", EIO).nth(2));
 }
 
-/// The index that a server's part of the group has applied, as it says itself.
+/// Returns the applied index that the stream's raft node on a server reports.
 fn applied_on(world: &World, id: ServerId) -> u64 {
     node(world, id)
         .map(|node| node.status().applied)
@@ -117,7 +119,7 @@ scenario!(what_was_deleted_meanwhile_is_not_read, "S-75", [], async {
         )
         .await;
     expect(deleted == Response::Done, format!("{deleted:?}"))?;
-    // More than the log keeps: the straggler is sent a snapshot.
+    // Publish more than the log retains, so that the straggler is sent a snapshot.
     for _ in 0..1200 {
         world.publish(one, "T.b", b"more").await?;
     }
@@ -240,7 +242,7 @@ scenario!(s_78_an_undecodable_consumer_entry, "S-78", [], async {
         told(&world, one, of_consumer).len() == 1,
         "told more than once",
     )?;
-    // The stream and its other consumer go on.
+    // The stream and its other consumer keep working.
     world.publish(one, "T.a", b"after").await?;
     let fetch = Fetch {
         batch: 11,
@@ -255,10 +257,11 @@ scenario!(s_78_an_undecodable_consumer_entry, "S-78", [], async {
 
 async fn damaged_catchup(world: &World) -> Outcome {
     let one = leader(world)?;
-    // Both followers catch up; each gets a damaged message whenever it asks.
+    // Both followers catch up, and each of their requests is answered with a corrupt message.
     world.network.damage_catchups(u64::MAX);
     scale_up(world).await;
     tokio::time::sleep(MINUTE).await;
+
     let n_requests = world.network.n_catchup_requests();
     expect(
         n_requests <= 2,
@@ -275,6 +278,7 @@ async fn damaged_catchup(world: &World) -> Outcome {
             "it was reset",
         )?;
     }
+
     expect(
         error_on(world, one).is_none(),
         format!("the leader has {:?}", error_on(world, one)),

@@ -1,4 +1,5 @@
-//! Catch-ups to a snapshot some of whose messages were removed since.
+//! Scenarios in which a follower catches up to a snapshot after some of the snapshot's messages
+//! have been deleted.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,7 +16,7 @@ use crate::write_errors::{
     stream, told,
 };
 
-/// Three servers, one replica of ten messages, three messages to a block.
+/// Starts three servers with an unreplicated stream of ten messages, stored three to a block.
 async fn small_blocks(seed: u64) -> Result<World, String> {
     let mut world = World::machines(3, seed);
     world.adjust = Arc::new(|settings| settings.block_bytes = 400);
@@ -31,7 +32,8 @@ async fn small_blocks(seed: u64) -> Result<World, String> {
     filled(world, 1).await
 }
 
-/// Asks for three replicas; what is there is the snapshot that the new members are sent.
+/// Scales the stream to three replicas. Its current contents become the snapshot that the new
+/// members receive.
 async fn scale_up(world: &World, one: ServerId) -> Outcome {
     let old = world
         .engine(one)
@@ -44,17 +46,20 @@ async fn scale_up(world: &World, one: ServerId) -> Outcome {
             ..old.config
         }),
     );
-    // It is answered once all is settled, which waits for the server that is away.
+    // The response comes only when the new replicas have settled, which needs the server that is
+    // down.
     let _response = tokio::time::timeout(SOON, request).await;
     Ok(())
 }
 
-/// A server that was sent the snapshot of a new group and none of its messages, and is down; the others have them all.
-/// The server, and the snapshot's index.
+/// Scales up so that one server has the new group's snapshot but none of its messages, and crashes
+/// that server. The other two have all messages. Returns the crashed server and the snapshot's
+/// index.
 async fn one_without_messages(world: &mut World) -> Result<(ServerId, u64), String> {
     let one = leader(world)?;
     let away = other_than(world, &[one])?;
     let third = other_than(world, &[one, away])?;
+
     world.network.damage_catchups(u64::MAX);
     scale_up(world, one).await?;
     let has_failed = |world: &World| {
@@ -68,6 +73,7 @@ async fn one_without_messages(world: &mut World) -> Result<(ServerId, u64), Stri
     )?;
     let index = node(world, away)?.status().snapshot_index;
     expect(index > 0, "it was not sent the snapshot")?;
+
     world.crash(away);
     world.stop(third).await;
     world.network.damage_catchups(0);
@@ -78,6 +84,7 @@ async fn one_without_messages(world: &mut World) -> Result<(ServerId, u64), Stri
         world.until(MINUTE, has_all).await,
         "the third one lacks messages",
     )?;
+
     Ok((away, index))
 }
 
@@ -101,7 +108,8 @@ async fn delete(world: &World, seqs: std::ops::RangeInclusive<u64>) -> Outcome {
     Ok(())
 }
 
-/// How many of the first ten messages some other server has as of an index.
+/// Returns the largest number of the first ten messages that a server other than `away` can serve
+/// as of log index `index`.
 fn n_served(world: &World, away: ServerId, index: u64) -> usize {
     let others = world
         .ids()
@@ -116,7 +124,8 @@ fn n_resets(world: &World, id: ServerId) -> usize {
     told(world, id, |event| matches!(event, Event::Reset { .. })).len()
 }
 
-/// Waits until a server has these messages, numbered from 0, and is healthy.
+/// Waits until a server is healthy and has exactly the messages with these `numbers` (counted from
+/// 0).
 async fn has(world: &World, id: ServerId, numbers: &[u8]) -> Outcome {
     let wanted: Vec<Vec<u8>> = numbers.iter().map(|number| vec![*number]).collect();
     let is_green = |world: &World| health(world, id).is_ok_and(|report| report.http_status == 200);
@@ -168,7 +177,7 @@ scenario!(
         const N_LARGE: usize = 30;
         let mut world = World::machines(3, 744);
         world.adjust = Arc::new(|settings| {
-            // A message to a block, and each block that is empty goes with the next pass.
+            // One message per block, and the next sync pass removes every empty block.
             settings.block_bytes = 64 << 10;
             settings.sync_every = Some(Duration::from_secs(1));
         });
@@ -192,7 +201,8 @@ scenario!(
                 .await?;
         }
         let (away, index) = one_without_messages(&mut world).await?;
-        // It is asked first; the third one is asked in between, and has not been asked before.
+        // The follower asks the leader first. The third server is asked only in between, and has
+        // had no request before.
         let holder = leader(&world)?;
         let third = other_than(&world, &[holder, away])?;
         world.network.set_link(Link {
@@ -205,7 +215,7 @@ scenario!(
             .until(SOON, |world| world.network.n_catchup_requests() > n_before)
             .await;
         expect(has_asked, "it does not catch up")?;
-        // The request arrives, and the answer is on its way when nothing else comes through.
+        // The request arrives, and the response is in flight when the follower is cut off.
         tokio::time::sleep(Duration::from_millis(150)).await;
         world.network.isolate(away, world.ids());
         world.network.set_link(Link::default());
@@ -252,7 +262,7 @@ scenario!(
         let (away, index) = one_without_messages(&mut world).await?;
         delete(&world, 1..=5).await?;
         publish_refused(&world, leader(&world)?).await?;
-        // The next sync passes give the space back, and nobody can serve the old snapshot any more.
+        // The next sync passes reclaim the space, so no server can serve the old snapshot any more.
         tokio::time::sleep(5 * MINUTE).await;
         expect(
             n_served(&world, away, index) < 10,
@@ -274,7 +284,7 @@ scenario!(
             node(&world, away)?.status().snapshot_index > index,
             "it has the same snapshot",
         )?;
-        // It follows as before.
+        // The follower replicates new messages normally.
         world.publish(leader(&world)?, "T.a", &[11]).await?;
         has(&world, away, &[5, 6, 7, 8, 9, 10, 11]).await
     }
@@ -295,13 +305,13 @@ scenario!(
         )?;
         world.stop(away).await;
         delete(&world, 4..=6).await?;
-        // More than a log keeps behind its snapshot.
+        // Publish more entries than the log retains below its snapshot.
         for n in 0..1100_u64 {
             world
                 .publish(leader(&world)?, "T.a", &n.to_le_bytes())
                 .await?;
         }
-        // For a member that is heard more is kept.
+        // The log retains more entries for a member that was heard from recently, so wait first.
         tokio::time::sleep(SOON).await;
         publish_refused(&world, leader(&world)?).await?;
         tokio::time::sleep(SOON).await;
@@ -320,8 +330,9 @@ scenario!(
     }
 );
 
-/// A cluster whose follower was sent a snapshot, and whose leader does not get to read the messages for it: the leader,
-/// the follower, and when the request came.
+/// Sets up a follower that has received a snapshot and has requested its messages from the leader,
+/// whose disk is stalled. Returns the world, the leader and the follower as soon as the request is
+/// sent.
 pub(crate) async fn asked_and_not_answered(
     seed: u64,
 ) -> Result<(World, ServerId, ServerId), String> {
@@ -329,14 +340,16 @@ pub(crate) async fn asked_and_not_answered(
     let one = leader(&world)?;
     let away = other_than(&world, &[one])?;
     let third = other_than(&world, &[one, away])?;
+
     world.stop(away).await;
-    // More than a log keeps behind its snapshot.
+    // Publish more entries than the log retains below its snapshot.
     for n in 0..1100_u64 {
         world.publish(one, "T.a", &n.to_le_bytes()).await?;
     }
     tokio::time::sleep(SOON).await;
     publish_refused(&world, one).await?;
     tokio::time::sleep(SOON).await;
+
     expect(
         world.payloads(third, "T").len() == 1110,
         "the third one lacks messages",
@@ -350,6 +363,7 @@ pub(crate) async fn asked_and_not_answered(
         is_asked && leader(&world)? == one,
         "the leader is not asked",
     )?;
+
     Ok((world, one, away))
 }
 
@@ -389,7 +403,8 @@ scenario!(a_catchup_ends_with_its_connection, "S-00", [], async {
         asking.context().catchups.n_waiting() == 0,
         "the call waits for an answer that will not come",
     )?;
-    // Another member is asked after the pause, and not when an answer would be late.
+    // The follower asks another member after the retry pause, without waiting for the response
+    // timeout.
     tokio::time::sleep(Duration::from_millis(2200)).await;
     let complete = world.payloads(away, "T").len();
     expect(complete == 1110, format!("{complete} of 1110 messages"))?;
@@ -431,8 +446,9 @@ scenario!(lost_connections_make_nothing_anew, "S-00", [], async {
     let third = other_than(&world, &[one, away])?;
     let asking = world.server(away).ok_or("no server")?;
     world.disk(third).stall("streams/T");
-    // Nobody answers, and each connection is lost again and again: for longer than attempts with a pause would take, and
-    // for less time than attempts without an answer.
+    // No server responds, and every connection is lost repeatedly. This lasts longer than all
+    // attempts would take with only the retry pause between them, but less long than if each
+    // attempt timed out.
     for _ in 0..120 {
         tokio::time::sleep(Duration::from_millis(100)).await;
         for other in world.ids() {

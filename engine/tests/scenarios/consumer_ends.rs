@@ -1,4 +1,5 @@
-//! How consumers that nobody uses end, and what keeps them: scenarios S-43 to S-45i and S-110.
+//! Scenarios S-43 to S-45i and S-110: how inactive consumers are deleted, and what keeps a consumer
+//! alive.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,7 +19,8 @@ use crate::consumers::{
 };
 use crate::harness::{Outcome, expect};
 
-/// Whether a server has a file of a consumer without a group.
+/// Returns `true` if a server has a file of the consumer `name` in the directory of unreplicated
+/// consumers.
 fn has_folder(world: &World, id: ServerId, name: &str) -> bool {
     let folder = World::folder(id).join("consumers");
     world
@@ -80,12 +82,13 @@ scenario!(s_44_without_a_cluster, "S-44", [], async {
     )
 });
 
-/// An inactive consumer whose server waits to propose its removal again, and that server.
+/// Sets up an inactive consumer whose server is waiting to propose its removal again. Returns the
+/// world and that server.
 async fn in_the_wait() -> Result<(World, ServerId), String> {
     let world = with_consumer(ephemeral(1)).await?;
     let here = away_from_meta(&world).await?;
     world.network.lose_proposals(u64::MAX);
-    // Not by its proposals: a bug may have made none.
+    // Wait for a fixed time, not for a proposal: with a mutation there may be no proposal.
     sleep(FIRED).await;
     Ok((world, here))
 }
@@ -101,7 +104,7 @@ scenario!(s_45_the_server_quits, "S-45", [
     server.context().quit.cancel();
     sleep(Duration::from_millis(100)).await;
     expect(has_folder(&world, here, "T-C"), "the consumer's folder is gone")?;
-    // The stream's map and this test are left.
+    // Only the stream's consumer map and this test still hold a reference.
     let n_holders = consumer.as_ref().map_or(0, Arc::strong_count);
     expect(n_holders == 2, format!("{n_holders} hold the consumer: its tasks stay"))?;
     let lost = world.network.n_proposals();
@@ -125,7 +128,7 @@ scenario!(s_45_the_cluster_quits, "S-45", [
     expect(has_folder(&world, here, "T-C"), "the consumer's folder is gone")?;
     expect(!server.context().quit.is_cancelled(), "the server quits too")?;
     sleep(Duration::from_millis(100)).await;
-    // The class handlers and the heartbeats are the server's, and stay.
+    // The fatal-error handler and the heartbeat task belong to the server, and keep running.
     let n_running = server.context().tasks.n_running();
     expect(n_running == 2, format!("{n_running} tasks run {:?} after the engine was stopped", begun.elapsed()))?;
     sleep(Duration::from_secs(120)).await;
@@ -153,7 +156,7 @@ scenario!(s_45c_loops_leave_no_timers, "S-45c", [M48 => "timers outlive their lo
     expect(world.network.n_proposals() >= lost + 10_000, "the loops have not begun")?;
     sleep(Duration::from_millis(100)).await;
     let n_after = server.context().tasks.n_running();
-    // The loop of the leadership itself may have gone on by a round, with the bug.
+    // With the mutation, the leader's own loop may also have advanced by one round.
     expect(n_after <= n_before, format!("timers outlive their loops: {n_before} tasks became {n_after}"))
 });
 
@@ -164,7 +167,7 @@ scenario!(s_45d_a_client_may_be_at_work, "S-45d", [M49 => "deleted while a clien
     world.publish(ServerId(1), "T.eu", b"work").await?;
     world.create_consumer("T", config).await?;
     let here = world.consumer_leader("T", "C").ok_or("no leader")?;
-    // Delivered twice: the second time it waits for 30 s.
+    // Deliver the message twice: after the second delivery its backoff is 30 s.
     for _ in 0..2 {
         let (seqs, _) = world.fetch(here, "T", "C", Fetch { batch: 1, expires: Duration::from_secs(3) }).await?;
         expect(seqs == [11], format!("delivered {seqs:?}"))?;
@@ -173,7 +176,8 @@ scenario!(s_45d_a_client_may_be_at_work, "S-45d", [M49 => "deleted while a clien
     expect(is_here(&world, here) && n_proposals(&world) == 0, "deleted while a client may be at work")?;
     let acked = world.request(here, ack(11)).await;
     expect(acked == Response::Done, format!("not acknowledged: {acked:?}"))?;
-    // The timer looks again when the message would have been due, and then counts from the acknowledgement.
+    // The timer checks again when the message would have been redelivered, and then counts from the
+    // acknowledgement.
     expect(world.until(Duration::from_secs(17), is_gone).await, "an inactive consumer stays")
 });
 
@@ -183,7 +187,7 @@ scenario!(s_45e_an_acknowledgement_when_the_timer_fires, "S-45e", [M50 => "an ac
     let here = world.consumer_leader("T", "C").ok_or("no leader")?;
     world.fetch(here, "T", "C", NO_WAIT).await?;
     sleep(Duration::from_millis(4900)).await;
-    // It has come, and is processed only after the timer has fired.
+    // The acknowledgement has arrived, but is processed only after the timer has fired.
     failpoint::hold("ack_before_processing");
     let processed = async {
         sleep(Duration::from_secs(3)).await;
@@ -203,7 +207,8 @@ scenario!(s_45f_a_polled_consumer, "S-45f", [M51 => "a polled consumer was delet
         expect(fetched == Ok((vec![], FetchEnd::NoMessages)), format!("a polled consumer was deleted: {fetched:?}"))?;
         sleep(Duration::from_secs(2)).await;
     }
-    // A request that waits keeps it too, and its end counts as its begin did.
+    // A waiting fetch also keeps the consumer alive, and both its start and its end count as
+    // activity.
     for _ in 0..4 {
         let fetch = Fetch { batch: 1, expires: Duration::from_secs(20) };
         let fetched = world.fetch(ServerId(1), "T", "C", fetch).await;
@@ -224,7 +229,7 @@ scenario!(s_45g_a_threshold_that_changes, "S-45g", [M52 => "the new deadline is 
         set(60).await?;
         sleep(Duration::from_secs(50)).await;
         expect(!is_gone(&world) && n_proposals(&world) == 0, "the old deadline was used")?;
-        // And back again, which is another change.
+        // Lower the threshold again, which is a second change.
         set(5).await?;
         expect(world.until(FIRED, is_gone).await, format!("the new deadline is not used with {replicas} replicas"))?;
     }
@@ -234,7 +239,8 @@ scenario!(s_45g_a_threshold_that_changes, "S-45g", [M52 => "the new deadline is 
 scenario!(s_45h_inactive_over_a_restart, "S-45h", [], async {
     for replicas in [1, 3] {
         let mut world = with_consumer(ephemeral(replicas)).await?;
-        // What is left of the log is not enough: the consumer comes back by the meta layer's snapshot.
+        // Compact the meta log, so that the consumer is restored from the meta layer's snapshot and
+        // not from the log.
         fill_meta_of_all(&world).await?;
         expect(!is_gone(&world), "deleted while it was used")?;
         for id in world.ids().to_vec() {
@@ -265,7 +271,7 @@ scenario!(s_45h_inactive_over_a_restart, "S-45h", [], async {
     Ok(())
 });
 
-/// Makes the meta log so long that it is cut, while a client uses the consumer.
+/// Grows the meta log until it is compacted, while a client keeps the consumer active.
 async fn fill_meta_of_all(world: &World) -> Outcome {
     let polling = async {
         loop {
@@ -335,7 +341,8 @@ scenario!(
     }
 );
 
-/// Whether the consumer is everywhere where it is assigned and nowhere else, or gone.
+/// Returns `true` if the consumer has a leader and exists on exactly the servers that it is
+/// assigned to, or is completely deleted.
 fn is_whole(world: &World) -> bool {
     let assigned = world
         .engine(ServerId(1))
@@ -394,7 +401,7 @@ scenario!(s_110_inactive_while_its_stream_moves, "S-110", [], async {
             let engines = world.ids().iter().filter_map(|id| world.engine(*id));
             engines.map(|engine| engine.groups().len()).sum()
         };
-        // The stream's own group, once it has moved.
+        // Only the three nodes of the stream's own group remain once the stream has moved.
         let moved = world
             .until(Duration::from_secs(60), |world| n_groups(world) == 3)
             .await;

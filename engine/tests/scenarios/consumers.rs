@@ -1,6 +1,7 @@
-//! Consumers that nobody uses, in a cluster: scenarios S-28 to S-42. What the core decides alone is in `inactivity.rs`.
+//! Scenarios S-28 to S-42: inactive consumers in a cluster. The decisions of the core logic are
+//! tested on their own in `inactivity.rs`.
 //!
-//! Long because the scenarios of one table stand in one file.
+//! Long because it keeps all scenarios of one table in one file.
 
 use std::cell::Cell;
 use std::time::Duration;
@@ -17,11 +18,12 @@ use tokio::time::{Instant, sleep, timeout};
 use crate::harness::{Outcome, expect};
 
 pub(crate) const SOON: Duration = Duration::from_secs(15);
-/// The default threshold of an ephemeral consumer with all that is added, and a little time to decide.
+/// Time by which the inactivity timer of an ephemeral consumer has fired: the default threshold,
+/// the maximum jitter, and a margin for the decision.
 pub(crate) const FIRED: Duration = Duration::from_millis(6500);
-/// The longest interval of the retry loop, and a little time to commit.
+/// The longest interval of the retry loop, plus a margin for the commit.
 pub(crate) const INTERVAL_MAX: Duration = Duration::from_secs(310);
-/// A threshold that no scenario lives to see.
+/// An inactivity threshold that no scenario reaches.
 pub(crate) const LONG: Duration = Duration::from_secs(24 * 3600);
 
 pub(crate) const NO_WAIT: Fetch = Fetch {
@@ -36,7 +38,7 @@ pub(crate) fn key() -> ConsumerKey {
     }
 }
 
-/// An ephemeral consumer: it expires after 5 s.
+/// Returns the configuration of an ephemeral consumer, which expires after 5 s of inactivity.
 pub(crate) fn ephemeral(replicas: u8) -> ConsumerConfig {
     ConsumerConfig {
         name: "C".to_owned(),
@@ -45,14 +47,15 @@ pub(crate) fn ephemeral(replicas: u8) -> ConsumerConfig {
     }
 }
 
-/// A cluster of three with a stream of three replicas that has ten messages.
+/// Starts a cluster of three servers with a stream of three replicas that has ten messages.
 pub(crate) async fn with_stream(seed: u64) -> Result<World, String> {
     let world = World::start(3, seed).await;
     world.create_stream("T", 3).await?;
     for n in 0..10_u8 {
         world.publish(ServerId(1), "T.a", &[n]).await?;
     }
-    // A consumer reads the stream of its own server.
+    // A consumer reads from the replica on its own server, so wait until every replica has the
+    // messages.
     let has_all = |world: &World| {
         world
             .ids()
@@ -63,14 +66,15 @@ pub(crate) async fn with_stream(seed: u64) -> Result<World, String> {
     Ok(world)
 }
 
-/// The same with a consumer.
+/// Starts the cluster of `with_stream` and creates a consumer.
 pub(crate) async fn with_consumer(config: ConsumerConfig) -> Result<World, String> {
     let world = with_stream(28).await?;
     world.create_consumer("T", config).await?;
     Ok(world)
 }
 
-/// Who leads the consumer, once that is not the leader of the meta layer: its proposals are passed on.
+/// Moves the meta leadership away from the consumer's leader, so that the consumer's proposals must
+/// be forwarded. Returns the consumer's leader.
 pub(crate) async fn away_from_meta(world: &World) -> Result<ServerId, String> {
     for _ in 0..10 {
         let here = world
@@ -102,7 +106,7 @@ pub(crate) fn created_ns(world: &World, id: ServerId) -> Option<u64> {
     Some(world.engine(id)?.consumer_assignment(&key())?.created_ns)
 }
 
-/// Whether a server's meta layer lists the consumer.
+/// Returns `true` if a server's meta layer lists the consumer.
 pub(crate) fn meta_has(world: &World, id: ServerId) -> bool {
     created_ns(world, id).is_some()
 }
@@ -111,7 +115,7 @@ pub(crate) fn is_here(world: &World, id: ServerId) -> bool {
     world.consumer(id, "T", "C").is_some()
 }
 
-/// Whether no server has the consumer, and no meta layer lists it.
+/// Returns `true` if no running server has the consumer or lists it in its meta layer.
 pub(crate) fn is_gone(world: &World) -> bool {
     world
         .running()
@@ -119,7 +123,8 @@ pub(crate) fn is_gone(world: &World) -> bool {
         .all(|id| !is_here(world, id) && !meta_has(world, id))
 }
 
-/// Of each proposal of a server to remove the consumer: how many there were before.
+/// Returns one number for each time that a server proposed the consumer's removal: how many
+/// proposals preceded that one in its retry loop.
 pub(crate) fn proposals(world: &World, id: ServerId) -> Vec<u64> {
     let Some(server) = world.server(id) else {
         return Vec::new();
@@ -146,7 +151,7 @@ pub(crate) fn n_proposals(world: &World) -> usize {
         .sum()
 }
 
-/// How often the consumer was deleted on a server.
+/// Returns how many times the consumer was deleted on a server.
 pub(crate) fn n_deletions(world: &World, id: ServerId) -> usize {
     let Some(server) = world.server(id) else {
         return 0;
@@ -158,7 +163,8 @@ pub(crate) fn n_deletions(world: &World, id: ServerId) -> usize {
         .len()
 }
 
-/// Why an inactive consumer stays, as often as a server has said so.
+/// Returns the reasons that a server has reported for not removing an inactive consumer, one per
+/// report.
 pub(crate) fn reasons(world: &World, id: ServerId) -> Vec<&'static str> {
     let Some(server) = world.server(id) else {
         return Vec::new();
@@ -185,7 +191,7 @@ pub(crate) async fn answers(world: &World, via: ServerId) -> bool {
     matches!(world.request(via, request).await, Response::Consumer(_))
 }
 
-/// Waits until the consumer's leader has asked for its removal so often.
+/// Waits until the consumer's leader has proposed the removal `n` times.
 pub(crate) async fn until_proposed(world: &World, here: ServerId, n: usize) -> Outcome {
     let proposed = world
         .until(INTERVAL_MAX, |world| proposals(world, here).len() >= n)
@@ -196,7 +202,8 @@ pub(crate) async fn until_proposed(world: &World, here: ServerId, n: usize) -> O
     )
 }
 
-/// Deletes the consumer and makes another one of its name, on behalf of a client of this server.
+/// Deletes the consumer and creates a new one with the same name, through requests to the server
+/// `via`.
 async fn renew(world: &World, via: ServerId) -> Outcome {
     let (stream, consumer) = ("T".to_owned(), "C".to_owned());
     let deleted = world
@@ -212,20 +219,23 @@ async fn renew(world: &World, via: ServerId) -> Outcome {
         deleted == Response::Done,
         format!("not deleted: {deleted:?}"),
     )?;
+
     let config = ConsumerConfig {
         inactive_threshold: LONG,
         ..ephemeral(1)
     };
-    // Where it is assigned to a server that is cut off there is no answer.
+    // There is no response if the consumer is assigned to a server that is cut off.
     let _response = timeout(
         SOON,
         world.request(via, Request::ConsumerCreate { stream, config }),
     )
     .await;
+
     expect(meta_has(world, via), "not made anew")
 }
 
-/// So many entries of the meta log, which change nothing, that it is cut behind its next snapshot.
+/// Appends no-op entries to the meta log, enough for the next snapshot to compact it, and waits for
+/// that snapshot.
 pub(crate) async fn fill_meta(world: &World, via: ServerId) -> Outcome {
     let engine = world.engine(via).ok_or("no engine")?;
     let nobody = ConsumerKey {
@@ -240,6 +250,7 @@ pub(crate) async fn fill_meta(world: &World, via: ServerId) -> Outcome {
         };
         engine.propose_removal(identity).await;
     }
+
     let meta = engine.meta().ok_or("no meta layer")?;
     let snapshot = world
         .until(Duration::from_secs(200), |_| {
@@ -303,7 +314,7 @@ scenario!(s_30_without_quorum_it_stays, "S-30", [
     sleep(Duration::from_secs(600)).await;
     expect(is_here(&world, here) && answers(&world, here).await, "deleted without the meta layer")?;
     let n_repeated = proposals(&world, here).len();
-    // It serves, and that is activity: the loop ends and the timer goes on.
+    // Serving a fetch counts as activity: the retry loop ends and the inactivity timer continues.
     let (seqs, _) = world.fetch(here, "T", "C", NO_WAIT).await?;
     expect(seqs == [1], format!("delivered {seqs:?}"))?;
     let acked = world.request(here, ack(1)).await;
@@ -330,7 +341,7 @@ scenario!(s_31_a_raised_threshold_is_respected, "S-31", [M32 => "deleted by its 
     let world = with_consumer(ephemeral(1)).await?;
     let here = away_from_meta(&world).await?;
     world.network.isolate(here, world.ids());
-    // Behind the second proposal there is a minute at least until the next one.
+    // After the second proposal, the next one is at least a minute away.
     until_proposed(&world, here, 2).await?;
     world.network.heal();
     let has_leader = |world: &World| {
@@ -358,7 +369,8 @@ scenario!(s_32_another_consumer_of_the_name, "S-32", [
     until_proposed(&world, here, 1).await?;
     let via = others(&world, here)[0];
     renew(&world, via).await?;
-    // The old consumer's server learns of the new one by a snapshot: at once, and before it has done anything about it.
+    // The old consumer's server learns of the new consumer from a snapshot, in a single step, and
+    // is paused before it acts on the new assignment.
     fill_meta(&world, via).await?;
     failpoint::hold("before_placing");
     world.network.heal();
@@ -430,7 +442,8 @@ scenario!(s_36_a_remapped_consumer, "S-36", [M37 => "the timer of a living consu
         assigned.map(|assigned| assigned.group.name)
     };
     let old = group(&world);
-    // The meta layer says that the consumer lives in another group, and it does not yet.
+    // The meta layer assigns the consumer to a new group, but the failpoint keeps it in the old
+    // one.
     failpoint::hold("before_placing");
     let remapping = async {
         let request = Request::ConsumerRemap { stream: "T".to_owned(), consumer: "C".to_owned() };
@@ -454,7 +467,7 @@ scenario!(s_36_a_remapped_consumer, "S-36", [M37 => "the timer of a living consu
     Ok(())
 });
 
-/// Hands the consumer's leadership over.
+/// Transfers the consumer's leadership to the server `to`.
 async fn hand_over(world: &World, to: ServerId) -> Outcome {
     let leader = world
         .consumer_leader("T", "C")
@@ -500,7 +513,8 @@ scenario!(s_37_leadership_ends_the_loop, "S-37", [
 });
 
 scenario!(s_38_a_followers_timer, "S-38", [M40 => "an active consumer was deleted"], async {
-    // Nothing waits for an acknowledgement: only the pulls are activity, and the follower does not see them.
+    // No acknowledgements are pending, so fetches are the only activity, and the follower does not
+    // see them.
     let world = with_consumer(ConsumerConfig { ack: AckPolicy::None, ..ephemeral(3) }).await?;
     let leader = world.consumer_leader("T", "C").ok_or("no leader")?;
     let follower = others(&world, leader)[0];
@@ -533,7 +547,8 @@ scenario!(s_39_the_meta_leader_changes_meanwhile, "S-39", [], async {
             world.until(Duration::from_secs(70), is_gone).await,
             "never deleted",
         )?;
-        // A second removal is none, and neither is one that comes late, when there is another consumer of the name.
+        // A repeated removal has no effect. Nor has a late removal that arrives when a new consumer
+        // has the same name.
         for id in world.ids() {
             world
                 .engine(*id)
@@ -570,7 +585,8 @@ scenario!(s_40_closed_and_assigned, "S-40", [M41 => "a closed consumer is propos
     let world = with_consumer(ConsumerConfig { ack: AckPolicy::None, ..ephemeral(1) }).await?;
     let here = away_from_meta(&world).await?;
     world.network.lose_proposals(u64::MAX);
-    // The driver saves what was delivered, and the disk does not answer: leadership does not end by the close alone.
+    // The driver blocks on the stalled disk while it saves the delivery state, so closing the
+    // consumer does not by itself end the leadership.
     world.disk(here).stall("consumers/");
     world.fetch(here, "T", "C", NO_WAIT).await?;
     until_proposed(&world, here, 1).await?;
@@ -587,7 +603,8 @@ scenario!(s_41_a_loop_without_a_leadership, "S-41", [M41 => "a closed consumer i
     let (engine, consumer) =
         (world.engine(here).ok_or("no engine")?, world.consumer(here, "T", "C").ok_or("no consumer")?);
     world.network.lose_proposals(u64::MAX);
-    // Its token is nobody's: what it sees has to end the loop.
+    // Nothing cancels this cancellation token: the loop must end because of the state that it
+    // observes.
     consumer.watch_until(&engine, interlock_sync::token::Token::new());
     until_proposed(&world, here, 2).await?;
     consumer.member().slot.close();

@@ -1,5 +1,5 @@
-//! What a consumer owes its clients, in a cluster: nothing is lost, what was acknowledged stays acknowledged, and what
-//! was not comes again.
+//! Scenarios for a consumer's delivery guarantees in a cluster: no message is lost, acknowledged
+//! messages stay acknowledged, and unacknowledged messages are redelivered.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -43,7 +43,7 @@ async fn fetch(
     }
 }
 
-/// Sequence and number of the delivery of each message.
+/// Returns the sequence and the delivery count of each fetched message.
 fn seen(fetched: &(Vec<Delivery>, FetchEnd)) -> Vec<(u64, u64)> {
     fetched
         .0
@@ -77,7 +77,8 @@ async fn info(world: &World) -> Result<ConsumerInfo, String> {
     }
 }
 
-/// What was delivered, up to where all is acknowledged, and what waits for its acknowledgement.
+/// Returns the consumer's last delivered sequence, its ack floor, and the number of pending
+/// acknowledgements.
 async fn position(world: &World) -> Result<(u64, u64, u64), String> {
     let info = info(world).await?;
     Ok((info.delivered_seq, info.ack_floor, info.n_ack_pending))
@@ -119,7 +120,7 @@ scenario!(the_floor_follows_the_acknowledgements, "S-00", [], async {
             say(&world, seq, AckKind::Ack).await?;
             expect_position(&world, (5, floor, n_pending), "acknowledged").await?;
         }
-        // Nothing that was not delivered can be acknowledged.
+        // A message that was not delivered cannot be acknowledged.
         let early = Request::Ack {
             stream: "T".to_owned(),
             consumer: "C".to_owned(),
@@ -160,7 +161,7 @@ scenario!(
                     format!("delivery {n} after {late} s"),
                 )?;
             }
-            // Delivered as often as is allowed: the next one has its turn.
+            // The first message has reached `max_deliver`, so the second one is delivered.
             let fetched = fetch(&world, 1, Duration::from_secs(10)).await?;
             expect(seen(&fetched) == [(2, 1)], format!("{fetched:?}"))?;
             for _ in 0..3 {
@@ -198,7 +199,8 @@ scenario!(
             expect(seen(&fetched) == [(1, 2)], format!("{fetched:?}"))?;
             let in_time = (Duration::from_secs(7)..Duration::from_millis(7500)).contains(&after);
             expect(in_time, format!("again after {after:?}"))?;
-            // Without a delay at once, to whoever waits already.
+            // A nak without a delay redelivers the message at once to a fetch that is already
+            // waiting.
             let waiting = fetch(&world, 1, Duration::from_secs(20));
             let refusing = async {
                 sleep(Duration::from_secs(1)).await;
@@ -273,6 +275,7 @@ async fn scale(world: &World, replicas: u8) -> Outcome {
             },
         )
         .await?;
+
     let copies = |world: &World| {
         let has = |id: &&ServerId| world.consumer(**id, "T", "C").is_some();
         world.ids().iter().filter(has).count()
@@ -286,6 +289,7 @@ async fn scale(world: &World, replicas: u8) -> Outcome {
         scaled,
         format!("{} copies and not {replicas}", copies(world)),
     )?;
+
     is_led(world).await
 }
 
@@ -301,7 +305,7 @@ scenario!(the_number_of_replicas_changes_nothing, "S-00", [], async {
             seen(&fetched) == [(first, 1), (second, 1)],
             format!("{replicas} replicas: {fetched:?}"),
         )?;
-        // The second one of each pair stays open, the first one does not.
+        // Acknowledge the first message of each pair, and leave the second one pending.
         say(&world, first, AckKind::Ack).await?;
         expected = (second, 1, expected.2 + 1);
         expect_position(&world, expected, "acknowledged").await?;
@@ -324,7 +328,7 @@ scenario!(
             for seq in 1..=4 {
                 say(&world, seq, AckKind::Ack).await?;
             }
-            // Longer than what waits to be saved where there is one replica.
+            // Wait longer than an unreplicated consumer delays saving its state.
             sleep(Duration::from_secs(2)).await;
             for replicas in &path[1..] {
                 scale(&world, *replicas).await?;
@@ -376,13 +380,15 @@ scenario!(crashes_of_the_leader_lose_nothing, "S-00", [], async {
             for delivery in deliveries {
                 let seq = delivery.message.seq;
                 n_repeated += usize::from(!delivered.insert(seq));
-                // What was confirmed by a group is not delivered again, whoever leads.
+                // An acknowledgement that a raft group has confirmed prevents redelivery, whichever
+                // server leads.
                 let is_settled = replicas == 3 && acknowledged.contains(&seq);
                 expect(
                     !is_settled,
                     format!("{seq} comes again though it was acknowledged"),
                 )?;
-                // Every third one waits, and its leader is gone before it has an answer.
+                // Every third message is left unacknowledged, so that it is pending when the leader
+                // crashes.
                 let answers = !seq.is_multiple_of(3) || n_repeated > 5;
                 if answers && say(&world, seq, AckKind::Ack).await.is_ok() {
                     acknowledged.insert(seq);
@@ -522,7 +528,7 @@ scenario!(
                 .map(|assigned| assigned.group.name)
         };
         let group = assigned(&world, leader).ok_or("not assigned")?;
-        // The group's entries do not get through, the meta layer's do.
+        // Block the entries of the consumer's group, but not those of the meta layer.
         for other in others(&world, leader) {
             world.network.cut_group(leader, other, group.as_str());
         }
@@ -575,7 +581,7 @@ scenario!(
             for n in 0..4_u8 {
                 world.publish(ServerId(1), "T.a", &[n]).await?;
             }
-            // The consumer's leader may have the last ones a moment later.
+            // The last messages may reach the consumer's leader a moment later.
             let mut n_delivered = 0;
             while n_delivered < 4 {
                 n_delivered += fetch(&world, 4, Duration::from_secs(5)).await?.0.len();
@@ -691,6 +697,7 @@ async fn scale_stream(world: &World, replicas: u8) -> Outcome {
         matches!(updated, Response::Stream(_)),
         format!("not scaled: {updated:?}"),
     )?;
+
     let copies = |world: &World| {
         world
             .ids()
@@ -782,7 +789,8 @@ scenario!(
         for _ in 0..20 {
             world.publish(leader, "T.a", b"more").await?;
         }
-        // Who leads next has them in its log, and nothing else has when the others are gone.
+        // The next leader has these messages only in its log, which is the last copy once the other
+        // replicas are removed.
         old.step_down(Some(kept))
             .await
             .map_err(|closed| format!("{closed:?}"))?;
@@ -794,7 +802,7 @@ scenario!(
             sleep(Duration::from_secs(8)).await;
             new.resume_apply();
         };
-        // The answer may come too late: the stream has to catch up with its own log.
+        // The response may time out, because the stream must first apply the rest of its own log.
         let (_answered, ()) = tokio::join!(scale_stream(&world, 1), resumed);
         let alone = |world: &World| {
             world

@@ -1,5 +1,6 @@
-//! Downgrades to one replica that a shutdown meets: the group's log is the only place of what the store has not made
-//! durable, and goes only when the store has.
+//! Scenarios in which a shutdown interrupts a downgrade to one replica. The raft log is the only
+//! copy of messages that the store has not made durable, so the log may be deleted only after the
+//! store has synced them.
 
 use std::time::Duration;
 
@@ -14,10 +15,11 @@ use tokio::time::Instant;
 use crate::harness::{Outcome, expect};
 use crate::write_errors::{EIO, MINUTE, SOON, break_store, leader, replicated, stream};
 
-/// How long a shutdown may take that waits for a change which does not end.
+/// Time limit for a shutdown that waits for a group change which never finishes.
 const STOPS_IN: Duration = Duration::from_secs(14);
 
-/// Asks for one replica, on the server that leads, and waits until the plan is held there with the node gone.
+/// Asks the leader `kept` to scale down to one replica, and waits until the plan has removed the
+/// raft node there. The caller's failpoint then pauses the plan.
 async fn downgrade(world: &World, kept: ServerId) -> Outcome {
     let config = stream(world, kept)?.config();
     let request = Request::StreamUpdate(StreamConfig {
@@ -37,7 +39,7 @@ fn has_retired(world: &World, kept: ServerId) -> bool {
         .is_some_and(|stream| stream.member().node().is_none())
 }
 
-/// Shuts the engine down; the plan goes on after a second.
+/// Shuts the engine down, and after one second resumes the plan that is paused at `point`.
 async fn stop_across(world: &World, kept: ServerId, point: &'static str) -> Outcome {
     let server = world.server(kept).ok_or("no server")?;
     let going_on = async {
@@ -97,7 +99,7 @@ scenario!(
                 n_acknowledged += usize::from(published.is_ok_and(|published| published.is_ok()));
                 tokio::time::sleep(Duration::from_micros(100)).await;
             }
-            // What the last of these have left to be written is not written any more.
+            // From now on, the buffered data of the last messages can no longer be written.
             world
                 .disk(kept)
                 .fail(Fault::always(Operation::Write, "streams/T", EIO));

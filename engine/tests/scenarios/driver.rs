@@ -1,4 +1,5 @@
-//! Scenarios of the raft driver: one owner, durable before spoken of, every ready and light ready used up.
+//! Scenarios of the raft driver: the raft state has a single owner, state is durable before a
+//! message refers to it, and every `Ready` and `LightReady` is fully processed.
 
 use std::time::Duration;
 
@@ -17,7 +18,8 @@ use crate::raft_world::{World, pause, with_both_hosts};
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// A message of a server that is not there, with the log of a founded group of three voters.
+/// Builds a message to server 1 from a peer that is not running. The peer claims the log of a newly
+/// founded group of three voters.
 fn puppet(kind: MessageType, from: u64, term: u64) -> Message {
     let mut message = Message {
         from,
@@ -70,7 +72,8 @@ scenario!(s_88_a_member_joins_under_load, "S-88", [M100 => "frozen at the change
     .await
 });
 
-/// A world of three whose server 3 was away while the others moved their logs' beginning: the leader.
+/// Starts three nodes and isolates server 3 while the other two compact their logs. Returns the
+/// world and the leader.
 async fn with_a_laggard(host: NodeHost) -> (World, u64) {
     let world = World::started(3, host, 98).await;
     let leader = loop {
@@ -84,7 +87,8 @@ async fn with_a_laggard(host: NodeHost) -> (World, u64) {
     for number in 0..60u8 {
         world.write(vec![number; 100]).await.unwrap();
     }
-    // Longer than three heartbeats: nothing is kept for a server that is not heard.
+    // Wait longer than three heartbeats, so that the leader no longer retains entries for the
+    // unresponsive server.
     pause(4000).await;
     for server in [1, 2] {
         let checkpoint = world.node(server).checkpoint(false).unwrap();
@@ -198,7 +202,7 @@ scenario!(s_103_nobody_comes_between_ready_and_advance, "S-103", [M114 => "ended
     let shared = world.node(1).shared().ok_or("not behind a lock")?;
     pause(100).await;
     world.servers[&1].disk.stall("/raft");
-    // The vote is on its way to the disk: a ready was taken.
+    // The driver has taken a `Ready` and is blocked writing the vote to disk.
     world.node(1).step(puppet(MessageType::MsgRequestVote, 2, 5));
     pause(50).await;
     let guard = timeout(SECOND, shared.lock()).await;
@@ -292,7 +296,8 @@ scenario!(
             });
             world.node(1).step(append);
             pause(100).await;
-            // One turn: another leader, and an entry that is committed by it.
+            // In a single turn of the driver, the node learns of a new leader and of an entry that
+            // this leader has committed.
             let mut append = puppet(MessageType::MsgAppend, 3, 3);
             (append.index, append.log_term, append.commit) = (4, 2, 4);
             world.node(1).step(append);
@@ -378,7 +383,7 @@ scenario!(
                 claimed.is_none_or(|index| index <= 3),
                 format!("it claims {claimed:?}, and was sent no entry 4"),
             )?;
-            // The one that follows is taken.
+            // An append whose entry does follow the log is accepted.
             append.mut_entries()[0].index = 4;
             world.node(1).step(append);
             pause(100).await;
@@ -391,7 +396,7 @@ scenario!(
     }
 );
 
-/// Whether a vote was granted to this server.
+/// Returns `true` if server 1 has granted its vote to the server `to`.
 fn has_granted(world: &World, to: u64) -> bool {
     world
         .wire
@@ -538,6 +543,7 @@ async fn forced_over_async(host: NodeHost) -> Outcome {
     world.servers[&1].disk.stall("/1.new");
     let installing = tokio::spawn(checkpoint.install(world.applied(1).encode()));
     pause(100).await;
+
     for number in 0..5u8 {
         world
             .write(vec![number; 100])
@@ -550,13 +556,14 @@ async fn forced_over_async(host: NodeHost) -> Outcome {
         .await;
     expect(forced == Ok(true), format!("forced: {forced:?}"))?;
     world.write("one more").await.ok_or("a write failed")?;
-    // The late end of the aborted one comes while a third one is in progress.
+    // The aborted snapshot finishes late, while a third snapshot is in progress.
     let third = world
         .node(1)
         .checkpoint(false)
         .map_err(|refused| refused.to_string())?;
     let (late, state) = (third.index(), world.applied(1));
     world.servers[&1].disk.release("/1.new");
+
     let aborted = installing.await.map_err(|error| error.to_string())?;
     expect(
         aborted.is_err(),
@@ -572,6 +579,7 @@ async fn forced_over_async(host: NodeHost) -> Outcome {
         shown == late && late > early,
         format!("the snapshot ends at {shown}, and not at {late}"),
     )?;
+
     world.stop(1).await;
     world.start(1).await.map_err(|error| error.to_string())?;
     pause(100).await;

@@ -1,5 +1,6 @@
-//! Where a server begins and ends, and what it says when it cannot do what it was asked: a class error at the start, changes
-//! behind a shutdown, acknowledgements and proposals that come to nothing, reads that fail.
+//! Edge cases of startup, shutdown and failed requests: a server-wide write error during startup,
+//! changes that arrive after a shutdown, acknowledgements and proposals that are rejected, and
+//! reads that fail.
 
 use std::time::Duration;
 
@@ -199,7 +200,7 @@ scenario!(
         };
         let (delivered, _) = world.fetch(ONE, "T", "C", fetch()).await?;
         expect(delivered.len() == 5, format!("{delivered:?}"))?;
-        // The deliveries are not on the disk yet.
+        // Crash before the deliveries have been saved to disk.
         world.crash(ONE);
         world.boot(ONE).await;
         expect(

@@ -1,5 +1,5 @@
-//! Errors that meet an end or a change of a stream: shutdowns, closed stores, remaps and changes of replicas; scenarios
-//! S-21, S-25, S-83 to S-85, S-109, S-111 and S-112.
+//! Scenarios S-21, S-25, S-83 to S-85, S-109, S-111 and S-112: errors that coincide with a
+//! shutdown, a closed store, a remap or a change of a stream's replica count.
 
 use std::time::Duration;
 
@@ -47,7 +47,8 @@ scenario!(s_21_the_last_snapshot_wins, "S-21", [M17 => "stale snapshot"], async 
         world.publish(id, "T.a", &[n]).await?;
     }
     expect(world.until(SOON, |world| complete(world, 20)).await, "not replicated")?;
-    // The monitor has taken the last snapshot and stays at its exit, so that the early one ends meanwhile.
+    // The monitor takes the final snapshot and is paused at its exit, so that the earlier snapshot
+    // finishes in the meantime.
     failpoint::hold("monitor_exit_guard");
     let seen = failpoint::arrivals("monitor_exit_guard");
     let releasing = async {
@@ -71,11 +72,12 @@ scenario!(s_21_the_last_snapshot_wins, "S-21", [M17 => "stale snapshot"], async 
     expect(index >= last, format!("stale snapshot: {index} after the restart"))
 });
 
-/// A cluster whose meta leader will lead the first stream as well.
+/// Starts a cluster whose meta leader will also lead the first stream. Returns the world and that
+/// server.
 async fn led_by_one(seed: u64) -> Result<(World, ServerId), String> {
     for seed in seed..seed + 20 {
         let world = World::start(3, seed).await;
-        // Streams that are led nowhere else go to the first server.
+        // As long as no server leads a stream, a new stream is led by the first server.
         if let Some(id) = world.meta_leader().filter(|id| *id == ServerId(1)) {
             return Ok((world, id));
         }
@@ -114,7 +116,8 @@ scenario!(s_25_a_restore_ends_on_a_non_leader, "S-25", [M20 => "panic: a restore
     expect(world.payloads(id, "T").len() == 5, "messages are missing")
 });
 
-/// Asks for the health of each server again and again, while streams with consumers come and go.
+/// Polls the health of every server continuously while streams with consumers are created and
+/// deleted.
 async fn polled(world: &World, n_rounds: u32) -> Outcome {
     let polling = async {
         let mut n_polls = 0_u32;
@@ -130,6 +133,7 @@ async fn polled(world: &World, n_rounds: u32) -> Outcome {
             }
         }
     };
+
     let changing = async {
         for n in 0..n_rounds {
             let name = format!("U{n}");
@@ -149,6 +153,7 @@ async fn polled(world: &World, n_rounds: u32) -> Outcome {
         }
         Ok::<(), String>(())
     };
+
     tokio::select! {
         biased;
         changed = changing => changed,
@@ -166,7 +171,7 @@ scenario!(s_83_health_while_streams_come_and_go, "S-83", [
     world.publish(broken, "T.a", b"one").await?;
     expect(world.until(SOON, |world| error_on(world, broken).is_some()).await, "the stream has no error")?;
     polled(&world, 10).await?;
-    // A stream that is assigned and not there yet.
+    // Poll the health while a stream is assigned to the server but not yet created there.
     world.disk(broken).stall("streams/U");
     let creating = async {
         let _late = tokio::time::timeout(SOON, world.create_stream("U", 3)).await;
@@ -195,7 +200,7 @@ scenario!(s_84_a_stream_is_deleted_while_it_writes_a_snapshot, "S-84", [M93 => "
     let deleted = world.ask(Request::StreamDelete("T".to_owned())).await;
     expect(deleted == Response::Done, format!("not deleted: {deleted:?}"))?;
     expect(world.until(SOON, |world| world.stream(id, "T").is_none()).await, "the stream is there")?;
-    // What is written from here on fails: its folder is gone.
+    // The snapshot's remaining writes fail, because its directory has been deleted.
     world.disk(id).release(".new");
     tokio::time::sleep(SOON).await;
     let errors = told(&world, id, |event| matches!(event, Event::WriteError { .. }));
@@ -210,7 +215,7 @@ scenario!(s_85_a_write_meets_a_closed_store, "S-85", [M94 => "a closed store is 
     world.create_stream("Z", 1).await?;
     let (server, engine) = (world.server(one).ok_or("no server")?, world.engine(one).ok_or("no engine")?);
     let stream = stream(&world, one)?;
-    // T is closed, and the shutdown waits for the disk of Z.
+    // The store of `T` is already closed while the shutdown waits for the disk of `Z`.
     world.disk(one).stall("streams/Z");
     let meanwhile = async {
         tokio::time::sleep(Duration::from_secs(1)).await;
@@ -246,7 +251,7 @@ scenario!(s_109_a_remap_behind_a_nodes_error, "S-109", [], async {
         is_red(&world, broken, "node write error: "),
         format!("{:?}", health(&world, broken)?),
     )?;
-    // The new group's folder is on a healthy disk.
+    // The new group's directory is on a healthy disk.
     world.disk(broken).heal();
     remap(&world).await?;
     let green = |world: &World| health(world, broken).is_ok_and(|report| report.http_status == 200);
@@ -281,7 +286,8 @@ scenario!(s_109_a_remap_behind_a_stores_error, "S-109", [], async {
     for n in 0..5_u8 {
         world.publish(via, "T.b", &[n]).await?;
     }
-    // The store is the same one, and what it lost is lost until a restart.
+    // The remap keeps the same store, so the data that the store lost stays missing until a
+    // restart.
     expect(error_on(&world, broken) == first, "the error was cleared")?;
     expect(
         is_red(&world, broken, "write error: "),
@@ -307,7 +313,7 @@ scenario!(
     async {
         let mut world = replicated(111).await?;
         let kept = leader(&world)?;
-        // Its flush fails as the group's log is about to go.
+        // The store's flush fails just before the raft log is to be deleted.
         break_store(&world, kept, Operation::Sync);
         let config = stream(&world, kept)?.config();
         let request = Request::StreamUpdate(StreamConfig {
@@ -460,7 +466,8 @@ scenario!(
             let _response = tokio::time::timeout(MINUTE, request).await;
         };
         let failing = async {
-            // All three remaps wait for their monitors when one of the servers loses its permission.
+            // All three servers' remaps are waiting for their monitors when one server loses its
+            // write permission.
             failpoint::arrival_after("monitor_exit_guard", seen + 2).await;
             world
                 .disk(barred)

@@ -1,5 +1,6 @@
-//! Groups that grow out of one replica whose server cannot write: nothing is founded on what is not durable, nothing is
-//! lost, and who can write later founds them then.
+//! Scenarios in which an unreplicated stream or consumer is scaled up while its server cannot
+//! write. No raft group is founded on data that is not durable, nothing is lost, and the server
+//! founds the group once it can write again.
 
 use std::time::Duration;
 
@@ -15,7 +16,7 @@ use crate::write_errors::{
     EIO, MINUTE, SOON, error_on, filled, health, is_red, leader, other_than, stream, told,
 };
 
-/// A consumer that has as many replicas as its stream.
+/// Returns the configuration of a durable consumer that has as many replicas as its stream.
 fn durable() -> ConsumerConfig {
     ConsumerConfig {
         name: "C".to_owned(),
@@ -25,11 +26,13 @@ fn durable() -> ConsumerConfig {
     }
 }
 
-/// A cluster of three, a stream of one replica with ten messages, and its consumer, which has acknowledged two.
+/// Starts three servers with an unreplicated stream of ten messages and a consumer that has
+/// acknowledged two of them. Returns the world and the stream's server.
 async fn read_by_one(seed: u64) -> Result<(World, ServerId), String> {
     let world = filled(World::start(3, seed).await, 1).await?;
     let owner = leader(&world)?;
     world.create_consumer("T", durable()).await?;
+
     let fetched = world
         .fetch(
             owner,
@@ -49,6 +52,7 @@ async fn read_by_one(seed: u64) -> Result<(World, ServerId), String> {
             format!("{seq} is not acknowledged: {acked:?}"),
         )?;
     }
+
     Ok((world, owner))
 }
 
@@ -65,7 +69,7 @@ async fn ack(world: &World, via: ServerId, seq: u64) -> Response {
         .unwrap_or(Response::Silence)
 }
 
-/// Has the stream, and with it the consumer, get three replicas.
+/// Scales the stream, and with it the consumer, to three replicas.
 async fn scale_up(world: &World, owner: ServerId) -> Outcome {
     let config = stream(world, owner)?.config();
     let request = Request::StreamUpdate(StreamConfig {
@@ -92,7 +96,8 @@ fn n_consumers(world: &World) -> usize {
         .count()
 }
 
-/// Waits until the group has all its members, and a client acknowledges what it has not yet.
+/// Waits until the stream and the consumer have all their replicas, then fetches and acknowledges
+/// the remaining messages.
 async fn is_founded(world: &World, via: ServerId) -> Outcome {
     let complete = |world: &World| {
         let has_all = |id: &ServerId| world.payloads(*id, "T").len() >= 10;
@@ -112,6 +117,7 @@ async fn is_founded(world: &World, via: ServerId) -> Outcome {
         world.until(2 * MINUTE, complete).await,
         format!("the group is not founded: {:?}", found(world)),
     )?;
+
     let green = |world: &World| {
         world
             .ids()
@@ -123,7 +129,7 @@ async fn is_founded(world: &World, via: ServerId) -> Outcome {
         format!("health is red: {:?}", found(world)),
     )?;
     world.publish(via, "T.a", b"after").await?;
-    // What was acknowledged does not come again; what was not does.
+    // Only the unacknowledged messages are redelivered.
     tokio::time::sleep(Duration::from_secs(6)).await;
     let (seqs, _) = world
         .fetch(
@@ -137,6 +143,7 @@ async fn is_founded(world: &World, via: ServerId) -> Outcome {
         )
         .await?;
     let rest: Vec<u64> = (3..=11).collect();
+
     let mut came = seqs.clone();
     came.sort_unstable();
     expect(came == rest, format!("{came:?} come, and not {rest:?}"))?;
@@ -156,7 +163,7 @@ fn consumer_error(world: &World, id: ServerId) -> bool {
         .is_some_and(|consumer| consumer.member().write_error.is_set())
 }
 
-/// The consumer's node on a server, where it has one.
+/// Returns `true` if the consumer has a raft node on the server.
 fn has_node(world: &World, id: ServerId) -> bool {
     world
         .consumer(id, "T", "C")
@@ -195,9 +202,9 @@ scenario!(
                 ack(&world, owner, 4).await != Response::Done,
                 "acknowledged after an error",
             )?;
-            // The stream's group is another one, and its disk is well.
+            // The stream has a separate group, whose files are not affected by the fault.
             world.publish(owner, "T.a", b"eleven").await?;
-            // A change of the configuration is no way around it.
+            // A configuration change does not get around the write error either.
             let config = ConsumerConfig {
                 max_waiting: 7,
                 ..durable()
@@ -259,7 +266,7 @@ scenario!(
     }
 );
 
-/// The owner's attempts that have failed, by what it was to found.
+/// Returns the events for the owner's failed attempts to found the group of `asset`.
 fn failures(world: &World, owner: ServerId, asset: &str) -> Vec<Event> {
     told(
         world,
@@ -339,7 +346,8 @@ scenario!(
     "S-111",
     [],
     async {
-        // Wherever the first attempt ends, and whether or not the power goes before the second one.
+        // Vary the write at which the first attempt fails, and whether the power fails before the
+        // second attempt.
         for (seed, crashes) in [(11_170, false), (11_180, true)] {
             for n in [1, 3, 5] {
                 let (mut world, owner) = read_by_one(seed + n).await?;
@@ -375,8 +383,8 @@ scenario!(
     "S-111",
     [],
     async {
-        // A restart ends the first attempt, with or without the power; the next start fails once more before it founds the
-        // group, wherever that is.
+        // A restart, graceful or by power loss, ends the first attempt. After the restart one more
+        // write fails, at varying points, before the group is founded.
         let first = [
             (Operation::Write, false),
             (Operation::SyncFolder, false),
@@ -403,7 +411,8 @@ scenario!(
                 .disk(owner)
                 .fail(Fault::always(Operation::AnyWrite, "groups/S-T", EIO).nth(n));
             world.boot(owner).await;
-            // Where a log was begun, whoever cannot open it says so until the next start.
+            // If a log was already created and cannot be opened, the server reports the error until
+            // its next start.
             let leads = |world: &World| world.stream_leader("T").is_some();
             let is_well =
                 world.until(2 * MINUTE, leads).await || is_red(&world, owner, "groups/S-T");
@@ -411,7 +420,7 @@ scenario!(
                 is_well,
                 format!("{at}: it is not founded, and health is green"),
             )?;
-            // What it is founded on is there after the next lost power, too.
+            // The data on which the group was founded must also survive the next power loss.
             world.crash(owner);
             world.disk(owner).heal();
             world.boot(owner).await;

@@ -1,6 +1,6 @@
-//! The hand-over from one monitor to the next: scenarios S-01 to S-27.
+//! Scenarios S-01 to S-27: the handoff from one monitor task to the next.
 //!
-//! Long because the scenarios of one table stand in one file.
+//! Long because it keeps all scenarios of one table in one file.
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ use crate::harness::{Outcome, expect};
 
 const SOON: Duration = Duration::from_secs(15);
 
-/// A cluster of three with a stream of three replicas that has ten messages.
+/// Starts a cluster of three servers with a stream of three replicas that has ten messages.
 async fn with_stream() -> Result<World, String> {
     let world = World::start(3, 7).await;
     world.create_stream("T", 3).await?;
@@ -41,7 +41,8 @@ async fn remap(world: &World, name: &str) -> Response {
         .await
 }
 
-/// Whether a task drives the stream on this server, on the node of its assignment.
+/// Returns `true` if exactly one monitor drives the stream on this server, using the raft node of
+/// the stream's current assignment.
 fn is_monitored(world: &World, id: ServerId, name: &str) -> bool {
     let (Some(engine), Some(stream)) = (world.engine(id), world.stream(id, name)) else {
         return false;
@@ -96,7 +97,7 @@ async fn is_served(world: &World, name: &str) -> Outcome {
 scenario!(s_01_remap, "S-01", [M01 => "unmonitored"], async {
     let world = with_stream().await?;
     let old = group_of(&world, "T");
-    // Each monitor is at work when the remap comes.
+    // Keep every monitor running when the remap arrives.
     failpoint::hold("monitor_exit_guard");
     let remapping = remap(&world, "T");
     let released = async {
@@ -254,10 +255,12 @@ scenario!(s_06_a_restart_replays_down_and_up, "S-06", [], async {
             .await,
         "no leader of the meta layer",
     )?;
-    // Its log ends with the first of three groups; the leader has the other two, and no snapshot in their place.
+    // The late server's log ends with the first of three groups. The leader's log has the other
+    // two, and no snapshot has replaced them.
     let mut groups = vec![group_of(&world, "T")];
     for replicas in [1, 3] {
-        // Three are whole only once the late server is back: the answer may be that it takes time.
+        // Three replicas are complete only once the late server is back, so the response may be a
+        // timeout.
         let _taken = scale(&world, "T", replicas).await;
         let is_settled = |world: &World| {
             let assigned = world
@@ -293,14 +296,14 @@ scenario!(s_06_a_restart_replays_down_and_up, "S-06", [], async {
             world.payloads(late, "T").len() == 11,
             format!("{round}: messages are lost"),
         )?;
-        // Once more: now its own log has all of it.
+        // Restart once more: this time the server's own log has all entries.
         world.stop(late).await;
         world.boot(late).await;
     }
     Ok(())
 });
 
-/// The names of the groups that have a folder on a server.
+/// Returns the names of the groups that have a directory on a server.
 fn group_folders(world: &World, id: ServerId) -> std::collections::BTreeSet<String> {
     let home = World::folder(id).join("groups");
     let files = world.disk(id).files();
@@ -422,12 +425,12 @@ scenario!(s_12_shutdown_while_a_remap_waits, "S-12", [M09 => "a registration is 
 
 scenario!(s_13_many_remaps, "S-13", [], async {
     let world = with_stream().await?;
-    // What a server does once after its start is done.
+    // Wait until the servers' one-time startup tasks have finished.
     tokio::time::sleep(Duration::from_secs(60)).await;
     let mut n_tasks = None;
     for round in 0..200_u16 {
         if round % 3 == 0 {
-            // The remap meets an entry that is being applied.
+            // The remap arrives while an entry is being applied.
             let publishing = world.publish(ServerId(1), "T.a", b"meanwhile");
             let (_published, _remapped) = tokio::join!(publishing, remap(&world, "T"));
         } else {
@@ -441,12 +444,14 @@ scenario!(s_13_many_remaps, "S-13", [], async {
     expect(n_payloads >= 210, format!("{n_payloads} messages are left"))
 });
 
-/// Each server has one driver of the stream, on the node of its group, and no task, group or folder more than before.
+/// Checks that each server has one driver of the stream, on the node of the current group, and has
+/// leaked no task, group or directory.
 fn at_rest(world: &World, round: u16, n_tasks: &mut Option<Vec<usize>>) -> Outcome {
     expect(
         all_monitored(world, "T"),
         format!("round {round}: unmonitored"),
     )?;
+
     let group = group_of(world, "T");
     for id in world.ids() {
         let groups = world.engine(*id).ok_or("no engine")?.groups();
@@ -458,6 +463,7 @@ fn at_rest(world: &World, round: u16, n_tasks: &mut Option<Vec<usize>>) -> Outco
             format!("round {round}: group folders {folders:?}"),
         )?;
     }
+
     let servers = world.ids().iter().filter_map(|id| world.server(*id));
     let now: Vec<usize> = servers
         .map(|server| server.context().tasks.n_running())
@@ -552,7 +558,7 @@ scenario!(s_10_removed_and_remapped, "S-10", [M08 => "an orphan node is left"], 
     let via = world.meta_leader().ok_or("no meta leader")?;
     let to_peers = || Request::StreamMove { stream: "T".to_owned(), peers: peers.clone() };
     let remapped_behind = async {
-        // The remap's entry comes right behind the one that takes the server out.
+        // The remap's entry directly follows the entry that removes the server from the group.
         let leaves = || {
             let assigned = world.engine(via).and_then(|engine| engine.stream_assignment("T"));
             assigned.is_some_and(|assigned| !assigned.group.peers.contains(&leaving))
@@ -627,7 +633,8 @@ scenario!(s_20_the_snapshot_of_a_shutdown, "S-20", [M16 => "the snapshot is behi
     let mut nodes = Vec::new();
     for id in world.ids().to_vec() {
         let stream = world.stream(id, "T").ok_or("no stream")?;
-        // A regular snapshot has failed before: its timer has to come first, but for a shutdown.
+        // Make a regular snapshot fail. The next one must then wait for the retry timer, unless it
+        // is the snapshot of a shutdown.
         world.disk(id).fail(interlock_engine::disk::Fault::always(
             interlock_engine::disk::Operation::Rename,
             "groups/S-T",
@@ -657,7 +664,7 @@ scenario!(s_22_only_the_engine_goes_down, "S-22", [M18 => "no snapshot was taken
     let (node, applied) = (stream.member().node().ok_or("no node")?, stream.applied());
     server.stop_engine().await;
     expect(node.status().snapshot_index >= applied, "no snapshot was taken")?;
-    // The server is there and says what is wrong; the others go on.
+    // The server keeps running and reports the problem; the other servers keep serving the stream.
     let report = server.health(&interlock_engine::core::health::Options::default());
     expect(report.http_status == 503, format!("{report:?}"))?;
     let other = other_than(&world, id);
@@ -740,7 +747,7 @@ scenario!(s_27_the_last_assignment_counts, "S-27", [], async {
     expect(world.until(SOON, all_have_it).await, "an update was lost")
 });
 
-/// A consumer of one replica: on which server it is.
+/// Creates an unreplicated consumer and returns the server that it runs on.
 async fn with_consumer(world: &World, name: &str) -> Result<ServerId, String> {
     let config = ConsumerConfig {
         name: name.to_owned(),
@@ -762,7 +769,7 @@ scenario!(s_08_slow_leadership_of_a_consumer, "S-08", [M06 => "the meta layer wa
     for id in world.ids() {
         world.disk(*id).stall("consumers/");
     }
-    // Whichever server gets the consumer, its meta layer goes on.
+    // The meta layer must keep working on whichever server the consumer is assigned to.
     let config = ConsumerConfig { name: "C".to_owned(), durable: true, replicas: 1, ..ConsumerConfig::default() };
     let request = Request::ConsumerCreate { stream: "T".to_owned(), config };
     let via = world.meta_leader().ok_or("no meta leader")?;
@@ -790,7 +797,7 @@ scenario!(s_09_a_stalled_driver_is_waited_for, "S-09", [M07 => "two drivers"], a
     world.disk(id).stall("consumers/");
     let fetch = interlock_engine::api::Fetch { batch: 1, expires: Duration::from_secs(1) };
     world.fetch(id, "T", "C", fetch).await?;
-    // The driver saves what was delivered, and the disk does not answer.
+    // The driver blocks on the stalled disk while it saves the delivery state.
     tokio::time::sleep(Duration::from_secs(3)).await;
     let config = ConsumerConfig { name: "C".to_owned(), durable: true, replicas: 3, ..ConsumerConfig::default() };
     let request = Request::ConsumerCreate { stream: "T".to_owned(), config };
@@ -836,7 +843,7 @@ scenario!(s_17_starts_and_stops, "S-17", [M13 => "somebody had registered"], asy
         let seen = failpoint::arrivals("slot_is_empty");
         let releasing = async {
             failpoint::arrival_after("slot_is_empty", seen).await;
-            // Time for whoever wants to come in between.
+            // Give the other task time to register in between.
             for _ in 0..5 {
                 tokio::task::yield_now().await;
             }

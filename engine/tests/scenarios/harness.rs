@@ -1,4 +1,5 @@
-//! Runs a scenario on a thread of its own, with virtual time, and compares its outcome with what was expected.
+//! Runs a scenario on its own thread with virtual time, and compares its outcome with the expected
+//! one.
 
 use std::future::Future;
 use std::panic::AssertUnwindSafe;
@@ -12,7 +13,7 @@ use interlock_engine::mutation::{self, Mutation};
 use interlock_engine::raft::NodeHost;
 use interlock_engine::sim::World;
 
-/// What a scenario found: nothing, or the symptom in words.
+/// The result of a scenario: success, or a description of the symptom.
 pub(crate) type Outcome = Result<(), String>;
 
 /// A scenario's body.
@@ -20,17 +21,18 @@ pub(crate) type Body = fn() -> Pin<Box<dyn Future<Output = Outcome>>>;
 
 /// Virtual time after which a scenario counts as hanging.
 const VIRTUAL_LIMIT: Duration = Duration::from_secs(3 * 3600);
-/// The interval between two looks at its thread.
+/// Interval at which the harness polls a scenario's thread.
 const LOOK: Duration = Duration::from_millis(100);
-/// For how many looks in a row it may do nothing at all without being blocked: neither have all tasks wait, nor use the
-/// processor. Five seconds.
+/// Number of consecutive polls (five seconds) after which a thread counts as blocked if it has
+/// neither parked its runtime nor used any CPU time.
 const MAX_IDLE: u32 = 50;
-/// For how many its tasks may work without a moment in which all of them wait.
+/// Number of consecutive polls after which a thread counts as blocked if its tasks keep running and
+/// its runtime never parks.
 const MAX_BUSY: u32 = 30 * MAX_IDLE;
 
 /// Declares a scenario: name, id, the mutations that it catches with their symptoms, and the body.
 ///
-/// The body is an async block that ends in an [`Outcome`].
+/// The body is an async block that evaluates to an [`Outcome`].
 macro_rules! scenario {
     ($name:ident, $id:literal, [$($mutation:ident => $symptom:literal),* $(,)?], $body:expr) => {
         #[allow(non_snake_case, reason = "the tests of twins carry the ids of their mutations")]
@@ -58,13 +60,13 @@ macro_rules! scenario {
     };
 }
 
-/// The symptom, unless the condition holds.
+/// Returns `symptom` as an error unless the condition holds.
 pub(crate) fn expect(holds: bool, symptom: impl Into<String>) -> Outcome {
     if holds { Ok(()) } else { Err(symptom.into()) }
 }
 
-/// Asserts that a scenario holds as shipped: where it makes a cluster, with nodes that their drivers own, and with nodes
-/// behind locks.
+/// Asserts that a scenario passes without a mutation. A scenario that creates a cluster runs twice:
+/// with raft nodes owned by their drivers, and with nodes behind a shared lock.
 #[track_caller]
 pub(crate) fn holds(id: &str, body: Body) {
     for host in [NodeHost::Actor, NodeHost::SharedLock] {
@@ -78,7 +80,7 @@ pub(crate) fn holds(id: &str, body: Body) {
     }
 }
 
-/// Asserts that a scenario fails with this symptom when the bug is put back.
+/// Asserts that a scenario fails with `symptom` when the mutation `bug` is enabled.
 #[track_caller]
 pub(crate) fn is_caught(id: &str, bug: Mutation, symptom: &str, body: Body) {
     match run(Some(bug), NodeHost::Actor, body).outcome {
@@ -90,7 +92,7 @@ pub(crate) fn is_caught(id: &str, bug: Mutation, symptom: &str, body: Body) {
     }
 }
 
-/// The variable that says which log lines are printed, as `RUST_LOG` does.
+/// Environment variable that selects the log lines to print, with the syntax of `RUST_LOG`.
 const LOG: &str = "INTERLOCK_LOG";
 
 fn print_logs() {
@@ -99,15 +101,15 @@ fn print_logs() {
             .without_time()
             .with_env_filter(filter)
             .with_test_writer();
-        // The first test of the process has set it.
+        // This fails harmlessly if an earlier test in the process has installed the subscriber.
         let _already = subscriber.try_init();
     }
 }
 
-/// What came of a run.
+/// The result of one run of a scenario.
 struct Ran {
     outcome: Outcome,
-    /// Clusters that the scenario made.
+    /// Number of clusters that the scenario created.
     n_worlds: u64,
 }
 
@@ -116,6 +118,7 @@ fn run(bug: Option<Mutation>, host: NodeHost, body: Body) -> Ran {
     let (sender, receiver) = mpsc::channel();
     let signs = Arc::new(Signs::default());
     let signs_of_thread = signs.clone();
+
     let work = move || {
         signs_of_thread.note_thread();
         mutation::set(bug);
@@ -124,12 +127,13 @@ fn run(bug: Option<Mutation>, host: NodeHost, body: Body) -> Ran {
             std::panic::catch_unwind(AssertUnwindSafe(|| in_virtual_time(body, signs_of_thread)));
         let outcome =
             outcome.unwrap_or_else(|panic| Err(format!("panic: {}", text_of(panic.as_ref()))));
-        // Nobody listens to a thread that was left behind.
+        // The receiver is gone if the harness has abandoned this thread as blocked.
         let _late = sender.send(Ran {
             outcome,
             n_worlds: World::n_made(),
         });
     };
+
     std::thread::Builder::new()
         .stack_size(8 << 20)
         .spawn(work)
@@ -137,8 +141,10 @@ fn run(bug: Option<Mutation>, host: NodeHost, body: Body) -> Ran {
     wait_for(&receiver, &signs)
 }
 
-/// Waits for the thread; one that is blocked is left behind. How busy the machine is makes no difference: a thread that
-/// waits for its turn has had some of the processor by then, and one that waits for a lock has had none.
+/// Waits for the scenario's thread, and abandons it if it is blocked.
+///
+/// Machine load does not affect the verdict: a thread that only waits to be scheduled gets some CPU
+/// time within the limit, while a thread that waits for a lock gets none.
 fn wait_for(receiver: &Receiver<Ran>, signs: &Signs) -> Ran {
     let blocked = || Ran {
         outcome: Err("the thread is blocked".to_owned()),
@@ -161,17 +167,17 @@ fn wait_for(receiver: &Receiver<Ran>, signs: &Signs) -> Ran {
     }
 }
 
-/// Signs of life of a scenario's thread.
+/// Progress indicators of a scenario's thread.
 #[derive(Default)]
 struct Signs {
-    /// Moments in which all of its tasks waited.
+    /// Number of times that the runtime parked because all of its tasks were waiting.
     n_rests: AtomicU64,
-    /// Its number, where the system says it.
+    /// The thread's OS id, or 0 if the system does not provide it.
     thread: AtomicU64,
 }
 
 impl Signs {
-    /// Called by the thread itself.
+    /// Records the id of the calling thread, which must be the scenario's thread.
     fn note_thread(&self) {
         let own = std::fs::read_link("/proc/thread-self").ok();
         let number = own
@@ -180,12 +186,13 @@ impl Signs {
         self.thread.store(number.unwrap_or(0), Ordering::Relaxed);
     }
 
-    /// The rests, and the ticks of the processor that the thread has had.
+    /// Returns how often the runtime has parked, and how many CPU ticks the thread has used.
     fn look(&self) -> (u64, u64) {
         let thread = self.thread.load(Ordering::Relaxed);
         let stat =
             std::fs::read_to_string(format!("/proc/self/task/{thread}/stat")).unwrap_or_default();
-        // Behind the name, which may have blanks: the state, ten others, and the ticks of its own and of the system.
+        // The thread's name, which may contain spaces, is followed by the state, ten other fields,
+        // and the user and system ticks.
         let fields = stat.rsplit(") ").next().unwrap_or_default().split(' ');
         let ticks = fields
             .skip(11)

@@ -22,7 +22,7 @@ use crate::raft_world::{FAIR, Weather, World};
 
 type Election<'a> = Pin<Box<dyn Future<Output = Result<(), ElectionFailed>> + Send + 'a>>;
 
-/// Counts elections; those of the topic `stuck` never end.
+/// An elector that counts elections. Elections for the topic `stuck` never finish.
 #[derive(Default)]
 struct Counting {
     elected: Mutex<Vec<Partition>>,
@@ -52,7 +52,8 @@ fn partitions(topic: &str, n_partitions: u32) -> Vec<Partition> {
         .collect()
 }
 
-/// Two partitions whose entries share a lock, in a map of the table's hasher and number of shards.
+/// Returns two partitions that fall into the same shard, and so share a lock, in a map with the
+/// table's hasher and shard count.
 fn two_of_one_shard(among: &[Partition]) -> (Partition, Partition) {
     let map: ConcurrentMap<Partition, ()> =
         ConcurrentMap::with_hasher_and_shard_amount(Default::default(), 16);
@@ -68,7 +69,8 @@ fn two_of_one_shard(among: &[Partition]) -> (Partition, Partition) {
 
 // ---- S-89 ----
 
-/// Proposes the new leader of a partition to a raft group, whose node its driver shares with this.
+/// An elector that proposes a partition's new leader to a raft group. It shares the raft node with
+/// the node's driver.
 struct ByGroup {
     node: Node,
 }
@@ -84,13 +86,14 @@ impl Elector for ByGroup {
             if !shared.lock().await.is_leader() {
                 return Err(failed("led elsewhere".to_owned()));
             }
+
             let proposal = format!("elect {partition}").into();
             let proposed = self
                 .node
                 .propose(None, proposal)
                 .await
                 .map_err(|error| failed(error.to_string()))?;
-            // It is an election once a majority has it.
+            // The election is complete once the proposal is committed.
             let mut status = self.node.watch();
             let committed = status
                 .wait_for(|status| status.commit >= proposed.index)
@@ -102,7 +105,8 @@ impl Elector for ByGroup {
     }
 }
 
-/// Writes to the group without a pause: the longest time that one took.
+/// Writes to the group continuously until `quit` is cancelled, and returns the longest write
+/// latency.
 async fn write_on(node: Node, quit: Token) -> Duration {
     let mut longest = Duration::ZERO;
     while !quit.is_cancelled() {
@@ -114,15 +118,17 @@ async fn write_on(node: Node, quit: Token) -> Duration {
     longest
 }
 
-/// 64 busy partitions and one whose link stalls for 31 s: elections, triggers, and the longest write beside them.
+/// Runs 64 busy partitions and one whose link stalls for 31 s. Returns the number of elections, the
+/// number of triggers, and the longest latency of a concurrent write.
 async fn stall_under_load() -> (usize, u64, Duration) {
     let world = World::started(3, NodeHost::SharedLock, 89).await;
     let leader = world.elect().await;
-    // An election takes longer than it is to the next frame.
+    // Make an election take longer than the interval between two frames.
     world.wire.set_weather(Weather {
         delay_ms: (20, 30),
         ..FAIR
     });
+
     let node = world.node(leader).clone();
     let receiver = Receiver::start(
         Arc::new(ByGroup { node: node.clone() }),
@@ -133,15 +139,17 @@ async fn stall_under_load() -> (usize, u64, Duration) {
     let writer = task::spawn(write_on(node, quit.clone()));
     let (mut busy, mut link) = (receiver.connect(), receiver.connect());
     let (many, one) = (partitions("busy", 64), Partition::new("stalled", 0));
+
     for step in 0..6000_u32 {
         many.iter()
             .for_each(|partition| busy.data_frame(partition, Instant::now()));
-        // Of 60 s, it is silent from 9.5 to 40.5.
+        // Within the 60 s of the run, the link is silent from 9.5 s to 40.5 s.
         if !(950..4050).contains(&step) {
             link.data_frame(&one, Instant::now());
         }
         sleep(Duration::from_millis(10)).await;
     }
+
     quit.cancel();
     let longest = writer.await.unwrap();
     let n_queued = receiver.status().monitor.n_queued;
@@ -163,18 +171,21 @@ scenario!(s_89_a_stalled_link_leads_to_one_election_beside_the_driver, "S-89", [
 
 // ---- S-90, S-91 ----
 
-/// 64 partitions, two of one shard silent, while another thread inserts: which were removed.
+/// Scans 64 partitions, of which two in the same shard are silent, while another thread inserts
+/// partitions. Returns whether both were removed, and the number of partitions still watched.
 async fn scan_beside_inserts() -> (bool, usize) {
     let table = Arc::new(Table::default());
     let (sender, _queue) = triggers(64);
     let monitor = TimeoutMonitor::new(table.clone(), sender, Timing::default());
     let all = partitions("t", 64);
     let (first, second) = two_of_one_shard(&all);
+
     let (start, later) = (Instant::now(), Instant::now() + Duration::from_secs(30));
     for partition in &all {
         let is_silent = [&first, &second].contains(&partition);
         table.refresh(partition, if is_silent { start } else { later });
     }
+
     let inserter = std::thread::spawn({
         let table = table.clone();
         move || {
@@ -183,6 +194,7 @@ async fn scan_beside_inserts() -> (bool, usize) {
                 .for_each(|partition| _ = table.refresh(partition, later))
         }
     });
+
     monitor.scan(later).await;
     inserter.join().unwrap();
     (
@@ -246,7 +258,7 @@ scenario!(s_93_a_trigger_that_finds_no_place_comes_later, "S-93", [M105 => "a fa
         sleep(Duration::from_secs(5)).await;
     }
     expect(triggered == silent, format!("triggered were {triggered:?}"))?;
-    // The worker is gone: what falls silent from here on is kept.
+    // Once the worker is gone, a partition that falls silent stays in the table.
     drop(queue);
     table.refresh(&silent[0], Instant::now());
     sleep(Duration::from_secs(30)).await;
@@ -270,7 +282,7 @@ scenario!(s_94_an_idle_partition_lives_by_its_connections_heartbeats, "S-94", [
         connection.heartbeat_frame(Instant::now());
     }
     expect(elector.n_elections() == 0, "elected although its leader is alive")?;
-    // The control: without heartbeats each of them is.
+    // Counter-check: without heartbeats, each partition gets an election.
     sleep(Duration::from_secs(36)).await;
     expect(elector.n_elections() == 3, format!("{} of 3 silent partitions were elected", elector.n_elections()))
 });
@@ -296,7 +308,7 @@ scenario!(s_95_connections_share_one_monitor, "S-95", [M107 => "1001 monitors ru
 
 // ---- S-96, S-97 ----
 
-/// A worker that runs, with its queue's other end.
+/// Starts an election worker. Returns the sender of its trigger queue and its cancellation token.
 fn worker(elector: &Arc<Counting>, table: &Arc<Table>) -> (TriggerSender, Token) {
     let (sender, queue) = triggers(64);
     let quit = Token::new();
@@ -305,7 +317,8 @@ fn worker(elector: &Arc<Counting>, table: &Arc<Table>) -> (TriggerSender, Token)
     (sender, quit)
 }
 
-/// Whether an election comes about within this time beside so many that are stuck; then how many are watched.
+/// Triggers an election while `n_stuck` others are stuck. Returns whether that election happens
+/// within `limit`, and the number of watched partitions.
 async fn elects_beside(n_stuck: u32, limit: Duration) -> (bool, usize) {
     let (elector, table) = (Arc::new(Counting::default()), Arc::new(Table::default()));
     let (sender, quit) = worker(&elector, &table);
@@ -335,7 +348,7 @@ scenario!(s_97_two_triggers_at_once_are_one_election, "S-97", [M109 => "2 electi
     let (elector, table) = (Arc::new(Counting::default()), Arc::new(Table::default()));
     let mut worker = ElectionWorker::new(elector.clone(), table, Timing::default());
     let partition = Partition::new("stuck", 0);
-    // Two receivers have seen the same silence.
+    // Simulate two receivers that have detected the same silent partition.
     worker.start(partition.clone());
     worker.start(partition.clone());
     sleep(Duration::from_secs(1)).await;

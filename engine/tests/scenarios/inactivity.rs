@@ -1,5 +1,6 @@
-//! S-34, S-38, S-40, S-41, S-43 to S-45f as far as the core alone decides them: timers fire, the retry loop waits, and
-//! nothing runs but decisions and a clock that is a number.
+//! The parts of S-34, S-38, S-40, S-41 and S-43 to S-45f that the core logic decides on its own.
+//! Timer expiry and the retry loop are simulated by calling the decision functions, with a plain
+//! number as the clock.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -40,28 +41,28 @@ fn assignment() -> ConsumerAssignment {
     }
 }
 
-/// One consumer, and what the meta layer says of it.
+/// One consumer and its assignment in the meta layer.
 struct World {
     consumer: Facts,
     assigned: Option<ConsumerAssignment>,
     now_ns: u64,
-    /// When removals were proposed.
+    /// The times at which removals were proposed.
     proposals_ns: Vec<u64>,
     deletions: usize,
 }
 
-/// How a timer that fired ended.
+/// The outcome of a fired inactivity timer.
 #[derive(Debug, PartialEq)]
 enum End {
     Rearmed(Duration),
     Left(Option<LeaveReason>),
     Deleted,
-    /// The loop still ran when the time was up.
+    /// The retry loop was still running at the time limit.
     StillWaiting,
 }
 
 impl World {
-    /// A clustered consumer, led here, not used for 100 s.
+    /// Creates a clustered consumer that this server leads and that has been inactive for 100 s.
     fn inactive() -> Self {
         let own = assignment();
         let consumer = Facts {
@@ -78,6 +79,7 @@ impl World {
             last_due_ns: None,
             assignment: Some(Arc::new(own.clone())),
         };
+
         let now_ns = 100 * SECOND_NS;
         Self {
             consumer,
@@ -95,7 +97,8 @@ impl World {
         })
     }
 
-    /// Fires the timer and follows all decisions for so long. `look` may change the world before each look of the loop.
+    /// Fires the timer and follows its decisions for at most `limit`. `look` may change the world
+    /// before each iteration of the retry loop.
     fn fire(&mut self, jitter: Duration, limit: Duration, mut look: impl FnMut(&mut Self)) -> End {
         let until_ns = self.now_ns + u64::try_from(limit.as_nanos()).unwrap();
         let captured = match on_fire(&self.consumer, self.now_ns) {
@@ -109,6 +112,7 @@ impl World {
             Decision::Done => return End::Left(None),
             Decision::Propose(identity) => identity,
         };
+
         let (mut retry, mut step) = Retry::start(captured, identity, jitter);
         loop {
             let wait = match step {
@@ -138,7 +142,7 @@ impl World {
         End::Deleted
     }
 
-    /// Seconds between the proposals.
+    /// Returns the seconds between consecutive proposals.
     fn waits_s(&self) -> Vec<f64> {
         self.proposals_ns
             .windows(2)
@@ -151,7 +155,8 @@ const HOUR: Duration = Duration::from_secs(3600);
 
 scenario!(s_34_routing_fields_are_no_part_of_the_identity, "S-34", [M35 => "the loop ends, and the consumer is a ghost"], async {
     let mut world = World::inactive();
-    // The proposer's copy has another asker than the one that came through the log.
+    // The proposer's copy of the assignment has a different `asker` than the copy that came through
+    // the log.
     world.assigned = Some(ConsumerAssignment { asker: Asker::default(), ..assignment() });
     let end = world.fire(Duration::ZERO, HOUR, |_| {});
     expect(end == End::StillWaiting && world.proposals_ns.len() > 3, "the loop ends, and the consumer is a ghost")
@@ -159,7 +164,7 @@ scenario!(s_34_routing_fields_are_no_part_of_the_identity, "S-34", [M35 => "the 
 
 scenario!(s_38_a_stale_timer_on_a_follower_does_nothing, "S-38", [M40 => "a follower proposes to delete an active consumer"], async {
     let mut world = World::inactive();
-    // Pull requests go to the leader: a follower's own mark is old.
+    // Pull requests go to the leader, so a follower's own activity timestamp is stale.
     world.consumer.is_leader = false;
     let end = world.fire(Duration::ZERO, HOUR, |_| {});
     expect(world.proposals_ns.is_empty(), "a follower proposes to delete an active consumer")?;
@@ -173,7 +178,7 @@ scenario!(s_40_a_closed_consumer_is_not_proposed_for_ever, "S-40", [M41 => "a cl
     expect(end == End::Left(Some(LeaveReason::ClosedButAssigned)), format!("the loop ends as {end:?}"))
 });
 
-// No token ends the loop here: only what it looks at does.
+// No cancellation token ends the loop here, only the state that the loop observes.
 scenario!(s_41_a_loop_without_a_token_ends_by_what_it_sees, "S-41", [M41 => "a half-made consumer is proposed again and again"], async {
     let mut closed = World::inactive();
     closed.fire(Duration::ZERO, 10 * HOUR, |world| world.consumer.is_closed = true);
@@ -186,7 +191,7 @@ scenario!(s_41_a_loop_without_a_token_ends_by_what_it_sees, "S-41", [M41 => "a h
 scenario!(s_43_a_direct_consumer_is_deleted_where_it_is, "S-43", [M43 => "a direct consumer leaks"], async {
     let mut world = World::inactive();
     (world.consumer.is_direct, world.consumer.assignment, world.assigned) = (true, None, None);
-    // A direct consumer has an assignment of its own making, which the meta layer has never seen.
+    // A direct consumer has a locally created assignment, which the meta layer has never seen.
     world.consumer.assignment = Some(Arc::new(assignment()));
     let end = world.fire(Duration::ZERO, HOUR, |_| {});
     expect(end == End::Deleted && world.deletions == 1, "a direct consumer leaks")?;
@@ -233,7 +238,7 @@ scenario!(s_45b_waits_double_up_to_five_minutes, "S-45b", [
         expect(expected, format!("the interval does not double: {waits:?}"))?;
         per_decile[((first - 30.0) / 3.0) as usize] += 1;
     }
-    // 100 in each, give or take four standard deviations.
+    // Expect 100 seeds per decile, give or take four standard deviations.
     let is_uniform = per_decile.iter().all(|n_seeds| (62..=138).contains(n_seeds));
     expect(is_uniform, format!("a thundering herd: {per_decile:?} of 1000 first waits by tenths of the range"))
 });
@@ -243,7 +248,8 @@ scenario!(s_45d_pending_messages_hold_the_consumer, "S-45d", [M49 => "deleted wh
     let config = ConsumerConfig { backoff, filter: Some("orders.eu".to_owned()), ..ConsumerConfig::default() };
     let mut state = ConsumerState::new(config);
     let offer = |time_ns| ConsumerEntry::Deliver { origin: Origin::NOBODY, seqs: vec![1000], time_ns };
-    // The filter makes the first delivery the stream's thousandth message; the second one waits for 30 s.
+    // Because of the filter, the first delivery is the stream's thousandth message. The second
+    // delivery has a backoff of 30 s.
     state.apply(1, offer(0));
     state.apply(2, offer(SECOND_NS));
     let mut world = World::inactive();

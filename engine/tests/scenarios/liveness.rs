@@ -1,4 +1,5 @@
-//! Heartbeats between the servers of a cluster: who is seen to live, and what follows from silence.
+//! Scenarios for the heartbeats between the servers of a cluster: which servers count as alive, and
+//! what happens when one falls silent.
 
 use std::time::Duration;
 
@@ -16,7 +17,7 @@ fn status(world: &World, id: ServerId) -> Option<ReceiverStatus> {
     Some(world.server(id)?.liveness()?.status())
 }
 
-/// The others, as a server sees them.
+/// Returns the liveness of the other servers, as seen by the server `id`.
 fn seen_from(world: &World, id: ServerId) -> Vec<PeerLiveness> {
     let server = world.server(id);
     server
@@ -31,7 +32,8 @@ fn n_alive(world: &World, id: ServerId) -> usize {
         .count()
 }
 
-/// How many groups the others lead, as a server has heard.
+/// Returns the number of groups that the other servers lead, according to the heartbeats that `id`
+/// has received.
 fn n_led(world: &World, id: ServerId) -> usize {
     seen_from(world, id).iter().map(|peer| peer.n_led).sum()
 }

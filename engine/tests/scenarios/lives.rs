@@ -1,5 +1,6 @@
-//! What outlives a server, or is made again: entries of an earlier life, snapshots, streams that were given up. Each of
-//! these was found by the simulation first.
+//! Scenarios for state that survives a restart or is recreated: log entries from an earlier run of
+//! the server, snapshots, and streams that a server gave up. The simulation found each of these
+//! cases first.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,7 +27,7 @@ scenario!(an_answer_to_an_earlier_life_is_nobodys, "S-00", [], async {
         .filter(|id| *id != leader)
         .collect();
     others.iter().for_each(|id| world.crash(*id));
-    // It gets into the leader's log, and nobody commits it.
+    // The message is appended to the leader's log but not committed.
     let earlier = timeout(
         Duration::from_millis(500),
         world.publish(leader, "T.a", b"earlier"),
@@ -44,7 +45,8 @@ scenario!(an_answer_to_an_earlier_life_is_nobodys, "S-00", [], async {
     for id in world.ids().to_vec() {
         world.boot(id).await;
     }
-    // Its log is the longest. The next message has the first number of this life, as the earlier one had of that.
+    // The old leader has the longest log. The next message is the first request of this run of the
+    // server, as the earlier message was of the previous run.
     let leads = world
         .until(LONG, |world| world.stream_leader("T") == Some(leader))
         .await;
@@ -210,7 +212,7 @@ scenario!(
                 .await;
             expect(removed == Response::Done, format!("{removed:?}"))?;
         }
-        // Some passes later no snapshot has been written since the group was founded.
+        // Several sync passes run, but no snapshot has been written since the group was founded.
         sleep(Duration::from_secs(10)).await;
         world.crash(founder);
         world.boot(founder).await;
@@ -242,7 +244,7 @@ scenario!(a_limit_holds_after_a_power_loss, "S-00", [], async {
     for n in 0..3_u8 {
         world.publish(one, "T.a", &[n]).await?;
     }
-    // The removal that makes room for the last one need not reach the disk.
+    // The removal that makes room for the newest message may not reach the disk before the crash.
     for n in 3..40_u8 {
         world.publish(one, "T.b", &[n]).await?;
         world.crash(one);

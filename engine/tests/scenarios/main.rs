@@ -1,5 +1,5 @@
-//! The scenarios of `docs/engine/scenarios.md`, by their ids: each holds as shipped, and fails with a named symptom when a bug
-//! that it must catch is put back.
+//! The scenarios of `docs/engine/scenarios.md`, by id. Each passes on the shipped code, and fails
+//! with a named symptom under each mutation that it must catch.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 #[macro_use]

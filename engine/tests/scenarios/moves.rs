@@ -1,4 +1,5 @@
-//! A stream of one replica that moves to another server, and a server that dies on the way.
+//! Scenarios in which an unreplicated stream moves to another server, and a server crashes during
+//! the move.
 
 use std::time::Duration;
 
@@ -11,10 +12,12 @@ use crate::harness::{Outcome, expect};
 use crate::write_errors::{SOON, filled, leader, other_than};
 
 const MINUTE: Duration = Duration::from_secs(60);
-/// When somebody dies after the move was asked for: before it is decided, on the way, and when it is done.
+/// Delays between the move request and the crash, chosen to fall before the move is decided, during
+/// it, and after it.
 const MOMENTS_MS: [u64; 9] = [0, 1, 3, 10, 30, 60, 120, 600, 1500];
 
-/// A stream of one replica with ten messages, its server, and another one that it is told to move to.
+/// Creates an unreplicated stream with ten messages and requests its move. Returns the world, the
+/// current server and the target server.
 async fn moving(seed: u64) -> Result<(World, ServerId, ServerId), String> {
     let world = filled(World::start(3, seed).await, 1).await?;
     let owner = leader(&world)?;
@@ -32,7 +35,7 @@ async fn moving(seed: u64) -> Result<(World, ServerId, ServerId), String> {
     Ok((world, owner, joiner))
 }
 
-/// Whether the move is decided, and not done, as a server sees it.
+/// Returns `true` if the server `id` sees the move as decided but not yet finished.
 fn is_decided(world: &World, id: ServerId) -> bool {
     let assigned = world
         .engine(id)
@@ -50,7 +53,8 @@ async fn publish_within(world: &World, via: ServerId, limit: Duration, payload: 
     false
 }
 
-/// The stream is where it shall be, alone, with everything that was acknowledged.
+/// Checks that the stream is on the target server only, unreplicated, with all acknowledged
+/// messages.
 async fn has_moved(world: &World, joiner: ServerId, n_acknowledged: usize, when: &str) -> Outcome {
     let is_there = |world: &World| {
         let owners: Vec<ServerId> = world
@@ -70,6 +74,7 @@ async fn has_moved(world: &World, joiner: ServerId, n_acknowledged: usize, when:
         world.until(MINUTE, is_there).await,
         format!("{when}: it has not moved"),
     )?;
+
     let n_messages = world.payloads(joiner, "T").len();
     expect(
         n_messages >= n_acknowledged,
@@ -81,6 +86,7 @@ async fn has_moved(world: &World, joiner: ServerId, n_acknowledged: usize, when:
             format!("{when}: other messages"),
         )?;
     }
+
     world.publish(joiner, "T.a", b"after").await.map(|_| ())
 }
 
@@ -91,20 +97,20 @@ scenario!(the_joiner_dies_on_the_way, "S-00", [], async {
         let (mut world, owner, joiner) = moving(100 + seed).await?;
         sleep(Duration::from_millis(moment_ms)).await;
         world.crash(joiner);
-        // Who has the data serves it as long as nobody else has it.
+        // The old server keeps serving the stream as long as it has the only copy.
         let is_owner_left = world.stream(owner, "T").is_some();
         let is_served = publish_within(&world, owner, SOON, b"on the way").await;
         n_served += usize::from(is_served);
         sleep(Duration::from_secs(5)).await;
         if is_owner_left && !is_served {
-            // Then the joiner is the only voter already: it has everything.
+            // In this case the joiner is already the only voter and has all messages.
             expect(
                 moment_ms >= 30,
                 format!("{when}: not served, and not moved"),
             )?;
         }
         world.boot(joiner).await;
-        // A move that nobody had decided by then is asked for again.
+        // Request the move again if it had not been decided before the crash.
         let via = other_than(&world, &[owner, joiner])?;
         let is_settled = |world: &World| world.stream(owner, "T").is_none();
         if !is_decided(&world, via) && !is_settled(&world) {
@@ -137,7 +143,7 @@ scenario!(the_owner_dies_on_the_way, "S-00", [], async {
         sleep(Duration::from_millis(moment_ms)).await;
         world.crash(owner);
         sleep(Duration::from_secs(20)).await;
-        // Who leads meanwhile has all of it.
+        // If the joiner leads in the meantime, it must have all messages.
         if world.stream_leader("T") == Some(joiner) {
             let n_messages = world.payloads(joiner, "T").len();
             expect(

@@ -1,5 +1,7 @@
-//! What is done in an order, once, or only when something is known, seen where nothing else shows it: flushes and snapshots,
-//! entries behind a shutdown, orphans, stores that were found, acknowledgements of one replica.
+//! Scenarios for steps that must happen in a fixed order, only once, or only with up-to-date
+//! knowledge, and that no other scenario observes: flushes and snapshots, entries that arrive
+//! during a shutdown, orphan removal, recovered stores, and acknowledgements on an unreplicated
+//! consumer.
 
 use std::time::Duration;
 
@@ -45,7 +47,7 @@ scenario!(
             error_on(&world, id).is_none(),
             "the store was flushed for a snapshot that was refused",
         )?;
-        // The timer's is forced, and has something to flush.
+        // The timer's snapshot is forced, and does have data to flush.
         node(&world, id)?.block_snapshots(false);
         let has_failed = world
             .until(10 * MINUTE, |world| error_on(world, id).is_some())
@@ -57,7 +59,7 @@ scenario!(
     }
 );
 
-/// A message of the stream's group that nobody has sent.
+/// Builds a raft message for the stream's group that no server has really sent.
 fn forged(kind: MessageType, from: ServerId, to: ServerId, term: u64) -> Message {
     let mut message = Message {
         from: from.0,
@@ -92,7 +94,7 @@ scenario!(
             let server = server.clone();
             tokio::spawn(async move { server.handle(Request::Publish(request)).await })
         };
-        // While its disk works nothing is taken from its queue.
+        // While the driver waits for the stalled disk, it takes nothing from its queue.
         world.disk(id).stall("groups/S-T");
         let _unknown = publish(b"at work");
         sleep(Duration::from_millis(10)).await;
@@ -118,7 +120,8 @@ scenario!(
             after.role == Role::Leader && after.term == term + 2,
             format!("it does not lead again: {after:?}"),
         )?;
-        // What was at work, and the new leadership's own entry.
+        // The two new entries are the publish that was in progress and the new leader's empty
+        // entry.
         let n_new = after.last_index - before.last_index;
         expect(
             n_new == 2,
@@ -207,8 +210,8 @@ scenario!(
         };
         expect(world.until(SOON, knows).await, "it does not hear of V")?;
         sleep(Duration::from_secs(5)).await;
-        // Given out all at once: one that is carried out while the engine stops, one that the state refuses, and one that
-        // takes away what it is refused for.
+        // Three entries are delivered at once: one that is applied while the engine stops, one that
+        // is rejected because its subject overlaps with `V`, and one that removes `V`.
         node.pause_apply();
         let forgotten = MetaChange::RemoveStream {
             name: "V".to_owned(),
@@ -265,7 +268,7 @@ scenario!(
             });
         };
         stopping.await;
-        // What is in the state is covered by the last snapshot, and what is not is not.
+        // The final snapshot covers exactly the entries that were applied to the state.
         let (applied, covered) = (node.status().applied, node.status().snapshot_index);
         let found = format!("applied {applied}, covered {covered}, of {indices:?}");
         expect((applied, covered) == (indices[0], indices[0]), found)?;
@@ -331,7 +334,8 @@ scenario!(
     [],
     async {
         let mut world = alone(87).await?;
-        // The sync fails, and the system counts the pages as clean: they are read, and will never be on the disk.
+        // The sync fails and the OS marks the pages clean, so they can be read but will never reach
+        // the disk.
         world
             .disk(ONE)
             .fail(Fault::always(Operation::Sync, "streams/T", EIO).nth(1));

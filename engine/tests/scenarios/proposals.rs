@@ -1,4 +1,5 @@
-//! Who proposes and who waits: requests for what is applied, the monitor for nobody; servers for one another, at a start.
+//! Scenarios for waiting on proposals: a request waits until its entry is applied, the monitor
+//! never waits for a proposal, and servers wait for each other at startup.
 
 use std::time::Duration;
 
@@ -17,7 +18,8 @@ scenario!(s_105_the_one_who_applies_waits_for_no_proposal, "S-105", [M116 => "th
     let leader = world.stream_leader("T").ok_or("no leader")?;
     let via = others(&world, leader)[0];
     world.publish(via, "T.before", b"1").await?;
-    // The monitor learns of the configuration from the meta layer, and has something to propose itself.
+    // The monitor learns of the new configuration from the meta layer, and must then propose an
+    // entry itself.
     let config = StreamConfig {
         name: "T".to_owned(),
         subjects: vec!["T.>".to_owned()],
@@ -50,7 +52,7 @@ scenario!(
         let mut world = World::start(3, 1).await;
         world.create_stream("T", 3).await?;
         let leader = world.stream_leader("T").ok_or("no leader")?;
-        // An entry that only the leader has: its publisher is not answered.
+        // Append an entry that only the leader has, so that its publisher gets no response.
         world.network.isolate(leader, &others(&world, leader));
         let unanswered =
             tokio::time::timeout(Duration::from_secs(1), world.publish(leader, "T.a", b"old"))
@@ -69,7 +71,8 @@ scenario!(
         world
             .until(Duration::from_secs(3), |world| node_of(world).is_some())
             .await;
-        // It leads again, and has proposed the next one, when it applies that entry.
+        // The server applies the old entry only after it has become leader again and proposed a new
+        // one.
         let node = node_of(&world).ok_or("no node")?;
         node.pause_apply();
         while !node.status().is_leader() {
@@ -102,13 +105,13 @@ scenario!(
     }
 );
 
-/// The longest time that a server waits for a leader before it campaigns.
+/// Returns the longest time that a server waits for a leader before it campaigns.
 fn election_timeout() -> Duration {
     let timing = Timing::default();
     timing.tick * u32::try_from(timing.election_ticks.end).unwrap()
 }
 
-/// Orders in which three servers may start.
+/// All orders in which three servers can start.
 const ORDERS: [[usize; 3]; 6] = [
     [0, 1, 2],
     [0, 2, 1],

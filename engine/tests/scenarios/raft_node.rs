@@ -1,4 +1,5 @@
-//! What a raft node's handle promises: leadership given away, observers, reads, guards, snapshots refused, ends.
+//! Scenarios for the guarantees of a raft node's handle: leadership transfer, observers, read
+//! indexes, overload protection, refused snapshots and shutdown.
 
 use std::time::Duration;
 
@@ -15,7 +16,7 @@ use tokio::time::{Instant, timeout};
 use crate::harness::expect;
 use crate::raft_world::{World, pause, with_both_hosts};
 
-/// Waits until somebody else leads: how long it took.
+/// Waits until a server other than `except` is the leader, and returns how long that took.
 async fn others_lead(world: &World, except: u64) -> Duration {
     let began = Instant::now();
     let leads = |(id, server): (&u64, &crate::raft_world::Server)| {
@@ -118,7 +119,7 @@ scenario!(who_is_no_member_yet_does_not_campaign, "3.12", [], async {
         let mut world = World::started(1, host, 52).await;
         let leader = world.elect().await;
         world.write("x").await.ok_or("no write")?;
-        // It has no members to be elected by, and then it is a learner.
+        // The joiner campaigns first without any known members, and then as a learner.
         world.start(2).await.map_err(|error| error.to_string())?;
         let joiner = world.node(2).clone();
         joiner
@@ -196,7 +197,8 @@ scenario!(
     async {
         with_both_hosts(|host| async move {
             let world = World::started(3, host, 6).await;
-            // Asked before there is a leader: answered by the first one that has committed in its term.
+            // A read requested before there is a leader is answered by the first leader that
+            // commits an entry in its own term.
             let node = world.node(2).clone();
             let early = tokio::spawn(async move { node.read_index().await });
             let leader = world.elect().await;
@@ -546,7 +548,7 @@ scenario!(
                 world.wire.isolate(1);
                 world.stop(1).await;
             } else {
-                // Some heartbeats.
+                // Wait for a few heartbeats.
                 pause(3000).await;
                 world.wire.isolate(1);
                 world.crash(1, &mut Random::from_seed(31)).await;

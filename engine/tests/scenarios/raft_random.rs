@@ -1,5 +1,6 @@
-//! A raft group under seeded faults: proposals, crashes with power loss, partitions, loss, disk errors, snapshots,
-//! changes of hands. In the end the logs agree, and what was acknowledged is there.
+//! Runs a raft group under seeded random faults: proposals, crashes with power loss, partitions,
+//! message loss, disk errors, snapshots and leadership transfers. At the end the logs must agree
+//! and contain every acknowledged proposal.
 //!
 //! `INTERLOCK_SCALE=full` runs ten times as many seeds; `INTERLOCK_SEED=n` runs one.
 
@@ -18,16 +19,16 @@ use interlock_sync::random::Random;
 use crate::harness::{Outcome, expect};
 use crate::raft_world::{FAIR, Weather, World, pause};
 
-/// The first three found the group; the fourth one joins and leaves.
+/// Number of servers. The first three found the group; the fourth joins and leaves.
 const N_SERVERS: u64 = 4;
 const N_FOUNDERS: u64 = 3;
 const N_STEPS: u64 = 60;
 
-/// What a run has seen besides the world: it outlives crashes.
+/// One random run: the world, and the observations that must survive the servers' crashes.
 struct Run {
     world: World,
     random: Random,
-    /// Data by index, as the first server applied it.
+    /// The term and data at each index, as first applied by any server.
     agreed: BTreeMap<u64, (u64, Bytes)>,
     acknowledged: Arc<Mutex<BTreeSet<Bytes>>>,
     n_proposed: u64,
@@ -45,12 +46,14 @@ impl Run {
         world.limits.segment_bytes = 2 << 10;
         world.limits.recent_bytes = 512;
         world.limits.kept_entries = seed % 5;
+
         for server in 1..=N_SERVERS {
             world
                 .start(server)
                 .await
                 .map_err(|error| error.to_string())?;
         }
+
         Ok(Self {
             world,
             random: Random::split(seed, "run"),
@@ -65,16 +68,19 @@ impl Run {
         1 + self.random.below(N_SERVERS)
     }
 
-    /// Proposes on a leader, and counts it as acknowledged once that server has applied it at its index.
+    /// Proposes on the leader, and counts the proposal as acknowledged once that server has applied
+    /// it.
     fn propose(&mut self) {
         let Some(leader) = self.world.leader() else {
             return;
         };
+
         self.n_proposed += 1;
         let n_bytes = 8 + usize::try_from(self.random.below(200)).unwrap();
         let mut data = self.n_proposed.to_le_bytes().to_vec();
         data.resize(n_bytes, 7);
         let data = Bytes::from(data);
+
         let node = self.world.node(leader).clone();
         let (applied, acknowledged) = (
             self.world.servers[&leader].applied.clone(),
@@ -125,7 +131,8 @@ impl Run {
         self.check(server)
     }
 
-    /// What a leader's state machine does when a follower asks for a snapshot.
+    /// Takes a snapshot on the leader if a follower has requested one, as a real state machine
+    /// would.
     fn give_snapshot(&mut self) {
         let Some(leader) = self.world.leader() else {
             return;
@@ -140,7 +147,8 @@ impl Run {
         if self.random.chance(70) {
             self.world.crash(server, &mut self.random).await;
         } else {
-            // The process dies and starts again: faults end with it, and unsynced bytes stay in the cache.
+            // The process exits and restarts without a power loss: injected faults are cleared, and
+            // unsynced bytes stay in the page cache.
             self.world.stop(server).await;
             self.world.disk(server).heal();
         }
@@ -181,7 +189,8 @@ impl Run {
             });
     }
 
-    /// Makes a server a member, a learner or neither; or swaps it for another in one step.
+    /// Makes a server a voter or a learner, removes it, or replaces it with another server in one
+    /// step.
     fn change_members(&mut self, server: u64) {
         let Some(leader) = self.world.leader() else {
             return;
@@ -218,7 +227,7 @@ impl Run {
                 (1..=N_SERVERS).find(|server| !voters.iter().any(|voter| voter.0 == *server));
             if let Some(missing) = missing {
                 let change = change(&[(ConfChangeType::AddNode, missing)]);
-                // Refused while another change is under way.
+                // This is refused while another membership change is in progress.
                 let changed = self.world.node(leader).change_members(change).await;
                 last = format!(
                     "adding {missing}: {changed:?} of {:?}",
@@ -241,14 +250,15 @@ impl Run {
         }
     }
 
-    /// Everything that was applied since the last look agrees with what others applied, in order and once.
+    /// Checks that a server has applied entries in order and exactly once, and that the entries
+    /// applied since the last check agree with the other servers.
     fn check(&mut self, server: u64) -> Outcome {
         let applied = self.world.applied(server);
         let mut last = 0;
         for (number, apply) in applied.given.iter().enumerate() {
             let Some(index) = apply.index() else { continue };
             let is_snapshot = matches!(apply, Apply::Snapshot { .. });
-            // One that was asked for may be of the last entry.
+            // A requested snapshot may have the same index as the last applied entry.
             let is_behind = index > last || (is_snapshot && index == last);
             expect(
                 is_behind,
@@ -274,11 +284,13 @@ impl Run {
                 )?;
             }
         }
+
         self.n_checked.insert(server, applied.given.len());
         Ok(())
     }
 
-    /// Ends the faults, and waits until everybody has everything.
+    /// Ends all faults, waits until every server has applied every entry, and checks the final
+    /// invariants.
     async fn quiesce(&mut self) -> Outcome {
         self.world.wire.heal();
         self.world.wire.set_weather(FAIR);
@@ -293,7 +305,8 @@ impl Run {
                     .map_err(|error| format!("server {server} does not start: {error}"))?;
             }
         }
-        // What was on its way may still take the first leader, or a member.
+
+        // Messages still in flight may depose the first leader or remove a member, so retry.
         let mut last = None;
         for _ in 0..20 {
             self.gather().await?;
@@ -309,6 +322,7 @@ impl Run {
             pause(1000).await;
         }
         let last = last.ok_or("no write at the end")?;
+
         let leader = self.world.elect().await;
         for server in 1..=N_SERVERS {
             let applies = self
@@ -325,6 +339,7 @@ impl Run {
             )?;
             self.check(server)?;
         }
+
         let state = self.world.applied(leader).data;
         for server in 1..=N_SERVERS {
             expect(
@@ -335,6 +350,7 @@ impl Run {
         let kept: BTreeSet<Bytes> = state.into_iter().map(|(_, data)| data).collect();
         let lost = self.acknowledged.lock().unwrap().difference(&kept).count();
         expect(lost == 0, format!("{lost} acknowledged proposals are lost"))?;
+
         one_leader_per_term(&self.world.wire.all_sent())?;
         one_vote_per_term(&self.world.wire.all_sent())?;
         entries_follow_their_index(&self.world.wire.all_sent())
@@ -391,7 +407,8 @@ fn one_vote_per_term(messages: &[Message]) -> Outcome {
     Ok(())
 }
 
-/// Raft builds appends that do not, and the receiver's refusal would hide that they are sent.
+/// Checks that the entries of every append directly follow its index. raft-rs can build appends
+/// that violate this, and the receiver's rejection would hide that they were sent.
 fn entries_follow_their_index(messages: &[Message]) -> Outcome {
     let appends = messages
         .iter()
@@ -421,7 +438,7 @@ async fn run(seed: u64) -> Result<(u64, usize), String> {
     Ok((run.n_proposed, n_acknowledged))
 }
 
-/// Seeds of one test: they are divided among some, which run side by side.
+/// Returns the seeds of one test. The seeds are divided among several tests, which run in parallel.
 fn seeds(part: u64) -> Vec<u64> {
     let number = |name: &str| {
         std::env::var(name)
@@ -483,7 +500,7 @@ fn seeded_faults_3() {
     run_part(3);
 }
 
-/// The same seed does the same, to the last message.
+/// The same seed produces the same run, down to the last message.
 #[test]
 fn a_seed_replays() {
     let messages = |seed| {

@@ -1,4 +1,4 @@
-//! Snapshots that a follower's state machine asks for.
+//! Scenarios in which a follower's state machine requests a snapshot.
 
 use std::time::Duration;
 
@@ -8,7 +8,8 @@ use tokio::time::timeout;
 use crate::harness::{Outcome, expect};
 use crate::raft_world::{World, pause, with_both_hosts};
 
-/// Two members that need each other for every commit, with five entries everywhere: the world, leader and follower.
+/// Starts two members, which need each other for every commit, and replicates five entries. Returns
+/// the world, the leader and the follower.
 async fn pair(host: NodeHost, seed: u64) -> Result<(World, u64, u64), String> {
     let world = World::started(2, host, seed).await;
     let leader = world.elect().await;
@@ -23,7 +24,8 @@ async fn pair(host: NodeHost, seed: u64) -> Result<(World, u64, u64), String> {
     Ok((world, leader, follower))
 }
 
-/// Waits until a leader shows that a snapshot is asked for, or is not any more.
+/// Waits until the leader's status shows a snapshot request, or no longer shows one if `asked` is
+/// `false`.
 async fn is_asked(world: &World, leader: u64, asked: bool) -> Outcome {
     let shows = async {
         while (world.node(leader).status().wanted_snapshot > 0) != asked {

@@ -1,5 +1,5 @@
-//! A raft group of some servers in one process: simulated disks, a network with faults, a log of all messages, and a
-//! state machine per server that records what it was given.
+//! A raft group of several servers in one process, with simulated disks, a faulty network, a log of
+//! all messages, and on each server a state machine that records what it applies.
 #![allow(dead_code, reason = "scenarios use what they need of it")]
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,7 +20,8 @@ use interlock_sync::random::Random;
 
 use crate::harness::Outcome;
 
-/// Times and rates of the network. Percentages.
+/// Conditions of the simulated network: the range of delays, and the percentages of lost and
+/// duplicated messages.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Weather {
     pub(crate) delay_ms: (u64, u64),
@@ -42,7 +43,8 @@ struct Wires {
     sent: Vec<Message>,
 }
 
-/// The network of a world: everything that is sent is encoded, logged, and arrives later, twice or never.
+/// The simulated network. Every message is encoded and logged, and is then delivered with a delay,
+/// duplicated or lost.
 #[derive(Clone)]
 pub(crate) struct Wire(Arc<Mutex<Wires>>);
 
@@ -81,7 +83,7 @@ impl Wire {
         }
     }
 
-    /// All messages of a kind that a server sent so far.
+    /// Returns all messages of one kind that a server has sent so far.
     pub(crate) fn sent(&self, from: u64, kind: MessageType) -> Vec<Message> {
         let wires = self.0.lock().unwrap();
         wires
@@ -96,7 +98,7 @@ impl Wire {
         self.0.lock().unwrap().sent.clone()
     }
 
-    /// Cuts both directions between a server and the others.
+    /// Cuts the links between a server and all others, in both directions.
     pub(crate) fn isolate(&self, server: u64) {
         let mut wires = self.0.lock().unwrap();
         for other in 1..=9 {
@@ -117,8 +119,8 @@ impl Wire {
     }
 }
 
-/// What a server's engine was told of write errors, whether the node was closed by then, and how often a snapshot was in
-/// progress then.
+/// Records the write errors that a node reports to its engine, whether the node was already closed
+/// at each report, and how many reports came while a snapshot was in progress.
 #[derive(Clone, Default)]
 pub(crate) struct Told(
     Arc<Mutex<Vec<(WriteError, bool)>>>,
@@ -150,16 +152,16 @@ impl Told {
     }
 }
 
-/// What a state machine has taken in since it started.
+/// Everything that a state machine has applied since it started.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Applied {
-    /// Everything it was given, in order.
+    /// All items received from the apply queue, in order.
     pub(crate) given: Vec<Apply>,
-    /// Its state: the data of all entries, the snapshot's included.
+    /// The machine's state: the data of all entries, including those restored from a snapshot.
     pub(crate) data: Vec<(u64, Bytes)>,
     pub(crate) index: u64,
     pub(crate) has_recovered: bool,
-    /// What the node showed when each entry was delivered.
+    /// The node's status at the time each entry was delivered, by index.
     pub(crate) shown: BTreeMap<u64, Status>,
 }
 
@@ -175,7 +177,7 @@ impl Applied {
         }
     }
 
-    /// The state as a snapshot.
+    /// Encodes the state as a snapshot.
     pub(crate) fn encode(&self) -> Bytes {
         let mut bytes = Vec::new();
         for (index, data) in &self.data {
@@ -205,7 +207,7 @@ fn decode_state(bytes: &Bytes) -> Vec<(u64, Bytes)> {
     data
 }
 
-/// A server of the world.
+/// One running server of the simulated group.
 pub(crate) struct Server {
     pub(crate) node: Node,
     pub(crate) disk: SimulatedDisk,
@@ -213,7 +215,7 @@ pub(crate) struct Server {
     pub(crate) applied: Arc<Mutex<Applied>>,
 }
 
-/// The group.
+/// A simulated raft group, with its servers, disks and network.
 pub(crate) struct World {
     pub(crate) servers: BTreeMap<u64, Server>,
     pub(crate) wire: Wire,
@@ -247,7 +249,7 @@ pub(crate) fn folder() -> PathBuf {
 }
 
 impl World {
-    /// A world whose servers are not started yet.
+    /// Creates a world whose servers are not started yet.
     pub(crate) fn new(n_voters: u64, host: NodeHost, seed: u64) -> Self {
         let wires = Wires {
             random: Random::from_seed(seed),
@@ -267,7 +269,7 @@ impl World {
         }
     }
 
-    /// A world whose voters are started.
+    /// Creates a world and starts its voters.
     pub(crate) async fn started(n_voters: u64, host: NodeHost, seed: u64) -> Self {
         let mut world = Self::new(n_voters, host, seed);
         for server in 1..=n_voters {
@@ -295,7 +297,7 @@ impl World {
         options
     }
 
-    /// Starts a server, or starts it again, with an empty state machine.
+    /// Starts or restarts a server with an empty state machine.
     pub(crate) async fn start(&mut self, server: u64) -> Result<(), WriteError> {
         let disk = self.disk(server);
         let told = Told::default();
@@ -305,6 +307,7 @@ impl World {
             reactions: Arc::new(told.clone()),
         };
         let (node, queue) = Node::start(self.options(server), context).await?;
+
         *told.1.lock().unwrap() = Some(node.clone());
         self.wire
             .0
@@ -312,6 +315,7 @@ impl World {
             .unwrap()
             .nodes
             .insert(server, node.clone());
+
         let applied = Arc::new(Mutex::new(Applied::default()));
         let _machine = tokio::spawn(run(queue, node.clone(), applied.clone()));
         self.servers.insert(
@@ -326,7 +330,7 @@ impl World {
         Ok(())
     }
 
-    /// Ends a server as a loss of power does.
+    /// Crashes a server with a simulated power loss.
     pub(crate) async fn crash(&mut self, server: u64, random: &mut Random) {
         let crashed = self.servers.remove(&server).unwrap();
         crashed.disk.power_off(random);
@@ -336,7 +340,7 @@ impl World {
         crashed.disk.heal();
     }
 
-    /// Ends a server orderly.
+    /// Stops a server gracefully.
     pub(crate) async fn stop(&mut self, server: u64) {
         let stopped = self.servers.remove(&server).unwrap();
         self.wire.0.lock().unwrap().nodes.remove(&server);
@@ -351,7 +355,7 @@ impl World {
         self.servers[&server].applied.lock().unwrap().clone()
     }
 
-    /// The leader of the highest term, if one is known.
+    /// Returns the leader with the highest term, if there is one.
     pub(crate) fn leader(&self) -> Option<u64> {
         let leaders = self
             .servers
@@ -362,7 +366,7 @@ impl World {
             .map(|(id, _)| *id)
     }
 
-    /// Waits for a leader that everybody who is running follows.
+    /// Waits for a leader that all running servers follow, and returns it.
     pub(crate) async fn elect(&self) -> u64 {
         for _ in 0..6000 {
             let follows = |leader| {
@@ -378,7 +382,7 @@ impl World {
         panic!("no leader within a minute");
     }
 
-    /// Waits for a leader that a majority of its own members follows.
+    /// Waits for a leader that a majority of its own voters follow, and returns it.
     pub(crate) async fn elect_among_members(&self) -> u64 {
         for _ in 0..6000 {
             if let Some(leader) = self.leader() {
@@ -401,7 +405,8 @@ impl World {
         panic!("no leader within a minute");
     }
 
-    /// Proposes on the leader and waits until it has applied the entry: its index.
+    /// Proposes `data` on the leader, waits until the leader has applied it, and returns the
+    /// entry's index.
     pub(crate) async fn write(&self, data: impl Into<Bytes>) -> Option<u64> {
         let leader = self.leader()?;
         let data = data.into();
@@ -411,7 +416,7 @@ impl World {
             .then_some(proposed.index)
     }
 
-    /// Whether a server applies up to an index within this time.
+    /// Returns `true` if the server applies all entries up to `index` within the time limit.
     pub(crate) async fn applies(&self, server: u64, index: u64, within: Duration) -> bool {
         let applied = &self.servers[&server].applied;
         let until = tokio::time::Instant::now() + within;
@@ -425,7 +430,7 @@ impl World {
     }
 }
 
-/// Runs a scenario with a node that its driver owns, and with one behind a lock.
+/// Runs a scenario twice: with nodes owned by their drivers, and with nodes behind a shared lock.
 pub(crate) async fn with_both_hosts<F: Future<Output = Outcome>>(
     scenario: impl Fn(NodeHost) -> F,
 ) -> Outcome {
@@ -437,7 +442,7 @@ pub(crate) async fn with_both_hosts<F: Future<Output = Outcome>>(
     Ok(())
 }
 
-/// A pause of virtual time.
+/// Sleeps for this many milliseconds of virtual time.
 pub(crate) async fn pause(milliseconds: u64) {
     tokio::time::sleep(Duration::from_millis(milliseconds)).await;
 }

@@ -1,4 +1,5 @@
-//! Requests that are too large, and requests whose answer is lost: what the client is told.
+//! Scenarios for the response that a client gets when its request is too large, or when the
+//! leader's response is lost.
 
 use std::time::Duration;
 
@@ -135,7 +136,8 @@ scenario!(
     }
 );
 
-/// A request that its leader has and cannot answer, and the leader gone: the answer, and how long it took.
+/// Sends a request to a leader that cannot respond, and then crashes that leader. Returns the
+/// world, the response, and the time from the crash to the response.
 async fn ask_who_goes(seed: u64, request: Request) -> Result<(World, Response, Duration), String> {
     let mut world = replicated(seed).await?;
     let old = leader(&world)?;
@@ -150,7 +152,7 @@ async fn ask_who_goes(seed: u64, request: Request) -> Result<(World, Response, D
     expect(!asking.is_finished(), "answered by who cannot")?;
     world.crash(old);
     let gone = Instant::now();
-    // What the transport says when the connection breaks.
+    // Report the broken connection, as the transport would.
     server.lose(old);
     let response = asking.await.map_err(|error| error.to_string())?;
     Ok((world, response, gone.elapsed()))
@@ -170,7 +172,8 @@ scenario!(
             after < Duration::from_millis(10),
             format!("after {after:?}"),
         )?;
-        // Not asked again: it is in the stream once, since its entry was on its way.
+        // The publish is not retried. Its entry was already being replicated, so the message is in
+        // the stream exactly once.
         let led = world
             .until(SOON, |world| world.stream_leader("T").is_some())
             .await;
@@ -193,7 +196,7 @@ scenario!(
             stream: "T".to_owned(),
             at: MessageAt::Sequence(3),
         };
-        // Its leader has a message to apply first.
+        // The leader must apply a pending message before it can serve the read.
         let mut world = replicated(4).await?;
         let old = leader(&world)?;
         let via = other_than(&world, &[old])?;
@@ -210,7 +213,7 @@ scenario!(
         };
         sleep(Duration::from_millis(200)).await;
         expect(!reading.is_finished(), "answered by who is behind")?;
-        // Leadership goes, and then the server.
+        // Transfer the leadership first, then crash the old leader.
         let heir = other_than(&world, &[old, via])?;
         node(&world, old)?
             .transfer(heir)

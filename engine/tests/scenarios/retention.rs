@@ -1,4 +1,5 @@
-//! Streams that keep messages for their consumers only: what goes, what stays, and who has to know.
+//! Scenarios for streams with interest or work-queue retention, which keep messages only for their
+//! consumers: which messages are removed, which stay, and where the consumers must run.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -17,7 +18,7 @@ use crate::harness::{Outcome, expect};
 
 const SOON: Duration = Duration::from_secs(15);
 const MINUTE: Duration = Duration::from_secs(60);
-/// Longer than it takes until what nobody needs is gone.
+/// Longer than retention takes to remove the messages that no consumer needs.
 const A_WHILE: Duration = Duration::from_secs(3);
 
 fn config(retention: Retention, replicas: u8) -> StreamConfig {
@@ -45,7 +46,7 @@ async fn with_stream(n_servers: u64, seed: u64, config: StreamConfig) -> Result<
     Ok(world)
 }
 
-/// The sequences that are in the stream, as its leader has it.
+/// Returns the sequences of the messages that remain in the leader's replica of the stream.
 fn left(world: &World) -> Vec<u64> {
     let Some(stream) = world
         .stream_leader("T")
@@ -85,7 +86,7 @@ async fn delete_consumer(world: &World, name: &str) -> Outcome {
     )
 }
 
-/// Fetches until so many came.
+/// Fetches until `n_wanted` messages have been delivered, and returns their sequences.
 async fn take(world: &World, name: &str, n_wanted: usize) -> Result<Vec<u64>, String> {
     let mut seqs = Vec::new();
     for _ in 0..20 {
@@ -93,7 +94,7 @@ async fn take(world: &World, name: &str, n_wanted: usize) -> Result<Vec<u64>, St
             batch: 10,
             expires: Duration::from_secs(2),
         };
-        // A leader may be away for a while.
+        // A fetch may fail while there is no leader.
         let fetched = world.fetch(world.running()[0], "T", name, fetch).await;
         seqs.extend(fetched.map(|(fetched, _)| fetched).unwrap_or_default());
         if seqs.len() >= n_wanted {
@@ -237,7 +238,8 @@ scenario!(
                 for seq in [1, 2, 4, 5] {
                     acknowledge(&world, "A", seq).await?;
                 }
-                // The consumer's state has it, and nobody has removed anything durably.
+                // The consumer's state records the acknowledgements, but the removal of the
+                // messages is not yet durable.
                 restart_without_power(&mut world).await;
                 let when = format!("{retention:?}, {replicas} replicas, seed {seed}");
                 let led = world
@@ -290,7 +292,7 @@ scenario!(what_was_given_up_stays_in_a_work_queue, "S-00", [], async {
             .await;
         expect(led, "nobody leads the consumer")?;
         expect_left(&world, &[1, 3], "given up, after a power loss").await?;
-        // Who answers late has done it all the same.
+        // A late acknowledgement still counts as processing the message.
         acknowledge(&world, "A", 3).await?;
         expect_left(&world, &[1], "acknowledged late").await?;
     }
@@ -343,7 +345,8 @@ scenario!(
     }
 );
 
-/// Where the stream's replicas shall be, and where its consumers' are.
+/// Returns the servers assigned to the stream and to each of its consumers, or `None` while one of
+/// them is moving.
 fn places(world: &World) -> Option<(BTreeSet<ServerId>, Vec<BTreeSet<ServerId>>)> {
     let assignments = world.engine(world.meta_leader()?)?.assignments();
     let assigned = assignments.stream("T")?;
@@ -369,11 +372,12 @@ async fn expect_together(world: &World, servers: &[u64], when: &str) -> Outcome 
                 && consumers.iter().all(|consumer| *consumer == stream)
         })
     };
+
     expect(
         world.until(MINUTE, follow).await,
         format!("{when}: {:?}", places(world)),
     )?;
-    // What is assigned also runs.
+    // The consumers must also be running on their assigned servers.
     let run = |world: &World| {
         let Some((stream, _)) = places(world) else {
             return false;
@@ -490,7 +494,7 @@ scenario!(
             let _response = server.handle(Request::StreamUpdate(update)).await;
         });
         failpoint::arrival_after("stream_moved", 0).await;
-        // Decided, and whoever would move the consumers is not there any more.
+        // The scale-up is committed. Crash the server that would move the consumers next.
         world.crash(meta);
         scaling.abort();
         failpoint::release("stream_moved");

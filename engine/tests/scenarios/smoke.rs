@@ -1,4 +1,4 @@
-//! A cluster comes up, stores, survives.
+//! Smoke test: a cluster starts, stores messages, and survives the crash of a leader.
 
 use std::time::Duration;
 

@@ -1,4 +1,5 @@
-//! The file store under faults: what stays, what is told, what survives (S-47 to S-86).
+//! Scenarios S-47 to S-86, for the file store under faults: which errors are latched, which are
+//! reported, and which messages survive.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -21,7 +22,7 @@ const EACCES: i32 = 13;
 const ENOSPC: i32 = 28;
 const EOPNOTSUPP: i32 = 95;
 
-/// A store on a disk of its own.
+/// A store on its own simulated disk.
 pub(crate) struct World {
     pub(crate) disk: SimulatedDisk,
     pub(crate) store: Arc<Store>,
@@ -35,7 +36,7 @@ impl World {
         Self { disk, store, sync }
     }
 
-    /// The same with messages 1 to `n`, flushed. A block has three of them.
+    /// Creates a store with the flushed messages 1 to `n`, three to a block.
     pub(crate) fn with_messages(sync: SyncPolicy, n: u64) -> Self {
         let world = Self::new(sync, None);
         for seq in 1..=n {
@@ -49,7 +50,7 @@ impl World {
         self.disk.fail(Fault::always(operation, FOLDER, errno));
     }
 
-    /// The power goes; the store is opened again.
+    /// Simulates a power loss and reopens the store.
     pub(crate) fn after_power_loss(&self, random: &mut Random) -> Result<Arc<Store>, StoreError> {
         self.disk.power_off(random);
         self.disk.power_on();
@@ -72,7 +73,7 @@ fn options(disk: &SimulatedDisk, sync: SyncPolicy) -> StoreOptions {
     }
 }
 
-/// Appends a message of 140 bytes, its index ten times its sequence.
+/// Appends a message of 140 bytes whose log index is ten times its sequence.
 pub(crate) fn append(store: &Store, seq: u64) -> Result<(), StoreError> {
     let subject = if seq.is_multiple_of(2) { "even" } else { "odd" };
     let payload = [seq as u8; 96];
@@ -98,7 +99,7 @@ fn holds(store: &Store, seqs: impl IntoIterator<Item = u64>) -> bool {
     })
 }
 
-/// Every call that changes a store, by name.
+/// Calls every mutating method of the store, and returns each method's name and result.
 fn mutating_calls(store: &Store) -> Vec<(&'static str, Result<(), StoreError>)> {
     let next = store.totals().last_seq + 1;
     vec![
@@ -112,7 +113,8 @@ fn mutating_calls(store: &Store) -> Vec<(&'static str, Result<(), StoreError>)> 
     ]
 }
 
-/// A broken store answers every call with its first error and keeps its state; reads go on.
+/// Checks that a failed store returns its first error from every mutating call, keeps its state,
+/// and still serves reads.
 fn stays_broken(store: &Store, first: &WriteError, before: Totals) -> Outcome {
     for (call, result) in mutating_calls(store) {
         let told = result.err().and_then(|error| error.write_error().cloned());
@@ -143,7 +145,8 @@ scenario!(s_47_failed_write, "S-47", [M61 => "acknowledged a message that is not
     expect(world.store.totals() == before, "a failed message is there")?;
     let first = world.store.write_error().ok_or("the error was forgotten")?;
     expect(first.to_string().contains("os error 5"), "the error is another one")?;
-    // Later errors are of another kind, then there are none: the first one stays.
+    // The first error stays latched when later writes fail differently, and when the disk works
+    // again.
     world.disk.heal();
     world.fail(Operation::AnyWrite, ENOSPC);
     stays_broken(&world.store, &first, before)?;
@@ -217,7 +220,7 @@ scenario!(s_62_failed_removal, "S-62", [], async {
 });
 
 scenario!(s_63_block_removed_during_the_pass, "S-63", [M74 => "a block that was removed latches"], async {
-    // A replica: what was removed above the floor stays in its block until the pass.
+    // On a replica, messages removed above the reclaim floor stay in their block until a sync pass.
     let world = World::new(SyncPolicy::Always, Some(0));
     for seq in 1..=7 {
         append(&world.store, seq).unwrap();
@@ -266,7 +269,7 @@ scenario!(s_64_block_vanished, "S-64", [], async {
 
 scenario!(s_65_read_errors, "S-65", [M75 => "a read error stays"], async {
     let world = World::with_messages(SyncPolicy::OnFlush, 7);
-    // Subjects of idle blocks are read again when a call needs them.
+    // An idle block drops its subject index, and reads it again when a call needs it.
     interlock_sync::time::sleep(Duration::from_secs(31)).await;
     world.store.sync_pass().unwrap();
     let path = block(1);
@@ -325,7 +328,8 @@ scenario!(s_67_short_write, "S-67", [M77 => "the original error was replaced"], 
     expect(world.store.usage().n_open_files == 1, "the file was not closed")?;
     expect(holds(&world.store, 1..=4) && holds(&world.restarted(), 1..=4), "what survived cannot be read")?;
     expect(world.restarted().totals().last_seq == survived, "a torn record is visible")?;
-    // What the file has cannot be learnt either: that error comes second.
+    // Reading back the file after the short write fails too, but that second error must not replace
+    // the first.
     let blind = World::with_messages(SyncPolicy::OnFlush, 4);
     append(&blind.store, 5).unwrap();
     blind.disk.fail(Fault::always(Operation::Write, "2.blk", ENOSPC).short());
@@ -385,7 +389,7 @@ scenario!(s_85_closed_store, "S-85", [M94 => "a closed store latches"], async {
     world.store.close().map_err(|error| error.to_string())?;
     world.fail(Operation::AnyWrite, EIO);
     for (call, result) in mutating_calls(&world.store) {
-        // A sync pass of a closed store has nothing to do.
+        // A sync pass on a closed store has nothing to do.
         let is_told = result == Err(StoreError::Closed) || call == "sync pass";
         expect(is_told || world.store.write_error().is_some(), format!("{call} of a closed store: {result:?}"))?;
         expect(world.store.write_error().is_none(), format!("{call}: a closed store latches"))?;

@@ -1,4 +1,5 @@
-//! Calls of a store that run at once, on threads: the interleaving that matters is forced at a named point.
+//! Scenarios for concurrent store calls on real threads. A hook at a named point forces the
+//! interleaving under test.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, mpsc};
@@ -14,12 +15,14 @@ use interlock_sync::token::Token;
 use crate::harness::expect;
 use crate::store::{World, append};
 
-/// How long a thread at a point waits for the other one. As shipped the lock is held there, and the other one waits.
+/// Time for which a thread at a hook point waits for the other thread. In the shipped code the lock
+/// is held at that point, so the other thread blocks.
 const MEANWHILE: Duration = Duration::from_millis(500);
-/// How long a call may take that nobody blocks.
+/// Time limit for a call that is not blocked.
 const PROMPT: Duration = Duration::from_secs(2);
 
-/// Starts a call on a thread of its own, with the same bug put back; the receiver tells when it is done.
+/// Runs `call` on a new thread with the same mutation enabled. The returned receiver gets the
+/// result.
 fn start<T: Send + 'static>(
     call: impl FnOnce() -> T + Send + 'static,
 ) -> (JoinHandle<()>, mpsc::Receiver<T>) {
@@ -27,16 +30,17 @@ fn start<T: Send + 'static>(
     let (sender, receiver) = mpsc::channel();
     let work = move || {
         mutation::set(bug);
-        // Nobody listens any more where the scenario has ended.
+        // The receiver is gone if the scenario has already ended.
         let _unheard = sender.send(call());
     };
     (std::thread::spawn(work), receiver)
 }
 
-/// The thread that runs what comes between.
+/// Handle of the thread that runs the interleaved call, once it has started.
 type Between = Arc<Mutex<Option<JoinHandle<()>>>>;
 
-/// The first time that a call comes to the point, another call is made on another thread, and given a moment.
+/// Installs a hook that, the first time the store reaches `point`, runs `call` on another thread
+/// and waits briefly for it.
 fn meanwhile(
     store: &Arc<Store>,
     point: &'static str,
@@ -82,19 +86,21 @@ fn append_next(store: &Store, subject: &str) -> Result<u64, StoreError> {
     }
 }
 
-/// Leaves one message of a subject, as a stream does: the oldest ones are looked up and removed.
+/// Enforces a limit of one message for `subject` as a stream does, by looking up and removing the
+/// oldest messages.
 fn limit(store: &Store, subject: &str) -> Result<(), StoreError> {
     loop {
         let totals = store.subject_totals(subject)?;
         if totals.messages <= 1 {
             return Ok(());
         }
-        // Whoever else has removed it did what was wanted.
+        // It is fine if another thread has already removed the message.
         let _is_removed = store.remove(totals.first_seq, 0)?;
     }
 }
 
-/// One of the threads of S-46: writes and limits, removes, expires, or reads.
+/// Runs one thread of S-46. Depending on `role`, it appends and enforces limits, removes, compacts,
+/// syncs or reads.
 fn contend(store: &Store, role: u64) -> Result<(), StoreError> {
     for round in 0..200 {
         let totals = store.totals();
@@ -121,7 +127,7 @@ fn contend(store: &Store, role: u64) -> Result<(), StoreError> {
 
 scenario!(s_46_limits_and_removals, "S-46", [M60 => "a race latched a write error"], async {
     let world = World::with_messages(SyncPolicy::OnFlush, 3);
-    // The oldest of "odd" is removed by somebody else when the limit has just seen it.
+    // Another thread removes the oldest message of "odd" just after the limit has looked it up.
     let between = meanwhile(&world.store, "store_locked_in_remove", |store| drop(store.remove(1, 0)));
     let limited = limit(&world.store, "odd");
     world.store.set_hook(None);
@@ -133,7 +139,8 @@ scenario!(s_46_limits_and_removals, "S-46", [M60 => "a race latched a write erro
         let store = world.store.clone();
         start(move || contend(&store, role))
     }).collect();
-    // One of them is on the thread that is watched, so that it is seen to work.
+    // One role runs on the scenario's own thread, so that the harness sees that thread making
+    // progress.
     let own = contend(&world.store, 0);
     expect(own.is_ok(), format!("a race failed a call: {own:?}"))?;
     for (thread, done) in threads {
@@ -146,11 +153,11 @@ scenario!(s_46_limits_and_removals, "S-46", [M60 => "a race latched a write erro
 });
 
 scenario!(s_54_written_during_a_sync, "S-54", [M96 => "a flushed message was lost"], async {
-    // What was not synced may survive a power loss: one of the draws loses it.
+    // Unsynced data may survive a power loss, so try several seeds until one loses it.
     for seed in 0..8 {
         let world = World::with_messages(SyncPolicy::OnFlush, 1);
         append(&world.store, 2).map_err(|error| error.to_string())?;
-        // The sync is done, and its block has yet to learn of it.
+        // The sync has finished, but the block has not recorded that yet.
         let between = meanwhile(&world.store, "store_synced_a_block", |store| {
             let _refused_is_seen_below = append(store, 3);
             store.write_pending();
@@ -173,7 +180,8 @@ scenario!(s_54_another_sync_fails_meanwhile, "S-54", [], async {
     world
         .disk
         .fail(Fault::always(Operation::Sync, "1.blk", 5).nth(1));
-    // The flush is about to sync the block, and a publisher does first, who begins the next one.
+    // The flush is about to sync the block, but a publisher that starts the next block syncs it
+    // first.
     let between = meanwhile(&world.store, "store_owes_a_sync", |store| {
         let payload = [0; 400];
         let message = NewMessage {
@@ -230,7 +238,7 @@ scenario!(s_70_error_before_the_lock, "S-70", [M80 => "the store changed after i
         append(&world.store, 5).unwrap();
         let (disk, failing) = (world.disk.clone(), world.store.clone());
         let is_first = AtomicBool::new(true);
-        // The flush of another task fails while the call waits for the lock.
+        // Another task's flush fails while the call waits for the lock.
         world.store.set_hook(Some(Arc::new(move |point| {
             if point == "before_lock" && is_first.swap(false, Ordering::SeqCst) {
                 disk.fail(Fault::always(Operation::Sync, "/stream", 5));
@@ -249,7 +257,7 @@ scenario!(s_70_error_before_the_lock, "S-70", [M80 => "the store changed after i
         expect(world.store.totals() == before, "the store changed after its error")?;
         let first = world.store.write_error().ok_or("the error was forgotten")?;
         expect(result == Err(StoreError::Write(first)), format!("the call did not fail with it: {result:?}"))?;
-        // The lock is free: a call from another thread comes through.
+        // The lock must have been released, so a call from another thread succeeds.
         let other = world.store.clone();
         let (_thread, totals) = start(move || other.totals());
         expect(totals.recv_timeout(PROMPT) == Ok(before), "the lock is not free")?;
@@ -280,7 +288,8 @@ scenario!(
         let (thread, result): (_, Arc<Mutex<Option<_>>>) = (appending.clone(), Arc::default());
         let appended = result.clone();
         world.store.set_hook(Some(Arc::new(move |at| match at {
-            // The flush knows its block: the other call comes to where its record is logged, and stays there.
+            // The flush has chosen its block. The other call advances to the point where its record
+            // is logged, and pauses there.
             "store_flushes" => {
                 let (publisher, appended) = (store.clone(), appended.clone());
                 *thread.lock().unwrap() =

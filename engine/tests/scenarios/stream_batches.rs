@@ -1,5 +1,5 @@
-//! Atomic batches of streams: entries that cannot be decoded, a failing flush, the last message and the timer; scenarios
-//! S-80 to S-82.
+//! Scenarios S-80 to S-82, for atomic batches in streams: undecodable entries, a failing flush, and
+//! the race between the last message and the timer.
 
 use std::time::Duration;
 
@@ -18,7 +18,8 @@ use crate::write_errors::{
     EIO, SOON, error_on, has_files, health, leader, other_than, step_down, stream, told,
 };
 
-/// A stream of so many replicas that takes batches, and its leader.
+/// Creates a stream with `replicas` replicas that accepts batches. Returns the world and the
+/// stream's leader.
 async fn with_batches(
     n_servers: u64,
     replicas: u8,
@@ -36,7 +37,7 @@ async fn with_batches(
         })
         .await?;
     let leader = leader(&world)?;
-    // Who leads is ready for batches once its driver runs.
+    // The leader accepts batches once its driver runs, which this publish waits for.
     world.publish(leader, "T.a", b"first").await?;
     Ok((world, leader))
 }
@@ -93,7 +94,7 @@ fn is_cleaned(world: &World, id: ServerId) -> crate::harness::Outcome {
     )
 }
 
-/// Bytes of the stream's blocks.
+/// Returns the total size of the stream's block files.
 fn block_bytes(world: &World, id: ServerId) -> usize {
     let files = world.disk(id).files().into_iter();
     files
@@ -112,7 +113,8 @@ scenario!(
         for seed in 0..20 {
             let (mut world, one) = with_batches(1, 1, 8200 + seed).await?;
             let before = block_bytes(&world, one);
-            // Half of the batch is written and nothing of it synced: any of its sectors may be on the disk.
+            // Half of the batch is written and none of it is synced, so any of its sectors may
+            // survive the power loss.
             world
                 .disk(one)
                 .fail(Fault::always(Operation::Write, "streams/T", EIO).short());
@@ -213,7 +215,8 @@ scenario!(s_80_an_undecodable_entry_in_a_batch, "S-80", [M88 => "the thread is b
     let has_both = |world: &World, id: ServerId| world.stream(id, "T").is_some_and(|it| it.digest().0 == first + 1);
     let seen = world.until(SOON, |world| world.ids().iter().all(|id| has_both(world, *id))).await;
     expect(seen, "the messages are not collected")?;
-    // A snapshot of this moment would say that the messages are in it: what is applied ends before them.
+    // The applied index must stay before the open batch, or a snapshot taken now would claim to
+    // contain its messages.
     tokio::time::sleep(SOON).await;
     for id in world.ids() {
         let applied = stream(&world, *id)?.member().node().ok_or("no node")?.status().applied;
@@ -223,7 +226,8 @@ scenario!(s_80_an_undecodable_entry_in_a_batch, "S-80", [M88 => "the thread is b
     let latched = world.until(SOON, |world| error_on(world, leader).is_some()).await;
     expect(latched, "the stream has no error")?;
     tokio::time::sleep(SOON).await;
-    // Each of these takes the stream's lock. Without a majority the last replica does not get as far as the entry.
+    // Each of these calls takes the stream's lock. The last replica may never reach the bad entry,
+    // because the quorum is lost first.
     for id in world.ids().iter().filter(|id| error_on(&world, **id).is_some()) {
         let stream = stream(&world, *id)?;
         expect(stream.digest().0 == first - 1, format!("{id}: the batch is open: {:?}", stream.digest()))?;
@@ -250,7 +254,7 @@ scenario!(s_81_a_failing_flush_at_the_commit, "S-81", [M89 => "the reason is tim
         expect(health(&world, leader)?.http_status == 200, format!("{:?}", health(&world, leader)?))?;
         world.publish(leader, "T.a", b"after").await?;
         expect(world.payloads(leader, "T").len() == 2, "half of a batch was stored")?;
-        // The disk is whole again, and so is the next batch of this name.
+        // Once the disk works again, the next batch with the same id succeeds.
         world.disk(leader).heal();
         part(&world, leader, 1, false).await;
         let response = part(&world, leader, 2, true).await;
@@ -264,7 +268,8 @@ scenario!(s_82_the_commit_comes_behind_the_timer, "S-82", [M90 => "ended twice"]
         let (world, leader) = with_batches(3, replicas, 82).await?;
         part(&world, leader, 1, false).await;
         tokio::time::sleep(Duration::from_secs(9)).await;
-        // The second message waits for the disk, behind it the timer, and behind that the last one.
+        // The second message blocks on the disk. The timer queues behind it, and the last message
+        // behind the timer.
         world.disk(leader).stall("/batches/");
         let last = async {
             tokio::time::sleep(Duration::from_secs(2)).await;

@@ -1,4 +1,5 @@
-//! What operators are told, and what can be read where nothing can be written.
+//! Scenarios for the events that are reported to operators, and for direct reads from a replica
+//! when no writes are possible.
 
 use std::time::Duration;
 
@@ -20,7 +21,7 @@ const NOW: Fetch = Fetch {
     expires: Duration::ZERO,
 };
 
-/// How often something was told, on all servers together.
+/// Returns the number of matching events on all servers together.
 fn n_told(world: &World, fits: impl Fn(&Event) -> bool) -> usize {
     world
         .ids()
@@ -220,7 +221,7 @@ scenario!(
                 format!("through {id}: {read:?}"),
             )?;
         }
-        // It catches up: what it has is not what the stream has.
+        // A replica that is catching up lacks messages, so it must forward the read.
         let (world, _, away) = asked_and_not_answered(779).await?;
         expect(world.payloads(away, "T").len() == 10, "it has them already")?;
         let read = world.request(away, direct(1000)).await;

@@ -1,4 +1,5 @@
-//! Write errors of streams, seen from clients, from health and from the other servers: scenarios S-47 to S-69, S-87.
+//! Scenarios S-47 to S-69 and S-87: write errors of streams, as seen by clients, by the health
+//! check and by the other servers.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -21,12 +22,12 @@ pub(crate) const SOON: Duration = Duration::from_secs(15);
 pub(crate) const MINUTE: Duration = Duration::from_secs(60);
 pub(crate) const EIO: i32 = 5;
 
-/// A server without a cluster, with a stream of ten messages.
+/// Starts a standalone server with a stream of ten messages.
 pub(crate) async fn alone(seed: u64) -> Result<World, String> {
     filled(World::start(1, seed).await, 1).await
 }
 
-/// A cluster of three with a stream of three replicas that has ten messages.
+/// Starts a cluster of three servers with a stream of three replicas that has ten messages.
 pub(crate) async fn replicated(seed: u64) -> Result<World, String> {
     filled(World::start(3, seed).await, 3).await
 }
@@ -58,7 +59,7 @@ pub(crate) fn leader(world: &World) -> Result<ServerId, String> {
         .ok_or_else(|| "no leader".to_owned())
 }
 
-/// A server that is none of these.
+/// Returns a server that is not in `ids`.
 pub(crate) fn other_than(world: &World, ids: &[ServerId]) -> Result<ServerId, String> {
     let other = world.ids().iter().copied().find(|id| !ids.contains(id));
     other.ok_or_else(|| "no other server".to_owned())
@@ -68,7 +69,7 @@ pub(crate) fn error_on(world: &World, id: ServerId) -> Option<WriteError> {
     world.stream(id, "T")?.member().write_error.get()
 }
 
-/// Makes all writes to the stream's blocks fail on a server.
+/// Makes every `operation` on the stream's block files fail on a server.
 pub(crate) fn break_store(world: &World, id: ServerId, operation: Operation) {
     world
         .disk(id)
@@ -107,7 +108,7 @@ pub(crate) fn has_files(world: &World, id: ServerId, part: &str) -> bool {
         .any(|path| path.to_string_lossy().contains(part))
 }
 
-/// How often each payload is in the stream on a server.
+/// Returns how many times each payload occurs in a server's replica of the stream.
 pub(crate) fn copies(world: &World, id: ServerId) -> BTreeMap<Vec<u8>, usize> {
     let mut copies = BTreeMap::new();
     for payload in world.payloads(id, "T") {
@@ -116,7 +117,7 @@ pub(crate) fn copies(world: &World, id: ServerId) -> BTreeMap<Vec<u8>, usize> {
     copies
 }
 
-/// A message that no replica takes: it makes the replicas write a snapshot each.
+/// Publishes a message that every replica rejects, which makes each replica write a snapshot.
 pub(crate) async fn publish_refused(world: &World, via: ServerId) -> Outcome {
     let expect_wrong = Expectations {
         last_seq: Some(999_999),
@@ -154,7 +155,7 @@ scenario!(s_47_a_failed_write_is_not_acknowledged, "S-47", [M61 => "acknowledged
     let stream = stream(&world, one)?;
     let first = stream.member().write_error.get().ok_or("the stream has no error")?;
     expect(stream.store().write_error() == Some(first.clone()), "the store has another error")?;
-    // Everything else fails for other reasons from here on, and the first one stays.
+    // From now on writes fail with a different error, but the first error must stay latched.
     world.disk(one).heal();
     world.disk(one).fail(Fault::always(Operation::AnyWrite, "streams/T", 28));
     for n in 0..3_u8 {
@@ -246,13 +247,16 @@ scenario!(s_50_a_leader_with_a_write_error, "S-50", [M63 => "leadership was not 
     expect(is_red(&world, broken, "write error: "), "the broken server is healthy")
 });
 
-/// The follower that would ask for votes first has a write error when the leader dies: whether it is an observer.
+/// Gives a follower a write error, crashes the leader, and checks that this follower never
+/// campaigns. Returns `true` if the follower has become an observer.
 async fn broken_follower(seed: u64) -> Result<bool, String> {
     let mut world = replicated(seed).await?;
     let dying = leader(&world)?;
     let broken = other_than(&world, &[dying])?;
     world.publish(dying, "T.a", b"not synced yet").await?;
-    // The sync pass fails, and not a snapshot's flush, which would end the node.
+
+    // Block snapshots so that the sync pass fails first; a failed snapshot flush would stop the
+    // node.
     let bad_node = node(&world, broken)?;
     bad_node.block_snapshots(true);
     break_store(&world, broken, Operation::Sync);
@@ -263,11 +267,12 @@ async fn broken_follower(seed: u64) -> Result<bool, String> {
             .await,
         "the sync pass did not fail",
     )?;
+
     world.crash(dying);
     let mut status = bad_node.watch();
     let asks = async move {
         let asks = status.wait_for(|status| matches!(status.role, Role::Candidate | Role::Leader));
-        // An error is the node's end.
+        // An error means that the node has stopped.
         if asks.await.is_err() {
             std::future::pending::<()>().await;
         }
@@ -278,6 +283,7 @@ async fn broken_follower(seed: u64) -> Result<bool, String> {
         led = world.until(SOON, |world| world.stream_leader("T").is_some_and(|id| id != broken)) => led,
     };
     expect(led, "the group of two elects nobody")?;
+
     world.boot(dying).await;
     let via = other_than(&world, &[broken, dying])?;
     expect(
@@ -292,7 +298,8 @@ async fn broken_follower(seed: u64) -> Result<bool, String> {
 
 scenario!(s_51_a_follower_with_a_write_error, "S-51", [M64 => "the broken follower asks for votes"], async {
     let mut all_observe = true;
-    // Whose election timeout ends first is a draw: in some of these it is the broken one's.
+    // Election timeouts are random, so try several seeds: with some, the broken follower's timeout
+    // expires first.
     for seed in 510..515 {
         all_observe &= broken_follower(seed).await.map_err(|symptom| format!("seed {seed}: {symptom}"))?;
     }
@@ -370,7 +377,7 @@ scenario!(s_56_a_full_disk, "S-56", [
     let full = other_than(&world, &[leader(&world)?, world.stream_leader("U").ok_or("no leader")?])?;
     let via = leader(&world)?;
     world.disk(full).fail(Fault::always(Operation::Write, "streams/", 28));
-    // Both streams come to their error before the engine has gone down.
+    // Make sure that both streams hit their error before the engine shuts down.
     failpoint::hold("monitor_exit_guard");
     tokio::try_join!(world.publish(via, "T.a", b"one"), world.publish(via, "U.a", b"one"))?;
     let writes_error = |event: &Event| matches!(event, Event::WriteError { source, .. } if source.starts_with("stream"));
@@ -491,7 +498,8 @@ scenario!(s_69_changes_of_a_broken_stream, "S-69", [], async {
     expect(world.payloads(one, "T").len() == 10, "messages are gone")
 });
 
-/// Servers whose blocks have room for one record: each change of a stream has to write the one before.
+/// Starts servers whose blocks hold only one record, so that every change to a stream must write
+/// out the previous record.
 async fn with_small_blocks(replicas: u8, seed: u64) -> Result<World, String> {
     let mut world = World::machines(if replicas == 1 { 1 } else { 3 }, seed);
     world.adjust = Arc::new(|settings| settings.block_bytes = 100);
@@ -598,7 +606,8 @@ scenario!(s_66_the_flusher_of_a_replica, "S-66", [M76 => "the flusher's error wa
     let via = leader(&world)?;
     let broken = other_than(&world, &[via])?;
     break_store(&world, broken, Operation::Write);
-    // One message, and nothing that would bring the error up but a look at the store.
+    // Publish only one message, so that nothing but the periodic check of the store can surface the
+    // error.
     world.publish(via, "T.a", b"one").await?;
     let shows = world.until(SOON, |world| error_on(world, broken).is_some()).await;
     expect(shows, "the flusher's error was dropped")?;

@@ -1,4 +1,5 @@
-//! The cluster under seeds: clients, an operator and faults, and nothing that was promised is broken.
+//! Runs the simulated cluster under many seeds, with clients, an operator and faults, and checks
+//! that no guarantee is violated.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use interlock_engine::mutation::Mutation;
@@ -9,10 +10,11 @@ mod runner;
 
 use runner::run;
 
-/// Runs of a test that go on side by side: those whose thread hangs are waited for.
+/// Number of simulation runs that one test executes in parallel. This overlaps the waits for runs
+/// whose thread hangs.
 const N_AT_A_TIME: usize = 4;
 
-/// Seeds of a run of the tests: a few on each change, all of them for an acceptance.
+/// Returns the number of seeds to run: a few for every change, and many for an acceptance run.
 fn n_seeds() -> u64 {
     if std::env::var("INTERLOCK_SCALE").as_deref() == Ok("full") {
         2_000
@@ -21,7 +23,7 @@ fn n_seeds() -> u64 {
     }
 }
 
-/// One seed, from the environment: to look at it again.
+/// Returns the single seed to replay, if `INTERLOCK_SEED` is set.
 fn replayed() -> Option<u64> {
     std::env::var("INTERLOCK_SEED").ok()?.parse().ok()
 }
@@ -32,12 +34,12 @@ fn print_logs() {
             .without_time()
             .with_env_filter(filter)
             .with_test_writer();
-        // Another test of the process has set it.
+        // This fails harmlessly if another test in the process has installed the subscriber.
         let _already = subscriber.try_init();
     }
 }
 
-/// Does the work with each of the items, a few at a time. The results come as they are done.
+/// Runs `work` on all items, a few in parallel, and returns the results in order of completion.
 fn side_by_side<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
     let (left, done) = (Mutex::new(items.iter()), Mutex::new(Vec::new()));
     std::thread::scope(|scope| {
@@ -68,12 +70,13 @@ fn no_seed_breaks_a_promise() {
             ),
         }
     }
-    // A run in which nothing gets through proves nothing.
+    // A run in which most messages are never acknowledged proves nothing.
     assert!(total.n_acknowledged * 2 > total.n_sent, "{total:?}");
     assert!(total.n_faults as u64 > 5 * seeds.len() as u64, "{total:?}");
 }
 
-/// A row of the table: a bug, the first seed that shows it, and how.
+/// A row of the table in `docs/engine/simulation.md`: a mutation, the first seed that detects it,
+/// and the violation that is reported.
 struct Row {
     bug: Mutation,
     seed: u64,
@@ -96,7 +99,8 @@ fn rows() -> Vec<Row> {
     table.lines().filter_map(row).collect()
 }
 
-/// What is wrong with a row, where something is: its seed must hold as shipped, and show the bug in the way that it says.
+/// Returns the problem with a row, if there is one. The row's seed must pass on the shipped code,
+/// and report the listed violation under the mutation.
 fn wrong(
     Row {
         bug,

@@ -1,4 +1,5 @@
-//! Runs a seed of the simulated cluster on a thread of its own: one that waits for a lock that is never free is left behind.
+//! Runs one seed of the simulated cluster on its own thread. A thread that blocks forever on a lock
+//! is abandoned.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -8,19 +9,21 @@ use std::time::Duration;
 use interlock_engine::mutation::{self, Mutation};
 use interlock_engine::sim::plan::{self, Failure, Figures};
 
-/// How long a thread may go without a moment in which all of its tasks wait. There are thousands of those in a second.
+/// Time after which a thread counts as hung if its runtime has not parked. A working run parks
+/// thousands of times per second.
 const LIMIT: Duration = Duration::from_secs(5);
 
-/// Runs a seed, with a bug put back or without.
+/// Runs a seed, optionally with a mutation enabled.
 ///
 /// # Errors
-/// What was violated, and what led to it; also where the run panicked or its thread hangs.
+/// Returns the violation and the log that led to it. A panic or a hung thread is also an error.
 pub(crate) fn run(seed: u64, bug: Option<Mutation>) -> Result<Figures, (String, Vec<String>)> {
     let (sender, receiver) = mpsc::channel();
-    // Who listens to the logs here, listens to the seed's.
+    // Send the run's logs to the calling thread's subscriber.
     let listener = tracing::dispatcher::get_default(Clone::clone);
     let n_rests = Arc::new(AtomicU64::new(0));
     let counted = n_rests.clone();
+
     let running = move || {
         let _listening = tracing::dispatcher::set_default(&listener);
         mutation::set(bug);
@@ -34,11 +37,12 @@ pub(crate) fn run(seed: u64, bug: Option<Mutation>) -> Result<Figures, (String, 
         let runtime = runtime
             .build()
             .expect("a runtime of one thread needs nothing");
-        // Nobody listens where it took too long.
+        // The receiver is gone if the run was abandoned as hung.
         let _late = sender.send(runtime.block_on(plan::run(seed)));
     };
     let started = std::thread::Builder::new().spawn(running);
     started.expect("the system has a thread left");
+
     let mut n_seen = 0;
     loop {
         match receiver.recv_timeout(LIMIT) {

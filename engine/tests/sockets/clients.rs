@@ -1,4 +1,4 @@
-//! Clients and the listener for them.
+//! Tests of the client and of the server's client listener.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;

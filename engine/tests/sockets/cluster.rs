@@ -1,4 +1,5 @@
-//! Three servers with real disks, over sockets, in this process: each sees the others live, and one of them die.
+//! Runs three servers in this process, with real disks and sockets. Each must see the others as
+//! alive, and notice when one stops.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -15,7 +16,8 @@ use tokio::task::JoinHandle;
 
 use crate::start::free_port;
 
-/// Elections in well under a second, and a silence that is noticed in one.
+/// Timing configuration for elections in well under a second, and for detecting a silent server
+/// within one second.
 const TIMING: &str = "[timing]\ntick_ms = 25\nheartbeat_ms = 100\nelection_min_ms = 400\nelection_max_ms = 900\n\
                       peer_heartbeat_ms = 100\npeer_silence_ms = 1000\n";
 
@@ -51,7 +53,7 @@ async fn three(folder: &Path) -> Vec<Running> {
     running
 }
 
-/// A page of a server; nothing where it does not answer yet.
+/// Returns the body of a server's HTTP page, or `None` if the server does not respond yet.
 async fn page(server: &Running, path: &str) -> Option<String> {
     let address = server.config.listen.http.clone();
     let path = path.to_owned();
@@ -62,7 +64,7 @@ async fn page(server: &Running, path: &str) -> Option<String> {
         .map(|(_, body)| body)
 }
 
-/// What a server says of the others on `/varz`.
+/// Returns the `liveness` section of a server's `/varz`, which describes its peers.
 async fn liveness(server: &Running) -> Option<Value> {
     let document: Value = serde_json::from_str(&page(server, "/varz").await?).ok()?;
     Some(document["liveness"].clone())
@@ -85,7 +87,7 @@ fn n_led(liveness: &Value) -> u64 {
     })
 }
 
-/// Waits until a server sees the others so.
+/// Waits until the server's view of its peers satisfies `holds`.
 async fn until_seen(server: &Running, what: &str, holds: impl Fn(&Value) -> bool) {
     for _ in 0..300 {
         if let Some(seen) = liveness(server).await
@@ -107,6 +109,7 @@ async fn servers_see_each_other_live_and_die() {
     for server in &servers {
         until_seen(server, "all alive", |seen| n_alive(seen) == 2).await;
     }
+
     let client = Client::new(ClientOptions::new(vec![
         servers[0].config.listen.clients.clone(),
     ]));
@@ -117,19 +120,22 @@ async fn servers_see_each_other_live_and_die() {
         ..StreamConfig::default()
     };
     client.create_stream(stream).await.unwrap();
-    // The meta layer and the stream have a leader each; a server hears of those of the others.
+    // The meta layer and the stream each have a leader. A server hears about the groups that other
+    // servers lead.
     for server in &servers {
         until_seen(server, "led", |seen| {
             n_led(seen) > 0 || seen["groups_watched"].as_u64() > Some(0)
         })
         .await;
     }
+
     let metrics = page(&servers[0], "/metrics").await.unwrap();
     assert!(
         metrics.contains("\ninterlock_peers 2\n")
             && metrics.contains("\ninterlock_peers_alive 2\n"),
         "{metrics}"
     );
+
     let stopped = servers.remove(2);
     stopped.quit.cancel();
     stopped.task.await.unwrap().unwrap();
@@ -138,6 +144,7 @@ async fn servers_see_each_other_live_and_die() {
     }
     let metrics = page(&servers[0], "/metrics").await.unwrap();
     assert!(metrics.contains("\ninterlock_peers_alive 1\n"), "{metrics}");
+
     for server in servers {
         server.quit.cancel();
         server.task.await.unwrap().unwrap();

@@ -1,4 +1,5 @@
-//! The sockets of servers and clients over loopback, with a stand-in behind them and a bad line between them.
+//! Tests of the server and client sockets over loopback, with a stub in place of the engine and a
+//! faulty proxy between the sockets.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod clients;
@@ -11,7 +12,7 @@ mod start;
 
 use std::time::Duration;
 
-/// Waits until something holds; a test that waits longer has failed.
+/// Waits until the condition holds, and fails the test after 15 seconds.
 async fn until(what: &str, holds: impl Fn() -> bool) {
     for _ in 0..1500 {
         if holds() {
@@ -22,7 +23,7 @@ async fn until(what: &str, holds: impl Fn() -> bool) {
     panic!("never: {what}");
 }
 
-/// A listener on a port that was free, with its address.
+/// Returns a listener on a free port, and its address.
 async fn listener() -> (tokio::net::TcpListener, String) {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap().to_string();

@@ -1,4 +1,4 @@
-//! The pages for operators.
+//! Tests of the HTTP monitoring pages.
 
 use interlock_engine::net::{Counters, http};
 use interlock_sync::token::Token;
@@ -7,7 +7,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use crate::listener;
 use crate::stand_in::StandIn;
 
-/// A server's pages, for one test.
+/// The HTTP server of one test.
 struct Pages {
     address: String,
     quit: Token,
@@ -33,13 +33,13 @@ impl Pages {
         }
     }
 
-    /// Status and body.
+    /// Fetches a page and returns its status and body.
     async fn get(&self, path: &str) -> (u16, String) {
         get(&self.address, path).await.unwrap()
     }
 }
 
-/// Status and body of a page; nothing where nobody answers.
+/// Fetches a page and returns its status and body, or `None` if the server does not respond.
 pub(crate) async fn get(address: &str, path: &str) -> Option<(u16, String)> {
     let mut stream = tokio::net::TcpStream::connect(address).await.ok()?;
     let request = format!("GET {path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");

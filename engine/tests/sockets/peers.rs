@@ -1,4 +1,4 @@
-//! Two transports, and a line between them.
+//! Tests of two peer transports that are connected through a proxy.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -63,7 +63,7 @@ fn numbers(host: &StandIn) -> Vec<u64> {
     delivered.iter().filter_map(number).collect()
 }
 
-/// Servers one and two; what one sends to two goes through a line.
+/// Two servers' transports. The traffic from server one to server two goes through a proxy.
 struct Pair {
     one: Arc<Peers>,
     counters: Counters,
@@ -113,7 +113,8 @@ async fn frames_arrive_in_order_and_share_writes() {
             .iter()
             .all(|(from, _)| *from == ONE)
     );
-    // The sender's task did not run in between on this one thread; a sign of life may have had a write of its own.
+    // On this single thread, the sender's task did not run between the sends. A keep-alive may have
+    // needed a write of its own.
     let n_writes = pair.counters.peer_writes.get() - writes_before;
     assert!(n_writes <= 3, "{n_writes} writes");
     pair.quit.cancel();
@@ -174,13 +175,14 @@ async fn a_cut_connection_is_made_again() {
         })
         .await;
     }
+
     assert_eq!(
         numbers(&pair.at_two),
         [1, 2, 3],
         "nothing that was sent into the cut"
     );
     assert_eq!(pair.counters.peer_frames_dropped.get(), 3);
-    // Both ends are told, so that nobody waits for an answer that was on the way.
+    // Both ends are notified, so that neither waits for a response that was in flight.
     assert_eq!(*pair.at_one.lost.lock().unwrap(), [TWO; 3]);
     assert_eq!(*pair.at_two.lost.lock().unwrap(), [ONE; 3]);
     assert!(pair.counters.peer_connects.get() >= 4);
@@ -227,6 +229,7 @@ async fn a_server_that_comes_back_is_connected_to_at_once() {
     let (listener_one, address_one) = listener().await;
     drop(listener_one);
     let (listener_two, address_two) = listener().await;
+
     let patient = PeerLimits {
         reconnect_max: Duration::from_secs(3600),
         ..limits()
@@ -240,7 +243,8 @@ async fn a_server_that_comes_back_is_connected_to_at_once() {
     };
     let two = Peers::new(options, Counters::default());
     two.start(listener_two, &StandIn::new(), &quit);
-    // By now two waits between attempts for longer than a second and a half.
+
+    // After this sleep, server two's reconnect backoff is longer than a second and a half.
     tokio::time::sleep(Duration::from_millis(1700)).await;
     let (one, _) = transport("c", ONE, (TWO, &address_two));
     one.start(
@@ -282,7 +286,7 @@ async fn garbage_and_silence_end_a_connection_and_nothing_else() {
         let mut stream = tokio::net::TcpStream::connect(&address).await.unwrap();
         stream.write_all(said).await.unwrap();
         let mut answer = Vec::new();
-        // A reset is an end as well.
+        // A connection reset also counts as closing the connection.
         let _ended = stream.read_to_end(&mut answer).await;
         assert_eq!(answer, b"");
     }

@@ -1,4 +1,4 @@
-//! A line between two sockets that a test can cut, or let swallow everything while it stays open.
+//! A TCP proxy that a test can cut, or make discard all data while its connections stay open.
 
 use std::sync::Arc;
 
@@ -7,25 +7,25 @@ use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 
-/// What the line does.
+/// The proxy's behaviour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Line {
-    /// Carries everything.
+    /// Forwards all data.
     Good,
-    /// Takes what comes, and passes nothing on: half-open.
+    /// Reads all data and forwards none, like a half-open connection.
     Swallows,
-    /// Ends its connections, and refuses new ones.
+    /// Closes existing connections and refuses new ones.
     Cut,
 }
 
-/// A line.
+/// A running proxy.
 pub(crate) struct Proxy {
     pub(crate) address: String,
     line: watch::Sender<Line>,
 }
 
 impl Proxy {
-    /// A good line to this address.
+    /// Starts a proxy that forwards to `target`.
     pub(crate) async fn to(target: String) -> Arc<Self> {
         let (listener, address) = crate::listener().await;
         let proxy = Arc::new(Self {

@@ -1,4 +1,5 @@
-//! What stands behind the sockets in these tests: it counts, and answers by rules that a test can see through.
+//! A stub that replaces the engine behind the sockets in these tests. It records calls and responds
+//! by simple, predictable rules.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,13 +17,13 @@ use prometheus_client::registry::Registry;
 use serde_json::{Map, Value, json};
 use tokio::sync::watch;
 
-/// A host that numbers publications in the order in which they are first polled.
+/// A stub host that numbers publish requests in the order in which they are first polled.
 pub(crate) struct StandIn {
     pub(crate) delivered: Mutex<Vec<(ServerId, PeerFrame)>>,
     pub(crate) lost: Mutex<Vec<ServerId>>,
     pub(crate) last_seq: AtomicU64,
     pub(crate) n_cancelled: AtomicU64,
-    /// Whether its engine is shut down.
+    /// `true` if the stub acts as a server whose engine is shut down.
     pub(crate) is_off: AtomicBool,
     is_led: watch::Sender<bool>,
     pub(crate) is_down: watch::Sender<bool>,
@@ -50,7 +51,7 @@ impl StandIn {
     }
 }
 
-/// Counts when its future is dropped before its end.
+/// A guard that increments a counter if its future is dropped before completion.
 struct Counted<'a>(Option<&'a AtomicU64>);
 
 impl Drop for Counted<'_> {
@@ -64,7 +65,8 @@ impl Drop for Counted<'_> {
 impl Host for StandIn {
     fn deliver(&self, from: ServerId, frame: PeerFrame) {
         self.delivered.lock().unwrap().push((from, frame));
-        // Whoever hears of another server is led: enough to see whether listeners are there in time.
+        // Any frame from another server counts as having a leader. That is enough to test whether
+        // the listeners are bound in time.
         self.is_led.send_replace(true);
     }
 
@@ -76,10 +78,12 @@ impl Host for StandIn {
         if self.is_off.load(Ordering::Relaxed) {
             return Response::Error(ApiError::NOT_ENABLED);
         }
+
         match request {
             Request::Publish(publish) => {
                 let seq = self.last_seq.fetch_add(1, Ordering::Relaxed) + 1;
-                // Later ones are answered earlier.
+                // The first payload byte is a delay in milliseconds, so that later requests can be
+                // answered earlier.
                 let delay = publish.payload.first().map_or(0, |wait| u64::from(*wait));
                 if delay > 0 {
                     tokio::time::sleep(Duration::from_millis(delay)).await;

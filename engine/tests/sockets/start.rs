@@ -1,4 +1,4 @@
-//! The order in which a server's sockets begin and end.
+//! Tests of the order in which a server opens and closes its sockets.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -19,7 +19,7 @@ pub(crate) async fn free_port() -> u16 {
     listener.local_addr().unwrap().port()
 }
 
-/// Configurations of two servers.
+/// Returns the configurations of two servers.
 async fn pair() -> [Config; 2] {
     let ports = [free_port().await, free_port().await];
     let mut configs = Vec::new();
@@ -37,7 +37,7 @@ async fn pair() -> [Config; 2] {
     configs.try_into().unwrap()
 }
 
-/// A server that keeps calling the other one.
+/// Runs a server that keeps sending heartbeats to the other server.
 async fn run(config: Config, host: Arc<StandIn>, quit: Token) -> Result<(), ServeError> {
     let other = ServerId(3 - config.server);
     let making = |peers: Arc<interlock_engine::net::peers::Peers>| {
@@ -58,13 +58,14 @@ async fn run(config: Config, host: Arc<StandIn>, quit: Token) -> Result<(), Serv
     serve(&config, making, quit.clone()).await
 }
 
-/// S-106, at the sockets: whether both servers get a leader within a second and a half.
+/// S-106 at the socket level: returns `true` if both servers get a leader within a second and a
+/// half.
 async fn both_are_led() -> bool {
     let quit = Token::new();
     let hosts = [StandIn::new(), StandIn::new()];
     let [one, two] = pair().await;
     let first = tokio::spawn(run(one, hosts[0].clone(), quit.clone()));
-    // The second one starts later.
+    // The second server starts later.
     tokio::time::sleep(Duration::from_millis(100)).await;
     let second = tokio::spawn(run(two, hosts[1].clone(), quit.clone()));
     let led = until("a leader", || hosts.iter().all(|host| host.is_led()));
@@ -81,7 +82,7 @@ async fn both_are_led() -> bool {
     is_led
 }
 
-// One thread each: the switch of a mutation is its thread's.
+// Each test runs on a single thread, because the mutation switch is thread-local.
 #[tokio::test]
 async fn s_106_listeners_are_bound_before_a_leader_is_waited_for() {
     assert!(both_are_led().await);

@@ -1,4 +1,5 @@
-//! Random operations, a fault at any operation of the disk, a power loss: what a store is afterwards.
+//! Runs random operations on a store, with a fault at a random disk operation and a power loss, and
+//! checks the recovered state.
 
 use std::sync::Arc;
 
@@ -8,7 +9,8 @@ use interlock_sync::random::Random;
 
 use crate::model::{Model, Operation};
 
-/// A store under test, the states that it went through, and from which of them on it may come back.
+/// A store under test, the states that it has gone through, and the earliest of them to which it
+/// may recover.
 pub(crate) struct Run {
     seed: u64,
     random: Random,
@@ -16,13 +18,13 @@ pub(crate) struct Run {
     options: StoreOptions,
     pub(crate) store: Arc<Store>,
     states: Vec<Model>,
-    /// The last state that is durable.
+    /// Index in `states` of the last durable state.
     durable: usize,
     index: u64,
-    /// A snapshot that covers this index is durable. Without a group there is none.
+    /// The log index that a durable snapshot covers, or `None` for a store without a raft group.
     snapshot: Option<u64>,
     n_states_before: usize,
-    /// What was done, for a person to read.
+    /// A readable log of the steps so far, for failure messages.
     trace: Vec<String>,
 }
 
@@ -36,6 +38,7 @@ impl Run {
             ..StoreOptions::new("/stream", of_store)
         };
         let store = Store::open(options.clone(), snapshot).expect("nothing fails yet");
+
         let states = vec![Model::default()];
         let random = Random::from_seed(seed);
         Self {
@@ -70,7 +73,7 @@ impl Run {
         format!("{trace}\nseed {seed} index {index} durable {durable} snapshot {snapshot:?}")
     }
 
-    /// One operation or flush.
+    /// Performs one random operation or flush.
     pub(crate) fn step(&mut self) -> Result<(), StoreError> {
         self.n_states_before = self.states.len();
         let draw = self.random.below(100);
@@ -80,7 +83,7 @@ impl Run {
             0..5 => self.flush(),
             5..8 => {
                 self.store.write_pending();
-                // The next call that may change something brings the error up.
+                // The next mutating call surfaces the error of that write, if any.
                 self.store.append_all(&[])
             }
             8..12 => {
@@ -112,7 +115,7 @@ impl Run {
             self.states.last().expect("there is always a state"),
         );
         if operation.is_truncation() && self.snapshot.is_some() {
-            // A replica is never truncated: its log is.
+            // A replica's store is never truncated; its raft log is truncated instead.
             return Ok(());
         }
         self.index += 1;
@@ -127,7 +130,8 @@ impl Run {
         Ok(())
     }
 
-    /// The power goes or the process is killed, and the store is opened again; the disk may fail in the middle of that.
+    /// Simulates a power loss or a killed process, and reopens the store. The disk may fail during
+    /// the first attempt to reopen it.
     pub(crate) fn crash(&mut self) {
         let loses_power = self.random.chance(70);
         self.trace.push(format!("crash, power loss: {loses_power}"));
@@ -152,7 +156,8 @@ impl Run {
         self.reopen(loses_power);
     }
 
-    /// The last operation stopped at a read: the store is in one of the states that it leads through.
+    /// Continues after the last operation failed on a read. The store must be in one of the states
+    /// that the operation passes through.
     pub(crate) fn resume(&mut self) {
         let held = Model::of(&self.store);
         let reached = (self.n_states_before - 1..self.states.len())
@@ -163,7 +168,8 @@ impl Run {
         self.states.truncate(at + 1);
     }
 
-    /// Whether the store may hold this after a call failed: a state that the call leads through, without what was lost.
+    /// Returns `true` if `held` is a valid state after a failed call: a state that the call passes
+    /// through, minus the lost messages.
     pub(crate) fn accepts(&self, held: &Model) -> bool {
         let lost = self.store.lost_range();
         self.states[self.n_states_before - 1..]
@@ -180,6 +186,7 @@ impl Run {
         let context = self.context();
         let opened = Store::open(self.options.clone(), self.snapshot);
         self.store = opened.unwrap_or_else(|error| panic!("{context}: {error}"));
+
         let held = Model::of(&self.store);
         let found = match self.snapshot {
             Some(index) => {
@@ -197,10 +204,11 @@ impl Run {
                 self.now()
             );
         };
+
         self.states[at].check(&self.store, &context);
         self.index = self.snapshot.unwrap_or(self.index);
         if lost_power || self.snapshot.is_some() {
-            // What came back is durable, or the log is replayed from there on.
+            // Either the recovered state is durable, or the log is replayed from this state on.
             let state = self.states.swap_remove(at);
             self.states = vec![Model {
                 index: self.index,
@@ -212,7 +220,7 @@ impl Run {
         }
     }
 
-    /// Operations until the power goes, or something fails.
+    /// Runs a random number of operations, or until a write fails, and then crashes the store.
     fn round(&mut self) {
         let n_steps = self.random.below(120);
         if self.random.chance(70) {
@@ -224,6 +232,7 @@ impl Run {
                 fault
             });
         }
+
         for _ in 0..n_steps {
             let stepped = self.step();
             self.trace.push(format!("  -> {stepped:?}"));
@@ -236,6 +245,7 @@ impl Run {
                 self.now().check(&self.store, &self.context());
             }
         }
+
         self.crash();
     }
 }

@@ -1,4 +1,5 @@
-//! Bytes that change behind a store's back: what was durable is never dropped in silence.
+//! Tests of block files that are corrupted on disk: durable messages must never be dropped
+//! silently.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -7,7 +8,7 @@ use interlock_engine::disk::{Disk, Fault, Operation, SimulatedDisk, Vfs};
 use interlock_engine::store::{NewMessage, Store, StoreError, StoreOptions};
 
 const HEADER_BYTES: usize = 64;
-/// Bytes of each record here.
+/// Size of every record in these tests.
 const RECORD_BYTES: usize = 40 + 1 + 59;
 
 fn options(disk: &SimulatedDisk) -> StoreOptions {
@@ -31,7 +32,8 @@ fn append(store: &Store, seq: u64, payload: &[u8]) {
         .unwrap();
 }
 
-/// Messages 1 to 6, each flushed: four in the first block, two in the second.
+/// Returns a disk with messages 1 to 6, each flushed separately: four in the first block and two in
+/// the second.
 fn filled() -> SimulatedDisk {
     let disk = SimulatedDisk::default();
     let store = Store::open(options(&disk), None).unwrap();
@@ -46,7 +48,7 @@ fn block(number: u64) -> PathBuf {
     PathBuf::from(format!("/stream/{number}.blk"))
 }
 
-/// How many messages are there; all of them whole.
+/// Returns the number of stored messages, after checking that each one is intact.
 fn n_whole(store: &Store) -> u64 {
     let totals = store.totals();
     for seq in 1..=totals.messages {
@@ -63,6 +65,7 @@ fn each_changed_byte_is_reported_but_in_the_last_flush_where_it_may_be_a_torn_wr
             let before = disk.files();
             disk.corrupt(&block(number), |bytes| bytes[at] ^= 0x10);
             let in_last_record = number == 2 && at >= HEADER_BYTES + RECORD_BYTES;
+
             match Store::open(options(&disk), None) {
                 Ok(store) if in_last_record => assert_eq!(n_whole(&store), 5, "byte {at}"),
                 Err(StoreError::Read { path, .. }) if !in_last_record => {
@@ -93,7 +96,7 @@ fn a_cut_file_loses_what_is_behind_the_cut_in_the_last_block_and_is_reported_els
             n_whole(&store),
             4 + ((n_bytes - HEADER_BYTES) / RECORD_BYTES) as u64
         );
-        // It goes on where it was cut.
+        // The store continues from the point of truncation.
         let next = store.totals().last_seq + 1;
         append(&store, next, &[next as u8; 59]);
         store.close().unwrap();
@@ -111,7 +114,8 @@ fn a_cut_file_loses_what_is_behind_the_cut_in_the_last_block_and_is_reported_els
 
 #[test]
 fn a_record_inside_a_payload_proves_nothing() {
-    // The payload holds a block whose records say that everything before them was durable.
+    // The payload contains a whole block, whose records claim that everything before them was
+    // durable.
     let inside = filled().files()[&block(1)].clone();
     let disk = SimulatedDisk::default();
     let store = Store::open(options(&disk), None).unwrap();

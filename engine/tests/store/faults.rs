@@ -1,4 +1,5 @@
-//! A fault at the n-th operation of the disk, for every n: never a positive answer for what is not written.
+//! Injects a fault at the n-th disk operation, for every n. The store must never report success for
+//! data that was not written.
 
 use interlock_engine::disk::{Fault, Operation as DiskOperation};
 use interlock_engine::store::{Store, StoreError, SyncPolicy};
@@ -16,7 +17,8 @@ const FAULTS: [(DiskOperation, i32); 6] = [
     (DiskOperation::Read, 5),
 ];
 
-/// Runs operations until the n-th operation of the disk fails; whether it did.
+/// Runs operations with a fault at the n-th disk operation. Returns `true` if the fault was
+/// triggered.
 fn with_fault(n: u64, (operation, errno): (DiskOperation, i32), sync: SyncPolicy) -> bool {
     let mut run = Run::new(7, sync, None);
     let fault = Fault::always(operation, "", errno).nth(n);
@@ -25,6 +27,7 @@ fn with_fault(n: u64, (operation, errno): (DiskOperation, i32), sync: SyncPolicy
     } else {
         fault
     });
+
     for _ in 0..120 {
         match run.step() {
             Ok(()) => {}
@@ -41,16 +44,19 @@ fn with_fault(n: u64, (operation, errno): (DiskOperation, i32), sync: SyncPolicy
             Err(error) => panic!("n {n}: {error}"),
         }
     }
+
     let struck = run.disk.n_faults_struck() > 0;
     if let Some(first) = run.store.write_error() {
         assert!(struck, "an error without a fault");
         stays(&run, &StoreError::Write(first), n);
     }
+
     run.crash();
     struck
 }
 
-/// Nothing changes any more, and what is there can be read (I-S8, W8).
+/// Checks that a failed store no longer changes, and that its contents can still be read (I-S8,
+/// W8).
 fn stays(run: &Run, first: &StoreError, n: u64) {
     let before = Model::of(&run.store);
     let seen = run.accepts(&before);

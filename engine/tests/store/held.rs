@@ -1,4 +1,5 @@
-//! What was there at an index, after it was removed: served as long as the removal may be undone.
+//! Tests of reads as of an earlier log index. A removed message is still served for as long as its
+//! removal may be undone.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -32,7 +33,8 @@ fn append(store: &Store, seqs: std::ops::RangeInclusive<u64>) {
     }
 }
 
-/// The sequences that were there at an index; each of them is read.
+/// Returns the sequences that existed at log index `index`, after checking that each message can be
+/// read.
 fn as_of(store: &Store, index: u64) -> Vec<u64> {
     let seqs = store
         .seqs_as_of((0, u64::MAX - 1), index, usize::MAX)
@@ -54,7 +56,7 @@ fn exists(disk: &SimulatedDisk, block: u64) -> bool {
     disk.exists(Path::new(&format!("{FOLDER}/{block}.blk")))
 }
 
-/// Three messages to a block; the snapshot covers the first ten of eleven.
+/// Opens a store with eleven messages, three to a block. A snapshot covers the first ten.
 fn filled(disk: &SimulatedDisk) -> Arc<Store> {
     let store = open(disk, Some(0));
     append(&store, 1..=11);
@@ -76,7 +78,7 @@ fn each_way_of_removal_leaves_what_was_there() {
     assert_eq!(as_of(&store, 13), [3, 4, 6, 7, 8, 9, 10, 11]);
     assert_eq!(as_of(&store, 14), [9, 10, 11]);
     assert_eq!(store.seqs_as_of((2, 6), 10, 3).unwrap(), [2, 3, 4]);
-    // The last message goes with all others.
+    // Remove the last message together with all others.
     store.compact(12, 15).unwrap();
     assert_eq!(as_of(&store, 14), [9, 10, 11]);
     assert_eq!((store.totals().messages, as_of(&store, 15)), (0, vec![]));
@@ -92,7 +94,7 @@ fn blocks_keep_what_is_held_until_the_floor_is_above() {
     store.sync_pass().unwrap();
     assert!(exists(&disk, 1), "all of the block is removed and held");
     assert_eq!(as_of(&store, 10), (1..=11).collect::<Vec<_>>());
-    // What nobody can want any more goes, and only that.
+    // Only messages that no reader can still request are reclaimed.
     store.set_reclaim_floor(12);
     store.sync_pass().unwrap();
     assert!(!exists(&disk, 1));
@@ -107,7 +109,7 @@ fn a_block_that_is_written_anew_has_what_is_held() {
     let disk = SimulatedDisk::default();
     let store = filled(&disk);
     store.set_reclaim_floor(11);
-    // Two of the first block are gone for good, the third is held.
+    // Two messages of the first block are removed for good; the third is retained.
     store.remove(1, 11).unwrap();
     store.remove(2, 11).unwrap();
     store.remove(3, 12).unwrap();
@@ -134,7 +136,7 @@ fn a_replay_after_a_restart_holds_again() {
     append(&store, 11..=11);
     store.compact(4, 12).unwrap();
     assert_eq!(as_of(&store, 10), (1..=11).collect::<Vec<_>>());
-    // A restart behind a later snapshot knows of nothing that is held.
+    // After a restart from a later snapshot, no removed message is retained.
     store.flush().unwrap();
     drop(store);
     assert_eq!(

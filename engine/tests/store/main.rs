@@ -1,4 +1,4 @@
-//! The file store: what it holds, what it gives back, and what a crash leaves of it.
+//! Tests of the file store: storing, reading, and recovery after a crash.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod crashes;
@@ -67,6 +67,7 @@ fn a_store_holds_what_it_was_given_also_after_it_was_opened_again() {
             assert!(store.remove(seq, 24).unwrap());
         }
         store.skip(22, 25).unwrap();
+
         let look = |store: &Store| {
             assert_eq!(
                 seqs(store, None),
@@ -85,6 +86,7 @@ fn a_store_holds_what_it_was_given_also_after_it_was_opened_again() {
             );
             assert_eq!((totals.first_time_ns, totals.last_time_ns), (40, 200));
         };
+
         look(&store);
         store.sync_pass().unwrap();
         look(&store);

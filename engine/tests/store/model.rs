@@ -1,4 +1,4 @@
-//! The store as it should be: a map, and the states that it went through.
+//! A reference implementation of the store: a map of messages, and the operations that change it.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -10,7 +10,7 @@ use interlock_sync::random::Random;
 pub(crate) const SUBJECTS: [&str; 4] = ["a", "b.x", "b.y", "c.long.subject"];
 const FILTERS: [Option<&str>; 5] = [None, Some("a"), Some("b.*"), Some("b.y"), Some("nothing")];
 
-/// A message of the model.
+/// A message in the reference implementation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Message {
     time_ns: u64,
@@ -52,7 +52,7 @@ impl Message {
 pub(crate) struct Model {
     pub(crate) messages: BTreeMap<u64, Message>,
     pub(crate) last_seq: u64,
-    /// Raft index of the operation that led here.
+    /// Raft index of the operation that produced this state.
     pub(crate) index: u64,
 }
 
@@ -67,11 +67,11 @@ impl fmt::Debug for Model {
     }
 }
 
-/// What may be done to a store.
+/// A mutating operation on a store.
 #[derive(Clone, Debug)]
 pub(crate) enum Operation {
     Append(Message),
-    /// All or none.
+    /// Appends all of the messages or none.
     AppendAll(Vec<Message>),
     Remove(u64),
     Compact(u64),
@@ -105,7 +105,7 @@ impl Operation {
         matches!(self, Self::Truncate(_))
     }
 
-    /// Does it to a store.
+    /// Applies the operation to a real store.
     pub(crate) fn act(&self, store: &Store, seq: u64, index: u64) -> Result<(), StoreError> {
         match self {
             Self::Append(message) => store.append(&message.to_store(seq, index)),
@@ -133,12 +133,13 @@ impl Model {
             .unwrap_or(self.last_seq + 1)
     }
 
-    /// The state that the operation leads to.
+    /// Returns the state after `operation`.
     pub(crate) fn after(&self, operation: &Operation, index: u64) -> Self {
         let mut next = Self {
             index,
             ..self.clone()
         };
+
         match operation {
             Operation::Append(message) => {
                 next.last_seq += 1;
@@ -158,6 +159,7 @@ impl Model {
                 next.last_seq = next.last_seq.min(*at);
             }
         }
+
         next
     }
 
@@ -200,12 +202,13 @@ impl Model {
         }
     }
 
-    /// What a store holds.
+    /// Reads the state of a real store.
     pub(crate) fn of(store: &Store) -> Self {
         let mut model = Self {
             last_seq: store.totals().last_seq,
             ..Self::default()
         };
+
         let mut from = 0;
         while let Some(message) = store.next(from, None).expect("what is there can be read") {
             let subject = SUBJECTS
@@ -224,10 +227,11 @@ impl Model {
             );
             from = message.seq + 1;
         }
+
         model
     }
 
-    /// This state without a run of messages at its end.
+    /// Returns this state without the `lost` range of messages at its end.
     pub(crate) fn without(&self, lost: Option<(u64, u64)>) -> Self {
         let Some((first, _)) = lost else {
             return self.clone();
@@ -238,12 +242,12 @@ impl Model {
         state
     }
 
-    /// Whether this is the other one but for the index.
+    /// Returns `true` if the two states are equal, ignoring their raft index.
     pub(crate) fn holds_same(&self, other: &Self) -> bool {
         self.messages == other.messages && self.last_seq == other.last_seq
     }
 
-    /// Compares every question that a store answers.
+    /// Asserts that every query of `store` returns the result that this state predicts.
     #[track_caller]
     pub(crate) fn check(&self, store: &Store, context: &str) {
         assert_eq!(store.totals(), self.totals(), "{context}");
@@ -252,6 +256,7 @@ impl Model {
             held.holds_same(self),
             "{context}: holds {held:?}, not {self:?}"
         );
+
         for subject in SUBJECTS {
             let totals = self.subject_totals(subject);
             assert_eq!(
@@ -269,6 +274,7 @@ impl Model {
                 "{context} {subject}"
             );
         }
+
         let middle = self.first_seq().midpoint(self.last_seq);
         for filter in FILTERS {
             let fits = |message: &Message| {
