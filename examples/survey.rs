@@ -55,13 +55,13 @@ fn main() {
                     .collect::<Vec<_>>(),
             );
         }
-        ["mutated", count, seed, paths @ ..] => survey(&drawn(count, seed, paths)),
+        ["mutated", count, seed, paths @ ..] => survey(&random_jobs(count, seed, paths)),
         _ => println!("usage: survey crates DIR.. | files PATH.. | mutated COUNT SEED PATH.."),
     }
 }
 
 /// Creates `count` jobs, each with a random pair of files and its own seed.
-fn drawn(count: &str, seed: &str, paths: &[&str]) -> Vec<String> {
+fn random_jobs(count: &str, seed: &str, paths: &[&str]) -> Vec<String> {
     let mut random = Random(seed.parse().expect("SEED is a number"));
     let mut files: Vec<PathBuf> = paths
         .iter()

@@ -13,7 +13,7 @@ use crate::args::AuditArgs;
 use crate::config;
 use crate::exit_code::{Outcome, UsageError};
 use crate::input::read_text;
-use crate::output::{complain, print, progress, write_file};
+use crate::output::{print, print_stderr, progress, write_file};
 use crate::provenance::{Checkout, command_line, today};
 
 /// Checks the claims of an audit manifest and writes the report.
@@ -156,7 +156,7 @@ fn summarise(audit: &Audit) {
         .reading
         .differences
         .iter()
-        .for_each(|difference| complain(&format!("note: {difference}")));
+        .for_each(|difference| print_stderr(&format!("note: {difference}")));
     for result in &audit.claims {
         let n_sites: usize = result
             .checks
@@ -177,14 +177,14 @@ fn summarise(audit: &Audit) {
             _ => String::new(),
         };
 
-        complain(&format!(
+        print_stderr(&format!(
             "{word:<12} {id} ({n_sites} sites examined, {} controls){why}",
             result.controls.len()
         ));
         result
             .remarks
             .iter()
-            .for_each(|remark| complain(&format!("  note: {remark}")));
+            .for_each(|remark| print_stderr(&format!("  note: {remark}")));
     }
 }
 

@@ -9,7 +9,7 @@ use crate::args::{BaselineArgs, LevelArgs};
 use crate::exit_code::{Outcome, UsageError};
 use crate::input::read_optional;
 use crate::levels::Levels;
-use crate::output::{complain, write_file};
+use crate::output::{print_stderr, write_file};
 
 /// The file name of the baseline in a workspace's root.
 pub(crate) const FILE: &str = "interlock.baseline";
@@ -27,7 +27,7 @@ pub(crate) fn run(args: &BaselineArgs) -> anyhow::Result<Outcome> {
 
     let workspace = crate::run::analyse(sources, &settings, &args.workspace, start);
     if workspace.coverage().n_bodies == 0 {
-        complain("nothing was analysed, so no baseline is written");
+        print_stderr("nothing was analysed, so no baseline is written");
         return Ok(Outcome::NothingAnalysed);
     }
 
@@ -45,7 +45,7 @@ pub(crate) fn run(args: &BaselineArgs) -> anyhow::Result<Outcome> {
             |at: &usize| !gaps.is_empty() && !baseline.has_functions_of(&old.entries[*at]);
         let stays = |at: &usize| {
             !positions.contains(&Some(*at))
-                && (is_unread(at) || baseline.has_ring(&old.entries[*at]))
+                && (is_unread(at) || baseline.has_cycle(&old.entries[*at]))
         };
         let kept: Vec<_> = (0..old.entries.len())
             .filter(stays)
@@ -69,13 +69,13 @@ pub(crate) fn run(args: &BaselineArgs) -> anyhow::Result<Outcome> {
     let before = old
         .map(|old| format!(" ({} before)", old.entries.len()))
         .unwrap_or_default();
-    complain(&format!(
+    print_stderr(&format!(
         "wrote {} with {}{before}; commit it",
         file.display(),
         places(n_kept)
     ));
     if n_new > 0 {
-        complain(&format!(
+        print_stderr(&format!(
             "note: new findings at {} are not added; `--accept-new` adds them",
             places(n_new)
         ));
@@ -96,7 +96,7 @@ pub(crate) fn read(file: &Path) -> anyhow::Result<Option<Baseline>> {
     })?;
     let (theirs, ours) = (&baseline.version, env!("CARGO_PKG_VERSION"));
     if theirs != ours {
-        complain(&format!(
+        print_stderr(&format!(
             "note: {} was written by {theirs}, and version {ours} may find more in the same code",
             file.display()
         ));

@@ -17,9 +17,9 @@ use crate::config::parse_level;
 use crate::documents::targets;
 use crate::exit_code::Outcome;
 use crate::levels::Levels;
-use crate::output::complain;
+use crate::output::print_stderr;
 use formats::{Checked, FORMATS, Format};
-use known::Known;
+use known::KnownFindings;
 use scope::Scope;
 
 /// Runs the lints and writes the requested documents.
@@ -35,7 +35,7 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
     };
     let fail_on = fail_on.unwrap_or(threshold).max(Level::Note);
     let levels = Levels::of(&sources, &settings, &args.levels)?;
-    let known = Known::of(&sources, &settings, &levels, args)?;
+    let known = KnownFindings::of(&sources, &settings, &levels, args)?;
     let workspace = crate::run::analyse(sources, &settings, &args.workspace, start);
 
     let mut by_place = levels.run_by_place(&workspace);
@@ -76,7 +76,7 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
         crate::run::note_gaps(&workspace);
     }
     if args.stats {
-        complain(stats(&report.coverage, &workspace).trim_end());
+        print_stderr(stats(&report.coverage, &workspace).trim_end());
     }
     Ok(outcome)
 }
@@ -97,7 +97,7 @@ fn outcome(report: &Report, fail_on: Level) -> Outcome {
 }
 
 /// Returns hints on the commands that the user is likely to need next.
-fn advice(report: &Report, fail_on: Level, known: &Known) -> Vec<String> {
+fn advice(report: &Report, fail_on: Level, known: &KnownFindings) -> Vec<String> {
     let mut advice = Vec::new();
     if report
         .findings

@@ -31,25 +31,25 @@ pub(crate) struct Settings {
 }
 
 #[derive(Debug, Default, Deserialize)]
-struct Written {
+struct RawConfig {
     #[serde(default)]
     lints: BTreeMap<String, String>,
     #[serde(rename = "fail-on")]
     fail_on: Option<String>,
     #[serde(default)]
-    model: Vec<WrittenModel>,
+    model: Vec<RawLibraryModel>,
     #[serde(default, rename = "model-suite")]
-    suites: Vec<WrittenSuite>,
+    suites: Vec<RawSuite>,
     #[serde(rename = "lints-as-of")]
     as_of: Option<String>,
     #[serde(default)]
-    package: BTreeMap<String, WrittenPackage>,
+    package: BTreeMap<String, RawPackage>,
 }
 
 /// A `[package.NAME]` table.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct WrittenPackage {
+struct RawPackage {
     #[serde(default)]
     lints: BTreeMap<String, String>,
 }
@@ -58,7 +58,7 @@ struct WrittenPackage {
 /// build options.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-struct WrittenSuite {
+struct RawSuite {
     package: String,
     #[serde(default)]
     cfg: Vec<String>,
@@ -76,7 +76,7 @@ struct WrittenSuite {
 
 /// A `[[model]]` table: the library model of a crate, inline or in files.
 #[derive(Debug, Deserialize)]
-struct WrittenModel {
+struct RawLibraryModel {
     #[serde(rename = "crate")]
     krate: String,
     source: Option<Spanned<String>>,
@@ -98,7 +98,7 @@ struct Section {
 
 #[derive(Debug, Deserialize)]
 struct Metadata {
-    interlock: Option<Written>,
+    interlock: Option<RawConfig>,
 }
 
 const KEYS: [&str; 6] = [
@@ -141,7 +141,7 @@ pub(crate) fn load(root: &Path) -> anyhow::Result<Settings> {
     let Some(written) = section("workspace").or_else(|| section("package")) else {
         return Ok(Settings {
             file: None,
-            ..of_written(Written::default(), "", &manifest)?
+            ..settings_from_raw(RawConfig::default(), "", &manifest)?
         });
     };
 
@@ -150,7 +150,7 @@ pub(crate) fn load(root: &Path) -> anyhow::Result<Settings> {
         toml::from_str(&text).map_err(|error| bad(&manifest, &error.to_string()))?;
     let interlock = |section: Option<Section>| section?.metadata?.interlock;
     let written = interlock(parsed.workspace).or_else(|| interlock(parsed.package));
-    of_written(written.unwrap_or_default(), &text, &manifest)
+    settings_from_raw(written.unwrap_or_default(), &text, &manifest)
 }
 
 /// Returns the path of the workspace's `interlock.toml`, matched case-insensitively as on macOS and
@@ -172,8 +172,8 @@ fn settings(text: &str, file: &Path) -> anyhow::Result<Settings> {
         .parse()
         .map_err(|error: toml::de::Error| bad(file, &error.to_string()))?;
     check_keys(&table, file)?;
-    let written: Written = toml::from_str(text).map_err(|error| bad(file, &error.to_string()))?;
-    of_written(written, text, file)
+    let written: RawConfig = toml::from_str(text).map_err(|error| bad(file, &error.to_string()))?;
+    settings_from_raw(written, text, file)
 }
 
 fn check_keys(table: &toml::Table, file: &Path) -> Result<(), UsageError> {
@@ -206,7 +206,7 @@ fn check_keys(table: &toml::Table, file: &Path) -> Result<(), UsageError> {
     Ok(())
 }
 
-fn of_written(written: Written, text: &str, file: &Path) -> anyhow::Result<Settings> {
+fn settings_from_raw(written: RawConfig, text: &str, file: &Path) -> anyhow::Result<Settings> {
     let mut levels = levels_of(&written.lints, file)?;
     let as_of = written
         .as_of
@@ -315,8 +315,8 @@ fn lower_newer_lints(
     Ok((release, newer.iter().map(|lint| lint.id).collect()))
 }
 
-fn suite(written: WrittenSuite) -> Suite {
-    let WrittenSuite {
+fn suite(written: RawSuite) -> Suite {
+    let RawSuite {
         package,
         cfg,
         features,
@@ -345,7 +345,7 @@ fn suite(written: WrittenSuite) -> Suite {
 }
 
 /// Reads the texts of a library model, each with its file and line for error messages.
-fn read_model(model: &WrittenModel, text: &str, file: &Path) -> anyhow::Result<Vec<UserModel>> {
+fn read_model(model: &RawLibraryModel, text: &str, file: &Path) -> anyhow::Result<Vec<UserModel>> {
     let krate = model.krate.replace('-', "_");
     let mut models = Vec::new();
     if let Some(source) = &model.source {
@@ -418,7 +418,7 @@ fn bad(file: &Path, what: &str) -> UsageError {
 
 /// Parses a level from its name.
 pub(crate) fn parse_level(text: &str) -> Result<Level, UsageError> {
-    Level::of_name(text).ok_or_else(|| {
+    Level::from_name(text).ok_or_else(|| {
         UsageError(format!(
             "`{text}` is no level: write allow, note, warn or deny"
         ))

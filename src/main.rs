@@ -78,7 +78,7 @@ fn run(arguments: &[std::ffi::OsString]) -> Outcome {
     };
 
     result.unwrap_or_else(|error| {
-        output::complain(&format!("error: {error:#}"));
+        output::print_stderr(&format!("error: {error:#}"));
         of_error(&error)
     })
 }

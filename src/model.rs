@@ -6,7 +6,7 @@ use std::path::Path;
 use anyhow::Context;
 use interlock_model_runner::{
     BuildOptions, Discovery, FoundModel, ModelCommand as Done, ModelKind, ModelReport,
-    ModelWorkspace, Part, ReplayToken, RunEvent, RunOptions, Shard, Suite, SuiteError,
+    ModelWorkspace, ReplayToken, RunEvent, RunOptions, Shard, ShardResults, Suite, SuiteError,
     SuiteRequest, Verdict, describe_all, discover, matching, merge, replay, run_all, suites,
     watches_memory,
 };
@@ -23,7 +23,7 @@ use crate::documents::{Target, targets};
 use crate::exit_code::{Outcome, UsageError};
 use crate::model_failures::Failures;
 use crate::model_overlay;
-use crate::model_progress::{ModelProgress, explain_nothing};
+use crate::model_progress::{ModelProgress, explain_no_models};
 use crate::output::wants_color;
 
 /// The directory, under the target directory, in which the models' processes write their protocol
@@ -106,9 +106,9 @@ fn run_models(args: &ModelRunArgs) -> anyhow::Result<Outcome> {
     let mut failures = Failures::new(&built, &args.build, documents.with_twins);
     let result = run_all(&built.discovery.models, &options, &mut |mut event| {
         if let RunEvent::Finished(run) = &mut event {
-            failures.settle(run);
+            failures.post_process(run);
         }
-        told.hear(event);
+        told.handle_event(event);
     });
     failures.error.map_or(Ok(()), Err)?;
 
@@ -182,7 +182,7 @@ fn replay_failure(args: &ModelReplayArgs) -> anyhow::Result<Outcome> {
     let options = options(&built, &args.limits, None, Shard::WHOLE);
     let mut run = replay(model, token.bug.as_deref(), &token.token, &options);
     let mut failures = Failures::new(&built, &args.build, true);
-    failures.settle(&mut run);
+    failures.post_process(&mut run);
     failures.error.map_or(Ok(()), Err)?;
     if !run.verdict.is_failure() && !matches!(run.verdict, Verdict::Refused(_)) {
         run.notes
@@ -206,7 +206,7 @@ fn join(args: &ModelRunArgs) -> anyhow::Result<Outcome> {
     for path in &args.merge {
         let text = std::fs::read_to_string(path)
             .with_context(|| format!("failed to read {}", path.display()))?;
-        let part = Part::read(&path.display().to_string(), &text);
+        let part = ShardResults::read(&path.display().to_string(), &text);
         parts.push(part.map_err(|error| UsageError(error.to_string()))?);
     }
     let report = merge(&parts);
@@ -369,7 +369,7 @@ fn finish(report: &ModelReport, built: &Built, documents: &Documents) -> anyhow:
         n_binaries,
     } = &built.discovery;
     if models.is_empty() && empty.is_empty() {
-        explain_nothing(*n_binaries, built.kind);
+        explain_no_models(*n_binaries, built.kind);
     }
     write(report, documents)?;
     Ok(outcome(report))

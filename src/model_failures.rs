@@ -54,14 +54,14 @@ impl Failures {
         Failures {
             concerns,
             folder: built.workspace.target.join("replay"),
-            options: args.as_given(),
+            options: args.to_shell_words(),
             with_twins,
             error: None,
         }
     }
 
     /// Post-processes a finished run: names its locks and writes its long output to files.
-    pub(crate) fn settle(&mut self, run: &mut ModelRun) {
+    pub(crate) fn post_process(&mut self, run: &mut ModelRun) {
         run.replay_options = self.options.clone();
         // The steps of an overlaid test do not refer to objects that the analysis knows.
         if run.kind != ModelKind::Overlaid && (self.with_twins || !run.is_fine()) {

@@ -7,7 +7,7 @@ use interlock_model_runner::{
 use crate::args::ModelBuildArgs;
 use crate::exit_code::UsageError;
 use crate::model::{Built, usage};
-use crate::output::complain;
+use crate::output::print_stderr;
 
 // Defines `MANIFEST` and `FILES`.
 include!(concat!(env!("OUT_DIR"), "/overlay_library.rs"));
@@ -25,8 +25,8 @@ pub(crate) fn build(
         features: suite.features.clone(),
         keeps_std: args.keep_std,
     };
-    let waits = || complain("waiting for another run, which has the overlay's folder");
-    let laid = overlay(
+    let waits = || print_stderr("waiting for another run, which has the overlay's folder");
+    let created = overlay(
         args.manifest_path.as_deref(),
         &request,
         &library(),
@@ -45,17 +45,17 @@ pub(crate) fn build(
     let mut suite = suite.clone();
     if suite.tests.is_empty() && !suite.lib {
         // A user who adds a test file wants to run just that file.
-        suite.tests.clone_from(&laid.added_tests);
+        suite.tests.clone_from(&created.added_tests);
     }
 
-    let suites = laid.suites(&suite);
-    let discovery = discover(&laid.workspace, &suites, options)?;
+    let suites = created.suites(&suite);
+    let discovery = discover(&created.workspace, &suites, options)?;
     Built::new(
-        laid.workspace,
+        created.workspace,
         discovery,
         ModelKind::Overlaid,
-        laid.notes,
-        Some(laid.lock),
+        created.notes,
+        Some(created.lock),
     )
 }
 

@@ -10,10 +10,10 @@ use std::time::{Duration, Instant};
 
 use interlock_model_runner::{ModelKind, ModelRun, RunEvent};
 
-use crate::output::{complain, progress, width};
+use crate::output::{print_stderr, progress, width};
 
 /// The interval between progress lines for a running model when stderr is not a terminal.
-const TELL_EVERY: Duration = Duration::from_secs(10);
+const PRINT_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The progress display for the running models.
 pub(crate) struct ModelProgress {
@@ -22,7 +22,7 @@ pub(crate) struct ModelProgress {
     budget: Duration,
     /// The running models, each with its latest progress text and the time when progress was last
     /// printed.
-    at_work: BTreeMap<String, (String, Instant)>,
+    running: BTreeMap<String, (String, Instant)>,
 }
 
 impl ModelProgress {
@@ -33,15 +33,15 @@ impl ModelProgress {
             quiet,
             is_terminal,
             budget,
-            at_work: BTreeMap::new(),
+            running: BTreeMap::new(),
         }
     }
 
     /// Updates the display for an event.
-    pub(crate) fn hear(&mut self, event: RunEvent<'_>) {
+    pub(crate) fn handle_event(&mut self, event: RunEvent<'_>) {
         match event {
             RunEvent::Started { name } => {
-                self.at_work.insert(name.clone(), (name, Instant::now()));
+                self.running.insert(name.clone(), (name, Instant::now()));
             }
             RunEvent::Progress {
                 name,
@@ -68,14 +68,14 @@ impl ModelProgress {
 
     fn say(&mut self, name: String, words: String) {
         let said_at = self
-            .at_work
+            .running
             .get(&name)
             .map_or_else(Instant::now, |(_, at)| *at);
-        let is_due = !self.is_terminal && said_at.elapsed() >= TELL_EVERY;
+        let is_due = !self.is_terminal && said_at.elapsed() >= PRINT_INTERVAL;
         if is_due {
             progress(self.quiet, &words);
         }
-        self.at_work
+        self.running
             .insert(name, (words, if is_due { Instant::now() } else { said_at }));
     }
 
@@ -96,14 +96,14 @@ impl ModelProgress {
             self.quiet,
             &format!("{name}: {shown}, {executions} executions in {ms} ms"),
         );
-        self.at_work.remove(&name);
+        self.running.remove(&name);
     }
 
     /// Draws one status line for all running models, overwriting the previous one.
     fn draw(&self) {
         if self.is_terminal {
             let words: Vec<&str> = self
-                .at_work
+                .running
                 .values()
                 .map(|(words, _)| words.as_str())
                 .collect();
@@ -126,7 +126,7 @@ impl ModelProgress {
 }
 
 /// Prints advice for the case that no models were found.
-pub(crate) fn explain_nothing(n_binaries: usize, kind: ModelKind) {
+pub(crate) fn explain_no_models(n_binaries: usize, kind: ModelKind) {
     let what = match (n_binaries, kind) {
         (0, _) => {
             "no package has models: a model is a test whose path ends in `::interlock_model`, in a test target that \
@@ -138,5 +138,5 @@ pub(crate) fn explain_nothing(n_binaries: usize, kind: ModelKind) {
             "the test binaries list no test that ends in `::interlock_model`; --own-tests takes every test"
         }
     };
-    complain(&format!("error: nothing to run: {what}"));
+    print_stderr(&format!("error: nothing to run: {what}"));
 }

@@ -19,7 +19,7 @@ pub(crate) fn print(text: &str) -> anyhow::Result<()> {
 }
 
 /// Prints a line to stderr.
-pub(crate) fn complain(text: &str) {
+pub(crate) fn print_stderr(text: &str) {
     // There is nowhere left to report a failure of stderr.
     let _ = writeln!(
         std::io::stderr().lock(),
@@ -31,7 +31,7 @@ pub(crate) fn complain(text: &str) {
 /// Prints a progress message, unless `quiet` is set or the command runs in CI.
 pub(crate) fn progress(quiet: bool, text: &str) {
     if !quiet && std::env::var_os("CI").is_none() {
-        complain(&format!("{text:>12}", text = text));
+        print_stderr(&format!("{text:>12}", text = text));
     }
 }
 

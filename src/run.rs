@@ -7,7 +7,7 @@ use interlock_source::{LoadOptions, Sources, Workspace};
 
 use crate::args::WorkspaceArgs;
 use crate::config::{self, Settings};
-use crate::output::{complain, progress};
+use crate::output::{print_stderr, progress};
 
 /// Loads the files and the configuration of the workspace that the options select.
 pub(crate) fn read(options: &LoadOptions) -> anyhow::Result<(Sources, Settings)> {
@@ -29,7 +29,7 @@ pub(crate) fn analyse(
             .ignoring(&args.without),
     );
     for note in workspace.cache_notes() {
-        complain(&format!("note: {note}"));
+        print_stderr(&format!("note: {note}"));
     }
 
     let coverage = workspace.coverage();
@@ -47,7 +47,7 @@ pub(crate) fn analyse(
 /// Prints the code that could not be read to stderr.
 pub(crate) fn note_gaps(workspace: &Workspace) {
     for gap in &workspace.coverage().unparsed {
-        crate::output::complain(&format!(
+        crate::output::print_stderr(&format!(
             "note: not read: {}:{}: {}",
             gap.file, gap.line, gap.reason
         ));

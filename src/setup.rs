@@ -11,7 +11,7 @@ use interlock_source::Sources;
 use crate::args::{Cli, RootArgs, WorkspaceArgs};
 use crate::config::Settings;
 use crate::exit_code::{Outcome, UsageError};
-use crate::output::{complain, print, write_file};
+use crate::output::{print, print_stderr, write_file};
 use crate::{baseline, levels};
 
 const BINARY: &str = "cargo-interlock";
@@ -40,7 +40,7 @@ pub(crate) fn init(args: &RootArgs) -> anyhow::Result<Outcome> {
     text.extend(lints().map(|lint| format!("# {} = \"{}\"\n", lint.id, lint.level)));
     let file = crate::config::file_in(&sources.project.root);
     write_file(&file, &text)?;
-    complain(&format!("wrote {}", file.display()));
+    print_stderr(&format!("wrote {}", file.display()));
     Ok(Outcome::Clean)
 }
 

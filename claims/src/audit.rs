@@ -12,7 +12,7 @@ use crate::outcome::{Outcome, Status};
 use crate::symbol_record::{SymbolDigest, SymbolRecord};
 use crate::verdict::{Confidence, Grounds, Verdict};
 use crate::{Assume, Check, Claim, ControlResult, ControlVerdict, Manifest, Reading, Target};
-use checked::{Checked, NextDoor};
+use checked::{Checked, NearbyBugPolicy};
 
 /// Selects whether an audit runs its controls.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -162,7 +162,7 @@ pub fn run(
     decide(
         manifest,
         &[workspace],
-        (control_mode, NextDoor::Remark),
+        (control_mode, NearbyBugPolicy::Remark),
         progress,
     )
 }
@@ -179,13 +179,18 @@ pub fn run_builds(
     control_mode: ControlMode,
     progress: &mut dyn FnMut(Progress<'_>),
 ) -> Audit {
-    decide(manifest, builds, (control_mode, NextDoor::Doubt), progress)
+    decide(
+        manifest,
+        builds,
+        (control_mode, NearbyBugPolicy::Doubt),
+        progress,
+    )
 }
 
 fn decide(
     manifest: &Manifest,
     builds: &[&Workspace],
-    (control_mode, next_door): (ControlMode, NextDoor),
+    (control_mode, nearby_bugs): (ControlMode, NearbyBugPolicy),
     progress: &mut dyn FnMut(Progress<'_>),
 ) -> Audit {
     let (workspace, n_claims) = (builds[0], manifest.claims.len());
@@ -193,7 +198,7 @@ fn decide(
         .iter()
         .map(|build| Analysis::of(build, None))
         .collect();
-    let mut tell = |at: usize, activity| {
+    let mut report_progress = |at: usize, activity| {
         progress(Progress {
             claim: &manifest.claims[at].id,
             claim_number: at + 1,
@@ -207,12 +212,17 @@ fn decide(
             &analyses,
             &manifest.claims,
             claim,
-            next_door,
-            &mut |check| tell(at, Activity::Check(check + 1)),
+            nearby_bugs,
+            &mut |check| report_progress(at, Activity::Check(check + 1)),
         )
     };
     let mut checked: Vec<Checked<'_>> = manifest.claims.iter().enumerate().map(check).collect();
-    run_controls(&analyses[0], &mut checked, control_mode, &mut tell);
+    run_controls(
+        &analyses[0],
+        &mut checked,
+        control_mode,
+        &mut report_progress,
+    );
     let claims = checked
         .into_iter()
         .map(|claim| claim.result(&analyses))
@@ -239,7 +249,7 @@ fn run_controls(
     analysis: &Analysis<'_>,
     claims: &mut [Checked<'_>],
     control_mode: ControlMode,
-    tell: &mut dyn FnMut(usize, Activity),
+    report_progress: &mut dyn FnMut(usize, Activity),
 ) {
     let (mut trials, mut positions, mut results) = (Vec::new(), Vec::new(), Vec::new());
     for (at, claim) in claims.iter().enumerate() {
@@ -269,7 +279,7 @@ fn run_controls(
     }
 
     let ran = control::run_all(analysis, &trials, &mut |trial| {
-        tell(
+        report_progress(
             positions[trial].0,
             Activity::Control(positions[trial].1 + 1),
         )

@@ -5,7 +5,7 @@ use interlock_source::{Point, PointKind, Subject};
 
 /// The result of matching a call against a callee name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Fit {
+pub(crate) enum CalleeMatch {
     /// The call is to that callee.
     Yes,
     /// The method name matches, but the receiver's type is unknown.
@@ -72,24 +72,24 @@ impl Callee {
     }
 
     /// Matches this callee against the path suffix `suffix`.
-    pub(crate) fn fit(&self, suffix: &str) -> Fit {
+    pub(crate) fn fit(&self, suffix: &str) -> CalleeMatch {
         let wanted = segments(suffix);
         if self
             .path
             .as_deref()
             .is_some_and(|path| segments(path).ends_with(&wanted))
         {
-            return Fit::Yes;
+            return CalleeMatch::Yes;
         }
         let written = segments(&self.written);
         if written.ends_with(&wanted) {
-            return Fit::Yes;
+            return CalleeMatch::Yes;
         }
         let is_same_name = written.last() == wanted.last();
         if is_same_name && self.path.is_none() {
-            Fit::Maybe
+            CalleeMatch::Maybe
         } else {
-            Fit::No
+            CalleeMatch::No
         }
     }
 }
@@ -116,7 +116,7 @@ pub(crate) fn bare_name(written: &str) -> &str {
 mod tests {
     use super::*;
 
-    fn fit(written: &str, path: Option<&str>, suffix: &str) -> Fit {
+    fn fit(written: &str, path: Option<&str>, suffix: &str) -> CalleeMatch {
         Callee {
             written: written.to_owned(),
             path: path.map(str::to_owned),
@@ -127,20 +127,26 @@ mod tests {
     #[test]
     fn a_known_path_decides() {
         let path = Some("tokio::sync::mpsc::UnboundedSender::send");
-        assert_eq!(fit("send", path, "UnboundedSender::send"), Fit::Yes);
-        assert_eq!(fit("send", path, "Sender::send"), Fit::No);
-        assert_eq!(fit("send", path, "send"), Fit::Yes);
+        assert_eq!(fit("send", path, "UnboundedSender::send"), CalleeMatch::Yes);
+        assert_eq!(fit("send", path, "Sender::send"), CalleeMatch::No);
+        assert_eq!(fit("send", path, "send"), CalleeMatch::Yes);
     }
 
     #[test]
     fn a_written_name_decides_as_far_as_it_goes() {
         assert_eq!(
             fit("apply_conf_change", None, "apply_conf_change"),
-            Fit::Yes
+            CalleeMatch::Yes
         );
-        assert_eq!(fit("send", None, "UnboundedSender::send"), Fit::Maybe);
-        assert_eq!(fit("recv", None, "UnboundedSender::send"), Fit::No);
-        assert_eq!(fit("Sender<u8>::send", None, "Sender::send"), Fit::Yes);
+        assert_eq!(
+            fit("send", None, "UnboundedSender::send"),
+            CalleeMatch::Maybe
+        );
+        assert_eq!(fit("recv", None, "UnboundedSender::send"), CalleeMatch::No);
+        assert_eq!(
+            fit("Sender<u8>::send", None, "Sender::send"),
+            CalleeMatch::Yes
+        );
     }
 
     #[test]
@@ -151,7 +157,7 @@ mod tests {
                 Some("tokio::sync::mpsc::<UnboundedSender>::send"),
                 "UnboundedSender::send"
             ),
-            Fit::Yes
+            CalleeMatch::Yes
         );
     }
 
@@ -159,7 +165,7 @@ mod tests {
     fn whole_segments_are_compared() {
         assert_eq!(
             fit("try_send", Some("a::Sender::try_send"), "send"),
-            Fit::No
+            CalleeMatch::No
         );
     }
 }

@@ -5,45 +5,45 @@ use interlock_source::{Acquisition, Function};
 use crate::checks::{
     call_absent_under_lock, call_present, lint_absent, lock_not_acquired_while, lock_not_reachable,
 };
-use crate::doubts::Inquiry;
+use crate::doubts::CheckContext;
 use crate::outcome::{Outcome, Status};
 use crate::{CheckKind, subject};
 
 /// Resolves the functions and the lock that a check names, then runs the check.
-pub(crate) fn run(inquiry: &Inquiry<'_, '_>, kind: &CheckKind) -> Outcome {
+pub(crate) fn run(context: &CheckContext<'_, '_>, kind: &CheckKind) -> Outcome {
     let functions = kind
         .symbol()
-        .map(|symbol| subject::functions(inquiry.analysis.workspace, symbol))
+        .map(|symbol| subject::functions(context.analysis.workspace, symbol))
         .transpose();
     let lock = kind
         .lock()
-        .map(|name| subject::lock(inquiry.analysis, name))
+        .map(|name| subject::lock(context.analysis, name))
         .transpose();
     match (functions, lock) {
         (Err(why), _) => Outcome::without_sites(Status::Unresolved(why)),
         (_, Err(why)) => Outcome::without_sites(Status::Vacuous(why)),
-        (Ok(functions), Ok(lock)) => run_on(inquiry, kind, &functions.unwrap_or_default(), lock),
+        (Ok(functions), Ok(lock)) => run_on(context, kind, &functions.unwrap_or_default(), lock),
     }
 }
 
 /// Runs a check on already resolved functions and on the lock that `lock` acquires.
 pub(crate) fn run_on(
-    inquiry: &Inquiry<'_, '_>,
+    context: &CheckContext<'_, '_>,
     kind: &CheckKind,
     functions: &[&Function],
     lock: Option<&Acquisition>,
 ) -> Outcome {
     match (kind, lock) {
-        (CheckKind::LintAbsent { lint, .. }, _) => lint_absent::check(inquiry, lint, functions),
-        (CheckKind::CallPresent { call, .. }, _) => call_present::check(inquiry, call, functions),
+        (CheckKind::LintAbsent { lint, .. }, _) => lint_absent::check(context, lint, functions),
+        (CheckKind::CallPresent { call, .. }, _) => call_present::check(context, call, functions),
         (CheckKind::LockNotAcquiredWhile { .. }, Some(lock)) => {
-            lock_not_acquired_while::check(inquiry, lock, functions)
+            lock_not_acquired_while::check(context, lock, functions)
         }
         (CheckKind::LockNotReachable { .. }, Some(lock)) => {
-            lock_not_reachable::check(inquiry, lock, functions)
+            lock_not_reachable::check(context, lock, functions)
         }
         (CheckKind::CallAbsentUnderLock { call, .. }, Some(lock)) => {
-            call_absent_under_lock::check(inquiry, call, lock, functions)
+            call_absent_under_lock::check(context, call, lock, functions)
         }
         _ => {
             let why = format!(

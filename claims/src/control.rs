@@ -11,7 +11,7 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 
 use crate::analysis::Analysis;
-use crate::doubts::Inquiry;
+use crate::doubts::CheckContext;
 use crate::outcome::Status;
 use crate::{CheckResult, Control, Evidence, Excerpt, Place, check};
 pub(crate) use batches::{Trial, run_all};
@@ -79,7 +79,7 @@ fn run(original: &Analysis<'_>, edited: &Analysis<'_>, trial: &Trial<'_>) -> Con
         plan,
         ..
     } = trial;
-    let inquiry = Inquiry {
+    let context = CheckContext {
         analysis: edited,
         assumes: &[],
         builds: &[],
@@ -94,7 +94,7 @@ fn run(original: &Analysis<'_>, edited: &Analysis<'_>, trial: &Trial<'_>) -> Con
         .enumerate()
         .filter(|(_, check)| check.outcome.status == Status::Pass)
     {
-        let outcome = check::run(&inquiry, &check.check.kind);
+        let outcome = check::run(&context, &check.check.kind);
         if outcome.status == Status::Fail {
             failed_checks.push(idx);
             evidence.extend(outcome.evidence);
@@ -150,7 +150,9 @@ fn judge(
         ([], _) => ControlVerdict::DidNotFail(all_unnoticed(unnoticed)),
         (_, []) => ControlVerdict::MadeFail,
         (_, missing) => {
-            let why = missing.iter().map(|check| still(*check, unnoticed, checks));
+            let why = missing
+                .iter()
+                .map(|check| why_not_failed(*check, unnoticed, checks));
             ControlVerdict::DidNotFail(why.collect::<Vec<_>>().join("; "))
         }
     }
@@ -166,7 +168,7 @@ fn all_unnoticed(unnoticed: &[(usize, Status)]) -> String {
     }
 }
 
-fn still(check: usize, unnoticed: &[(usize, Status)], checks: &[CheckResult]) -> String {
+fn why_not_failed(check: usize, unnoticed: &[(usize, Status)], checks: &[CheckResult]) -> String {
     match unnoticed.iter().find(|(idx, _)| *idx == check) {
         Some((idx, status)) => with_control(*idx, status),
         None => format!(

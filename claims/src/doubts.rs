@@ -10,29 +10,29 @@ use interlock_source::{
 };
 
 use crate::analysis::Analysis;
-use crate::callee::{Callee, Fit};
+use crate::callee::{Callee, CalleeMatch};
 use crate::outcome::Evidence;
 use crate::{Assume, Assumed, Place};
 
 /// The context for running a claim's checks in one build.
-pub(crate) struct Inquiry<'a, 'w> {
+pub(crate) struct CheckContext<'a, 'w> {
     pub(crate) analysis: &'a Analysis<'w>,
     pub(crate) assumes: &'a [Assume],
     /// All builds in which the claim is decided.
     pub(crate) builds: &'a [&'a Workspace],
-    pub(crate) trail: &'a RefCell<Trail>,
+    pub(crate) trail: &'a RefCell<VisitedCode>,
 }
 
 /// A record of the code that a claim's checks visited.
 #[derive(Debug, Default)]
-pub(crate) struct Trail {
+pub(crate) struct VisitedCode {
     /// Paths of the functions that were examined.
     pub(crate) followed: BTreeSet<Name>,
     /// Code that no build enables, as `cfg` predicate, file and line.
     pub(crate) left_out: BTreeSet<(String, String, u32)>,
 }
 
-impl Inquiry<'_, '_> {
+impl CheckContext<'_, '_> {
     /// Returns `true` if a control is running. Only counterexamples count then, not doubts.
     pub(crate) fn is_control(&self) -> bool {
         self.analysis.original.is_some()
@@ -93,8 +93,9 @@ impl Inquiry<'_, '_> {
     fn is_assumed(&self, subject: &Subject) -> bool {
         let assumed = || self.assumes.iter().map(|assume| &assume.about);
         let Subject::Cfg { predicate, .. } = subject else {
-            let fits =
-                |call: &str| Callee::of(subject).is_some_and(|callee| callee.fit(call) == Fit::Yes);
+            let fits = |call: &str| {
+                Callee::of(subject).is_some_and(|callee| callee.fit(call) == CalleeMatch::Yes)
+            };
             return assumed().any(|about| matches!(about, Assumed::Call(call) if fits(call)));
         };
         predicate.value_given(&|part| {

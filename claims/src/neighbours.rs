@@ -8,9 +8,9 @@ use interlock_source::{
     BodyId, CfgExpr, Function, Goal, Held, LockClass, Point, PointKind, Question, SymbolPattern,
 };
 
-use crate::checks::call_absent_under_lock::may_be;
+use crate::checks::call_absent_under_lock::may_be_callee;
 use crate::checks::lint_absent::{REENTRIES, locks_of, touches};
-use crate::doubts::Inquiry;
+use crate::doubts::CheckContext;
 use crate::nearest::last_two_segments;
 use crate::outcome::{Evidence, Status};
 use crate::{Change, CheckKind, Claim, check, subject};
@@ -25,27 +25,27 @@ pub(crate) struct Neighbours {
     /// Signs that the same bug exists outside the code that the checks name.
     pub(crate) doubts: BTreeSet<String>,
     /// Remarks on other functions and locks that have the same name as a checked one.
-    pub(crate) twins: BTreeSet<String>,
+    pub(crate) namesakes: BTreeSet<String>,
 }
 
 impl Neighbours {
-    pub(crate) fn add(&mut self, inquiry: &Inquiry<'_, '_>, claim: &Claim, kind: &CheckKind) {
+    pub(crate) fn add(&mut self, context: &CheckContext<'_, '_>, claim: &Claim, kind: &CheckKind) {
         let Some(Ok(functions)) = kind
             .symbol()
-            .map(|symbol| subject::functions(inquiry.analysis.workspace, symbol))
+            .map(|symbol| subject::functions(context.analysis.workspace, symbol))
         else {
             return;
         };
-        self.add_twins(inquiry, kind, &functions);
-        self.add_callees_guards(inquiry, kind, &functions);
-        self.add_callers_guards(inquiry, kind, &functions);
-        self.add_rings(inquiry, kind, &functions);
+        self.add_namesakes(context, kind, &functions);
+        self.add_callees_guards(context, kind, &functions);
+        self.add_callers_guards(context, kind, &functions);
+        self.add_cycles(context, kind, &functions);
         let scope = claim
             .scope
             .iter()
-            .flat_map(|symbol| inquiry.analysis.workspace.find_functions(&symbol.pattern));
+            .flat_map(|symbol| context.analysis.workspace.find_functions(&symbol.pattern));
         self.add_findings(
-            inquiry,
+            context,
             kind,
             &functions.iter().copied().chain(scope).collect::<Vec<_>>(),
         );
@@ -55,21 +55,21 @@ impl Neighbours {
     /// callee acquires.
     fn add_callees_guards(
         &mut self,
-        inquiry: &Inquiry<'_, '_>,
+        context: &CheckContext<'_, '_>,
         kind: &CheckKind,
         functions: &[&Function],
     ) {
         let CheckKind::CallAbsentUnderLock { call, lock, .. } = kind else {
             return;
         };
-        let Ok(lock) = subject::lock(inquiry.analysis, lock) else {
+        let Ok(lock) = subject::lock(context.analysis, lock) else {
             return;
         };
 
-        let doubts = inquiry.doubts(
+        let doubts = context.doubts(
             functions,
             Some(lock),
-            Goal::Call(&|subject| may_be(subject, call)),
+            Goal::Call(&|subject| may_be_callee(subject, call)),
         );
         self.doubts.extend(doubts.first().map(
             |Evidence {
@@ -87,7 +87,7 @@ impl Neighbours {
     /// checks that are not about the functions' own guards.
     fn add_callers_guards(
         &mut self,
-        inquiry: &Inquiry<'_, '_>,
+        context: &CheckContext<'_, '_>,
         kind: &CheckKind,
         functions: &[&Function],
     ) {
@@ -98,7 +98,7 @@ impl Neighbours {
             return;
         }
 
-        let workspace = inquiry.analysis.workspace;
+        let workspace = context.analysis.workspace;
         let is_named = |target: &BodyId| {
             functions
                 .iter()
@@ -122,7 +122,7 @@ impl Neighbours {
                     goal: Goal::Lock(&held.acquisition),
                     is_assumed: &|_| false,
                 };
-                inquiry.analysis.prover().answer(question).reaches_lock
+                context.analysis.prover().answer(question).reaches_lock
             };
             let wanted = point
                 .held
@@ -131,7 +131,7 @@ impl Neighbours {
                 .map(|held| &held.acquisition.lock.class);
             self.doubts.extend(
                 wanted
-                    .filter(|_| !inquiry.vouches_for(&body.item))
+                    .filter(|_| !context.vouches_for(&body.item))
                     .map(|class| {
                         format!(
                             "the function may wait for `{class}`, which its caller `{}` holds{}",
@@ -145,8 +145,8 @@ impl Neighbours {
 
     /// Adds a doubt for each function or lock that the title names but no check examines. Only
     /// words containing `::` or `_` count as names.
-    pub(crate) fn add_title(&mut self, inquiry: &Inquiry<'_, '_>, claim: &Claim) {
-        let (analysis, trail) = (inquiry.analysis, inquiry.trail.borrow());
+    pub(crate) fn add_title(&mut self, context: &CheckContext<'_, '_>, claim: &Claim) {
+        let (analysis, trail) = (context.analysis, context.trail.borrow());
         let mut named: Vec<String> = trail.followed.iter().map(ToString::to_string).collect();
         for kind in claim.checks.iter().map(|check| &check.kind) {
             named.extend(
@@ -190,7 +190,7 @@ impl Neighbours {
 
     /// Adds a doubt if the title or root cause describes a lock in words ("the raft node") and
     /// mentions none of the checked locks.
-    pub(crate) fn add_described_lock(&mut self, inquiry: &Inquiry<'_, '_>, claim: &Claim) {
+    pub(crate) fn add_described_lock(&mut self, context: &CheckContext<'_, '_>, claim: &Claim) {
         let text = format!(
             "{} {}",
             claim.title,
@@ -217,7 +217,7 @@ impl Neighbours {
             return;
         }
 
-        let described = inquiry.analysis.locks().keys().find(|class| match class {
+        let described = context.analysis.locks().keys().find(|class| match class {
             LockClass::Field { field, .. } => {
                 field.contains('_') && phrases.contains(field.as_str())
             }
@@ -234,16 +234,16 @@ impl Neighbours {
 
     /// Adds a doubt for a default feature that the claim assumes to be off and that no build of the
     /// manifest enables.
-    pub(crate) fn add_default_features(&mut self, inquiry: &Inquiry<'_, '_>) {
-        for off @ (package, feature) in inquiry.builds[0].default_features_off() {
+    pub(crate) fn add_default_features(&mut self, context: &CheckContext<'_, '_>) {
+        for off @ (package, feature) in context.builds[0].default_features_off() {
             let predicate = CfgExpr::KeyValue("feature".to_owned(), feature.to_owned());
             let is_unread = || {
-                inquiry
+                context
                     .builds
                     .iter()
                     .all(|build| build.default_features_off().any(|other| other == off))
             };
-            if inquiry.assumes_off(&predicate) && is_unread() {
+            if context.assumes_off(&predicate) && is_unread() {
                 self.doubts.insert(format!(
                     "`{feature}` is assumed to be off, but is a default feature of `{package}`: add a `[[target.build]]` that has it"
                 ));
@@ -253,20 +253,25 @@ impl Neighbours {
 
     /// Adds a doubt for a lock-order cycle through the check's lock and functions, since waiting
     /// for another lock means waiting for its holder.
-    fn add_rings(&mut self, inquiry: &Inquiry<'_, '_>, kind: &CheckKind, functions: &[&Function]) {
+    fn add_cycles(
+        &mut self,
+        context: &CheckContext<'_, '_>,
+        kind: &CheckKind,
+        functions: &[&Function],
+    ) {
         let CheckKind::LockNotAcquiredWhile { lock, .. } = kind else {
             return;
         };
-        let Ok(lock) = subject::lock(inquiry.analysis, lock) else {
+        let Ok(lock) = subject::lock(context.analysis, lock) else {
             return;
         };
         let lock = lock.lock.class.to_string();
-        let findings = inquiry.analysis.findings().map(|(finding, _)| finding);
+        let findings = context.analysis.findings().map(|(finding, _)| finding);
         let rings = findings.filter(|finding| {
             finding.lint.id == "lock-order-inversion" && finding.locks.contains(&lock)
         });
         let mut open = rings
-            .filter(|ring| touches(ring, functions) && !inquiry.vouches_for(&ring.primary.item));
+            .filter(|ring| touches(ring, functions) && !context.vouches_for(&ring.primary.item));
         self.doubts.extend(open.next().map(|ring| {
             format!(
                 "the holder may wait for a task that waits for its lock: {}{}",
@@ -277,8 +282,13 @@ impl Neighbours {
     }
 
     /// Runs the check on other functions and locks that have the same type name and name.
-    fn add_twins(&mut self, inquiry: &Inquiry<'_, '_>, kind: &CheckKind, functions: &[&Function]) {
-        let analysis = inquiry.analysis;
+    fn add_namesakes(
+        &mut self,
+        context: &CheckContext<'_, '_>,
+        kind: &CheckKind,
+        functions: &[&Function],
+    ) {
+        let analysis = context.analysis;
         let own = kind
             .lock()
             .and_then(|name| subject::lock(analysis, name).ok());
@@ -290,32 +300,32 @@ impl Neighbours {
             None => vec![None],
         };
 
-        let aside = Inquiry {
+        let aside = CheckContext {
             trail: &RefCell::default(),
-            ..*inquiry
+            ..*context
         };
-        for twin in functions.iter().flat_map(|function| {
+        for namesake in functions.iter().flat_map(|function| {
             analysis
                 .workspace
-                .find_functions(twin_pattern(&function.path))
+                .find_functions(namesake_pattern(&function.path))
         }) {
             for lock in locks
                 .iter()
-                .filter(|lock| !functions.contains(&twin) || **lock != own)
+                .filter(|lock| !functions.contains(&namesake) || **lock != own)
             {
                 let name = match lock {
-                    Some(lock) if functions.contains(&twin) => lock.lock.class.to_string(),
-                    _ => twin.path.to_string(),
+                    Some(lock) if functions.contains(&namesake) => lock.lock.class.to_string(),
+                    _ => namesake.path.to_string(),
                 };
-                if !inquiry.vouches_for(&name)
-                    && check::run_on(&aside, kind, &[twin], *lock).status == Status::Fail
+                if !context.vouches_for(&name)
+                    && check::run_on(&aside, kind, &[namesake], *lock).status == Status::Fail
                 {
                     self.doubts.insert(format!(
                         "the check fails for `{name}`, which has the same name{}",
                         advice(&name)
                     ));
                 }
-                self.twins.insert(format!(
+                self.namesakes.insert(format!(
                     "`{name}` has the same name as what a check names, and is no part of the claim"
                 ));
             }
@@ -326,11 +336,11 @@ impl Neighbours {
     /// within its functions.
     fn add_findings(
         &mut self,
-        inquiry: &Inquiry<'_, '_>,
+        context: &CheckContext<'_, '_>,
         kind: &CheckKind,
         functions: &[&Function],
     ) {
-        let analysis = inquiry.analysis;
+        let analysis = context.analysis;
         let (lint, locks) = match kind {
             CheckKind::LintAbsent { lint, .. } => {
                 (Some(lint.as_str()), locks_of(analysis.workspace, functions))
@@ -357,7 +367,7 @@ impl Neighbours {
                 .map_or(&finding.primary, |step| &step.place)
                 .item;
             if ((is_same_bug && is_same_lock) || (is_hang && touches(finding, functions)))
-                && !inquiry.vouches_for(holder)
+                && !context.vouches_for(holder)
             {
                 self.doubts.insert(format!(
                     "the checks pass over a bug in `{holder}`: {}{}",
@@ -372,7 +382,7 @@ impl Neighbours {
 
 /// Returns a doubt if another claim has the same checks and controls under a different title, which
 /// suggests a copy-paste mistake.
-pub(crate) fn pasted(claim: &Claim, all: &[Claim]) -> Option<String> {
+pub(crate) fn duplicate_claim_doubt(claim: &Claim, all: &[Claim]) -> Option<String> {
     fn edits(claim: &Claim) -> impl Iterator<Item = (&String, &Change)> {
         claim
             .controls
@@ -398,7 +408,7 @@ pub(crate) fn pasted(claim: &Claim, all: &[Claim]) -> Option<String> {
 
 /// Returns the pattern that finds items of the same name: `Type::method` for a method, the bare
 /// name for a function.
-fn twin_pattern(path: &str) -> &str {
+fn namesake_pattern(path: &str) -> &str {
     let two = last_two_segments(path);
     if two.starts_with(char::is_uppercase) {
         two

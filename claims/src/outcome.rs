@@ -181,7 +181,7 @@ pub(crate) struct Search {
 impl Search {
     /// Drops the `assumed` counterexamples that pass through a function covered by one of the
     /// claim's assumptions.
-    pub(crate) fn vouched(mut self, is_vouched: impl Fn(&str) -> bool) -> Search {
+    pub(crate) fn without_assumed_safe(mut self, is_vouched: impl Fn(&str) -> bool) -> Search {
         self.counterexamples.retain(|found| {
             let mut callees = found
                 .steps

@@ -25,7 +25,7 @@ pub(crate) fn held_of<'p>(point: &'p Point, class: &LockClass) -> Option<&'p Hel
 }
 
 /// Describes the operation at `point` for a report.
-pub(crate) fn what_happens(point: &Point) -> String {
+pub(crate) fn describe_point(point: &Point) -> String {
     match &point.kind {
         PointKind::Acquire(acquisition) => {
             format!(

@@ -92,11 +92,11 @@ pub(crate) fn rests_on(
         let workspace = builds.iter().find(has).unwrap_or(&builds[0]);
         let all = workspace.functions();
         // Functions with the same path, as when two targets share a file, are hashed in order.
-        let twins = all[all.partition_point(|function| *function.path < *path)..]
+        let same_path = all[all.partition_point(|function| *function.path < *path)..]
             .iter()
             .take_while(|function| *function.path == *path);
         sha256(
-            &twins
+            &same_path
                 .map(|function| workspace.digest_text(function.span))
                 .collect::<Vec<_>>()
                 .join("\n"),

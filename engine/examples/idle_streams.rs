@@ -46,13 +46,13 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let folder = arguments.next().ok_or("a folder is needed")?;
     let n_alone = arguments.next().map_or(Ok(10_000), |text| text.parse())?;
     let n_replicated = arguments.next().map_or(Ok(200), |text| text.parse())?;
-    weigh(&Path::new(&folder).join("alone"), 1, n_alone).await?;
-    weigh(&Path::new(&folder).join("replicated"), 3, n_replicated).await
+    measure(&Path::new(&folder).join("alone"), 1, n_alone).await?;
+    measure(&Path::new(&folder).join("replicated"), 3, n_replicated).await
 }
 
 /// Creates `n_streams` streams with one replica on each of `n_servers` servers, and prints the cost
 /// per replica.
-async fn weigh(folder: &Path, n_servers: u8, n_streams: u64) -> Result<(), Box<dyn Error>> {
+async fn measure(folder: &Path, n_servers: u8, n_streams: u64) -> Result<(), Box<dyn Error>> {
     let servers = start(folder, u64::from(n_servers)).await?;
     let all: Vec<&Arc<Server>> = servers
         .get()

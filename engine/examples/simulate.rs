@@ -7,7 +7,7 @@ use std::io::Write;
 use std::process::ExitCode;
 
 use interlock_engine::mutation::Mutation;
-use interlock_engine::sim::plan::Figures;
+use interlock_engine::sim::plan::RunStats;
 
 #[path = "../tests/simulation/runner.rs"]
 mod runner;
@@ -22,7 +22,7 @@ fn say(text: &str) {
 }
 
 fn seeds(from: u64, count: u64) -> ExitCode {
-    let (mut total, mut n_broken) = (Figures::default(), 0);
+    let (mut total, mut n_broken) = (RunStats::default(), 0);
 
     for seed in from..from.saturating_add(count) {
         match run(seed, None) {

@@ -13,7 +13,7 @@ use interlock_sync::channel::Notify;
 use interlock_sync::lock::{AsyncMutex, Mutex};
 use interlock_sync::select;
 use interlock_sync::time::{Instant, sleep_until};
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 
 use crate::core::api_error::ApiError;
 use crate::core::batch::{AbandonReason, Staged, Staging, TIMEOUT, refuse_new};
@@ -25,9 +25,9 @@ use crate::sticky::Sticky;
 /// The number of staged batches on a server, shared by all its streams. A leaf lock, held for a
 /// single update.
 #[derive(Clone, Debug, Default)]
-pub struct Places(Arc<Mutex<usize>>);
+pub struct StagedBatchCount(Arc<Mutex<usize>>);
 
-impl Places {
+impl StagedBatchCount {
     /// Counts one more batch and returns the previous count.
     fn take(&self) -> usize {
         let mut n_taken = self.0.lock();
@@ -65,7 +65,7 @@ pub struct Abandoned {
 }
 
 /// A callback that is invoked for each abandoned batch.
-pub type Tell = Box<dyn Fn(Abandoned) + Send + Sync>;
+pub type OnAbandoned = Box<dyn Fn(Abandoned) + Send + Sync>;
 
 struct Batch {
     id: String,
@@ -91,8 +91,8 @@ struct State {
 pub struct Batches {
     folder: PathBuf,
     disk: Disk,
-    places: Places,
-    tell: Tell,
+    places: StagedBatchCount,
+    tell: OnAbandoned,
     /// A leaf lock, held for a single read or update.
     state: Mutex<State>,
     has_timer: Notify,
@@ -108,8 +108,8 @@ impl Batches {
     pub async fn open(
         disk: Disk,
         folder: PathBuf,
-        places: Places,
-        tell: Tell,
+        places: StagedBatchCount,
+        tell: OnAbandoned,
     ) -> Result<Self, WriteError> {
         let place = folder.clone();
         disk.run(&folder, move |vfs| make_empty(vfs, &place))
@@ -178,7 +178,7 @@ impl Batches {
     }
 
     /// Abandons batches that time out. Runs until `quit` is cancelled.
-    pub async fn watch(&self, quit: Token) {
+    pub async fn watch(&self, quit: CancellationToken) {
         loop {
             let due = self.state.lock().timers.front().map(|(due, _)| *due);
             select! {
@@ -407,3 +407,11 @@ fn parse(mut bytes: &[u8]) -> Result<Vec<Publish>, String> {
     }
     Ok(parts)
 }
+
+/// The former name of [`StagedBatchCount`].
+#[deprecated(note = "renamed to `StagedBatchCount`")]
+pub type Places = StagedBatchCount;
+
+/// The former name of [`OnAbandoned`].
+#[deprecated(note = "renamed to `OnAbandoned`")]
+pub type Tell = OnAbandoned;

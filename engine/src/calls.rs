@@ -6,12 +6,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use interlock_sync::channel::oneshot;
 use interlock_sync::lock::Mutex;
 use interlock_sync::time::{Duration, timeout};
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 
 use crate::core::names::ServerId;
 
 /// The number of recent request numbers that are remembered per sender.
-const REMEMBERED: usize = 8192;
+const MAX_SEEN_PER_SENDER: usize = 8192;
 
 /// A table of calls that wait for a response. Call number 0 is never used.
 pub struct Calls<T> {
@@ -52,12 +52,12 @@ pub enum Unanswered {
 #[derive(Default)]
 pub struct Served {
     /// A leaf lock: nothing is called while it is held.
-    tokens: Mutex<BTreeMap<ServerId, Token>>,
+    tokens: Mutex<BTreeMap<ServerId, CancellationToken>>,
 }
 
 impl Served {
     /// Returns the cancellation token for work done on behalf of `server`.
-    pub fn token(&self, server: ServerId) -> Token {
+    pub fn token(&self, server: ServerId) -> CancellationToken {
         self.tokens.lock().entry(server).or_default().clone()
     }
 
@@ -84,7 +84,7 @@ impl Seen {
         let mut lately = self.lately.lock();
         let numbers = lately.entry(from).or_default();
         let is_first = numbers.insert(number);
-        if numbers.len() > REMEMBERED {
+        if numbers.len() > MAX_SEEN_PER_SENDER {
             numbers.pop_first();
         }
         is_first

@@ -88,11 +88,11 @@ pub enum ClientError {
     Unexpected,
 }
 
-type Answered = Result<Response, ClientError>;
+type ResponseResult = Result<Response, ClientError>;
 
-struct Begun {
+struct PendingRequest {
     request: Request,
-    answer: oneshot::Sender<Answered>,
+    answer: oneshot::Sender<ResponseResult>,
     /// The number of servers that refused the request because their engine is shut down.
     n_refusals: usize,
 }
@@ -101,7 +101,7 @@ struct Begun {
 /// dropped.
 #[derive(Clone)]
 pub struct Client {
-    sender: mpsc::Sender<Begun>,
+    sender: mpsc::Sender<PendingRequest>,
     state: Arc<State>,
     timeout: Duration,
 }
@@ -110,10 +110,10 @@ pub struct Client {
 #[derive(Default)]
 struct State {
     /// The requests in flight, by request number.
-    waiting: Mutex<BTreeMap<u64, Begun>>,
+    waiting: Mutex<BTreeMap<u64, PendingRequest>>,
     /// A request to resend to the next server, because the previous server's engine was shut down
     /// and did not execute it.
-    refused: Mutex<Option<Begun>>,
+    refused: Mutex<Option<PendingRequest>>,
     link: Mutex<Link>,
 }
 
@@ -125,7 +125,7 @@ struct Link {
 
 /// A pending response.
 pub struct Answer {
-    receiver: oneshot::Receiver<Answered>,
+    receiver: oneshot::Receiver<ResponseResult>,
     state: Arc<State>,
     limit: Duration,
 }
@@ -135,7 +135,7 @@ impl Answer {
     ///
     /// # Errors
     /// Fails if no response arrives.
-    pub async fn wait(self) -> Answered {
+    pub async fn wait(self) -> ResponseResult {
         match timeout(self.limit, self.receiver).await {
             Ok(Ok(answered)) => answered,
             Ok(Err(_)) => Err(ClientError::Closed),
@@ -184,7 +184,7 @@ impl Client {
         let limit = self.timeout.saturating_add(own_wait);
         let queued = timeout(
             limit,
-            self.sender.send(Begun {
+            self.sender.send(PendingRequest {
                 request,
                 answer,
                 n_refusals: 0,
@@ -210,7 +210,7 @@ impl Client {
     ///
     /// # Errors
     /// Fails if no response arrives.
-    pub async fn request(&self, request: Request) -> Answered {
+    pub async fn request(&self, request: Request) -> ResponseResult {
         self.begin(request).await?.wait().await
     }
 
@@ -223,7 +223,7 @@ impl Client {
 /// The background task that connects and reconnects.
 struct Connector {
     options: ClientOptions,
-    receiver: mpsc::Receiver<Begun>,
+    receiver: mpsc::Receiver<PendingRequest>,
     state: Arc<State>,
     last_number: u64,
     next_address: usize,
@@ -232,7 +232,7 @@ struct Connector {
 /// The reason why a connection ended.
 enum Ended {
     Broken(ConnectionError),
-    NobodyAsks,
+    ClientDropped,
 }
 
 impl Connector {
@@ -243,9 +243,9 @@ impl Connector {
             let begun = Instant::now();
             let error = match self.connect_and_talk().await {
                 Ended::Broken(error) => error.to_string(),
-                Ended::NobodyAsks => return,
+                Ended::ClientDropped => return,
             };
-            self.lose_all(&error);
+            self.fail_in_flight(&error);
             if self.receiver.is_closed() && self.receiver.is_empty() {
                 return;
             }
@@ -264,7 +264,7 @@ impl Connector {
         }
     }
 
-    fn lose_all(&self, error: &str) {
+    fn fail_in_flight(&self, error: &str) {
         *self.state.link.lock() = Link {
             server: None,
             last_error: Some(error.to_owned()),
@@ -284,7 +284,7 @@ impl Connector {
             .get(self.next_address % n_addresses.max(1))
             .cloned()
         else {
-            return Ended::NobodyAsks;
+            return Ended::ClientDropped;
         };
         self.next_address += 1;
 
@@ -352,12 +352,12 @@ async fn read(mut source: FrameSource, state: Arc<State>, n_servers: usize) -> C
 
 /// Sends the queued requests, batching all that are waiting into one write.
 async fn write(
-    receiver: &mut mpsc::Receiver<Begun>,
+    receiver: &mut mpsc::Receiver<PendingRequest>,
     last_number: &mut u64,
     state: &State,
     mut write_half: OwnedWriteHalf,
 ) -> Ended {
-    let mut signs_of_life = interval(PING);
+    let mut ping_interval = interval(PING);
     let mut batch = Vec::with_capacity(BATCH_REQUESTS);
     let mut bytes = Vec::new();
     let refused = state.refused.lock().take();
@@ -367,10 +367,10 @@ async fn write(
         if batch.is_empty() {
             select! {
                 biased;
-                _tick = signs_of_life.tick() => put_greeting(&mut bytes, &Greeting::Ping),
+                _tick = ping_interval.tick() => put_greeting(&mut bytes, &Greeting::Ping),
                 n_begun = receiver.recv_many(&mut batch, BATCH_REQUESTS) => {
                     if n_begun == 0 {
-                        return Ended::NobodyAsks;
+                        return Ended::ClientDropped;
                     }
                 }
             }

@@ -6,10 +6,10 @@ use std::sync::Arc;
 use interlock_sync::channel::mpsc;
 use interlock_sync::task::Tracker;
 use interlock_sync::time::WallClock;
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 
 use crate::api::Response;
-use crate::batches::Places;
+use crate::batches::StagedBatchCount;
 use crate::calls::{Calls, Seen, Served};
 use crate::core::names::{GroupName, ServerId};
 use crate::core::write_error::{ErrorClass, WriteError};
@@ -21,7 +21,7 @@ use crate::settings::Settings;
 use crate::stream::catchup::CatchupAnswer;
 
 /// A write error whose class concerns the whole server.
-pub(crate) struct ClassError {
+pub(crate) struct FatalError {
     pub(crate) source: String,
     pub(crate) error: WriteError,
 }
@@ -37,7 +37,7 @@ pub struct Context {
     /// The server's wall clock.
     pub clock: WallClock,
     /// Cancelled when the server starts to shut down.
-    pub quit: Token,
+    pub quit: CancellationToken,
     /// The tracker of the server's tasks.
     pub tasks: Tracker,
     /// The server's event log.
@@ -51,8 +51,8 @@ pub struct Context {
     /// Cancellation tokens of the catch-ups that this server is serving to others.
     pub served: Served,
     /// The number of staged batches across all streams.
-    pub(crate) places: Places,
-    class_errors: mpsc::UnboundedSender<ClassError>,
+    pub(crate) places: StagedBatchCount,
+    fatal_errors: mpsc::UnboundedSender<FatalError>,
 }
 
 impl Context {
@@ -61,22 +61,22 @@ impl Context {
         disk: Disk,
         network: Arc<dyn PeerNetwork>,
         clock: WallClock,
-    ) -> (Arc<Self>, mpsc::UnboundedReceiver<ClassError>) {
-        let (class_errors, received) = mpsc::unbounded_channel();
+    ) -> (Arc<Self>, mpsc::UnboundedReceiver<FatalError>) {
+        let (fatal_errors, received) = mpsc::unbounded_channel();
         let context = Self {
             settings,
             disk,
             network,
             clock,
-            quit: Token::new(),
+            quit: CancellationToken::new(),
             tasks: Tracker::default(),
             events: Events::default(),
             requests: Calls::numbered_from(clock.now_ns()),
             seen: Seen::default(),
             catchups: Calls::numbered_from(clock.now_ns()),
             served: Served::default(),
-            places: Places::default(),
-            class_errors,
+            places: StagedBatchCount::default(),
+            fatal_errors,
         };
         (Arc::new(context), received)
     }
@@ -92,19 +92,19 @@ impl Context {
     }
 
     /// Reports a write error to the server if its class affects the whole server. Does not block.
-    pub fn react(&self, source: &str, error: &WriteError) {
+    pub fn report_fatal_error(&self, source: &str, error: &WriteError) {
         let concerns_all = match error.class() {
             ErrorClass::Permission => true,
-            ErrorClass::Space => !crate::mutant!(M67),
+            ErrorClass::Space => !crate::mutant!(SpaceHandlerUnreachable),
             _ => false,
         };
         if concerns_all {
-            let class_error = ClassError {
+            let class_error = FatalError {
                 source: source.to_owned(),
                 error: error.clone(),
             };
             // The receiver is only dropped once the server has stopped.
-            let _ended = self.class_errors.send(class_error);
+            let _ended = self.fatal_errors.send(class_error);
         }
     }
 
@@ -131,7 +131,7 @@ impl Context {
         let made = tombstone.clone();
         let noted = self
             .disk
-            .run(&tombstone, move |vfs| make_durably(vfs, &made));
+            .run(&tombstone, move |vfs| create_dir_durably(vfs, &made));
         noted
             .await
             .map_err(|error| WriteError::io("create", &tombstone, &error))
@@ -184,15 +184,21 @@ impl Context {
     pub fn group_folder(&self, group: &GroupName) -> PathBuf {
         self.settings.folder.join("groups").join(group.as_str())
     }
+
+    /// The former name of [`Self::report_fatal_error`].
+    #[deprecated(note = "renamed to `report_fatal_error`")]
+    pub fn react(&self, source: &str, error: &WriteError) {
+        self.report_fatal_error(source, error)
+    }
 }
 
 impl Reactions for Context {
     fn on_write_error(&self, group: &GroupName, error: &WriteError) {
-        self.events.tell(Event::WriteError {
+        self.events.emit(Event::WriteError {
             source: format!("group {group}"),
             error: error.to_string(),
         });
-        self.react(group.as_str(), error);
+        self.report_fatal_error(group.as_str(), error);
     }
 }
 
@@ -212,7 +218,7 @@ impl Network for Context {
 ///
 /// # Errors
 /// Fails on a disk error.
-pub(crate) fn make_durably(vfs: &dyn Vfs, folder: &Path) -> std::io::Result<()> {
+pub(crate) fn create_dir_durably(vfs: &dyn Vfs, folder: &Path) -> std::io::Result<()> {
     vfs.create_folders(folder)?;
     folder
         .parent()

@@ -8,7 +8,7 @@ use interlock_sync::lock::Mutex;
 use crate::core::names::{ConsumerKey, ServerId};
 
 /// The maximum number of stored events. Older ones are dropped.
-const KEPT: usize = 4096;
+const MAX_EVENTS: usize = 4096;
 
 /// An event of interest to an operator.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -231,10 +231,10 @@ pub struct Events {
 
 impl Events {
     /// Logs and stores an event.
-    pub fn tell(&self, event: Event) {
+    pub fn emit(&self, event: Event) {
         tracing::warn!("{event}");
         let mut kept = self.kept.lock();
-        if kept.len() == KEPT {
+        if kept.len() == MAX_EVENTS {
             kept.pop_front();
         }
         kept.push_back(event);
@@ -245,5 +245,11 @@ impl Events {
         // Copy the events first, so that the caller's closure does not run under the lock.
         let kept: Vec<Event> = self.kept.lock().iter().cloned().collect();
         kept.into_iter().filter(|event| fits(event)).collect()
+    }
+
+    /// The former name of [`Self::emit`].
+    #[deprecated(note = "renamed to `emit`")]
+    pub fn tell(&self, event: Event) {
+        self.emit(event)
     }
 }

@@ -17,7 +17,7 @@ use std::sync::Arc;
 use interlock_sync::channel::watch;
 use interlock_sync::select;
 use interlock_sync::time::{Duration, Instant, sleep_until};
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 
 use crate::core::snapshot::Kind;
 use crate::engine::{AssetKey, Engine};
@@ -25,20 +25,20 @@ use crate::events::Event;
 use crate::failpoint;
 use crate::member::Member;
 use crate::raft::{Apply, ApplyQueue, Node, Role, Status};
-use crate::slot::Presence;
+use crate::slot::Registration;
 use crate::snapshots::Schedule;
 
 /// The interval at which the leader compares the group's membership with the assignment.
 const MEMBERS_INTERVAL: Duration = Duration::from_millis(500);
 /// The delay before the first membership check, by which the other members of a new group have
 /// started.
-const FIRST_LOOK: Duration = Duration::from_millis(50);
+const FIRST_MEMBERS_CHECK: Duration = Duration::from_millis(50);
 
 /// The handles of one monitor generation, obtained once when it starts.
 pub(crate) struct Generation {
     pub(crate) engine: Arc<Engine>,
     pub(crate) node: Node,
-    pub(crate) token: Token,
+    pub(crate) token: CancellationToken,
     pub(crate) schedule: Schedule,
     pub(crate) leads: bool,
     queue: ApplyQueue,
@@ -48,9 +48,9 @@ pub(crate) struct Generation {
 }
 
 /// An event that wakes a monitor.
-pub(crate) enum Happening {
+pub(crate) enum MonitorEvent {
     /// The server or the engine is shutting down, or the slot was stopped. The monitor must exit.
-    Told,
+    StopRequested,
     /// The raft node has stopped. The monitor exits without further work.
     NodeGone,
     /// Leadership was gained or lost.
@@ -76,7 +76,7 @@ impl Generation {
         engine: Arc<Engine>,
         member: &Member,
         asset: &AssetKey,
-        presence: &mut Presence,
+        registration: &mut Registration,
     ) -> Option<Self> {
         failpoint!("monitor_before_token_read");
         let Some(node) = member.node() else {
@@ -86,9 +86,9 @@ impl Generation {
 
         // If the cleanup is armed too early, a rejected monitor stops the node that the running
         // monitor uses (O-6).
-        let armed = crate::mutant!(M14).then(|| node.clone());
-        if !presence.enter() {
-            engine.context().events.tell(Event::DriverTurnedAway {
+        let armed = crate::mutant!(ExitGuardArmedEarly).then(|| node.clone());
+        if !registration.enter() {
+            engine.context().events.emit(Event::DriverTurnedAway {
                 asset: asset.to_string(),
             });
             if let Some(armed_node) = armed {
@@ -119,65 +119,65 @@ impl Generation {
             node,
             queue,
             leads: false,
-            members_due: Instant::now() + FIRST_LOOK,
+            members_due: Instant::now() + FIRST_MEMBERS_CHECK,
         })
     }
 
     /// Waits for the next event, or until `own_due` if that is set.
-    pub(crate) async fn next(&mut self, own_due: Option<Instant>) -> Happening {
-        let listens_to_token = !crate::mutant!(M10);
+    pub(crate) async fn next(&mut self, own_due: Option<Instant>) -> MonitorEvent {
+        let listens_to_token = !crate::mutant!(MonitorWatchesNodeQuitOnly);
         let node_quit = self.node.quit();
         loop {
             let due = self.members_due.min(self.schedule.due());
             let due = own_due.map_or(due, |own| own.min(due));
             select! {
                 biased;
-                () = self.engine.context().quit.cancelled() => return Happening::Told,
-                () = self.token.cancelled(), if listens_to_token => return Happening::Told,
-                () = node_quit.cancelled() => return Happening::NodeGone,
+                () = self.engine.context().quit.cancelled() => return MonitorEvent::StopRequested,
+                () = self.token.cancelled(), if listens_to_token => return MonitorEvent::StopRequested,
+                () = node_quit.cancelled() => return MonitorEvent::NodeGone,
                 changed = self.status.changed() => {
                     if changed.is_err() {
-                        return Happening::NodeGone;
+                        return MonitorEvent::NodeGone;
                     }
                     let leads = self.status.borrow_and_update().role == Role::Leader;
                     if leads != std::mem::replace(&mut self.leads, leads) {
-                        return Happening::Leads(leads);
+                        return MonitorEvent::Leads(leads);
                     }
                 }
-                items = self.queue.pop_all() => return items.map_or(Happening::NodeGone, Happening::Items),
+                items = self.queue.pop_all() => return items.map_or(MonitorEvent::NodeGone, MonitorEvent::Items),
                 changed = self.updates.changed() => {
                     // The sender belongs to the member, which outlives its monitor.
                     if changed.is_ok() {
-                        return Happening::Updated;
+                        return MonitorEvent::Updated;
                     }
                 }
-                installed = self.schedule.finished() => return Happening::Installed(self.schedule.settle(installed)),
+                installed = self.schedule.finished() => return MonitorEvent::Installed(self.schedule.settle(installed)),
                 () = sleep_until(due) => return self.due(Instant::now()),
             }
         }
     }
 
     /// Returns `true` if the monitor should exit. Meant for polling during long-running work.
-    pub(crate) fn is_told(&self) -> bool {
-        let is_stopped = self.token.is_cancelled() && !crate::mutant!(M10);
+    pub(crate) fn is_stop_requested(&self) -> bool {
+        let is_stopped = self.token.is_cancelled() && !crate::mutant!(MonitorWatchesNodeQuitOnly);
         is_stopped || self.engine.context().quit.is_cancelled()
     }
 
-    fn due(&mut self, now: Instant) -> Happening {
+    fn due(&mut self, now: Instant) -> MonitorEvent {
         if self.members_due <= now {
             self.members_due = now + MEMBERS_INTERVAL;
-            Happening::MembersDue
+            MonitorEvent::MembersDue
         } else if self.schedule.due() <= now {
-            Happening::SnapshotDue
+            MonitorEvent::SnapshotDue
         } else {
-            Happening::Due
+            MonitorEvent::Due
         }
     }
 
     /// Returns `true` if an exiting monitor should take a final snapshot, because the engine is
     /// shutting down, with or without the server (G-20).
     pub(crate) fn shuts_down(&self) -> bool {
-        if crate::mutant!(M18) {
+        if crate::mutant!(MonitorMissesEngineShutdown) {
             self.engine.context().quit.is_cancelled()
         } else {
             self.engine.is_stopping()
@@ -187,7 +187,7 @@ impl Generation {
     /// Ends the generation. No task consumes entries after this, so the node must not keep queueing
     /// them.
     pub(crate) async fn end(self, member: &Member) {
-        if !(crate::mutant!(M63) && member.write_error.is_set()) {
+        if !(crate::mutant!(FailedLeaderKeepsLeading) && member.write_error.is_set()) {
             // A closed node is no longer the leader, so the error is ignored.
             let _closed = self.node.step_down(None).await;
         }

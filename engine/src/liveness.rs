@@ -88,7 +88,7 @@ impl Liveness {
         // The spawn is refused during shutdown, when no heartbeats are needed.
         let _started = context
             .tasks
-            .spawn(say_what_is_led(server, context.clone()));
+            .spawn(send_heartbeats(server, context.clone()));
         Self {
             timing,
             receiver,
@@ -165,7 +165,7 @@ fn partition_of(group: &GroupName) -> Partition {
 }
 
 /// Periodically sends each other server a heartbeat that lists its groups which this server leads.
-async fn say_what_is_led(server: Weak<Server>, context: Arc<Context>) {
+async fn send_heartbeats(server: Weak<Server>, context: Arc<Context>) {
     let mut beats = interval(context.settings.heartbeats.heartbeat);
     beats.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
@@ -178,7 +178,7 @@ async fn say_what_is_led(server: Weak<Server>, context: Arc<Context>) {
         let Some(server) = server.upgrade() else {
             return;
         };
-        for (to, groups) in led_here(&context, server.engine().as_deref()) {
+        for (to, groups) in locally_led_groups(&context, server.engine().as_deref()) {
             let partitions = groups
                 .iter()
                 .map(partition_of)
@@ -195,7 +195,10 @@ async fn say_what_is_led(server: Weak<Server>, context: Arc<Context>) {
 
 /// Returns, for each other server, its groups that this server leads. A server without an engine is
 /// alive but leads nothing.
-fn led_here(context: &Context, engine: Option<&Engine>) -> BTreeMap<ServerId, Vec<GroupName>> {
+fn locally_led_groups(
+    context: &Context,
+    engine: Option<&Engine>,
+) -> BTreeMap<ServerId, Vec<GroupName>> {
     let settings = &context.settings;
     let others = settings.servers.iter().filter(|id| **id != settings.id);
     let mut led: BTreeMap<ServerId, Vec<GroupName>> = others.map(|id| (*id, Vec::new())).collect();

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use interlock_sync::channel::watch;
 use interlock_sync::lock::Mutex;
 use interlock_sync::time::{Duration, Instant};
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 
 use crate::api::ClusterInfo;
 use crate::core::assignment::RaftGroup;
@@ -19,7 +19,7 @@ use crate::sticky::Sticky;
 
 /// The time for which another member's caught-up report stays valid. Members repeat the report
 /// periodically.
-const TOLD_LATELY: Duration = Duration::from_secs(2);
+const REPORT_VALIDITY: Duration = Duration::from_secs(2);
 
 /// A server's membership in a stream or consumer.
 pub struct Member {
@@ -33,11 +33,11 @@ pub struct Member {
     /// arrived while it was busy.
     updates: watch::Sender<u64>,
     /// The latest caught-up report of each other member. A leaf lock.
-    whole: Mutex<BTreeMap<ServerId, Whole>>,
+    whole: Mutex<BTreeMap<ServerId, CaughtUp>>,
 }
 
 /// Another member's report that its stream has all messages up to an index of a group.
-struct Whole {
+struct CaughtUp {
     group: GroupName,
     applied: u64,
     said: Instant,
@@ -48,7 +48,7 @@ struct Link {
     node: Option<Node>,
     leads_alone: bool,
     /// The cancellation token of the current leadership, if any.
-    leadership: Option<Token>,
+    leadership: Option<CancellationToken>,
 }
 
 impl Member {
@@ -70,7 +70,7 @@ impl Member {
 
     /// Stores a new assignment's group, and that group's node if there is one.
     pub fn link(&self, group: RaftGroup, node: Option<Node>) {
-        let signals_early = crate::mutant!(M52);
+        let signals_early = crate::mutant!(SignalAssignmentTooEarly);
         if signals_early {
             self.signal();
         }
@@ -108,10 +108,10 @@ impl Member {
     }
 
     /// Records another member's caught-up report.
-    pub(crate) fn note_whole(&self, from: ServerId, group: GroupName, applied: u64) {
+    pub(crate) fn record_caught_up(&self, from: ServerId, group: GroupName, applied: u64) {
         self.whole.lock().insert(
             from,
-            Whole {
+            CaughtUp {
                 group,
                 applied,
                 said: Instant::now(),
@@ -121,11 +121,11 @@ impl Member {
 
     /// Returns `true` if `server` recently reported having all messages up to `index`. No snapshot
     /// can undo that, because the log sent to the server starts after that index.
-    pub(crate) fn is_whole(&self, server: ServerId, group: &GroupName, index: u64) -> bool {
+    pub(crate) fn is_caught_up(&self, server: ServerId, group: &GroupName, index: u64) -> bool {
         let whole = self.whole.lock();
         let said = whole
             .get(&server)
-            .filter(|said| said.group == *group && said.said.elapsed() < TOLD_LATELY);
+            .filter(|said| said.group == *group && said.said.elapsed() < REPORT_VALIDITY);
         said.is_some_and(|said| said.applied >= index)
     }
 
@@ -164,8 +164,8 @@ impl Member {
 
     /// Begins a leadership and returns a cancellation token that is cancelled when it ends. Any
     /// previous leadership is ended.
-    pub fn begin_leadership(&self) -> Token {
-        let token = Token::new();
+    pub fn begin_leadership(&self) -> CancellationToken {
+        let token = CancellationToken::new();
         let earlier = self.link.lock().leadership.replace(token.clone());
         if let Some(earlier) = earlier {
             earlier.cancel();
@@ -182,7 +182,7 @@ impl Member {
     }
 
     /// Returns the cancellation token of the current leadership, if any.
-    pub fn leadership(&self) -> Option<Token> {
+    pub fn leadership(&self) -> Option<CancellationToken> {
         self.link.lock().leadership.clone()
     }
 
@@ -192,10 +192,10 @@ impl Member {
         let (_, is_first) = self.write_error.set(error);
         if is_first && let Some(node) = self.node() {
             // A closed node is no longer the leader, so the errors are ignored.
-            if !crate::mutant!(M63) {
+            if !crate::mutant!(FailedLeaderKeepsLeading) {
                 let _closed = node.step_down(None).await;
             }
-            if !crate::mutant!(M64) {
+            if !crate::mutant!(FailedReplicaSkipsObserverMode) {
                 let _closed = node.set_observer(true).await;
             }
         }

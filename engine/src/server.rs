@@ -20,8 +20,8 @@ use interlock_sync::lock::RwLock;
 use interlock_sync::time::{Duration, Instant, WallClock, sleep_until, timeout};
 
 use crate::api::{Request, Response};
-use crate::context::ClassError;
 pub use crate::context::Context;
+use crate::context::FatalError;
 use crate::core::api_error::ApiError;
 use crate::core::health::{self, EngineFacts, Options, Report, ServerFacts};
 use crate::core::names::ServerId;
@@ -92,7 +92,7 @@ impl Server {
         // the channel. The spawn is only refused after the server has shut down.
         let _started = context
             .tasks
-            .spawn(deal_with_classes(server.clone(), received));
+            .spawn(handle_fatal_errors(server.clone(), received));
         Ok(server)
     }
 
@@ -144,7 +144,7 @@ impl Server {
 
     /// Handles a lost connection to `peer`. Pending requests to it end with an unknown outcome,
     /// catch-ups from it move to another member, and reads on its behalf are cancelled.
-    pub fn lose(&self, peer: ServerId) {
+    pub fn on_disconnect(&self, peer: ServerId) {
         self.context.requests.abandon_calls_to(peer);
         self.context.catchups.abandon_calls_to(peer);
         self.context.served.end(peer);
@@ -169,7 +169,7 @@ impl Server {
                     group,
                     applied,
                 },
-            ) => engine.note_whole(from, &stream, &group, applied),
+            ) => engine.record_caught_up(from, &stream, &group, applied),
             (None, PeerFrame::Request { id, .. }) => {
                 let response = Box::new(Response::Error(ApiError::NOT_ENABLED));
                 self.context
@@ -209,7 +209,7 @@ impl Server {
     }
 
     /// Checks the server's health and emits an event if there are problems.
-    fn check_itself(&self) {
+    fn run_self_check(&self) {
         let problems = self.health(&Options::default()).problems;
         if let Some((first, others)) = problems.split_first() {
             let owner = [first.stream.as_deref(), first.consumer.as_deref()]
@@ -220,7 +220,7 @@ impl Server {
                 .join(" ")
                 .trim_start()
                 .to_owned();
-            self.context.events.tell(Event::Unhealthy {
+            self.context.events.emit(Event::Unhealthy {
                 problem,
                 n_others: others.len(),
             });
@@ -257,11 +257,20 @@ impl Server {
             );
         }
     }
+
+    /// The former name of [`Self::on_disconnect`].
+    #[deprecated(note = "renamed to `on_disconnect`")]
+    pub fn lose(&self, peer: ServerId) {
+        self.on_disconnect(peer)
+    }
 }
 
 /// Handles server-wide write errors, each class once per process. The handlers stop the engine and
 /// delete nothing (W14).
-async fn deal_with_classes(server: Arc<Server>, mut received: mpsc::UnboundedReceiver<ClassError>) {
+async fn handle_fatal_errors(
+    server: Arc<Server>,
+    mut received: mpsc::UnboundedReceiver<FatalError>,
+) {
     let (mut out_of_space, mut not_permitted) = (false, false);
     let context = server.context.clone();
     let mut check_due = Instant::now() + SELF_CHECK;
@@ -271,18 +280,21 @@ async fn deal_with_classes(server: Arc<Server>, mut received: mpsc::UnboundedRec
             () = context.quit.cancelled() => return,
             error = received.recv() => error,
             () = sleep_until(check_due) => {
-                server.check_itself();
+                server.run_self_check();
                 check_due = Instant::now() + SELF_CHECK;
                 continue;
             }
         };
-        let Some(ClassError { source, error }) = error else {
+        let Some(FatalError { source, error }) = error else {
             return;
         };
 
         let class = error.class();
         let is_first = match class {
-            ErrorClass::Space => !std::mem::replace(&mut out_of_space, true) || crate::mutant!(M68),
+            ErrorClass::Space => {
+                !std::mem::replace(&mut out_of_space, true)
+                    || crate::mutant!(SpaceHandlerRunsRepeatedly)
+            }
             _ => !std::mem::replace(&mut not_permitted, true),
         };
         if !is_first {
@@ -292,12 +304,12 @@ async fn deal_with_classes(server: Arc<Server>, mut received: mpsc::UnboundedRec
         server
             .stopped_by
             .set(format!("{source}: {}", error.report()));
-        context.events.tell(match class {
+        context.events.emit(match class {
             ErrorClass::Space => Event::OutOfSpace { source },
             _ => Event::PermissionDenied { source },
         });
         server.stop_engine().await;
-        if class == ErrorClass::Permission && crate::mutant!(M69) {
+        if class == ErrorClass::Permission && crate::mutant!(PermissionHandlerWipesState) {
             let folder = context.settings.folder.clone();
             let _wiped = context
                 .disk

@@ -28,7 +28,7 @@ pub struct Settings {
     /// The size of a message block in bytes.
     pub block_bytes: u64,
     /// The snapshot interval for groups with new entries, overriding the default in
-    /// `docs/engine/constants.md`. A random jitter of up to the same length is added.
+    /// `docs/engine/replication.md`. A random jitter of up to the same length is added.
     pub snapshot_every: Option<Duration>,
     /// The interval at which a store is synced and reclaims space, overriding the default.
     pub sync_every: Option<Duration>,

@@ -18,7 +18,7 @@ use std::sync::Arc;
 
 use interlock_sync::channel::watch;
 use interlock_sync::lock::{AsyncMutex, Mutex};
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 
 /// A handle to a monitor slot. Clones refer to the same slot.
 #[derive(Clone)]
@@ -38,7 +38,7 @@ struct Shared {
 
 #[derive(Default)]
 struct State {
-    token: Option<Token>,
+    token: Option<CancellationToken>,
     is_running: bool,
     is_closed: bool,
     generation: u64,
@@ -57,7 +57,7 @@ pub struct SlotStatus {
 
 /// A guard for a task's registration with a slot. The task is counted until the guard is dropped,
 /// even if it never entered.
-pub struct Presence {
+pub struct Registration {
     slot: Slot,
     entered: bool,
 }
@@ -78,21 +78,23 @@ impl Default for Slot {
 impl Slot {
     /// Registers and counts a generation, and creates its cancellation token unless the entity is
     /// closed. Waits while another generation is being stopped.
-    pub async fn register(&self) -> Presence {
-        let exclusion = if crate::mutant!(M13) {
+    pub async fn register(&self) -> Registration {
+        let exclusion = if crate::mutant!(RegisterRacesWithStop) {
             None
         } else {
             Some(self.shared.handover.lock().await)
         };
         let mut state = self.shared.state.lock();
-        if (!state.is_closed || crate::mutant!(M12)) && state.token.is_none() {
-            state.token = Some(Token::new());
+        if (!state.is_closed || crate::mutant!(RegisterRevivesClosedEntity))
+            && state.token.is_none()
+        {
+            state.token = Some(CancellationToken::new());
         }
         state.generation += 1;
         drop(state);
         self.shared.n_present.send_modify(|count| *count += 1);
         drop(exclusion);
-        Presence {
+        Registration {
             slot: self.clone(),
             entered: false,
         }
@@ -100,13 +102,16 @@ impl Slot {
 
     /// Returns the current generation's cancellation token, or an already cancelled one if there is
     /// none. Never creates a live one.
-    pub fn token(&self) -> Token {
+    pub fn token(&self) -> CancellationToken {
         let mut state = self.shared.state.lock();
-        if crate::mutant!(M11) {
-            return state.token.get_or_insert_with(Token::new).clone();
+        if crate::mutant!(GetterCreatesCancellationToken) {
+            return state
+                .token
+                .get_or_insert_with(CancellationToken::new)
+                .clone();
         }
         state.token.clone().unwrap_or_else(|| {
-            let cancelled = Token::new();
+            let cancelled = CancellationToken::new();
             cancelled.cancel();
             cancelled
         })
@@ -120,7 +125,7 @@ impl Slot {
 
     /// Stops the driver, then runs `look` before any task can register again.
     async fn stop_then<T>(&self, look: impl FnOnce(&Self) -> T) -> T {
-        let exclusion = if crate::mutant!(M13) {
+        let exclusion = if crate::mutant!(RegisterRacesWithStop) {
             None
         } else {
             Some(self.shared.handover.lock().await)
@@ -128,7 +133,7 @@ impl Slot {
         let token = {
             let mut state = self.shared.state.lock();
             // The bug: all generations share one signal, which the first one has used up.
-            if crate::mutant!(M15) && state.generation > 1 {
+            if crate::mutant!(GenerationsShareCancellationToken) && state.generation > 1 {
                 None
             } else {
                 state.token.take()
@@ -147,7 +152,7 @@ impl Slot {
     async fn wait_until_empty(&self) {
         let mut n_present = self.shared.n_present.subscribe();
         // The sender lives as long as this slot.
-        let _empty = if crate::mutant!(M02) {
+        let _empty = if crate::mutant!(StopWaitsOnRunningFlag) {
             n_present
                 .wait_for(|_| !self.shared.state.lock().is_running)
                 .await
@@ -195,16 +200,16 @@ impl Slot {
 
     /// Counts a fake task until the returned guard is dropped, so that `stop` has to wait for it.
     #[cfg(feature = "mutation")]
-    pub fn hold(&self) -> Presence {
+    pub fn hold(&self) -> Registration {
         self.shared.n_present.send_modify(|count| *count += 1);
-        Presence {
+        Registration {
             slot: self.clone(),
             entered: false,
         }
     }
 }
 
-impl Presence {
+impl Registration {
     /// Makes this task the entity's driver. Returns `false` if there already is one; the caller
     /// must then exit without touching the entity.
     #[must_use]
@@ -219,7 +224,7 @@ impl Presence {
     }
 }
 
-impl Drop for Presence {
+impl Drop for Registration {
     fn drop(&mut self) {
         if self.entered {
             self.slot.shared.state.lock().is_running = false;
@@ -230,6 +235,10 @@ impl Drop for Presence {
     }
 }
 
+/// The former name of [`Registration`].
+#[deprecated(note = "renamed to `Registration`")]
+pub type Presence = Registration;
+
 #[cfg(test)]
 mod tests {
     use super::Slot;
@@ -238,8 +247,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_stop_waits_until_the_driver_is_gone() {
         let slot = Slot::default();
-        let mut presence = slot.register().await;
-        assert!(presence.enter());
+        let mut registration = slot.register().await;
+        assert!(registration.enter());
         let stopper = task::spawn({
             let slot = slot.clone();
             async move { slot.stop().await }
@@ -247,7 +256,7 @@ mod tests {
         slot.token().cancelled().await;
         task::yield_now().await;
         assert!(!stopper.is_finished());
-        drop(presence);
+        drop(registration);
         stopper.await.expect("the stop returns");
         assert_eq!((slot.status().running, slot.status().count), (false, 0));
     }
@@ -266,10 +275,10 @@ mod tests {
     async fn each_generation_has_a_token_of_its_own() {
         let slot = Slot::default();
         for _ in 0..3 {
-            let presence = slot.register().await;
+            let registration = slot.register().await;
             let token = slot.token();
             assert!(!token.is_cancelled());
-            drop(presence);
+            drop(registration);
             slot.stop().await;
             assert!(token.is_cancelled());
             assert!(slot.token().is_cancelled());

@@ -10,7 +10,7 @@ use interlock_sync::random::Random;
 use interlock_sync::time::{Duration, Instant};
 
 use crate::context::Context;
-use crate::core::snapshot::{Facts, Kind, Occasion, Snapshots, TIMER_JITTER, Verdict};
+use crate::core::snapshot::{Facts, Kind, SnapshotTrigger, Snapshots, TIMER_JITTER, Verdict};
 use crate::raft::{Checkpoint, InstallError, Node};
 
 /// The position that a snapshot covers.
@@ -90,7 +90,7 @@ impl Schedule {
     }
 
     /// Decides whether to take a snapshot.
-    pub(crate) fn judge(&mut self, occasion: Occasion, node: &Node, clfs: u64) -> Verdict {
+    pub(crate) fn judge(&mut self, occasion: SnapshotTrigger, node: &Node, clfs: u64) -> Verdict {
         let facts = Facts {
             n_entries: self.n_entries,
             bytes: self.bytes,
@@ -102,7 +102,7 @@ impl Schedule {
             since_last: self.last_at.map(|at| at.elapsed()),
         };
         let verdict = self.decisions.judge(occasion, &facts);
-        if occasion == Occasion::Timer {
+        if occasion == SnapshotTrigger::Timer {
             self.rearm();
         }
         verdict

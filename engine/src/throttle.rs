@@ -12,7 +12,7 @@ pub(crate) struct Throttle {
     begun: Instant,
     /// The earliest time of the next warning, in milliseconds since `begun`.
     due_ms: AtomicU64,
-    n_unsaid: AtomicU64,
+    n_suppressed: AtomicU64,
 }
 
 impl Default for Throttle {
@@ -20,7 +20,7 @@ impl Default for Throttle {
         Self {
             begun: Instant::now(),
             due_ms: AtomicU64::new(0),
-            n_unsaid: AtomicU64::new(0),
+            n_suppressed: AtomicU64::new(0),
         }
     }
 }
@@ -34,16 +34,16 @@ impl Throttle {
         let due_ms = self.due_ms.load(Ordering::Relaxed);
         let next_ms = now_ms + millis(PAUSE);
         // Among concurrent callers, only one logs the warning.
-        let is_said = now_ms >= due_ms
+        let should_log = now_ms >= due_ms
             && self
                 .due_ms
                 .compare_exchange(due_ms, next_ms, Ordering::Relaxed, Ordering::Relaxed)
                 .is_ok();
-        if !is_said {
-            self.n_unsaid.fetch_add(1, Ordering::Relaxed);
+        if !should_log {
+            self.n_suppressed.fetch_add(1, Ordering::Relaxed);
             return None;
         }
-        Some(self.n_unsaid.swap(0, Ordering::Relaxed))
+        Some(self.n_suppressed.swap(0, Ordering::Relaxed))
     }
 }
 

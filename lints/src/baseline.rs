@@ -68,7 +68,7 @@ pub enum BaselineError {
 }
 
 /// A predicate that decides if an old entry matches a new one.
-type Likeness<'a> = dyn Fn(&BaselineEntry, &BaselineEntry) -> bool + 'a;
+type EntryMatcher<'a> = dyn Fn(&BaselineEntry, &BaselineEntry) -> bool + 'a;
 
 impl Baseline {
     /// Creates a baseline with one entry per finding of [`crate::run_by_place`], in the same order.
@@ -98,17 +98,17 @@ impl Baseline {
             fingerprint: fingerprint(&mut seen, &identity(workspace, finding)),
             lint: finding.lint.id.to_owned(),
             level: finding.level,
-            functions: functions(finding).into_iter().map(as_word).collect(),
+            functions: functions(finding).into_iter().map(escape_name).collect(),
             subjects: match finding.locks.as_slice() {
                 [] => finding
                     .message
                     .split('`')
                     .nth(1)
-                    .map(as_word)
+                    .map(escape_name)
                     .into_iter()
                     .filter(|name| !name.is_empty())
                     .collect(),
-                locks => locks.iter().map(|lock| as_word(lock)).collect(),
+                locks => locks.iter().map(|lock| escape_name(lock)).collect(),
             },
             line: line_of(workspace, finding.primary.span).trim().to_owned(),
             bodies: functions(finding)
@@ -120,8 +120,13 @@ impl Baseline {
         let locks = workspace
             .lock_classes()
             .into_iter()
-            .map(|class| as_word(&class.to_string()));
-        let declared = by_path.keys().copied().map(as_word).chain(locks).collect();
+            .map(|class| escape_name(&class.to_string()));
+        let declared = by_path
+            .keys()
+            .copied()
+            .map(escape_name)
+            .chain(locks)
+            .collect();
         Baseline {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             entries: findings.iter().map(entry).collect(),
@@ -179,24 +184,24 @@ impl Baseline {
     /// into several when part of it is fixed.
     #[must_use]
     pub fn positions_of(&self, later: &Baseline) -> Vec<Option<usize>> {
-        let is_gone = |old: &str| !later.declared.contains(old);
+        let is_removed = |old: &str| !later.declared.contains(old);
         let is_same = |old: &str, new: &str| {
-            old == new || (without_modules(old) == without_modules(new) && is_gone(old))
+            old == new || (without_modules(old) == without_modules(new) && is_removed(old))
         };
         let has_names = |old: &BaselineEntry, new: &BaselineEntry| {
             old.covers(&old.functions, &new.functions, &is_same)
                 && old.covers(&old.subjects, &new.subjects, &|old, new| {
-                    old == new || (is_gone(old) && !is_gone(new)) || is_same(old, new)
+                    old == new || (is_removed(old) && !is_removed(new)) || is_same(old, new)
                 })
         };
-        let tests: [&Likeness<'_>; 4] = [
+        let tests: [&EntryMatcher<'_>; 4] = [
             &|old, new| old.line == new.line && has_names(old, new),
             &|old, new| {
                 old.fingerprint == new.fingerprint && old.functions.len() >= new.functions.len()
             },
             &|old, new| !old.functions.is_empty() && has_names(old, new),
             &|old, new| {
-                old.functions.iter().any(|own| is_gone(own))
+                old.functions.iter().any(|own| is_removed(own))
                     && !old.bodies.is_empty()
                     && old.covers(&old.bodies, &new.bodies, &str::eq)
             },
@@ -216,7 +221,7 @@ impl Baseline {
                 *position = free.iter().copied().find(|at| {
                     is_like(&self.entries[*at], entry) && self.entries[*at].lint == entry.lint
                 });
-                if let Some(at) = position.filter(|_| !entry.is_ring()) {
+                if let Some(at) = position.filter(|_| !entry.is_cycle()) {
                     free.remove(&at);
                 }
             }
@@ -236,23 +241,23 @@ impl Baseline {
 
     /// Returns `true` if the given earlier lock cycle is part of a cycle in this baseline.
     #[must_use]
-    pub fn has_ring(&self, ring: &BaselineEntry) -> bool {
-        ring.is_ring()
+    pub fn has_cycle(&self, ring: &BaselineEntry) -> bool {
+        ring.is_cycle()
             && self
                 .entries
                 .iter()
-                .any(|own| own.is_ring() && own.covers(&own.subjects, &ring.subjects, &str::eq))
+                .any(|own| own.is_cycle() && own.covers(&own.subjects, &ring.subjects, &str::eq))
     }
 
     /// If `finding` is a known lock cycle that has grown, moves its primary location to the first
     /// new function and lists the new functions in its message.
     pub fn point_to_new_places(&self, finding: &mut Finding) {
         let is_part = |own: &&BaselineEntry| {
-            own.is_ring()
+            own.is_cycle()
                 && finding
                     .locks
                     .iter()
-                    .any(|lock| own.subjects.contains(&as_word(lock)))
+                    .any(|lock| own.subjects.contains(&escape_name(lock)))
         };
         let known: Vec<&String> = self
             .entries
@@ -261,7 +266,7 @@ impl Baseline {
             .flat_map(|own| &own.functions)
             .collect();
         let new: Vec<&Step> = holders(finding)
-            .filter(|step| !known.contains(&&as_word(step.item())))
+            .filter(|step| !known.contains(&&escape_name(step.item())))
             .collect();
         let Some(first) = new.first().filter(|_| !known.is_empty()) else {
             return;
@@ -294,7 +299,7 @@ impl BaselineEntry {
             .then_some(BaselineEntry {
                 fingerprint: fingerprint.to_lowercase(),
                 lint: normalised_id(lint),
-                level: Level::of_name(level)?,
+                level: Level::from_name(level)?,
                 functions: names(functions),
                 subjects: names(subjects),
                 bodies: Vec::new(),
@@ -302,7 +307,7 @@ impl BaselineEntry {
             })
     }
 
-    fn is_ring(&self) -> bool {
+    fn is_cycle(&self) -> bool {
         self.lint == crate::rules::lock_order_inversion::LINT.id
     }
 
@@ -317,7 +322,7 @@ impl BaselineEntry {
                 .or_else(|| left.iter().position(|own| is_same(own, name)));
             at.map(|at| left.swap_remove(at)).is_some()
         };
-        (self.is_ring() || old.len() == new.len()) && new.iter().all(take)
+        (self.is_cycle() || old.len() == new.len()) && new.iter().all(take)
     }
 }
 
@@ -398,7 +403,7 @@ fn without_modules(path: &str) -> &str {
 
 /// Replaces characters such as spaces and commas, which separate the fields of a baseline line,
 /// with `_`.
-fn as_word(name: &str) -> String {
+fn escape_name(name: &str) -> String {
     name.replace(
         |c: char| !c.is_alphanumeric() && !"_:[]()<>#".contains(c),
         "_",

@@ -17,7 +17,7 @@ const RECURSIVE_READ: &str = "recursive-read";
 
 /// A key that findings of one lint share if a single change fixes them all.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-enum Link<'a> {
+enum CauseKey<'a> {
     /// The locks, their guard, and the calls that the holding function makes under it. Moving the
     /// calls out of the guard scope fixes all such findings.
     Calls(&'a [String], &'a Place, Vec<Span>),
@@ -68,15 +68,15 @@ pub(crate) fn join_suppressed(suppressed: Vec<(Finding, String)>) -> Vec<(Findin
 /// Returns, for each finding, the index of the first finding with the same cause.
 fn causes(findings: &[Finding]) -> Vec<usize> {
     let mut causes: Vec<usize> = (0..findings.len()).collect();
-    let mut first_with: BTreeMap<(&str, Link<'_>), usize> = BTreeMap::new();
+    let mut first_with: BTreeMap<(&str, CauseKey<'_>), usize> = BTreeMap::new();
     for (at, finding) in findings.iter().enumerate() {
-        for link in links(finding) {
+        for link in cause_keys(finding) {
             let first = *first_with.entry((finding.lint.id, link)).or_insert(at);
             let (one, other) = (root(&mut causes, at), root(&mut causes, first));
             causes[one.max(other)] = one.min(other);
         }
     }
-    join_rings(findings, &mut causes);
+    join_cycles(findings, &mut causes);
     (0..findings.len())
         .map(|at| root(&mut causes, at))
         .collect()
@@ -88,7 +88,7 @@ type Scope<'a> = (&'a str, Span, Span);
 
 /// Merges a lock cycle with a re-entrant acquisition if the same call under the same guard causes
 /// both, unless other locations close the cycle too.
-fn join_rings(findings: &[Finding], causes: &mut [usize]) {
+fn join_cycles(findings: &[Finding], causes: &mut [usize]) {
     let mut alone: BTreeMap<Scope<'_>, usize> = BTreeMap::new();
     for (at, finding) in findings
         .iter()
@@ -147,7 +147,7 @@ fn root(causes: &mut [usize], mut at: usize) -> usize {
     at
 }
 
-fn links(finding: &Finding) -> Vec<Link<'_>> {
+fn cause_keys(finding: &Finding) -> Vec<CauseKey<'_>> {
     let (Some(first), false) = (finding.steps.first(), finding.locks.is_empty()) else {
         return Vec::new();
     };
@@ -164,7 +164,7 @@ fn links(finding: &Finding) -> Vec<Link<'_>> {
             locks
                 .iter()
                 .take(MAX_LOCKS)
-                .map(move |lock| Link::Holder(holder, lock))
+                .map(move |lock| CauseKey::Holder(holder, lock))
         };
         return holders
             .into_iter()
@@ -183,9 +183,13 @@ fn links(finding: &Finding) -> Vec<Link<'_>> {
         .filter(|step| step.calls())
         .map(|step| &step.place)
         .collect();
-    let mut links = vec![Link::Functions(locks, first.item(), &finding.primary.item)];
-    links.extend((finding.lint.id == RECURSIVE_READ).then_some(Link::Reads(locks)));
-    links.extend(in_macro.map(|steps| Link::Macro(steps[1].place.span)));
+    let mut cause_keys = vec![CauseKey::Functions(
+        locks,
+        first.item(),
+        &finding.primary.item,
+    )];
+    cause_keys.extend((finding.lint.id == RECURSIVE_READ).then_some(CauseKey::Reads(locks)));
+    cause_keys.extend(in_macro.map(|steps| CauseKey::Macro(steps[1].place.span)));
 
     if let Some(last) = calls.last() {
         let own = calls
@@ -193,13 +197,13 @@ fn links(finding: &Finding) -> Vec<Link<'_>> {
             .filter(|call| call.item == first.item())
             .map(|call| call.span)
             .collect();
-        links.push(Link::Calls(locks, &first.place, own));
-        links.push(Link::Route(locks, last, &finding.primary));
+        cause_keys.push(CauseKey::Calls(locks, &first.place, own));
+        cause_keys.push(CauseKey::Route(locks, last, &finding.primary));
         let is_one_call =
             calls.len() == 1 && !first.calls() && REENTRIES.contains(&finding.lint.id);
-        links.extend(is_one_call.then_some(Link::Call(last, &finding.primary.item)));
+        cause_keys.extend(is_one_call.then_some(CauseKey::Call(last, &finding.primary.item)));
     }
-    links
+    cause_keys
 }
 
 fn joined(mut members: Vec<Finding>) -> Finding {
@@ -212,10 +216,10 @@ fn joined(mut members: Vec<Finding>) -> Finding {
     };
     let order =
         |a: &Finding, b: &Finding| (best(a), &a.fingerprint).cmp(&(best(b), &b.fingerprint));
-    let told = (0..members.len())
+    let representative = (0..members.len())
         .min_by(|a, b| order(&members[*a], &members[*b]))
         .unwrap_or_default();
-    let mut finding = members.remove(told);
+    let mut finding = members.remove(representative);
     if members.is_empty() {
         return finding;
     }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_lockgraph::LockGraph;
 use interlock_source::{
-    Acquisition, Assumption, Body, BodyId, ChainStep, Effect, Held, LockClass, LockRef, Meeting,
+    Acquisition, Aliasing, Assumption, Body, BodyId, ChainStep, Effect, Held, LockClass, LockRef,
     Mode, Point, Span, TextRange, Workspace,
 };
 
@@ -37,7 +37,7 @@ pub(crate) struct Reentry<'a> {
     pub(crate) effect: Effect,
     pub(crate) certainty: Certainty,
     /// The number of assumptions needed. `certainty` names only the first.
-    pub(crate) n_doubts: usize,
+    pub(crate) n_assumptions: usize,
     /// `true` if the acquiring function read-locks the same lock earlier and may return before this
     /// acquisition.
     pub(crate) reads_first: bool,
@@ -97,7 +97,7 @@ impl LintContext<'_> {
                                 .assumed_branch(body, effect)
                                 .map(ToOwned::to_owned),
                         );
-                        let n_doubts = doubts.len();
+                        let n_assumptions = doubts.len();
                         let certainty = doubts
                             .into_iter()
                             .next()
@@ -112,7 +112,7 @@ impl LintContext<'_> {
                             around,
                             effect,
                             certainty,
-                            n_doubts,
+                            n_assumptions,
                             reads_first,
                         });
                     }
@@ -156,7 +156,7 @@ impl LintContext<'_> {
             return None;
         };
         let meeting = if path == other {
-            Meeting::Certain
+            Aliasing::Certain
         } else {
             self.workspace.meeting(first, second)?
         };
@@ -184,7 +184,7 @@ impl LintContext<'_> {
                 .assumed
                 .map(|assumption| assumption.text().to_owned()),
         );
-        if let Meeting::Assumed(assumption) = meeting {
+        if let Aliasing::Assumed(assumption) = meeting {
             doubts.push(assumption);
         }
         Some(doubts)
@@ -239,7 +239,7 @@ impl Reentry<'_> {
         let is_far = self.effect.assumed.is_some() && self.effect.chain.len() > MAX_CALLS;
         if is_far
             || is_dropped_by_callee(&self.effect)
-            || self.n_doubts > 1
+            || self.n_assumptions > 1
             || (is_open && are_calls)
         {
             Level::Note

@@ -33,7 +33,7 @@ impl fmt::Display for Level {
 impl Level {
     /// Parses a level name, ignoring case.
     #[must_use]
-    pub fn of_name(name: &str) -> Option<Level> {
+    pub fn from_name(name: &str) -> Option<Level> {
         let all = [Level::Allow, Level::Note, Level::Warn, Level::Deny];
         all.into_iter()
             .find(|level| level.to_string().eq_ignore_ascii_case(name.trim()))
@@ -284,12 +284,12 @@ impl Finding {
 
     /// Adds a step for the primary location if the finding has steps but none at that location.
     pub(crate) fn with_primary_step(mut self) -> Finding {
-        let is_told = self.steps.is_empty()
+        let has_primary = self.steps.is_empty()
             || self
                 .steps
                 .iter()
                 .any(|step| step.place.span == self.primary.span);
-        if !is_told {
+        if !has_primary {
             let at = self.steps.len() - usize::from(self.raised_by.is_some());
             self.steps.insert(
                 at,
@@ -304,16 +304,16 @@ impl Finding {
 
     /// Removes steps that point into a macro definition, unless the acquisition that waits is in
     /// the same macro invocation.
-    pub(crate) fn with_plain_macros(mut self) -> Finding {
+    pub(crate) fn without_redundant_macro_steps(mut self) -> Finding {
         let steps = std::mem::take(&mut self.steps);
-        let says_enough = |at: usize| {
+        let is_redundant = |at: usize| {
             let call = at.checked_sub(1).map(|before| steps[before].place.span);
             steps.get(at + 1).map(|after| after.place.span) != call
         };
         let kept = steps
             .iter()
             .enumerate()
-            .filter(|(at, step)| !step.is_in_macro() || !says_enough(*at));
+            .filter(|(at, step)| !step.is_in_macro() || !is_redundant(*at));
         self.steps = kept.map(|(_, step)| step.clone()).collect();
         self
     }

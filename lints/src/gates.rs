@@ -1,6 +1,6 @@
 //! Finds gates: locks that two code locations both hold, so that they cannot run at the same time.
 
-use interlock_source::{BodyId, Gate, Held, LockClass, LockRef, Meeting, Mode, Workspace};
+use interlock_source::{Aliasing, BodyId, Gate, Held, LockClass, LockRef, Mode, Workspace};
 
 /// A body that acquires `locks`, with the guards that it holds at that point.
 pub(crate) struct Guarded<'a> {
@@ -15,7 +15,7 @@ pub(crate) fn gate_between(
     workspace: &Workspace,
     first: &Guarded<'_>,
     second: &Guarded<'_>,
-) -> Option<Meeting> {
+) -> Option<Aliasing> {
     let mut found = None;
     let others = second.gates(workspace);
     for gate in first.gates(workspace) {
@@ -25,7 +25,7 @@ pub(crate) fn gate_between(
         {
             for (lock, wanted) in first.shared_with(second) {
                 match workspace.are_one_gate((&gate, lock), (other, wanted)) {
-                    Some(Meeting::Certain) => return Some(Meeting::Certain),
+                    Some(Aliasing::Certain) => return Some(Aliasing::Certain),
                     meeting => found = meeting.or(found),
                 }
             }

@@ -6,27 +6,27 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use interlock_source::{
-    AccessPath, Beside, BodyId, LockClass, LockRef, Name, PointKind, Projection, Root, Workspace,
+    AccessPath, BodyId, LockClass, LockRef, Name, Overlap, PointKind, Projection, Root, Workspace,
 };
 
 /// The maximum number of caller levels followed.
 const MAX_LEVELS: usize = 8;
 /// The maximum number of call paths stored per acquisition. Beyond it, no conclusion is drawn.
-const MAX_WAYS: usize = 48;
+const MAX_CALL_PATHS: usize = 48;
 
 /// Lazily computed call paths to the locks of a workspace.
-pub(crate) struct Holders<'a> {
+pub(crate) struct ObjectOrigins<'a> {
     workspace: &'a Workspace,
     calls: OnceCell<Calls>,
     /// The call paths of each acquisition queried so far.
-    ways: RefCell<BTreeMap<(BodyId, AccessPath), Ways>>,
+    call_paths: RefCell<BTreeMap<(BodyId, AccessPath), CallPaths>>,
     /// For each lock class, the number of projections above the lock at which its call paths
     /// diverge.
     forks: RefCell<BTreeMap<LockClass, Option<usize>>>,
 }
 
 /// The call paths to an acquisition, or `None` if there are too many.
-type Ways = Rc<Option<Vec<Way>>>;
+type CallPaths = Rc<Option<Vec<CallPath>>>;
 
 /// The callers and spawners of each function, excluding tests.
 #[derive(Default)]
@@ -39,78 +39,78 @@ struct Calls {
 
 /// A call path from an acquisition up to the origin of the locked object.
 #[derive(Clone, Debug)]
-struct Way {
-    levels: Vec<Level>,
+struct CallPath {
+    levels: Vec<Frame>,
 }
 
 /// One function on a call path, with its own access path to the lock.
 #[derive(Clone, Debug)]
-struct Level {
+struct Frame {
     body: BodyId,
     path: AccessPath,
     /// `true` if this function reaches the acquisition through a spawned task or thread.
-    is_apart: bool,
+    crosses_spawn: bool,
 }
 
-impl<'a> Holders<'a> {
-    pub(crate) fn of(workspace: &'a Workspace) -> Holders<'a> {
-        Holders {
+impl<'a> ObjectOrigins<'a> {
+    pub(crate) fn of(workspace: &'a Workspace) -> ObjectOrigins<'a> {
+        ObjectOrigins {
             workspace,
             calls: OnceCell::new(),
-            ways: RefCell::default(),
+            call_paths: RefCell::default(),
             forks: RefCell::default(),
         }
     }
 
     /// Decides if two parties can use the same object at the same time, for a type that is
     /// constructed in several places. `all` yields every acquisition of the lock class.
-    pub(crate) fn meet<'b>(
+    pub(crate) fn may_share_object<'b>(
         &self,
         (body, lock): (BodyId, &LockRef),
         (other, wanted): (BodyId, &LockRef),
         all: impl Iterator<Item = (BodyId, &'b LockRef)>,
-    ) -> Beside {
+    ) -> Overlap {
         if owner(&lock.class).is_none_or(|owner| self.workspace.n_makers(owner) <= 1) {
-            return Beside::Surely;
+            return Overlap::Surely;
         }
-        let (ways, others) = (self.ways(body, lock), self.ways(other, wanted));
-        let (Some(ways), Some(others)) = (&*ways, &*others) else {
-            return Beside::Surely;
+        let (call_paths, others) = (self.call_paths(body, lock), self.call_paths(other, wanted));
+        let (Some(call_paths), Some(others)) = (&*call_paths, &*others) else {
+            return Overlap::Surely;
         };
         let fork = self.fork(&lock.class, all);
-        let pairs = ways
+        let pairs = call_paths
             .iter()
-            .flat_map(|way| others.iter().map(move |other| (way, other)));
+            .flat_map(|call_path| others.iter().map(move |other| (call_path, other)));
         pairs
-            .map(|(way, other)| self.pair(way, other, fork))
+            .map(|(call_path, other)| self.pair(call_path, other, fork))
             .max()
-            .unwrap_or(Beside::Surely)
+            .unwrap_or(Overlap::Surely)
     }
 
-    fn pair(&self, way: &Way, other: &Way, fork: Option<usize>) -> Beside {
-        let by_task = self.in_one_task(way, other);
+    fn pair(&self, call_path: &CallPath, other: &CallPath, fork: Option<usize>) -> Overlap {
+        let by_task = self.in_one_task(call_path, other);
         let Some(fork) = fork else { return by_task };
-        let by_holder = match (way.holder(fork), other.holder(fork)) {
+        let by_holder = match (call_path.holder(fork), other.holder(fork)) {
             // A lock stored in two different fields is already known to be shared.
-            (Some((_, steps)), Some((_, others))) if steps[0] != others[0] => Beside::Surely,
+            (Some((_, steps)), Some((_, others))) if steps[0] != others[0] => Overlap::Surely,
             (Some((first, steps)), Some((second, others))) => {
                 match self.class_of(first, fork).zip(self.class_of(second, fork)) {
                     Some((first, second)) if self.workspace.share_object(&first, &second) => {
-                        Beside::Surely
+                        Overlap::Surely
                     }
-                    Some(_) => Beside::Perhaps,
-                    None if steps == others => Beside::Surely,
-                    None => Beside::Perhaps,
+                    Some(_) => Overlap::Perhaps,
+                    None if steps == others => Overlap::Surely,
+                    None => Overlap::Perhaps,
                 }
             }
-            (None, None) => Beside::Surely,
-            _ => Beside::Perhaps,
+            (None, None) => Overlap::Surely,
+            _ => Overlap::Perhaps,
         };
         by_task.min(by_holder)
     }
 
     /// Returns the field that holds the object `n_steps` projections above the lock.
-    fn class_of(&self, level: &Level, n_steps: usize) -> Option<LockClass> {
+    fn class_of(&self, level: &Frame, n_steps: usize) -> Option<LockClass> {
         let Root::Param { body, name, .. } = &level.path.root else {
             return None;
         };
@@ -130,27 +130,31 @@ impl<'a> Holders<'a> {
 
     /// Decides if two call paths can run concurrently, which is doubtful if one invocation of a
     /// function runs both in sequence.
-    fn in_one_task(&self, way: &Way, other: &Way) -> Beside {
-        let is_apart = |way: &Way, at: usize| way.levels[..=at].iter().any(|level| level.is_apart);
-        let common = way.levels.iter().enumerate().find_map(|(at, level)| {
-            let is_it = |known: &Level| {
+    fn in_one_task(&self, call_path: &CallPath, other: &CallPath) -> Overlap {
+        let crosses_spawn = |call_path: &CallPath, at: usize| {
+            call_path.levels[..=at]
+                .iter()
+                .any(|level| level.crosses_spawn)
+        };
+        let common = call_path.levels.iter().enumerate().find_map(|(at, level)| {
+            let is_it = |known: &Frame| {
                 known.body.function == level.body.function && known.path == level.path
             };
             Some((at, other.levels.iter().position(is_it)?))
         });
         let Some((at, other_at)) = common else {
-            return Beside::Surely;
+            return Overlap::Surely;
         };
 
         let is_joined = || {
             self.workspace
-                .are_joined(way.levels[0].body, other.levels[0].body)
+                .are_joined(call_path.levels[0].body, other.levels[0].body)
         };
-        if is_apart(way, at) || is_apart(other, other_at) || is_joined() {
-            return Beside::Surely;
+        if crosses_spawn(call_path, at) || crosses_spawn(other, other_at) || is_joined() {
+            return Overlap::Surely;
         }
 
-        let above = &way.levels[at..];
+        let above = &call_path.levels[at..];
         let body = above[0].body;
         let is_new = |root: &Root| match root {
             Root::Local { body, binding, .. } => {
@@ -159,12 +163,14 @@ impl<'a> Holders<'a> {
             _ => false,
         };
         // A newly created object may still point to an existing, shared one.
-        if above[1..].iter().all(|level| !level.is_apart)
+        if above[1..].iter().all(|level| !level.crosses_spawn)
             && above.last().is_some_and(|top| is_new(&top.path.root))
         {
-            return Beside::Perhaps;
+            return Overlap::Perhaps;
         }
-        self.workspace.runs_beside(body, body).max(Beside::Perhaps)
+        self.workspace
+            .runs_concurrently(body, body)
+            .max(Overlap::Perhaps)
     }
 
     /// Returns the number of projections above the lock at which the call paths to `class` diverge.
@@ -176,13 +182,20 @@ impl<'a> Holders<'a> {
         if let Some(fork) = self.forks.borrow().get(class) {
             return *fork;
         }
-        let ways: Vec<Ways> = all
+        let call_paths: Vec<CallPaths> = all
             .take(64)
-            .map(|(body, lock)| self.ways(body, lock))
+            .map(|(body, lock)| self.call_paths(body, lock))
             .collect();
-        let ways: Vec<&Way> = ways.iter().flat_map(|ways| ways.iter().flatten()).collect();
+        let call_paths: Vec<&CallPath> = call_paths
+            .iter()
+            .flat_map(|call_paths| call_paths.iter().flatten())
+            .collect();
         let fork = (2..=MAX_LEVELS).find(|n| {
-            let holders = || ways.iter().filter_map(|way| way.holder(*n));
+            let holders = || {
+                call_paths
+                    .iter()
+                    .filter_map(|call_path| call_path.holder(*n))
+            };
             let steps: BTreeSet<Vec<Projection>> = holders().map(|(_, steps)| steps).collect();
             let fields: BTreeSet<LockClass> = holders()
                 .filter_map(|(level, _)| self.class_of(level, *n))
@@ -193,46 +206,46 @@ impl<'a> Holders<'a> {
         fork
     }
 
-    fn ways(&self, body: BodyId, lock: &LockRef) -> Ways {
+    fn call_paths(&self, body: BodyId, lock: &LockRef) -> CallPaths {
         let Some(path) = &lock.path else {
             return Rc::new(None);
         };
         let key = (body, path.clone());
-        if let Some(known) = self.ways.borrow().get(&key) {
+        if let Some(known) = self.call_paths.borrow().get(&key) {
             return Rc::clone(known);
         }
         let mut found = Vec::new();
-        self.climb(
-            Way { levels: Vec::new() },
+        self.extend_through_callers(
+            CallPath { levels: Vec::new() },
             body,
             path.clone(),
             false,
             &mut found,
         );
-        let found = Rc::new((found.len() < MAX_WAYS).then_some(found));
-        self.ways.borrow_mut().insert(key, Rc::clone(&found));
+        let found = Rc::new((found.len() < MAX_CALL_PATHS).then_some(found));
+        self.call_paths.borrow_mut().insert(key, Rc::clone(&found));
         found
     }
 
-    /// Extends `way` through the callers of `body`, and adds each completed call path to `found`.
-    fn climb(
+    /// Extends `call_path` through the callers of `body`, and adds each completed call path to `found`.
+    fn extend_through_callers(
         &self,
-        mut way: Way,
+        mut call_path: CallPath,
         body: BodyId,
         path: AccessPath,
-        is_apart: bool,
-        found: &mut Vec<Way>,
+        crosses_spawn: bool,
+        found: &mut Vec<CallPath>,
     ) {
-        if found.len() >= MAX_WAYS {
+        if found.len() >= MAX_CALL_PATHS {
             return;
         }
 
         let calls = self.calls.get_or_init(|| Calls::of(self.workspace));
-        let is_apart = is_apart || self.is_spawned(calls, body);
-        way.levels.push(Level {
+        let crosses_spawn = crosses_spawn || self.is_spawned(calls, body);
+        call_path.levels.push(Frame {
             body,
             path: path.clone(),
-            is_apart,
+            crosses_spawn,
         });
 
         let Root::Param {
@@ -241,20 +254,20 @@ impl<'a> Holders<'a> {
             ..
         } = &path.root
         else {
-            return found.push(way);
+            return found.push(call_path);
         };
         let callers = calls
             .callers
             .get(&declares.function)
             .filter(|_| declares.part == 0);
-        let Some(callers) = callers.filter(|_| way.levels.len() < MAX_LEVELS) else {
-            return found.push(way);
+        let Some(callers) = callers.filter(|_| call_path.levels.len() < MAX_LEVELS) else {
+            return found.push(call_path);
         };
 
         let n_before = found.len();
         let mut is_open = false;
         for (caller, point) in callers {
-            if way
+            if call_path
                 .levels
                 .iter()
                 .any(|level| level.body.function == caller.function)
@@ -271,13 +284,19 @@ impl<'a> Holders<'a> {
                     .filter(|_| *index == 0),
             };
             match given.and_then(|given| joined(given, &path.projections)) {
-                Some(given) => self.climb(way.clone(), *caller, given, point.is_none(), found),
+                Some(given) => self.extend_through_callers(
+                    call_path.clone(),
+                    *caller,
+                    given,
+                    point.is_none(),
+                    found,
+                ),
                 None => is_open = true,
             }
         }
 
         if is_open || found.len() == n_before {
-            found.push(way);
+            found.push(call_path);
         }
     }
 
@@ -361,10 +380,10 @@ fn steps(path: &AccessPath) -> Vec<Projection> {
     own.chain(root).collect()
 }
 
-impl Way {
+impl CallPath {
     /// Returns the first level whose access path reaches `n_steps` projections above the lock, with
     /// those projections.
-    fn holder(&self, n_steps: usize) -> Option<(&Level, Vec<Projection>)> {
+    fn holder(&self, n_steps: usize) -> Option<(&Frame, Vec<Projection>)> {
         self.levels.iter().find_map(|level| {
             let mut steps = steps(&level.path);
             (steps.len() >= n_steps).then(|| {

@@ -1,21 +1,22 @@
 //! The lints, one per file under `rules/`. Each queries the analysed workspace and pushes findings.
 //! None of them prints.
 
+mod argument_order;
 mod baseline;
-mod bounds;
-mod callers_order;
 mod causes;
 mod config;
 mod context;
+mod deadlock_cycles;
+mod deprecated;
 mod finding;
 mod gates;
-mod given_order;
 mod holders;
+mod key_order;
+mod limits;
 mod lint;
 mod opponents;
 mod registry;
 mod report;
-mod rings;
 mod rules;
 mod run;
 mod suppressions;

@@ -6,20 +6,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use interlock_source::{
-    Acquisition, Beside, Body, BodyId, BodyKind, Condition, Held, LockClass, LockRef, Meeting,
-    Mode, Name, Point, PointKind, Root, Span, Wait, Workspace,
+    Acquisition, Aliasing, Body, BodyId, BodyKind, Condition, Held, LockClass, LockRef, Mode, Name,
+    Overlap, Point, PointKind, Root, Span, Wait, Workspace,
 };
 
 use crate::finding::place;
 use crate::gates::{Guarded, gate_between};
-use crate::holders::{Holders, owner};
+use crate::holders::{ObjectOrigins, owner};
 use crate::{Finding, Level, Place};
 
 /// An index of all acquisitions outside tests that can wait for a lock.
 pub(crate) struct Opponents<'a> {
     workspace: &'a Workspace,
     waiters: OnceCell<Waiters<'a>>,
-    holders: Holders<'a>,
+    holders: ObjectOrigins<'a>,
 }
 
 /// The other party of a finding.
@@ -30,10 +30,10 @@ pub(crate) enum Opponent {
     Perhaps(Option<Party>),
     /// The candidate's call paths suggest that it locks another object, or this one at another
     /// time.
-    Elsewhere(Party),
+    OtherObject(Party),
     /// All users borrow the object exclusively and so take turns, unless the object shares its
     /// lock.
-    InTurn,
+    ExclusiveBorrowers,
     /// No opponent was found, but the holder is test code, whose acquisitions are not indexed.
     InTest,
     /// An opponent certainly exists. The party is `None` if the search for opponents is switched
@@ -66,7 +66,7 @@ struct Waiter<'a> {
     acquisition: Arc<Acquisition>,
     item: Name,
     /// `true` if no other thread can reach the lock at this point. Computed on first use.
-    is_alone: OnceCell<bool>,
+    has_exclusive_access: OnceCell<bool>,
 }
 
 impl<'a> Waiter<'a> {
@@ -81,7 +81,7 @@ impl<'a> Waiter<'a> {
             at: point.span,
             acquisition,
             item,
-            is_alone: OnceCell::new(),
+            has_exclusive_access: OnceCell::new(),
         }
     }
 }
@@ -99,7 +99,7 @@ impl<'a> Opponents<'a> {
         Opponents {
             workspace,
             waiters: OnceCell::new(),
-            holders: Holders::of(workspace),
+            holders: ObjectOrigins::of(workspace),
         }
     }
 
@@ -121,11 +121,13 @@ impl<'a> Opponents<'a> {
         held: &Acquisition,
         blocks: impl Fn(&Body, &Acquisition) -> bool,
     ) -> Opponent {
-        if !self.workspace.asks_for(Condition::Opponents) {
+        if !self.workspace.is_enabled(Condition::Opponents) {
             return Opponent::Surely(None);
         }
         let own = self.workspace.exclusive(body.id, &held.lock);
-        if own.as_ref().is_some_and(|own| own.is_part) || self.is_alone(body, &held.lock, at) {
+        if own.as_ref().is_some_and(|own| own.is_part)
+            || self.has_exclusive_access(body, &held.lock, at)
+        {
             return Opponent::Nobody;
         }
 
@@ -140,48 +142,51 @@ impl<'a> Opponents<'a> {
                 .map(|waiter| (waiter.body.id, &waiter.acquisition.lock))
         };
 
-        let mut best: Option<(Beside, &Waiter<'_>)> = None;
+        let mut best: Option<(Overlap, &Waiter<'_>)> = None;
         let mut is_elsewhere = false;
         for waiter in same
             .iter()
             .filter(|waiter| blocks(waiter.body, &waiter.acquisition))
         {
-            let beside = self.meets((body, around), held, waiter);
-            if beside == Beside::Never {
+            let concurrency = self.meets((body, around), held, waiter);
+            if concurrency == Overlap::Never {
                 continue;
             }
             let (own, other) = (
                 (body.id, &held.lock),
                 (waiter.body.id, &waiter.acquisition.lock),
             );
-            let meets = self.holders.meet(own, other, all()).min(beside);
+            let meets = self
+                .holders
+                .may_share_object(own, other, all())
+                .min(concurrency);
             // Prefer a waiter that is uncertain only in its timing over one that seems to use
             // another object.
-            let is_apart = meets < beside;
-            let tells_more = |known: (Beside, &Waiter<'_>)| {
+            let is_apart = meets < concurrency;
+            let is_better = |known: (Overlap, &Waiter<'_>)| {
                 known.0 == meets
                     && is_elsewhere == is_apart
                     && self.distance(body, waiter) > self.distance(body, known.1)
             };
-            if meets > best.map_or(Beside::Never, |(known, _)| known)
+            if meets > best.map_or(Overlap::Never, |(known, _)| known)
                 || (is_elsewhere && !is_apart)
-                || best.is_some_and(tells_more)
+                || best.is_some_and(is_better)
             {
                 (best, is_elsewhere) = (Some((meets, waiter)), is_apart);
             }
             // A certain waiter in another task and another function is the best possible opponent.
-            if meets == Beside::Surely && self.distance(body, waiter) == (true, true) {
+            if meets == Overlap::Surely && self.distance(body, waiter) == (true, true) {
                 break;
             }
         }
 
         match best {
-            Some((Beside::Surely, waiter)) => Opponent::Surely(Some(self.party(body, waiter))),
+            Some((Overlap::Surely, waiter)) => Opponent::Surely(Some(self.party(body, waiter))),
             Some((_, waiter)) if is_elsewhere || self.is_one_of_many(&held.lock.class) => {
-                Opponent::Elsewhere(self.party(body, waiter))
+                Opponent::OtherObject(self.party(body, waiter))
             }
             Some((_, waiter)) => Opponent::Perhaps(Some(self.party(body, waiter))),
-            None => self.unnamed(waiters, body, held, blocks),
+            None => self.opponent_by_type(waiters, body, held, blocks),
         }
     }
 
@@ -217,13 +222,13 @@ impl<'a> Opponents<'a> {
         (body, around): (&Body, &[Held]),
         held: &Acquisition,
         waiter: &Waiter<'_>,
-    ) -> Beside {
+    ) -> Overlap {
         let (lock, wanted) = (&held.lock, &waiter.acquisition.lock);
         if !self.workspace.may_be_one_lock(lock, wanted) {
-            return Beside::Never;
+            return Overlap::Never;
         }
-        if self.take_turns((body.id, lock), (waiter.body.id, wanted)) {
-            return Beside::Never;
+        if self.both_borrow_exclusively((body.id, lock), (waiter.body.id, wanted)) {
+            return Overlap::Never;
         }
 
         let own = Guarded {
@@ -237,40 +242,43 @@ impl<'a> Opponents<'a> {
             locks: &[wanted],
         };
         let gate = gate_between(self.workspace, &own, &other);
-        if gate == Some(Meeting::Certain) {
-            return Beside::Never;
+        if gate == Some(Aliasing::Certain) {
+            return Overlap::Never;
         }
 
-        let beside = self.workspace.runs_beside(body.id, waiter.body.id);
-        if beside == Beside::Never
+        let concurrency = self.workspace.runs_concurrently(body.id, waiter.body.id);
+        if concurrency == Overlap::Never
             || *waiter
-                .is_alone
-                .get_or_init(|| self.is_alone(waiter.body, wanted, waiter.at))
+                .has_exclusive_access
+                .get_or_init(|| self.has_exclusive_access(waiter.body, wanted, waiter.at))
         {
-            return Beside::Never;
+            return Overlap::Never;
         }
 
         let is_shared = !self.workspace.is_pointed_to(&lock.class)
-            || self.is_started(body, waiter.body)
+            || self.in_different_tasks(body, waiter.body)
             || (is_one_variable(lock, wanted)
                 && self.workspace.are_joined(body.id, waiter.body.id))
             || (self.workspace.is_given(body.id, lock)
                 && self.workspace.is_given(waiter.body.id, wanted));
-        if is_shared && gate.is_none() && !is_made_here(wanted) {
-            beside
+        if is_shared && gate.is_none() && !is_field_of_local(wanted) {
+            concurrency
         } else {
-            beside.min(Beside::Perhaps)
+            concurrency.min(Overlap::Perhaps)
         }
     }
 
     /// Returns `true` if no other thread can reach `lock` while `body` is at `at`.
-    fn is_alone(&self, body: &Body, lock: &LockRef, at: Span) -> bool {
-        self.workspace.is_alone(lock, at) || self.workspace.is_in_making(body.id, at, &lock.class)
+    fn has_exclusive_access(&self, body: &Body, lock: &LockRef, at: Span) -> bool {
+        self.workspace.has_exclusive_access(lock, at)
+            || self
+                .workspace
+                .is_during_construction(body.id, at, &lock.class)
     }
 
     /// Returns `true` if both bodies borrow the lock's owner exclusively, directly or as part of a
     /// larger object.
-    fn take_turns(
+    fn both_borrow_exclusively(
         &self,
         (body, lock): (BodyId, &LockRef),
         (other, wanted): (BodyId, &LockRef),
@@ -285,7 +293,7 @@ impl<'a> Opponents<'a> {
     }
 
     /// Returns `true` if the two bodies run in different tasks or threads.
-    fn is_started(&self, first: &Body, second: &Body) -> bool {
+    fn in_different_tasks(&self, first: &Body, second: &Body) -> bool {
         let (first, second) = (
             self.workspace.started_in(first.id),
             self.workspace.started_in(second.id),
@@ -297,13 +305,13 @@ impl<'a> Opponents<'a> {
     /// A waiter with neither may just run after the holder.
     fn distance(&self, body: &Body, waiter: &Waiter<'_>) -> (bool, bool) {
         (
-            self.is_started(body, waiter.body),
+            self.in_different_tasks(body, waiter.body),
             waiter.body.id.function != body.id.function,
         )
     }
 
     /// Finds the opponent when no waiter has the same lock class, by trying locks of the same type.
-    fn unnamed(
+    fn opponent_by_type(
         &self,
         waiters: &Waiters<'_>,
         body: &Body,
@@ -319,8 +327,8 @@ impl<'a> Opponents<'a> {
             let wanted = &waiter.acquisition.lock;
             wanted.class != held.lock.class
                 && !(has_own(&held.lock.class) && has_own(&wanted.class))
-                && !self.take_turns((body.id, &held.lock), (waiter.body.id, wanted))
-                && self.workspace.runs_beside(body.id, waiter.body.id) > Beside::Never
+                && !self.both_borrow_exclusively((body.id, &held.lock), (waiter.body.id, wanted))
+                && self.workspace.runs_concurrently(body.id, waiter.body.id) > Overlap::Never
         };
         let alike = alike
             .iter()
@@ -342,7 +350,7 @@ impl<'a> Opponents<'a> {
                 if has_own(&held.lock.class)
                     && self.workspace.exclusive(body.id, &held.lock).is_some() =>
             {
-                Opponent::InTurn
+                Opponent::ExclusiveBorrowers
             }
             false => Opponent::Perhaps(None),
         }
@@ -357,7 +365,7 @@ impl<'a> Opponents<'a> {
             place: place(waiter.acquisition.span, &waiter.item),
             operation: waiter.acquisition.operation,
             started_in: started,
-            is_apart: self.is_started(body, waiter.body),
+            is_apart: self.in_different_tasks(body, waiter.body),
             is_task: matches!(
                 waiter.body.kind,
                 BodyKind::AsyncFunction | BodyKind::AsyncBlock
@@ -371,7 +379,7 @@ impl Opponent {
     pub(crate) fn is_named(&self) -> bool {
         matches!(
             self,
-            Opponent::Perhaps(Some(_)) | Opponent::Elsewhere(_) | Opponent::Surely(Some(_))
+            Opponent::Perhaps(Some(_)) | Opponent::OtherObject(_) | Opponent::Surely(Some(_))
         )
     }
 }
@@ -395,8 +403,8 @@ impl Finding {
     pub(crate) fn against(self, opponent: Opponent, message: &str) -> Option<Finding> {
         let (party, level) = match opponent {
             Opponent::Nobody => return None,
-            Opponent::InTurn | Opponent::InTest => (None, Level::Note),
-            Opponent::Elsewhere(party) => (Some(party), Level::Note),
+            Opponent::ExclusiveBorrowers | Opponent::InTest => (None, Level::Note),
+            Opponent::OtherObject(party) => (Some(party), Level::Note),
             Opponent::Perhaps(party) => (party, Level::Warn),
             Opponent::Surely(party) => (party, Level::Deny),
         };
@@ -460,7 +468,7 @@ impl<'a> Waiters<'a> {
         workspace: &'a Workspace,
         by_param: &BTreeSet<BodyId>,
     ) -> BTreeSet<BodyId> {
-        let mut handed_on = BTreeSet::new();
+        let mut forwarders = BTreeSet::new();
         for body in workspace.bodies().iter().filter(|body| !body.is_test) {
             for point in &body.points {
                 let PointKind::Call(call) = &point.kind else {
@@ -471,13 +479,13 @@ impl<'a> Waiters<'a> {
                 }
                 for effect in workspace.effects(body, point) {
                     if matches!(effect.acquisition.lock.class, LockClass::Param { .. }) {
-                        handed_on.insert(body.id);
+                        forwarders.insert(body.id);
                     }
                     self.add(Waiter::of((body, point), effect.acquisition, effect.item));
                 }
             }
         }
-        handed_on
+        forwarders
     }
 
     fn add(&mut self, waiter: Waiter<'a>) {
@@ -511,7 +519,7 @@ fn is_one_variable(first: &LockRef, second: &LockRef) -> bool {
 
 /// Returns `true` if the lock is a field of a local variable, which suggests that the function has
 /// just created it.
-fn is_made_here(lock: &LockRef) -> bool {
+fn is_field_of_local(lock: &LockRef) -> bool {
     matches!(lock.class, LockClass::Field { .. })
         && lock
             .path

@@ -9,7 +9,7 @@ use sha2::{Digest, Sha256};
 
 use crate::rules::RULES;
 use crate::{
-    Certainty, Config, Finding, Level, LintContext, Report, Step, bounds, causes, suppressions,
+    Certainty, Config, Finding, Level, LintContext, Report, Step, causes, limits, suppressions,
 };
 
 /// Runs all enabled lints and returns their findings, merged by cause.
@@ -23,8 +23,8 @@ pub fn run(workspace: &Workspace, graph: &LockGraph, config: &Config) -> Report 
 /// have removed findings in between.
 #[must_use]
 pub fn join_places(workspace: &Workspace, mut report: Report) -> Report {
-    let (told, notes) = bounds::cut(report.findings);
-    report.findings = told;
+    let (reported, notes) = limits::cut(report.findings);
+    report.findings = reported;
     let all = report
         .findings
         .iter_mut()
@@ -58,12 +58,12 @@ pub fn run_by_place(workspace: &Workspace, graph: &LockGraph, config: &Config) -
         findings
     });
     let findings: Vec<Finding> = interlock_source::in_pool(|| found.collect());
-    let told = findings.into_iter().map(|finding| {
-        let mut finding = finding.with_primary_step().with_plain_macros();
+    let reported = findings.into_iter().map(|finding| {
+        let mut finding = finding.with_primary_step().without_redundant_macro_steps();
         finding.level = level(&finding, config);
-        for_programs(workspace, finding)
+        demote_if_unused(workspace, finding)
     });
-    let mut findings: Vec<Finding> = told.collect();
+    let mut findings: Vec<Finding> = reported.collect();
     sort(&mut findings);
     suppressions::apply(workspace, config, findings)
 }
@@ -81,7 +81,7 @@ fn level(finding: &Finding, config: &Config) -> Level {
 }
 
 /// The lints whose bug needs only one thread, so that it also hangs or fails in a test.
-const ALONE: &[&str] = &[
+const SINGLE_THREAD_LINTS: &[&str] = &[
     "reentrant-lock",
     "dashmap-guard-reentry",
     "dashmap-mutation-in-iteration",
@@ -89,12 +89,12 @@ const ALONE: &[&str] = &[
 ];
 
 /// Lowers a finding to a note if no program of the workspace runs the code or creates the lock.
-fn for_programs(workspace: &Workspace, finding: Finding) -> Finding {
+fn demote_if_unused(workspace: &Workspace, finding: Finding) -> Finding {
     if finding.level < Level::Warn {
         return finding;
     }
 
-    let is_alone = ALONE.contains(&finding.lint.id);
+    let is_single_threaded = SINGLE_THREAD_LINTS.contains(&finding.lint.id);
     let holder = finding
         .steps
         .first()
@@ -111,7 +111,7 @@ fn for_programs(workspace: &Workspace, finding: Finding) -> Finding {
         .iter()
         .filter_map(|lock| Some(lock.trim_end_matches("[]").rsplit_once("::")?.0));
 
-    let reason = if is_alone {
+    let reason = if is_single_threaded {
         let owner = owners.find(|owner| workspace.is_made_by_nobody(owner));
         let unmade = owner.map(|owner| format!("nobody in this workspace makes a `{owner}`"));
         unmade.or_else(|| {

@@ -35,7 +35,7 @@ pub(crate) fn apply(workspace: &Workspace, config: &Config, findings: Vec<Findin
         }
     }
     for suppression in &suppressions {
-        judge(suppression, config, &mut report.findings);
+        report_faults(suppression, config, &mut report.findings);
     }
     report
 }
@@ -100,7 +100,7 @@ fn covers(suppression: &Suppression<'_>, lint: &Lint, at: Span) -> bool {
     suppression.file == at.file && names_it && in_place && !suppression.reason.is_empty()
 }
 
-fn judge(suppression: &Suppression<'_>, config: &Config, findings: &mut Vec<Finding>) {
+fn report_faults(suppression: &Suppression<'_>, config: &Config, findings: &mut Vec<Finding>) {
     let mut push = |lint: &'static Lint, message: String| {
         let level = config.level(lint);
         if level > Level::Allow {

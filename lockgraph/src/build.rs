@@ -20,9 +20,9 @@ impl LockGraph {
         let mut edges: BTreeMap<EdgeKey, Edge> = BTreeMap::new();
         for body in workspace.bodies().iter().filter(|body| !body.is_test) {
             for point in &body.points {
-                note_node(point, &mut nodes);
+                record_node(point, &mut nodes);
                 if !point.held.is_empty() {
-                    note_edges(workspace, body, point, &mut edges);
+                    record_edges(workspace, body, point, &mut edges);
                 }
             }
         }
@@ -30,7 +30,7 @@ impl LockGraph {
     }
 }
 
-fn note_node(point: &Point, nodes: &mut BTreeMap<LockClass, Node>) {
+fn record_node(point: &Point, nodes: &mut BTreeMap<LockClass, Node>) {
     let PointKind::Acquire(acquisition) = &point.kind else {
         return;
     };
@@ -47,7 +47,7 @@ fn note_node(point: &Point, nodes: &mut BTreeMap<LockClass, Node>) {
     node.n_acquisitions += 1;
 }
 
-fn note_edges(
+fn record_edges(
     workspace: &Workspace,
     body: &Body,
     point: &Point,

@@ -28,8 +28,8 @@ impl LockGraph {
     #[must_use]
     pub fn rings(&self) -> Vec<Vec<usize>> {
         let component = self.components();
-        let mut ahead: Vec<Vec<usize>> = vec![Vec::new(); self.nodes.len()];
-        let mut behind: Vec<Vec<usize>> = vec![Vec::new(); self.nodes.len()];
+        let mut successors: Vec<Vec<usize>> = vec![Vec::new(); self.nodes.len()];
+        let mut predecessors: Vec<Vec<usize>> = vec![Vec::new(); self.nodes.len()];
 
         for edge in self
             .edges
@@ -37,20 +37,20 @@ impl LockGraph {
             .filter(|edge| component[edge.from] == component[edge.to])
         {
             // Edges are sorted, so edges that differ only in their modes are adjacent.
-            if ahead[edge.from].last() != Some(&edge.to) {
-                ahead[edge.from].push(edge.to);
-                behind[edge.to].push(edge.from);
+            if successors[edge.from].last() != Some(&edge.to) {
+                successors[edge.from].push(edge.to);
+                predecessors[edge.to].push(edge.from);
             }
         }
 
         let mut rings: BTreeSet<Vec<usize>> = BTreeSet::new();
         let mut came_from = vec![usize::MAX; self.nodes.len()];
-        for (start, closing) in behind
+        for (start, closing) in predecessors
             .iter()
             .enumerate()
             .filter(|(_, closing)| !closing.is_empty())
         {
-            search(start, closing, &ahead, &mut came_from);
+            search(start, closing, &successors, &mut came_from);
             for end in closing {
                 rings.insert(rotated(path(start, *end, &came_from)));
             }
@@ -122,7 +122,7 @@ impl LockGraph {
 
 /// Searches breadth-first from `start`, recording each node's predecessor in `came_from`, until all
 /// nodes in `closing` are reached.
-fn search(start: usize, closing: &[usize], ahead: &[Vec<usize>], came_from: &mut [usize]) {
+fn search(start: usize, closing: &[usize], successors: &[Vec<usize>], came_from: &mut [usize]) {
     came_from.fill(usize::MAX);
     came_from[start] = start;
     let mut open = vec![start];
@@ -131,7 +131,7 @@ fn search(start: usize, closing: &[usize], ahead: &[Vec<usize>], came_from: &mut
     while missing > 0 && at < open.len() {
         let node = open[at];
         at += 1;
-        for next in &ahead[node] {
+        for next in &successors[node] {
             if came_from[*next] == usize::MAX {
                 came_from[*next] = node;
                 open.push(*next);

@@ -10,9 +10,9 @@ use crate::lines::{Lines, end_value, model_value};
 use crate::model::{Model, Search};
 use crate::outcome::Outcome;
 use crate::plan::{Body, Plan};
-use crate::request::{Asked, Request};
-use crate::token::{Engine, Origin, Token};
-use crate::{armed, session, source};
+use crate::replay_token::{Engine, Origin, ReplayToken};
+use crate::request::{Request, RequestKind};
+use crate::{bug_enabled, session, source};
 
 /// Handles a request. An invalid request causes a panic, so the test harness fails and prints the
 /// reason.
@@ -33,19 +33,19 @@ pub(crate) fn answer(model: &Model, body: Body, out: &Path, request: &str) {
 
     // Panic output is only suppressed in a search: a user who replays a failure wants to see all of
     // it.
-    session::open(lines, request.asked == Asked::Run);
+    session::open(lines, request.asked == RequestKind::Run);
     session::write(&model_value(
         model,
         request.search(model, None),
         engine,
         &source,
     ));
-    if request.asked == Asked::Describe {
+    if request.asked == RequestKind::Describe {
         return;
     }
 
     if let Some(twin) = twin {
-        armed::arm(twin.bug);
+        bug_enabled::arm(twin.bug);
         if let Some(arm) = model.arm {
             arm(twin.bug);
         }
@@ -62,13 +62,13 @@ pub(crate) fn answer(model: &Model, body: Body, out: &Path, request: &str) {
         budget,
     };
     match request.asked {
-        Asked::Replay => replay(
+        RequestKind::Replay => replay(
             &plan,
             &origin,
             request.token.as_deref().unwrap_or_default(),
             &body,
         ),
-        Asked::Run | Asked::Describe => run(&plan, body),
+        RequestKind::Run | RequestKind::Describe => run(&plan, body),
     }
 }
 
@@ -103,7 +103,7 @@ fn end(plan: &Plan, outcome: &Outcome) {
 /// Replays a replay token. If it is invalid or does not match, writes a `refused` line with the
 /// reason and no `end` line, and fails the test.
 fn replay(plan: &Plan, origin: &Origin, token: &str, body: &Body) {
-    let token = Token::read(token);
+    let token = ReplayToken::read(token);
     let refusal = match &token {
         Err(error) => Some(error.clone()),
         Ok(token) => token.refusal(origin),

@@ -14,7 +14,7 @@
 //!         twins: &[Twin { bug: "read-then-write", symptom: "an update is lost", found_within: 1 }],
 //!         pinned: Some(6),
 //!     };
-//!     fn body() { assert_eq!(updates(armed("read-then-write")), 2, "an update is lost") }
+//!     fn body() { assert_eq!(updates(bug_enabled("read-then-write")), 2, "an update is lost") }
 //! }
 //! ```
 //!
@@ -42,41 +42,43 @@
 //! [shuttle]: https://docs.rs/shuttle
 //! [loom]: https://docs.rs/loom
 
-mod armed;
+mod bug_enabled;
 #[cfg(any(feature = "model-shuttle", feature = "model-loom"))]
 mod child;
 mod declare;
+mod deprecated;
 #[cfg(feature = "model-shuttle")]
 mod explore;
 #[cfg(any(feature = "model-shuttle", feature = "model-loom"))]
 mod lines;
+#[cfg(feature = "model-loom")]
+mod loom_search;
 mod model;
 mod outcome;
 #[cfg(feature = "model-overlay")]
 mod overlaid;
 #[cfg(any(feature = "model-shuttle", feature = "model-loom"))]
-mod plain;
-#[cfg(any(feature = "model-shuttle", feature = "model-loom"))]
 mod plan;
 #[cfg(any(feature = "model-shuttle", feature = "model-loom"))]
-mod quiet;
+mod replay_token;
 #[cfg(any(feature = "model-shuttle", feature = "model-loom"))]
 mod request;
 #[cfg(any(feature = "model-shuttle", feature = "model-loom"))]
 mod session;
 mod shard;
-#[cfg(feature = "model-loom")]
-mod small;
 #[cfg(any(feature = "model-shuttle", feature = "model-loom"))]
 mod source;
 #[cfg(any(feature = "model-shuttle", feature = "model-loom"))]
+mod standalone;
+#[cfg(any(feature = "model-shuttle", feature = "model-loom"))]
 mod table;
 #[cfg(any(feature = "model-shuttle", feature = "model-loom"))]
-mod token;
+mod unexplored;
 #[cfg(feature = "model-overlay")]
 mod watched;
 
-pub use armed::armed;
+pub use bug_enabled::bug_enabled;
+pub use deprecated::*;
 #[cfg(feature = "model-shuttle")]
 pub use interlock_sync::model::choose;
 pub use model::{Limits, Model, Search, Twin};
@@ -84,9 +86,9 @@ pub use outcome::{Bound, Cut, Failure, Holder, Outcome, Step, Verdict};
 #[cfg(feature = "model-overlay")]
 pub use overlaid::overlaid;
 #[cfg(any(feature = "model-shuttle", feature = "model-loom"))]
-pub use plain::run_test;
-#[cfg(any(feature = "model-shuttle", feature = "model-loom"))]
 pub use plan::Plan;
-#[cfg(any(feature = "model-shuttle", feature = "model-loom"))]
-pub use quiet::{Quiet, quiet};
 pub use shard::Shard;
+#[cfg(any(feature = "model-shuttle", feature = "model-loom"))]
+pub use standalone::run_test;
+#[cfg(any(feature = "model-shuttle", feature = "model-loom"))]
+pub use unexplored::{WithoutExploration, without_exploration};

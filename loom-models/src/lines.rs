@@ -9,8 +9,8 @@ use serde_json::{Value, json};
 
 use crate::model::{Model, Search};
 use crate::outcome::{Bound, Failure, Holder, Outcome, Step, Verdict};
+use crate::replay_token::{Engine, Origin};
 use crate::shard::Shard;
-use crate::token::{Engine, Origin};
 
 /// The version of the protocol.
 pub(crate) const PROTOCOL: u64 = 1;

@@ -27,7 +27,7 @@ pub struct Model {
     /// The expected number of executions of the default search. It detects a model that explores
     /// less than it used to.
     pub pinned: Option<u64>,
-    /// A hook that enables a twin's bug, called once before the search. [`armed`](crate::armed)
+    /// A hook that enables a twin's bug, called once before the search. [`bug_enabled`](crate::armed)
     /// works with or without it.
     pub arm: Option<fn(&str)>,
     /// The limits that stop a search which would not finish by itself.
@@ -90,7 +90,7 @@ pub enum Search {
 /// A second run of a model with a known bug put back, which the model must find.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Twin {
-    /// The bug's name, as passed to [`Model::arm`] and [`armed`](crate::armed).
+    /// The bug's name, as passed to [`Model::arm`] and [`bug_enabled`](crate::armed).
     pub bug: &'static str,
     /// Text that the failure message must contain.
     pub symptom: &'static str,

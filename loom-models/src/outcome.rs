@@ -58,7 +58,7 @@ impl Bound {
 
     /// Returns a bound of the same kind with a different number.
     #[cfg(feature = "model-shuttle")]
-    pub(crate) fn of_same(self, number: u32) -> Bound {
+    pub(crate) fn with_number(self, number: u32) -> Bound {
         match self {
             Bound::Preemptions(_) => Bound::Preemptions(number),
             Bound::Delays(_) => Bound::Delays(number),

@@ -52,7 +52,7 @@ impl Plan {
                 crate::explore::run(self, &body)
             }
             #[cfg(feature = "model-loom")]
-            Search::Loom { preemptions } => crate::small::run(self, preemptions, &body),
+            Search::Loom { preemptions } => crate::loom_search::run(self, preemptions, &body),
             #[cfg(not(all(feature = "model-shuttle", feature = "model-loom")))]
             _ => without_engine(self.search),
         }
@@ -66,7 +66,7 @@ impl Plan {
                 crate::explore::replay(way, scheduler, self, body)
             }
             #[cfg(feature = "model-loom")]
-            Search::Loom { .. } => crate::small::replay(way, scheduler, self, body),
+            Search::Loom { .. } => crate::loom_search::replay(way, scheduler, self, body),
             #[cfg(not(all(feature = "model-shuttle", feature = "model-loom")))]
             _ => return without_engine(self.search),
         };
@@ -75,7 +75,7 @@ impl Plan {
 }
 
 /// The result of replaying one execution.
-pub(crate) struct Again {
+pub(crate) struct ReplayResult {
     /// The failure, with its steps.
     pub(crate) failure: Option<Failure>,
     /// The reason why the replay differs from the original execution, if it does.
@@ -84,7 +84,7 @@ pub(crate) struct Again {
     pub(crate) cut: Option<Cut>,
 }
 
-impl Again {
+impl ReplayResult {
     fn outcome(self) -> Outcome {
         let verdict = match (&self.failure, self.cut) {
             (Some(_), _) => Verdict::Failed,

@@ -15,7 +15,7 @@ pub(crate) const REQUEST: &str = "INTERLOCK_MODEL_REQUEST";
 
 /// The action that a request asks for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Asked {
+pub(crate) enum RequestKind {
     Describe,
     Run,
     Replay,
@@ -24,7 +24,7 @@ pub(crate) enum Asked {
 /// A parsed request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Request {
-    pub(crate) asked: Asked,
+    pub(crate) asked: RequestKind,
     pub(crate) twin: Option<String>,
     pub(crate) budget: Option<Duration>,
     pub(crate) shard: Shard,
@@ -46,9 +46,9 @@ impl Request {
         }
 
         let asked = match value["ask"].as_str() {
-            Some("describe") => Asked::Describe,
-            Some("run") => Asked::Run,
-            Some("replay") => Asked::Replay,
+            Some("describe") => RequestKind::Describe,
+            Some("run") => RequestKind::Run,
+            Some("replay") => RequestKind::Replay,
             _ => {
                 return Err(format!(
                     "`ask` is {}: it is describe, run or replay",
@@ -113,7 +113,7 @@ mod tests {
         let request = Request::read(text).expect("it is a request");
         assert_eq!(
             (request.asked, request.twin.as_deref()),
-            (Asked::Run, Some("M-02"))
+            (RequestKind::Run, Some("M-02"))
         );
         assert_eq!(
             (request.shard, request.is_full),

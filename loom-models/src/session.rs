@@ -25,7 +25,7 @@ struct Session {
     since: Instant,
     describe: Option<Describe>,
     failure: Option<Failure>,
-    is_unheard: bool,
+    ignores_panics: bool,
     /// `true` if failures are stored but not written.
     is_muted: bool,
     /// `true` if panics are printed without a backtrace, which takes longer to generate than most
@@ -39,7 +39,7 @@ thread_local! {
         since: Instant::now(),
         describe: None,
         failure: None,
-        is_unheard: false,
+        ignores_panics: false,
         is_muted: false,
         is_brief: false,
     });
@@ -95,17 +95,17 @@ pub(crate) fn bound(bound: Bound, executions: u64, is_bounded: bool) {
 
 /// Marks the start of an execution. Any panic in the previous execution must have been caught, so
 /// its failure is retracted.
-pub(crate) fn begins() {
+pub(crate) fn start_execution() {
     if SESSION
         .with_borrow_mut(|session| session.failure.take())
         .is_some()
     {
-        take_back();
+        retract_failure();
     }
 }
 
 /// Retracts the last reported failure, because its execution continued and succeeded.
-pub(crate) fn take_back() {
+pub(crate) fn retract_failure() {
     if SESSION.with_borrow(|session| !session.is_muted) {
         write(&json!({"line": "taken-back"}));
     }
@@ -119,7 +119,7 @@ pub(crate) fn checked(executions: u64) {
 
 /// Runs `run` and captures this thread's first panic as a failure. The panic hook is installed
 /// before shuttle's, which calls it.
-pub(crate) fn listen<T>(
+pub(crate) fn capture_first_panic<T>(
     describe: impl Fn(String) -> Option<Failure> + 'static,
     run: impl FnOnce() -> T,
 ) -> (T, Option<Failure>) {
@@ -145,16 +145,16 @@ pub(crate) fn listen<T>(
 
 /// Runs `run` and ignores its panics, which are not the model's.
 #[cfg(feature = "model-shuttle")]
-pub(crate) fn unheard<T>(run: impl FnOnce() -> T) -> T {
-    SESSION.with_borrow_mut(|session| session.is_unheard = true);
+pub(crate) fn ignoring_panics<T>(run: impl FnOnce() -> T) -> T {
+    SESSION.with_borrow_mut(|session| session.ignores_panics = true);
     let result = run();
-    SESSION.with_borrow_mut(|session| session.is_unheard = false);
+    SESSION.with_borrow_mut(|session| session.ignores_panics = false);
     result
 }
 
 /// Unwinds without running the panic hook. The code that started the search catches the payload.
 #[cfg(feature = "model-loom")]
-pub(crate) fn unheard_panic(payload: impl Any + Send) -> ! {
+pub(crate) fn unwind_silently(payload: impl Any + Send) -> ! {
     std::panic::resume_unwind(Box::new(payload))
 }
 
@@ -178,7 +178,7 @@ fn heard(info: &PanicHookInfo<'_>) -> bool {
         let Some(describe) = &session.describe else {
             return true;
         };
-        if session.is_unheard || session.failure.is_some() {
+        if session.ignores_panics || session.failure.is_some() {
             return false;
         }
         let Some(failure) = describe(text_of(info)) else {

@@ -1,7 +1,7 @@
 //! The step table of a failure: each task's operations in order, with source locations and lock
 //! holders.
 
-use interlock_sync::model::recorder::{self, Kind, Object, Record, Spot};
+use interlock_sync::model::recorder::{self, Kind, Object, Record, SourceLocation};
 
 use crate::outcome::{Holder, Step};
 
@@ -172,7 +172,7 @@ fn held(record: &Record, holder: &recorder::Holder) -> Holder {
     }
 }
 
-fn place(place: Spot) -> (String, u32) {
+fn place(place: SourceLocation) -> (String, u32) {
     (place.file().to_owned(), place.line())
 }
 
@@ -194,7 +194,7 @@ mod tests {
     use super::*;
 
     fn step(task: usize, is_quiet: bool, is_stuck: bool) -> recorder::Step {
-        let place = recorder::Spot::default();
+        let place = recorder::SourceLocation::default();
         let event = recorder::Event {
             task,
             kind: Kind::Waits,

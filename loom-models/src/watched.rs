@@ -4,13 +4,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::explore::stack::Call;
-use crate::explore::told::{Event, Told};
+use crate::explore::trace::{Event, SchedulerTrace};
 use crate::outcome::Step;
 
 /// A task's run between two scheduling decisions. It begins with the call that the task was about
 /// to make.
 #[derive(Clone, Debug)]
-pub(crate) struct Stretch {
+pub(crate) struct TimeSlice {
     pub(crate) task: u32,
     pub(crate) call: Option<Call>,
 }
@@ -43,20 +43,20 @@ fn verb(operation: &str) -> &str {
 }
 
 /// Parses the task from shuttle's self-deadlock message: `deadlock! task NAME(NUMBER) tried to ..`.
-fn blames(failure: &str) -> Option<u32> {
+fn self_deadlocked_task(failure: &str) -> Option<u32> {
     let (task, _) = failure
         .strip_prefix("deadlock! task ")?
         .split_once(") tried to ")?;
     task.rsplit('(').next()?.parse().ok()
 }
 
-/// Returns the steps of a failed execution. `stood` holds each task's position when the execution
+/// Returns the steps of a failed execution. `positions` holds each task's position when the execution
 /// ended.
 pub(crate) fn steps(
-    stretches: &[Stretch],
-    stood: &[Option<Call>],
+    time_slices: &[TimeSlice],
+    positions: &[Option<Call>],
     names: &BTreeMap<u32, String>,
-    told: &Told,
+    trace: &SchedulerTrace,
     failure: &str,
 ) -> Vec<Step> {
     let mut table = Table {
@@ -70,21 +70,23 @@ pub(crate) fn steps(
     };
 
     let nothing = Vec::new();
-    for (at, stretch) in stretches.iter().enumerate() {
-        table.add(stretch, told.stretches.get(at).unwrap_or(&nothing));
+    for (at, stretch) in time_slices.iter().enumerate() {
+        table.add(stretch, trace.time_slices.get(at).unwrap_or(&nothing));
     }
 
     if failure.contains("deadlock") {
         // The self-deadlocked task did not finish; it was torn down.
-        table.ended.retain(|task| Some(*task) != blames(failure));
-        table.end(stood, blames(failure));
+        table
+            .ended
+            .retain(|task| Some(*task) != self_deadlocked_task(failure));
+        table.end(positions, self_deadlocked_task(failure));
     }
     table.steps
 }
 
 impl Table<'_> {
     /// Adds the events of a time slice. If it has none, adds the call itself.
-    fn add(&mut self, stretch: &Stretch, events: &[(u32, Event)]) {
+    fn add(&mut self, stretch: &TimeSlice, events: &[(u32, Event)]) {
         let before = self.steps.len();
         for (task, event) in events {
             self.event(*task, *event, stretch.call.as_ref());
@@ -219,9 +221,9 @@ impl Table<'_> {
     }
 
     /// Adds a `STUCK` step for each unfinished task of a deadlock.
-    fn end(&mut self, stood: &[Option<Call>], blamed: Option<u32>) {
+    fn end(&mut self, positions: &[Option<Call>], blamed: Option<u32>) {
         for task in (0..)
-            .take(stood.len())
+            .take(positions.len())
             .filter(|task| !self.ended.contains(task))
             .collect::<Vec<u32>>()
         {
@@ -237,7 +239,7 @@ impl Table<'_> {
                     });
                 }
                 None => {
-                    let call = stood[task as usize].clone();
+                    let call = positions[task as usize].clone();
                     let verb = call
                         .as_ref()
                         .map(|call| verb(&call.operation))
@@ -296,11 +298,13 @@ mod tests {
     #[test]
     fn who_is_blamed_is_read() {
         assert_eq!(
-            blames("deadlock! task other(1)(12) tried to acquire a RwLock it already holds"),
+            self_deadlocked_task(
+                "deadlock! task other(1)(12) tried to acquire a RwLock it already holds"
+            ),
             Some(12)
         );
         assert_eq!(
-            blames("deadlock! blocked tasks: [main-thread (task main-thread(0))]"),
+            self_deadlocked_task("deadlock! blocked tasks: [main-thread (task main-thread(0))]"),
             None
         );
     }

@@ -3,16 +3,16 @@
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 
-use interlock_engine::batches::{Batches, Outcome, Places};
+use interlock_engine::batches::{Batches, Outcome, StagedBatchCount};
 use interlock_engine::core::batch::AbandonReason;
 use interlock_engine::core::entry::{BatchPart, Origin, Publish};
 use interlock_engine::disk::{Disk, SimulatedDisk};
 use interlock_engine::mutation;
 use interlock_sync::model::{Config, TimeMode, block_on, configure, name_task};
 use interlock_sync::task::spawn;
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 
-fn put_back(bug: &str) {
+fn enable_bug(bug: &str) {
     mutation::set(Some(
         bug.parse().expect("the bug is in the engine's catalogue"),
     ));
@@ -37,7 +37,7 @@ interlock_models::model! {
         search: Search::Bounded { preemptions: 2 },
         twins: &[Twin { bug: "M-90", symptom: "ended twice", found_within: 1 }],
         pinned: Some(2_448),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
     };
     fn body() {
         configure(Config { time: TimeMode::DeadlineOrder, max_early: 1, ..Config::default() });
@@ -50,9 +50,9 @@ interlock_models::model! {
                 })
             };
             let disk = Disk::in_place(Arc::new(SimulatedDisk::default()));
-            let opened = Batches::open(disk, PathBuf::from("/s/batches"), Places::default(), tell).await;
+            let opened = Batches::open(disk, PathBuf::from("/s/batches"), StagedBatchCount::default(), tell).await;
 
-            let (batches, quit) = (Arc::new(opened.expect("the disk is well")), Token::new());
+            let (batches, quit) = (Arc::new(opened.expect("the disk is well")), CancellationToken::new());
             let watcher = spawn({
                 let (batches, quit) = (batches.clone(), quit.clone());
                 async move {

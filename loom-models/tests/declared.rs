@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::process::{Command, Output};
 use std::sync::Arc;
 
-use interlock_models::armed;
+use interlock_models::bug_enabled;
 use serde_json::{Value, json};
 use shuttle::sync::Mutex;
 use shuttle::sync::atomic::{AtomicU32, Ordering};
@@ -22,11 +22,11 @@ interlock_models::model! {
         pinned: Some(6),
     };
     fn body() {
-        let _abort = armed("abort").then(|| PanicsWhenDropped);
-        assert!(!armed("abort"), "the first of two panics");
+        let _abort = bug_enabled("abort").then(|| PanicsWhenDropped);
+        assert!(!bug_enabled("abort"), "the first of two panics");
         let count = Arc::new(AtomicU32::new(0));
         let add = |count: &AtomicU32| {
-            if armed("read-then-write") {
+            if bug_enabled("read-then-write") {
                 let seen = count.load(Ordering::SeqCst);
                 count.store(seen + 1, Ordering::SeqCst);
             } else {
@@ -51,7 +51,7 @@ interlock_models::model! {
     fn body() {
         let (a, b) = (Arc::new(Mutex::new(())), Arc::new(Mutex::new(())));
         let (mut first, mut second) = (a.clone(), b.clone());
-        if armed("opposite") {
+        if bug_enabled("opposite") {
             std::mem::swap(&mut first, &mut second);
         }
         let other = thread::spawn(move || {
@@ -86,7 +86,7 @@ mod deep {
         };
         fn body() {
             let value = interlock_models::choose(3);
-            assert!(!(interlock_models::armed("two") && value == 2), "the value two");
+            assert!(!(interlock_models::bug_enabled("two") && value == 2), "the value two");
         }
     }
 }

@@ -15,10 +15,10 @@ use interlock_engine::events::Event;
 use interlock_engine::failpoint;
 use interlock_engine::mutation;
 use interlock_engine::sim::World;
-use interlock_models::{Limits, quiet};
+use interlock_models::{Limits, without_exploration};
 use interlock_sync::model::{Config, Shards, block_on, configure};
 
-fn put_back(bug: &str) {
+fn enable_bug(bug: &str) {
     mutation::set(Some(
         bug.parse().expect("the bug is in the engine's catalogue"),
     ));
@@ -77,7 +77,7 @@ fn is_monitored(world: &World, id: ServerId) -> bool {
 }
 
 async fn end(mut world: World) {
-    let _ends = quiet();
+    let _ends = without_exploration();
     for id in world.ids().to_vec() {
         world.stop(id).await;
     }
@@ -94,13 +94,13 @@ interlock_models::model! {
         full: Some(Search::Delays { delays: 2 }),
         twins: &[Twin { bug: "M-01", symptom: "unmonitored", found_within: 0 }],
         pinned: Some(1_043),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
         limits: LIMITS,
     };
     fn body() {
         begin();
         block_on(async {
-            let begins = quiet();
+            let begins = without_exploration();
             let world = with_stream(3).await;
             let peers = world.ids().to_vec();
             let via = world.meta_leader().expect("a meta leader");
@@ -123,13 +123,13 @@ interlock_models::model! {
         full: Some(Search::Delays { delays: 2 }),
         twins: &[Twin { bug: "M-03", symptom: "unmonitored", found_within: 1 }],
         pinned: Some(1_844),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
         limits: LIMITS,
     };
     fn body() {
         begin();
         block_on(async {
-            let begins = quiet();
+            let begins = without_exploration();
             let world = with_stream(3).await;
             let via = world.stream_leader("T").expect("a leader");
             let config = world.stream(via, "T").expect("it leads it").config();
@@ -182,13 +182,13 @@ interlock_models::model! {
         full: Some(Search::Delays { delays: 2 }),
         twins: &[Twin { bug: "M-30", symptom: "gone before its removal was committed", found_within: 0 }],
         pinned: Some(1_132),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
         limits: LIMITS,
     };
     fn body() {
         begin();
         block_on(async {
-            let begins = quiet();
+            let begins = without_exploration();
             let world = with_stream(3).await;
             world.create_consumer("T", ephemeral()).await.expect("it is created");
             let runs = |world: &World, id: ServerId| world.consumer(id, "T", "C").is_some();
@@ -220,13 +220,13 @@ interlock_models::model! {
             Twin { bug: "M-68", symptom: "the handler ran more than once", found_within: 0 },
         ],
         pinned: Some(910),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
         limits: LIMITS,
     };
     fn body() {
         begin();
         block_on(async {
-            let begins = quiet();
+            let begins = without_exploration();
             let world = with_stream(3).await;
             world.create_stream("U", 3).await.expect("it is created");
             let leaders = ["T", "U"].map(|stream| world.stream_leader(stream));

@@ -16,9 +16,9 @@ use interlock_sync::model::{block_on, name_task};
 use interlock_sync::select;
 use interlock_sync::task::spawn;
 use interlock_sync::time::Instant;
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 
-fn put_back(bug: &str) {
+fn enable_bug(bug: &str) {
     mutation::set(Some(
         bug.parse().expect("the bug is in the engine's catalogue"),
     ));
@@ -57,7 +57,7 @@ interlock_models::model! {
             Twin { bug: "M-105", symptom: "neither watched nor triggered", found_within: 0 },
         ],
         pinned: Some(848),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
     };
     fn body() {
         block_on(async {
@@ -121,13 +121,13 @@ interlock_models::model! {
         search: Search::Bounded { preemptions: 2 },
         twins: &[Twin { bug: "M-101", symptom: "deadlock", found_within: 1 }],
         pinned: Some(6_576),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
     };
     fn body() {
         block_on(async {
             let timing = Timing::default();
             let later = Instant::now() + timing.silence;
-            let (quit, node) = (Token::new(), Arc::new(AsyncMutex::new(0)));
+            let (quit, node) = (CancellationToken::new(), Arc::new(AsyncMutex::new(0)));
             let (table, elector) = (Arc::new(Table::default()), Arc::new(ThroughNode(node.clone())));
             table.refresh(&partition("a"), Instant::now());
             let (sender, queue) = triggers(1);
@@ -151,7 +151,7 @@ interlock_models::model! {
                     drop(held);
                 }
             });
-            TimeoutMonitor::new(table, sender, timing).knowing(elector).scan(later).await;
+            TimeoutMonitor::new(table, sender, timing).with_elector(elector).scan(later).await;
 
             driver.await.expect("it does not panic");
             quit.cancel();

@@ -3,7 +3,7 @@
 
 mod bodies;
 
-use bodies::slot::put_back;
+use bodies::slot::enable_bug;
 
 interlock_models::model! {
     /// Does a sweep that races with incoming frames terminate, and remove only the partitions that
@@ -16,7 +16,7 @@ interlock_models::model! {
             Twin { bug: "M-104", symptom: "heard of, and not watched", found_within: 2 },
         ],
         pinned: Some(39),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
     };
     fn body() {
         bodies::heartbeats::one_sweep();

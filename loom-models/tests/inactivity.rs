@@ -1,4 +1,4 @@
-//! Models of unused consumers (`engine/src/consumer/idle.rs`): the inactivity timer, the removal
+//! Models of unused consumers (`engine/src/consumer/inactivity_timer.rs`): the inactivity timer, the removal
 //! proposal and its back-off race with the meta layer, a client and a shutdown.
 //!
 //! The engine runs on one server, with a single-replica consumer. The model plays the meta layer.
@@ -14,13 +14,13 @@ use interlock_engine::core::config::ConsumerConfig;
 use interlock_engine::core::meta::{Identity, MetaChange};
 use interlock_engine::events::Event;
 use interlock_engine::mutation;
-use interlock_models::{Limits, Quiet, quiet};
+use interlock_models::{Limits, WithoutExploration, without_exploration};
 use interlock_sync::model::{Config, TimeMode, block_on, configure};
 use interlock_sync::select;
 use interlock_sync::task::yield_now;
 use interlock_sync::time::{Duration, sleep};
 
-fn put_back(bug: &str) {
+fn enable_bug(bug: &str) {
     mutation::set(Some(
         bug.parse().expect("the bug is in the engine's catalogue"),
     ));
@@ -37,7 +37,7 @@ const FIRST: u64 = 10;
 const SECOND: u64 = 20;
 
 /// From now on, allows one timer to fire while a task is still runnable.
-async fn let_a_timer_be_early() {
+async fn allow_one_early_timer() {
     configure(Config {
         time: TimeMode::DeadlineOrder,
         max_early: 1,
@@ -49,9 +49,9 @@ async fn let_a_timer_be_early() {
 
 /// Ends the part under test. From here on, timers fire only when no task can run, and tasks run in
 /// one fixed order.
-fn conclude() -> Quiet {
+fn end_exploration() -> WithoutExploration {
     configure(Config::default());
-    quiet()
+    without_exploration()
 }
 
 /// A time shortly before the inactivity timer first fires.
@@ -85,7 +85,7 @@ async fn with_consumer() -> (Bare, Arc<Consumer>) {
 }
 
 /// Stops the stream's driver. It is not under test, and its timers would add scheduling steps.
-async fn still(bare: &Bare) {
+async fn stop_stream_driver(bare: &Bare) {
     bare.engine
         .stream("T")
         .expect("it runs")
@@ -141,14 +141,14 @@ interlock_models::model! {
             Twin { bug: "M-31", symptom: "not proposed again", found_within: 0 },
         ],
         pinned: Some(11_641),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
         limits: LIMITS,
     };
     fn body() {
         block_on(async {
-            let begins = quiet();
+            let begins = without_exploration();
             let (mut bare, consumer) = with_consumer().await;
-            still(&bare).await;
+            stop_stream_driver(&bare).await;
             let leadership = consumer.member().leadership().expect("it leads");
             sleep(NEARLY).await;
             drop(begins);
@@ -169,7 +169,7 @@ interlock_models::model! {
             bare.engine.decide(MetaChange::RemoveConsumer(identity(&bare))).await;
             assert!(bare.engine.consumer(&key()).is_none() && n_deleted(&bare) == 1, "it stays");
 
-            let _ends = quiet();
+            let _ends = without_exploration();
             drop(consumer);
             bare.end().await;
         });
@@ -206,22 +206,22 @@ interlock_models::model! {
         search: Search::Bounded { preemptions: 2 },
         twins: &[Twin { bug: "M-50", symptom: "an active consumer was to be removed", found_within: 1 }],
         pinned: Some(13_823),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
         limits: LIMITS,
     };
     fn body() {
         block_on(async {
-            let begins = quiet();
+            let begins = without_exploration();
             let (bare, consumer) = with_consumer().await;
             deliver(&bare).await;
-            still(&bare).await;
+            stop_stream_driver(&bare).await;
             sleep(NEARLY).await;
-            let_a_timer_be_early().await;
+            allow_one_early_timer().await;
             drop(begins);
             let (stream, name) = ("T".to_owned(), "C".to_owned());
             let acked = bare.engine.handle(Request::Ack { stream, consumer: name, seq: 1, kind: AckKind::Ack }).await;
             assert_eq!(acked, Response::Done);
-            let _ends = conclude();
+            let _ends = end_exploration();
             // The timer fires during this sleep, if it has not fired yet.
             sleep(Duration::from_secs(3)).await;
             assert!(proposals(&bare).is_empty(), "an active consumer was to be removed");
@@ -238,22 +238,22 @@ interlock_models::model! {
         search: Search::Bounded { preemptions: 2 },
         twins: &[Twin { bug: "M-34", symptom: "the new consumer was to be removed", found_within: 2 }],
         pinned: Some(201),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
         limits: LIMITS,
     };
     fn body() {
         block_on(async {
-            let begins = quiet();
+            let begins = without_exploration();
             let (mut bare, consumer) = with_consumer().await;
-            still(&bare).await;
+            stop_stream_driver(&bare).await;
             sleep(NEARLY).await;
-            let_a_timer_be_early().await;
+            allow_one_early_timer().await;
             drop(begins);
 
             // The server learns of both changes at once, and applies them later.
             let changed = bare.engine.learn(vec![MetaChange::RemoveConsumer(identity(&bare)), assigned(SECOND)]);
 
-            let _ends = conclude();
+            let _ends = end_exploration();
             // Any proposal has arrived by then, and the new consumer has not been idle for long
             // enough.
             sleep(Duration::from_secs(1)).await;
@@ -284,20 +284,20 @@ interlock_models::model! {
             Twin { bug: "M-33", symptom: "the old consumer was proposed again", found_within: 1 },
         ],
         pinned: Some(129),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
         limits: LIMITS,
     };
     fn body() {
         block_on(async {
-            let begins = quiet();
+            let begins = without_exploration();
             let (mut bare, consumer) = with_consumer().await;
-            still(&bare).await;
+            stop_stream_driver(&bare).await;
             let proposed = bare.proposed.recv().await.expect("the engine lives");
-            let_a_timer_be_early().await;
+            allow_one_early_timer().await;
             drop(begins);
             // The server learns of both changes at once, and applies them much later.
             let changed = bare.engine.learn(vec![MetaChange::RemoveConsumer(proposed), assigned(SECOND)]);
-            let _ends = conclude();
+            let _ends = end_exploration();
             // The loop may have checked just before the change, so allow one more proposal.
             let n_allowed = proposals(&bare).len() + 1;
             sleep(Duration::from_secs(400)).await;
@@ -318,20 +318,20 @@ interlock_models::model! {
         search: Search::Bounded { preemptions: 2 },
         twins: &[Twin { bug: "M-38", symptom: "two loops", found_within: 0 }],
         pinned: Some(444),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
         limits: LIMITS,
     };
     fn body() {
         block_on(async {
-            let begins = quiet();
+            let begins = without_exploration();
             let (mut bare, consumer) = with_consumer().await;
-            still(&bare).await;
+            stop_stream_driver(&bare).await;
             drop(bare.proposed.recv().await);
-            let_a_timer_be_early().await;
+            allow_one_early_timer().await;
             drop(begins);
             consumer.member().end_leadership();
             consumer.watch_until(&bare.engine, consumer.member().begin_leadership());
-            let _ends = conclude();
+            let _ends = end_exploration();
             sleep(Duration::from_secs(200)).await;
             let all = proposals(&bare);
             let begun = all.iter().rposition(|n_earlier| *n_earlier == 0).expect("one at least");
@@ -351,21 +351,21 @@ interlock_models::model! {
         search: Search::Bounded { preemptions: 2 },
         twins: &[Twin { bug: "M-44", symptom: "deleted by a quit", found_within: 0 }],
         pinned: Some(81),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
         limits: LIMITS,
     };
     fn body() {
         block_on(async {
-            let begins = quiet();
+            let begins = without_exploration();
             let (mut bare, consumer) = with_consumer().await;
-            still(&bare).await;
+            stop_stream_driver(&bare).await;
             drop(bare.proposed.recv().await);
             let context = bare.engine.context().clone();
-            let_a_timer_be_early().await;
+            allow_one_early_timer().await;
             drop(begins);
             bare.engine.stopping().cancel();
             bare.engine.cluster_quit().cancel();
-            let _ends = conclude();
+            let _ends = end_exploration();
             context.quit.cancel();
             context.tasks.close();
             context.tasks.wait().await;

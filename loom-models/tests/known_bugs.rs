@@ -470,7 +470,7 @@ fn a_failure_that_does_not_come_again_is_said_to_be_one() {
 #[test]
 fn what_is_quiet_has_one_order_and_the_verdict_says_so() {
     let outcome = bounded(2, || {
-        let begins = interlock_models::quiet();
+        let begins = interlock_models::without_exploration();
         lost_update();
         // Every yielding task gets its turn.
         let ends = Arc::new(AtomicU32::new(0));

@@ -10,9 +10,9 @@ use interlock_engine::mutation;
 use interlock_sync::model::{block_on, name_task};
 use interlock_sync::select;
 use interlock_sync::task::spawn;
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 
-fn put_back(bug: &str) {
+fn enable_bug(bug: &str) {
     mutation::set(Some(
         bug.parse().expect("the bug is in the engine's catalogue"),
     ));
@@ -29,12 +29,12 @@ interlock_models::model! {
         search: Search::Bounded { preemptions: 3 },
         twins: &[Twin { bug: "M-52", symptom: "the last assignment was not seen", found_within: 1 }],
         pinned: Some(1_920),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
     };
     fn body() {
         block_on(async {
             let (member, seen) = (Arc::new(Member::new(group("g0"))), Arc::new(Mutex::new(None)));
-            let quit = Token::new();
+            let quit = CancellationToken::new();
             let follower = spawn({
                 let (member, seen, quit) = (member.clone(), seen.clone(), quit.clone());
                 let mut updates = member.updates();

@@ -12,12 +12,12 @@ use interlock_engine::disk::{Fault, Operation};
 use interlock_engine::events::Event;
 use interlock_engine::mutation;
 use interlock_engine::raft::eraftpb::MessageType;
-use interlock_models::{Limits, quiet};
+use interlock_models::{Limits, without_exploration};
 use interlock_sync::model::{block_on, name_task};
 use interlock_sync::task::spawn;
 use interlock_sync::time::{Duration, sleep};
 
-fn put_back(bug: &str) {
+fn enable_bug(bug: &str) {
     mutation::set(Some(
         bug.parse().expect("the bug is in the engine's catalogue"),
     ));
@@ -38,12 +38,12 @@ interlock_models::model! {
         search: Search::Bounded { preemptions: 2 },
         twins: &[Twin { bug: "M-14", symptom: "the running monitor lost its node", found_within: 0 }],
         pinned: Some(204),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
         limits: LIMITS,
     };
     fn body() {
         block_on(async {
-            let begins = quiet();
+            let begins = without_exploration();
             let bare = Bare::new();
             let stream = bare.lead_stream().await;
             let node = stream.member().node().expect("it has a group");
@@ -52,7 +52,7 @@ interlock_models::model! {
             // Meanwhile, the running monitor is notified of an assignment update.
             stream.member().link(stream.member().group(), None);
             sleep(AT_REST).await;
-            let _ends = quiet();
+            let _ends = without_exploration();
             assert!(!node.is_closed(), "the running monitor lost its node");
             let published = bare.publish().await;
             let status = stream.member().slot.status();
@@ -77,12 +77,12 @@ interlock_models::model! {
             Twin { bug: "M-18", symptom: "the snapshot is behind", found_within: 0 },
         ],
         pinned: Some(1_278),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
         limits: LIMITS,
     };
     fn body() {
         block_on(async {
-            let begins = quiet();
+            let begins = without_exploration();
             let bare = Bare::new();
             let stream = bare.lead_stream().await;
             assert!(matches!(bare.publish().await, Response::Published(_)));
@@ -96,7 +96,7 @@ interlock_models::model! {
                 }
             });
             node.quit().cancelled().await;
-            let _ends = quiet();
+            let _ends = without_exploration();
             shutdown.await.expect("it does not panic");
             let (covered, applied) = (node.status().snapshot_index, stream.applied());
             assert!(covered >= applied, "the snapshot is behind: {covered} of {applied}");
@@ -117,12 +117,12 @@ interlock_models::model! {
             Twin { bug: "M-65", symptom: "leadership was not handed over", found_within: 0 },
         ],
         pinned: Some(221),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
         limits: LIMITS,
     };
     fn body() {
         block_on(async {
-            let begins = quiet();
+            let begins = without_exploration();
             let every = Duration::from_secs(2);
             let bare = Bare::adjusted(|settings| settings.snapshot_every = Some(every));
             let stream = bare.lead_stream().await;
@@ -134,8 +134,8 @@ interlock_models::model! {
             // The snapshot falls due and fails. The sleep ends only after all resulting work is
             // done.
             sleep(Duration::from_secs(3)).await;
-            let _ends = quiet();
-            assert!(bare.was_told(MessageType::MsgTimeoutNow), "leadership was not handed over");
+            let _ends = without_exploration();
+            assert!(bare.peer_received(MessageType::MsgTimeoutNow), "leadership was not handed over");
             assert!(node.status().observer, "it may lead again");
             assert!(stream.member().write_error.is_set() && node.is_closed(), "it goes on");
             bare.end().await;

@@ -16,25 +16,25 @@ use interlock_engine::raft::eraftpb::{
 use interlock_engine::raft::{
     Apply, ApplyQueue, GroupOptions, Network, Node, NodeContext, NodeHost, Reactions, Role, Timing,
 };
-use interlock_models::quiet;
+use interlock_models::without_exploration;
 use interlock_sync::model::{block_on, name_task};
 use interlock_sync::task::spawn;
 use interlock_sync::time::{Duration, timeout};
 
-fn put_back(bug: &str) {
+fn enable_bug(bug: &str) {
     mutation::set(Some(
         bug.parse().expect("the bug is in the engine's catalogue"),
     ));
 }
 
 /// A no-op network and event handler. A single-member group sends nothing.
-struct Nobody;
+struct NoopHost;
 
-impl Network for Nobody {
+impl Network for NoopHost {
     fn send(&self, _to: ServerId, _group: &GroupName, _message: Message) {}
 }
 
-impl Reactions for Nobody {
+impl Reactions for NoopHost {
     fn on_write_error(&self, _group: &GroupName, _error: &WriteError) {}
 }
 
@@ -54,8 +54,8 @@ async fn leader(host: NodeHost) -> (Node, ApplyQueue) {
     let disk = Disk::in_place(Arc::new(SimulatedDisk::default()));
     let context = NodeContext {
         disk,
-        network: Arc::new(Nobody),
-        reactions: Arc::new(Nobody),
+        network: Arc::new(NoopHost),
+        reactions: Arc::new(NoopHost),
     };
 
     let (node, queue) = Node::start(options, context)
@@ -86,11 +86,11 @@ interlock_models::model! {
         search: Search::Bounded { preemptions: 2 },
         twins: &[Twin { bug: "M-100", symptom: "deadlock", found_within: 0 }],
         pinned: Some(97_246),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
     };
     fn body() {
         block_on(async {
-            let begins = quiet();
+            let begins = without_exploration();
             let (node, queue) = leader(NodeHost::SharedLock).await;
             drop(begins);
             let client = spawn({
@@ -104,7 +104,7 @@ interlock_models::model! {
             assert!(changed.is_ok(), "{changed:?}");
             let proposed = client.await.expect("it does not panic");
             assert!(proposed.is_ok(), "{proposed:?}");
-            let _ends = quiet();
+            let _ends = without_exploration();
             node.stop().await;
             drop(queue);
         });
@@ -141,11 +141,11 @@ interlock_models::model! {
         search: Search::Bounded { preemptions: 2 },
         twins: &[Twin { bug: "M-17", symptom: "stale snapshot", found_within: 1 }],
         pinned: Some(44_103),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
     };
     fn body() {
         block_on(async {
-            let begins = quiet();
+            let begins = without_exploration();
             let (node, queue, early, last) = with_a_snapshot_begun().await;
             drop(begins);
 
@@ -167,7 +167,7 @@ interlock_models::model! {
             let stands = node.status().snapshot_index;
             assert_eq!(stands, last, "stale snapshot");
 
-            let _ends = quiet();
+            let _ends = without_exploration();
             node.stop().await;
             drop(queue);
         });
@@ -182,11 +182,11 @@ interlock_models::model! {
         search: Search::Bounded { preemptions: 2 },
         twins: &[Twin { bug: "M-93", symptom: "a false write error", found_within: 2 }],
         pinned: Some(13_387),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
     };
     fn body() {
         block_on(async {
-            let begins = quiet();
+            let begins = without_exploration();
             let (node, queue, early, _last) = with_a_snapshot_begun().await;
             drop(begins);
             let slow = spawn(async move {
@@ -224,8 +224,8 @@ async fn follower() -> (Node, ApplyQueue) {
     let disk = Disk::in_place(Arc::new(SimulatedDisk::default()));
     let context = NodeContext {
         disk,
-        network: Arc::new(Nobody),
-        reactions: Arc::new(Nobody),
+        network: Arc::new(NoopHost),
+        reactions: Arc::new(NoopHost),
     };
     Node::start(options, context)
         .await
@@ -310,11 +310,11 @@ interlock_models::model! {
             Twin { bug: "M-110", symptom: "does not follow the log", found_within: 0 },
         ],
         pinned: Some(89_472),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
     };
     fn body() {
         block_on(async {
-            let begins = quiet();
+            let begins = without_exploration();
             let (node, queue) = follower().await;
             node.step(entries(3, 2));
             let queue = machine(node.clone(), queue, 0, 4).await;
@@ -336,7 +336,7 @@ interlock_models::model! {
             assert_eq!(node.status().snapshot_index, 7, "stale snapshot");
             assert!(node.write_error().is_none(), "a false write error");
 
-            let _ends = quiet();
+            let _ends = without_exploration();
             node.stop().await;
             drop(queue);
         });

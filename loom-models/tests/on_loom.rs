@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use interlock_models::{Bound, Cut, Limits, Outcome, Plan, Search, Verdict, armed};
+use interlock_models::{Bound, Cut, Limits, Outcome, Plan, Search, Verdict, bug_enabled};
 use loom::sync::Mutex;
 use loom::sync::atomic::{AtomicU32, Ordering};
 use loom::thread;
@@ -17,7 +17,7 @@ interlock_models::model! {
         twins: &[Twin { bug: "relaxed-flag", symptom: "the flag without the value", found_within: 1 }],
     };
     fn body() {
-        let order = if armed("relaxed-flag") { Ordering::Relaxed } else { Ordering::Release };
+        let order = if bug_enabled("relaxed-flag") { Ordering::Relaxed } else { Ordering::Release };
         let (value, flag) = (Arc::new(AtomicU32::new(0)), Arc::new(AtomicU32::new(0)));
         let (of_value, of_flag) = (value.clone(), flag.clone());
         let writer = thread::spawn(move || {

@@ -3,7 +3,7 @@
 
 mod bodies;
 
-use bodies::slot::put_back;
+use bodies::slot::enable_bug;
 
 interlock_models::model! {
     /// Does the successor of each stopped monitor run, with no other monitor running at the same
@@ -17,7 +17,7 @@ interlock_models::model! {
             Twin { bug: "M-15", symptom: "deadlock", found_within: 0 },
         ],
         pinned: Some(480),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
     };
     fn body() {
         bodies::slot::one_remap();
@@ -36,7 +36,7 @@ interlock_models::model! {
             Twin { bug: "M-15", symptom: "deadlock", found_within: 0 },
         ],
         pinned: Some(1_263),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
     };
     fn body() {
         bodies::slot::two_remaps();
@@ -56,7 +56,7 @@ interlock_models::model! {
             Twin { bug: "M-15", symptom: "deadlock", found_within: 0 },
         ],
         pinned: Some(7_292),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
     };
     fn body() {
         bodies::slot::remaps(5);
@@ -70,7 +70,7 @@ interlock_models::model! {
         search: Search::Bounded { preemptions: 3 },
         twins: &[Twin { bug: "M-13", symptom: "deadlock", found_within: 1 }],
         pinned: Some(32_021),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
     };
     fn body() {
         bodies::slot::start_races_stop();
@@ -86,7 +86,7 @@ interlock_models::model! {
             Twin { bug: "M-12", symptom: "deadlock", found_within: 1 },
         ],
         pinned: Some(49),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
     };
     fn body() {
         bodies::slot::start_races_close();
@@ -103,7 +103,7 @@ interlock_models::model! {
             Twin { bug: "M-12", symptom: "deadlock", found_within: 1 },
         ],
         pinned: Some(10_837),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
     };
     fn body() {
         bodies::slot::deletion_meets_remap();

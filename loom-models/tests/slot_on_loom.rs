@@ -3,7 +3,7 @@
 
 mod bodies;
 
-use bodies::slot::put_back;
+use bodies::slot::enable_bug;
 
 interlock_models::model! {
     /// Does the successor of a stopped monitor run, with no other monitor running at the same time?
@@ -15,7 +15,7 @@ interlock_models::model! {
             Twin { bug: "M-15", symptom: "deadlock", found_within: 1 },
         ],
         pinned: Some(16_848),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
     };
     fn body() {
         bodies::slot::one_remap();
@@ -30,7 +30,7 @@ interlock_models::model! {
         search: Search::Loom { preemptions: Some(3) },
         twins: &[Twin { bug: "M-02", symptom: "unmonitored", found_within: 1 }],
         pinned: Some(885),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
     };
     fn body() {
         bodies::slot::two_remaps();
@@ -44,7 +44,7 @@ interlock_models::model! {
         search: Search::Loom { preemptions: None },
         twins: &[Twin { bug: "M-12", symptom: "deadlock", found_within: 1 }],
         pinned: Some(21),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
     };
     fn body() {
         bodies::slot::start_races_close();
@@ -58,7 +58,7 @@ interlock_models::model! {
         search: Search::Loom { preemptions: Some(2) },
         twins: &[Twin { bug: "M-13", symptom: "deadlock", found_within: 1 }],
         pinned: Some(2_107),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
     };
     fn body() {
         bodies::slot::start_races_stop();

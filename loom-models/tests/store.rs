@@ -10,7 +10,7 @@ use interlock_sync::model::{block_on, choose, name_task};
 use interlock_sync::random::Random;
 use interlock_sync::task::{JoinHandle, spawn};
 
-fn put_back(bug: &str) {
+fn enable_bug(bug: &str) {
     mutation::set(Some(
         bug.parse().expect("the bug is in the engine's catalogue"),
     ));
@@ -80,7 +80,7 @@ interlock_models::model! {
         search: Search::Bounded { preemptions: 2 },
         twins: &[Twin { bug: "M-61", symptom: "acknowledged and not stored", found_within: 1 }],
         pinned: Some(2_114),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
     };
     fn body() {
         block_on(async {
@@ -114,7 +114,7 @@ interlock_models::model! {
         search: Search::Bounded { preemptions: 2 },
         twins: &[Twin { bug: "M-80", symptom: "changed behind the error", found_within: 1 }],
         pinned: Some(110),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
     };
     fn body() {
         block_on(async {
@@ -142,7 +142,7 @@ interlock_models::model! {
         search: Search::Bounded { preemptions: 2 },
         twins: &[Twin { bug: "M-74", symptom: "latches", found_within: 1 }],
         pinned: Some(1_335),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
     };
     fn body() {
         block_on(async {
@@ -179,7 +179,7 @@ interlock_models::model! {
             Twin { bug: "M-81", symptom: "was purged", found_within: 1 },
         ],
         pinned: Some(35_382),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
     };
     fn body() {
         block_on(async {
@@ -208,7 +208,7 @@ interlock_models::model! {
             Twin { bug: "M-80", symptom: "changed behind the error", found_within: 1 },
         ],
         pinned: Some(245_740),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
     };
     fn body() {
         block_on(async {
@@ -241,7 +241,7 @@ interlock_models::model! {
         search: Search::Bounded { preemptions: 2 },
         twins: &[Twin { bug: "M-96", symptom: "flushed and not stored", found_within: 1 }],
         pinned: Some(9_448),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
     };
     fn body() {
         block_on(async {
@@ -274,7 +274,7 @@ interlock_models::model! {
         search: Search::Bounded { preemptions: 2 },
         twins: &[Twin { bug: "M-78", symptom: "deadlock", found_within: 1 }],
         pinned: Some(1_058),
-        arm: Some(put_back),
+        arm: Some(enable_bug),
     };
     fn body() {
         block_on(async {

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 /// The number of bytes kept after the text that announces a panic.
 const PANIC_BYTES: usize = 4 * 1024;
-const PANIC_WORDS: &str = "panicked at ";
+const PANIC_MARKER: &str = "panicked at ";
 
 /// The captured output of one stream of a process.
 #[derive(Debug, Default)]
@@ -53,14 +53,16 @@ impl Capture {
         // Searching a string is several times faster than searching bytes, and the output may be
         // gigabytes.
         let after = String::from_utf8_lossy(&seen)
-            .split_once(PANIC_WORDS)
+            .split_once(PANIC_MARKER)
             .map(|(_, after)| after.as_bytes().to_vec());
         match after {
             Some(mut after) => {
                 after.truncate(PANIC_BYTES);
                 self.panic = Some(after);
             }
-            None => self.carried = seen.split_off(seen.len().saturating_sub(PANIC_WORDS.len() - 1)),
+            None => {
+                self.carried = seen.split_off(seen.len().saturating_sub(PANIC_MARKER.len() - 1))
+            }
         }
     }
 

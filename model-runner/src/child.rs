@@ -16,9 +16,9 @@ use crate::process::{cpu_ms, memory_bytes};
 use crate::protocol::Line;
 
 /// The longest interval between two polls of a process.
-const LOOK_EVERY: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The time to wait for the remaining output of a process that has exited.
-const LAST_WORDS: Duration = Duration::from_millis(500);
+const OUTPUT_DRAIN_TIMEOUT: Duration = Duration::from_millis(500);
 /// The size of the protocol file, in bytes, above which a process is killed.
 const LINES_BYTES_MAX: u64 = 64 * 1024 * 1024;
 /// The maximum number of bytes read from the protocol file at once.
@@ -39,7 +39,7 @@ pub(crate) struct Limits {
 
 /// The signal that counts as a sign of life.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Life {
+pub(crate) enum Liveness {
     Lines,
     Processor,
 }
@@ -60,7 +60,7 @@ pub(crate) enum Stop {
 
 /// The way in which a process ended.
 #[derive(Debug)]
-pub(crate) enum Ending {
+pub(crate) enum Termination {
     NotStarted(String),
     Ended(ExitStatus),
     Stopped(Stop),
@@ -69,7 +69,7 @@ pub(crate) enum Ending {
 /// The result and output of a finished process.
 #[derive(Debug)]
 pub(crate) struct Ended {
-    pub(crate) ending: Ending,
+    pub(crate) ending: Termination,
     pub(crate) elapsed: Duration,
     pub(crate) stdout: Arc<Mutex<Capture>>,
     pub(crate) stderr: Arc<Mutex<Capture>>,
@@ -113,13 +113,13 @@ impl Ended {
     }
 }
 
-/// Runs a process until it exits or is killed. Calls `tell` with each protocol line as it arrives.
+/// Runs a process until it exits or is killed. Calls `on_line` with each protocol line as it arrives.
 pub(crate) fn run(
     command: &mut Command,
     lines: Option<&Path>,
     limits: Limits,
-    life: Life,
-    tell: &mut dyn FnMut(Line),
+    life: Liveness,
+    on_line: &mut dyn FnMut(Line),
 ) -> Ended {
     let start = Instant::now();
     let spawned = command
@@ -143,13 +143,13 @@ pub(crate) fn run(
         .map_or_else(Arc::default, |stream| captured(stream, kept));
 
     let mut lines = Lines::new(lines);
-    let ending = watch(&mut child, &mut lines, limits, life, tell);
+    let ending = watch(&mut child, &mut lines, limits, life, on_line);
     // Read the remaining lines, including a last one without a newline.
-    lines.read(tell);
-    lines.finish(tell);
+    lines.read(on_line);
+    lines.finish(on_line);
 
     let elapsed = start.elapsed();
-    wait_for_last_words(&[&stdout, &stderr]);
+    wait_for_output(&[&stdout, &stderr]);
     Ended {
         ending,
         elapsed,
@@ -161,7 +161,7 @@ pub(crate) fn run(
 
 fn not_started(error: &std::io::Error) -> Ended {
     Ended {
-        ending: Ending::NotStarted(error.to_string()),
+        ending: Termination::NotStarted(error.to_string()),
         elapsed: Duration::ZERO,
         stdout: Arc::default(),
         stderr: Arc::default(),
@@ -173,21 +173,23 @@ fn watch(
     child: &mut Child,
     lines: &mut Lines,
     limits: Limits,
-    life: Life,
-    tell: &mut dyn FnMut(Line),
-) -> Ending {
+    life: Liveness,
+    on_line: &mut dyn FnMut(Line),
+) -> Termination {
     let start = Instant::now();
     let (mut alive_at, mut cpu_at_life) = (start, cpu_ms(child.id()));
     loop {
         match child.try_wait() {
-            Ok(Some(status)) => return Ending::Ended(status),
+            Ok(Some(status)) => return Termination::Ended(status),
             Ok(None) => {}
-            Err(error) => return Ending::NotStarted(format!("it cannot be waited for: {error}")),
+            Err(error) => {
+                return Termination::NotStarted(format!("it cannot be waited for: {error}"));
+            }
         }
 
         let cpu = cpu_ms(child.id());
-        let is_alive =
-            lines.read(tell) || (life == Life::Processor && (cpu.is_none() || cpu > cpu_at_life));
+        let is_alive = lines.read(on_line)
+            || (life == Liveness::Processor && (cpu.is_none() || cpu > cpu_at_life));
         if is_alive {
             (alive_at, cpu_at_life) = (Instant::now(), cpu);
         }
@@ -215,33 +217,33 @@ fn watch(
         }
 
         // Poll often at first, so that a short process is not delayed by a long sleep.
-        std::thread::sleep(LOOK_EVERY.min(start.elapsed() / 4 + Duration::from_millis(1)));
+        std::thread::sleep(POLL_INTERVAL.min(start.elapsed() / 4 + Duration::from_millis(1)));
     }
 }
 
 /// Kills the process and reaps it. A process that has exited in the meantime is reported as a
 /// normal exit.
-fn stopped(child: &mut Child, stop: Stop) -> Ending {
+fn stopped(child: &mut Child, stop: Stop) -> Termination {
     if let Ok(Some(status)) = child.try_wait() {
-        return Ending::Ended(status);
+        return Termination::Ended(status);
     }
     let killed = child.kill();
     match (killed, child.wait()) {
-        (Ok(()), Ok(_)) => Ending::Stopped(stop),
+        (Ok(()), Ok(_)) => Termination::Stopped(stop),
         (Err(error), _) | (_, Err(error)) => {
-            Ending::NotStarted(format!("it cannot be stopped: {error}"))
+            Termination::NotStarted(format!("it cannot be stopped: {error}"))
         }
     }
 }
 
 /// Waits briefly for the reader threads, each of which drops its reference at the end of its
 /// stream.
-fn wait_for_last_words(captures: &[&Arc<Mutex<Capture>>]) {
+fn wait_for_output(captures: &[&Arc<Mutex<Capture>>]) {
     let start = Instant::now();
     while captures
         .iter()
         .any(|capture| Arc::strong_count(capture) > 1)
-        && start.elapsed() < LAST_WORDS
+        && start.elapsed() < OUTPUT_DRAIN_TIMEOUT
     {
         std::thread::sleep(Duration::from_millis(1));
     }
@@ -267,13 +269,13 @@ impl Lines {
     }
 
     /// Reads new data in bounded chunks. Returns `true` if a complete line was read.
-    fn read(&mut self, tell: &mut dyn FnMut(Line)) -> bool {
+    fn read(&mut self, on_line: &mut dyn FnMut(Line)) -> bool {
         let mut was_line = false;
         while let Some(piece) = self.piece().filter(|piece| !piece.is_empty()) {
             for byte in piece {
                 if byte == b'\n' {
                     was_line = true;
-                    self.finish(tell);
+                    self.finish(on_line);
                 } else {
                     self.partial.push(byte);
                 }
@@ -295,13 +297,13 @@ impl Lines {
     }
 
     /// Parses the buffered line and passes it on.
-    fn finish(&mut self, tell: &mut dyn FnMut(Line)) {
+    fn finish(&mut self, on_line: &mut dyn FnMut(Line)) {
         let line = std::mem::take(&mut self.partial);
         if line.iter().all(u8::is_ascii_whitespace) {
             return;
         }
         match serde_json::from_slice(&line) {
-            Ok(line) => tell(line),
+            Ok(line) => on_line(line),
             Err(error) => {
                 self.unreadable
                     .get_or_insert_with(|| format!("a line of it cannot be read: {error}"));
@@ -342,7 +344,7 @@ mod tests {
             &mut shell(&script),
             Some(&file),
             LIMITS,
-            Life::Lines,
+            Liveness::Lines,
             &mut |line| seen.push(line),
         );
         let _ = std::fs::remove_file(&file);
@@ -365,11 +367,11 @@ mod tests {
             &mut shell("exec sleep 60"),
             None,
             limits,
-            Life::Lines,
+            Liveness::Lines,
             &mut |_| (),
         );
         assert!(
-            matches!(ended.ending, Ending::Stopped(Stop::Silent { .. })),
+            matches!(ended.ending, Termination::Stopped(Stop::Silent { .. })),
             "{ended:?}"
         );
         assert!(ended.elapsed < Duration::from_secs(10));
@@ -387,11 +389,11 @@ mod tests {
             &mut shell("while :; do :; done"),
             None,
             limits,
-            Life::Processor,
+            Liveness::Processor,
             &mut |_| (),
         );
         assert!(
-            matches!(ended.ending, Ending::Stopped(Stop::OutOfTime)),
+            matches!(ended.ending, Termination::Stopped(Stop::OutOfTime)),
             "{ended:?}"
         );
     }
@@ -404,11 +406,11 @@ mod tests {
             &mut shell("sleep 5 & echo said"),
             None,
             LIMITS,
-            Life::Lines,
+            Liveness::Lines,
             &mut |_| (),
         );
         assert!(
-            matches!(ended.ending, Ending::Ended(status) if status.success()),
+            matches!(ended.ending, Termination::Ended(status) if status.success()),
             "{ended:?}"
         );
         assert_eq!(ended.stdout_text(), "said\n");
@@ -421,9 +423,9 @@ mod tests {
             &mut Command::new("/no/such/program"),
             None,
             LIMITS,
-            Life::Lines,
+            Liveness::Lines,
             &mut |_| (),
         );
-        assert!(matches!(ended.ending, Ending::NotStarted(_)));
+        assert!(matches!(ended.ending, Termination::NotStarted(_)));
     }
 }

@@ -208,7 +208,7 @@ fn place(workspace: &Workspace, span: Span) -> (String, u32) {
 
 /// Returns the kind of a step's object: `Mutex` for `lock Mutex 1`.
 fn kind(step: &FailureStep) -> &str {
-    step.noun().split(' ').next().unwrap_or_default()
+    step.object_name().split(' ').next().unwrap_or_default()
 }
 
 /// Sets the lock class of each step. If all known steps of a lock agree on one class, its other
@@ -223,13 +223,15 @@ fn name_classes(failure: &mut Failure, facts: &Facts) {
         step.class = class_at(step, facts);
         if let Some(class) = &step.class {
             of_noun
-                .entry(step.noun().to_owned())
+                .entry(step.object_name().to_owned())
                 .or_default()
                 .insert(class.clone());
         }
     }
     for step in &mut failure.steps {
-        let known = of_noun.get(step.noun()).filter(|known| known.len() == 1);
+        let known = of_noun
+            .get(step.object_name())
+            .filter(|known| known.len() == 1);
         if let Some(class) = known.and_then(BTreeSet::first) {
             step.class = Some(class.clone());
         }
@@ -274,7 +276,7 @@ fn lints(failure: &Failure, facts: &Facts) -> Vec<LintConcerned> {
         for holder in &step.holders {
             let (lint, because) = match holder.task == step.task {
                 true => (
-                    lint_of_itself(step, &holder.operation),
+                    self_deadlock_lint(step, &holder.operation),
                     format!("{} waits for what it holds", step.task),
                 ),
                 false if waits_for(&stuck, &holder.task, &step.task) => {
@@ -340,7 +342,7 @@ fn places(stuck: &[&FailureStep]) -> BTreeSet<(String, u32)> {
 }
 
 /// Returns the lint for a task that waits for a lock that it holds itself.
-fn lint_of_itself(step: &FailureStep, held_by: &str) -> &'static str {
+fn self_deadlock_lint(step: &FailureStep, held_by: &str) -> &'static str {
     match (kind(step), held_by, step.operation()) {
         ("Shard", iteration, other)
             if ITERATIONS.contains(&iteration) && !READS.contains(&other) =>

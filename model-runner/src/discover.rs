@@ -5,7 +5,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use crate::build::{BuildError, BuildOptions, TestBinary, build};
-use crate::child::{self, Ending, Life, Limits};
+use crate::child::{self, Limits, Liveness, Termination};
 use crate::suite::{ModelKind, ModelWorkspace, Suite};
 
 /// The suffix of the path of a test that implements the model protocol.
@@ -132,7 +132,7 @@ pub fn discover(
     let mut discovery = Discovery::default();
     for suite in suites {
         for binary in build(workspace, suite, options)? {
-            look_into(&mut discovery, workspace, suite, &binary)?;
+            list_models(&mut discovery, workspace, suite, &binary)?;
         }
     }
     discovery.models.sort_by(|a, b| a.id.cmp(&b.id));
@@ -141,7 +141,7 @@ pub fn discover(
     Ok(discovery)
 }
 
-fn look_into(
+fn list_models(
     discovery: &mut Discovery,
     workspace: &ModelWorkspace,
     suite: &Suite,
@@ -165,8 +165,14 @@ fn look_into(
     command
         .args(["--list", "--format", "terse"])
         .current_dir(&folder);
-    let ended = child::run(&mut command, None, LIST_LIMITS, Life::Lines, &mut |_| ());
-    let is_listed = matches!(ended.ending, Ending::Ended(status) if status.success());
+    let ended = child::run(
+        &mut command,
+        None,
+        LIST_LIMITS,
+        Liveness::Lines,
+        &mut |_| (),
+    );
+    let is_listed = matches!(ended.ending, Termination::Ended(status) if status.success());
     let text = if is_listed {
         ended.stdout_text()
     } else {
@@ -177,11 +183,11 @@ fn look_into(
     let n_tests = text.lines().filter(|line| line.ends_with(": test")).count();
     if paths.is_empty() && (suite.expects(&binary.name, n_tests) || !is_listed) {
         let cause = match (&ended.ending, n_tests) {
-            (Ending::Ended(_), 0) if is_listed => "it lists no test".to_owned(),
-            (Ending::Ended(_), n) if is_listed => {
+            (Termination::Ended(_), 0) if is_listed => "it lists no test".to_owned(),
+            (Termination::Ended(_), n) if is_listed => {
                 format!("none of its {n} tests ends in `{MODEL_SUFFIX}`")
             }
-            (Ending::Ended(status), _) => format!("it does not list its tests: {status}"),
+            (Termination::Ended(status), _) => format!("it does not list its tests: {status}"),
             (ending, _) => format!("it does not list its tests: {ending:?}"),
         };
         let (package, suite, binary) = (suite.package.clone(), suite.label(), binary.name.clone());

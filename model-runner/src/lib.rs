@@ -9,6 +9,7 @@ mod build;
 mod capture;
 mod child;
 mod concern;
+mod deprecated;
 mod discover;
 mod merge;
 mod model_report;
@@ -17,30 +18,31 @@ mod overlay;
 mod part;
 mod process;
 mod protocol;
+mod replay_token;
 mod run;
 mod shard;
 mod steps;
 mod suite;
-mod token;
 mod verdict;
 
 pub use bound::{Bound, BoundDone, Counted};
 pub use build::{BuildError, BuildOptions};
 pub use concern::{ConcernOptions, Concerns};
+pub use deprecated::*;
 pub use discover::{Discovery, EmptyBinary, FoundModel, ModelId, discover, matching};
 pub use merge::merge;
 pub use model_report::{ModelCommand, ModelCounts, ModelReport};
 pub use model_run::ModelRun;
 pub use overlay::{OverlaidFrom, Overlay, OverlayError, OverlayLibrary, OverlayRequest, overlay};
-pub use part::{Part, PartError};
+pub use part::{PartError, ShardResults};
 pub use protocol::{
     Description, Failure, FailureStep, HolderAt, LintConcerned, MadeAt, SearchPlan, Twin,
 };
+pub use replay_token::ReplayToken;
 pub use run::{RunEvent, RunOptions, Runs, describe_all, replay, run_all};
 pub use shard::Shard;
-pub use steps::Told;
+pub use steps::StepRow;
 pub use suite::{ModelKind, ModelWorkspace, Suite, SuiteError, SuiteRequest, suites};
-pub use token::ReplayToken;
 pub use verdict::{Judgement, Verdict};
 
 /// Returns `true` if the memory of a model's process can be monitored on this system.

@@ -6,7 +6,7 @@ use crate::bound::{Bound, BoundDone};
 use crate::discover::ModelId;
 use crate::model_report::{ModelCommand, ModelReport};
 use crate::model_run::ModelRun;
-use crate::part::Part;
+use crate::part::ShardResults;
 use crate::protocol::Twin;
 use crate::shard::Shard;
 use crate::verdict::Verdict;
@@ -17,7 +17,7 @@ type Key = (ModelId, Option<String>);
 /// Merges shards into one report. Any gap in their coverage is listed as a problem of the report
 /// and of the affected models.
 #[must_use]
-pub fn merge(parts: &[Part]) -> ModelReport {
+pub fn merge(parts: &[ShardResults]) -> ModelReport {
     let mut problems = problems_of_files(parts);
     let mut runs: BTreeMap<Key, Vec<&ModelRun>> = BTreeMap::new();
     for part in parts {
@@ -32,12 +32,12 @@ pub fn merge(parts: &[Part]) -> ModelReport {
         .unwrap_or_default();
     let mut joined: Vec<ModelRun> = runs.values().map(|runs| join(runs)).collect();
     for run in &mut joined {
-        run.hold_against_pin(scale);
+        run.check_pinned(scale);
     }
-    let missing = promised(parts)
+    let missing = expected_runs(parts)
         .into_iter()
         .filter(|key| !runs.contains_key(key));
-    joined.extend(missing.map(|key| absent(&key, parts)));
+    joined.extend(missing.map(|key| missing_run(&key, parts)));
     joined.sort_by(|a, b| (&a.id, bug(a)).cmp(&(&b.id, bug(b))));
 
     for run in &joined {
@@ -90,7 +90,7 @@ fn named(run: &ModelRun) -> String {
 
 /// Checks that the files are the shards of one run, each exactly once, and returns the problems
 /// found.
-fn problems_of_files(parts: &[Part]) -> Vec<String> {
+fn problems_of_files(parts: &[ShardResults]) -> Vec<String> {
     let mut problems = Vec::new();
     let Some(first) = parts.first() else {
         return vec!["no file was named".to_owned()];
@@ -143,23 +143,23 @@ fn problems_of_files(parts: &[Part]) -> Vec<String> {
 
 /// Returns the runs that must exist according to the shards: those that one shard leaves to
 /// another, and the twins of their models.
-fn promised(parts: &[Part]) -> BTreeSet<Key> {
-    let mut promised = BTreeSet::new();
+fn expected_runs(parts: &[ShardResults]) -> BTreeSet<Key> {
+    let mut expected_runs = BTreeSet::new();
     for part in parts {
-        promised.extend(part.elsewhere.iter().cloned());
+        expected_runs.extend(part.elsewhere.iter().cloned());
         for run in part.runs.iter().filter(|run| run.twin.is_none()) {
             let twins = run
                 .description
                 .iter()
                 .flat_map(|description| &description.twins);
-            promised.extend(twins.map(|twin| (run.id.clone(), Some(twin.bug.clone()))));
+            expected_runs.extend(twins.map(|twin| (run.id.clone(), Some(twin.bug.clone()))));
         }
     }
-    promised
+    expected_runs
 }
 
 /// Builds a placeholder for an expected run that none of the shards contains.
-fn absent((id, bug): &Key, parts: &[Part]) -> ModelRun {
+fn missing_run((id, bug): &Key, parts: &[ShardResults]) -> ModelRun {
     let models = || {
         parts
             .iter()
@@ -221,7 +221,7 @@ fn join(runs: &[&ModelRun]) -> ModelRun {
         _ => runs.iter().map(|run| run.executions).sum(),
     };
     joined.notes = union(
-        with_something(runs)
+        non_empty_shards(runs)
             .iter()
             .flat_map(|run| run.notes.clone()),
     );
@@ -232,7 +232,7 @@ fn join(runs: &[&ModelRun]) -> ModelRun {
         .cloned();
 
     joined.verdict = joined_verdict(runs);
-    if joined.executions == 0 && joined.verdict.answers_something() {
+    if joined.executions == 0 && joined.verdict.claims_completion() {
         joined.verdict = Verdict::NothingExplored("none of its shards had an execution".to_owned());
     }
     // A failure stands even if other shards are missing.
@@ -272,16 +272,16 @@ fn reaches_all(bounds: &[BoundDone]) -> bool {
 
 /// Returns the most severe verdict of the shards, with their numbers combined.
 fn joined_verdict(runs: &[&ModelRun]) -> Verdict {
-    let runs = with_something(runs);
+    let runs = non_empty_shards(runs);
     let runs = runs.as_slice();
     let verdicts = || runs.iter().map(|run| &run.verdict);
-    let gravest = verdicts().max_by_key(|verdict| verdict.gravity());
+    let gravest = verdicts().max_by_key(|verdict| verdict.severity());
 
     match gravest.cloned().unwrap_or_default() {
         // A note may mean that a shard omitted executions regardless of its bound.
         Verdict::CompleteUpTo { .. }
             if reaches_all(&joined_bounds(runs))
-                && passes(runs).is_none()
+                && fairness_limit(runs).is_none()
                 && runs.iter().all(|run| run.notes.is_empty()) =>
         {
             Verdict::Complete
@@ -294,7 +294,7 @@ fn joined_verdict(runs: &[&ModelRun]) -> Verdict {
             let bound = done.min().unwrap_or(Bound::Preemptions(0));
             Verdict::CompleteUpTo {
                 bound,
-                passed_over: passes(runs),
+                passed_over: fairness_limit(runs),
             }
         }
         Verdict::Sampled(_) => {
@@ -313,7 +313,7 @@ fn joined_verdict(runs: &[&ModelRun]) -> Verdict {
 }
 
 /// Returns the shards that explored something, or all shards if none did.
-fn with_something<'a>(runs: &[&'a ModelRun]) -> Vec<&'a ModelRun> {
+fn non_empty_shards<'a>(runs: &[&'a ModelRun]) -> Vec<&'a ModelRun> {
     let got = runs
         .iter()
         .copied()
@@ -323,7 +323,7 @@ fn with_something<'a>(runs: &[&'a ModelRun]) -> Vec<&'a ModelRun> {
 }
 
 /// Returns the fairness limit, if any shard reached it.
-fn passes(runs: &[&ModelRun]) -> Option<u32> {
+fn fairness_limit(runs: &[&ModelRun]) -> Option<u32> {
     let of = |run: &&ModelRun| match run.verdict {
         Verdict::CompleteUpTo { passed_over, .. } => passed_over,
         _ => None,
@@ -433,13 +433,13 @@ mod tests {
     }
 
     /// Returns two shards of one model. The twin is in the second.
-    fn parts() -> Vec<Part> {
-        let part = |index: u32, runs| Part {
+    fn parts() -> Vec<ShardResults> {
+        let part = |index: u32, runs| ShardResults {
             file: format!("{index}.jsonl"),
             shard: Shard { index, count: 2 },
             runs,
             is_whole: true,
-            ..Part::default()
+            ..ShardResults::default()
         };
         let twin = (run(0, Verdict::NotRun, 1).id, Some("M-02".to_owned()));
         let mut first = part(0, vec![run(0, up_to(1), 20)]);
@@ -459,7 +459,7 @@ mod tests {
     }
 
     #[track_caller]
-    fn check_problem(parts: &[Part], expected: &str) {
+    fn check_problem(parts: &[ShardResults], expected: &str) {
         let report = merge(parts);
         assert!(
             report.problems.iter().any(|problem| problem == expected),

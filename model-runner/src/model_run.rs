@@ -2,7 +2,7 @@
 //! turned into a verdict.
 
 use crate::bound::BoundDone;
-use crate::child::{Ended, Ending, Stop};
+use crate::child::{Ended, Stop, Termination};
 use crate::discover::{FoundModel, ModelId};
 use crate::protocol::{Description, End, Failure, Line, PROTOCOL, SearchPlan, Twin};
 use crate::shard::Shard;
@@ -72,13 +72,13 @@ impl ModelRun {
 
     /// Compares the executions of a complete, unsharded search with the pinned number, which
     /// applies only at the `ci` scale.
-    pub(crate) fn hold_against_pin(&mut self, scale: &str) {
+    pub(crate) fn check_pinned(&mut self, scale: &str) {
         let pinned = self
             .description
             .as_ref()
             .and_then(|description| description.pinned);
         let is_whole =
-            self.twin.is_none() && self.shard.is_whole() && self.verdict.answers_something();
+            self.twin.is_none() && self.shard.is_whole() && self.verdict.claims_completion();
         let Some(pinned) = pinned.filter(|_| is_whole && scale == "ci") else {
             return;
         };
@@ -171,7 +171,7 @@ impl ModelRun {
 
 /// The accumulated protocol lines of a process.
 #[derive(Debug, Default)]
-pub(crate) struct Said {
+pub(crate) struct Transcript {
     pub(crate) description: Option<Description>,
     failure: Option<Failure>,
     bounds: Vec<BoundDone>,
@@ -182,8 +182,8 @@ pub(crate) struct Said {
     end: Option<End>,
 }
 
-impl Said {
-    pub(crate) fn hear(&mut self, line: &Line) {
+impl Transcript {
+    pub(crate) fn add_line(&mut self, line: &Line) {
         match line {
             Line::Model(description) => self.description = Some(description.clone()),
             Line::Checked { executions } => self.checked += executions,
@@ -262,15 +262,15 @@ impl Said {
             }
             // One shard of a small search may be empty, but the whole search must not be.
             (verdict, _)
-                if verdict.answers_something() && end.executions == 0 && shard.is_whole() =>
+                if verdict.claims_completion() && end.executions == 0 && shard.is_whole() =>
             {
                 Verdict::NothingExplored("it says that it is done after no execution".to_owned())
             }
             (Verdict::Failed, _) => Verdict::Failed,
             // A process that crashes after its last line did not succeed, and its reported verdict
             // cannot be trusted.
-            (verdict, Ending::Ended(status))
-                if verdict.answers_something() && !status.success() =>
+            (verdict, Termination::Ended(status))
+                if verdict.claims_completion() && !status.success() =>
             {
                 Verdict::Crashed(format!("{status}, after it had said `{verdict}`"))
             }
@@ -286,15 +286,15 @@ impl Said {
             .or_else(|| ended.first_panic());
         let because = panic.map(|panic| format!(": {panic}")).unwrap_or_default();
         match &ended.ending {
-            Ending::NotStarted(error) => Verdict::Crashed(format!("it did not run: {error}")),
-            Ending::Ended(status) => died(status, &because, ended),
-            Ending::Stopped(stop) => stopped(*stop, &self.bounds),
+            Termination::NotStarted(error) => Verdict::Crashed(format!("it did not run: {error}")),
+            Termination::Ended(status) => crash_verdict(status, &because, ended),
+            Termination::Stopped(stop) => stopped(*stop, &self.bounds),
         }
     }
 }
 
 /// Returns the verdict for a process that exited without an `end` line.
-fn died(status: &std::process::ExitStatus, because: &str, ended: &Ended) -> Verdict {
+fn crash_verdict(status: &std::process::ExitStatus, because: &str, ended: &Ended) -> Verdict {
     let stderr = ended.stderr_text();
     if let Some(line) = stderr
         .lines()
@@ -353,19 +353,19 @@ fn not_overlaid(verdict: Verdict) -> Verdict {
 /// Returns the verdict of a test that does not use the protocol, based on how its process ended.
 fn own_verdict(ended: &Ended, budget_ms: u64) -> Verdict {
     match &ended.ending {
-        Ending::NotStarted(error) => Verdict::Crashed(format!("it did not run: {error}")),
-        Ending::Stopped(Stop::OutOfTime) => {
+        Termination::NotStarted(error) => Verdict::Crashed(format!("it did not run: {error}")),
+        Termination::Stopped(Stop::OutOfTime) => {
             let reason = format!(
                 "stopped after {} s; it was still busy",
                 budget_ms.div_ceil(1000)
             );
             Verdict::CutOff { reason, done: None }
         }
-        Ending::Stopped(Stop::Silent { after, .. }) => {
+        Termination::Stopped(Stop::Silent { after, .. }) => {
             Verdict::Hung(format!("it waits: it took no processor time for {after:?}"))
         }
-        Ending::Stopped(stop) => stopped(*stop, &[]),
-        Ending::Ended(status) => match status.code() {
+        Termination::Stopped(stop) => stopped(*stop, &[]),
+        Termination::Ended(status) => match status.code() {
             Some(0) if ended.stdout_text().contains("test result: ok. 0 passed") => {
                 Verdict::NothingExplored("the test is ignored, or its name has changed".to_owned())
             }
@@ -377,7 +377,7 @@ fn own_verdict(ended: &Ended, budget_ms: u64) -> Verdict {
                     .first_panic()
                     .map(|panic| format!(": {panic}"))
                     .unwrap_or_default();
-                died(status, &panic, ended)
+                crash_verdict(status, &panic, ended)
             }
         },
     }
@@ -400,7 +400,7 @@ mod tests {
 
     use super::*;
 
-    fn ended(ending: Ending) -> Ended {
+    fn ended(ending: Termination) -> Ended {
         let elapsed = Duration::from_millis(5);
         Ended {
             ending,
@@ -411,10 +411,10 @@ mod tests {
         }
     }
 
-    fn said(lines: &[&str]) -> Said {
-        let mut said = Said::default();
+    fn said(lines: &[&str]) -> Transcript {
+        let mut said = Transcript::default();
         for line in lines {
-            said.hear(&serde_json::from_str(line).unwrap());
+            said.add_line(&serde_json::from_str(line).unwrap());
         }
         said
     }
@@ -422,7 +422,11 @@ mod tests {
     #[track_caller]
     fn check(lines: &[&str], expected: &str) {
         let mut run = ModelRun::default();
-        said(lines).fill(&mut run, &ended(Ending::Stopped(Stop::TooManyLines)), 1000);
+        said(lines).fill(
+            &mut run,
+            &ended(Termination::Stopped(Stop::TooManyLines)),
+            1000,
+        );
         assert_eq!(
             format!(
                 "{} {}",
@@ -457,7 +461,11 @@ mod tests {
             r#"{"line":"failure","message":"with steps"}"#,
             end,
         ];
-        said(&lines).fill(&mut run, &ended(Ending::Stopped(Stop::TooManyLines)), 1000);
+        said(&lines).fill(
+            &mut run,
+            &ended(Termination::Stopped(Stop::TooManyLines)),
+            1000,
+        );
         assert_eq!(
             run.failure.map(|failure| failure.message).as_deref(),
             Some("with steps")
@@ -482,7 +490,7 @@ mod tests {
         // In a raw wait status, the exit code is the second byte and the signal is the first.
         for (status, expected) in [(0, "complete"), (101 << 8, "crashed"), (6, "crashed")] {
             let mut run = ModelRun::default();
-            let ending = Ending::Ended(std::process::ExitStatus::from_raw(status));
+            let ending = Termination::Ended(std::process::ExitStatus::from_raw(status));
             said(&[end]).fill(&mut run, &ended(ending), 1000);
             assert_eq!(run.verdict.kind(), expected);
         }
@@ -510,7 +518,7 @@ mod tests {
                 description: Some(description.clone()),
                 ..ModelRun::default()
             };
-            run.hold_against_pin(scale);
+            run.check_pinned(scale);
             run.is_fine()
         };
         assert!(run(6, "ci") && !run(5, "ci") && run(5, "full"));
@@ -525,7 +533,7 @@ mod tests {
         ];
         said(&lines).fill(
             &mut run,
-            &ended(Ending::Stopped(Stop::Silent {
+            &ended(Termination::Stopped(Stop::Silent {
                 after: Duration::from_secs(2),
                 cpu_ms: Some(0),
             })),

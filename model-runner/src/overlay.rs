@@ -8,9 +8,9 @@
 mod library;
 mod manifest;
 mod patch;
-mod reality;
 mod source_signs;
 mod swap;
+mod unmodelled;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -140,7 +140,7 @@ pub fn overlay(
         tests: &tests,
         with_std: !request.keeps_std,
     };
-    same_names(&metadata, &asked, &tests)?;
+    check_unique_test_names(&metadata, &asked, &tests)?;
 
     let lock = lock(&root, waits)?;
     library.unpack(&root)?;
@@ -174,7 +174,7 @@ pub fn overlay(
     copy_lock(metadata.workspace_root.as_std_path(), &root)?;
 
     let ids = packages.iter().map(|package| package.id.clone()).collect();
-    let real = reality::notes(&metadata, &asked, &ids);
+    let real = unmodelled::notes(&metadata, &asked, &ids);
     let has_real = !real.is_empty();
     notes.extend(real);
     let names = metadata
@@ -184,7 +184,7 @@ pub fn overlay(
     let names: Vec<String> = names.map(|package| package.name.to_string()).collect();
     let mut from_each = BTreeMap::new();
     for package in &packages {
-        let signs = reality::source_notes(package, &packages, &tests);
+        let signs = unmodelled::source_notes(package, &packages, &tests);
         let is_partly_real = has_real || !signs.is_empty();
         from_each.insert(
             package.name.to_string(),
@@ -400,7 +400,7 @@ fn from(
 }
 
 /// Checks that no additional test file has the same name as an existing test.
-fn same_names(
+fn check_unique_test_names(
     metadata: &Metadata,
     asked: &BTreeSet<PackageId>,
     tests: &[PathBuf],

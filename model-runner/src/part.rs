@@ -15,7 +15,7 @@ const SCHEMA: u32 = 1;
 
 /// The results of one shard of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Part {
+pub struct ShardResults {
     /// The file that the results were read from.
     pub file: String,
     pub(crate) workspace: String,
@@ -102,19 +102,19 @@ struct RunLine {
     notes: Vec<String>,
 }
 
-impl Part {
+impl ShardResults {
     /// Parses a shard's results. Unknown lines from a later version are skipped.
     ///
     /// # Errors
     /// The text is not the output of `model run`.
-    pub fn read(file: &str, text: &str) -> Result<Part, PartError> {
+    pub fn read(file: &str, text: &str) -> Result<ShardResults, PartError> {
         let bad = |what: String| PartError {
             file: file.to_owned(),
             what,
         };
-        let mut part = Part {
+        let mut part = ShardResults {
             file: file.to_owned(),
-            ..Part::default()
+            ..ShardResults::default()
         };
 
         let mut is_started = false;

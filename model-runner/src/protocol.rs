@@ -331,7 +331,7 @@ impl VerdictObject {
 
 /// The action that a model's process is asked to perform.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Ask {
+pub(crate) enum RequestKind {
     Describe,
     Run,
     Replay(String),
@@ -340,7 +340,7 @@ pub(crate) enum Ask {
 /// A request to a model's process.
 #[derive(Clone, Debug)]
 pub(crate) struct Request<'a> {
-    pub(crate) ask: &'a Ask,
+    pub(crate) ask: &'a RequestKind,
     pub(crate) twin: Option<&'a str>,
     pub(crate) budget_ms: u64,
     pub(crate) shard: Shard,
@@ -351,9 +351,9 @@ impl Request<'_> {
     /// Encodes the request as JSON.
     pub(crate) fn encoded(&self) -> String {
         let (ask, token) = match self.ask {
-            Ask::Describe => ("describe", None),
-            Ask::Run => ("run", None),
-            Ask::Replay(token) => ("replay", Some(token)),
+            RequestKind::Describe => ("describe", None),
+            RequestKind::Run => ("run", None),
+            RequestKind::Replay(token) => ("replay", Some(token)),
         };
         let Request {
             twin,
@@ -455,7 +455,7 @@ mod tests {
 
     #[test]
     fn a_request_says_everything() {
-        let ask = Ask::Replay("x9".to_owned());
+        let ask = RequestKind::Replay("x9".to_owned());
         let shard = Shard { index: 1, count: 4 };
         let request = Request {
             ask: &ask,

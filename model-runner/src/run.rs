@@ -6,10 +6,10 @@ use std::sync::mpsc;
 use std::time::Duration;
 
 use crate::build::BUILD_VARIABLE;
-use crate::child::{self, Life, Limits};
+use crate::child::{self, Limits, Liveness};
 use crate::discover::{FoundModel, ModelId};
-use crate::model_run::{ModelRun, Said};
-use crate::protocol::{Ask, Line, OUT_VARIABLE, REQUEST_VARIABLE, Request, Twin};
+use crate::model_run::{ModelRun, Transcript};
+use crate::protocol::{Line, OUT_VARIABLE, REQUEST_VARIABLE, Request, RequestKind, Twin};
 use crate::shard::Shard;
 use crate::suite::ModelKind;
 use crate::verdict::Verdict;
@@ -18,11 +18,11 @@ use crate::verdict::Verdict;
 const KEPT_BYTES: usize = 16 * 1024;
 
 /// The environment variable that names the file for shuttle's trace of an overlaid test's failure.
-const TOLD_VARIABLE: &str = "SHUTTLE_ANNOTATION_FILE";
+const TRACE_FILE_VARIABLE: &str = "SHUTTLE_ANNOTATION_FILE";
 
 /// The explanation for a failure that does not recur when its schedule is replayed in a fresh
 /// process.
-const ALONE: &str = "the failing schedule, run alone in a process, does not fail: something outlives an execution and \
+const NOT_REPRODUCIBLE: &str = "the failing schedule, run alone in a process, does not fail: something outlives an execution and \
                      changes the next, as a `static` does";
 
 /// The options for running models.
@@ -80,7 +80,7 @@ pub enum RunEvent<'a> {
 }
 
 /// A message from a worker thread that runs processes.
-enum Word {
+enum WorkerMessage {
     Event(RunEvent<'static>),
     Done(Box<ModelRun>),
 }
@@ -89,14 +89,14 @@ enum Word {
 struct Job<'a> {
     model: &'a FoundModel,
     run: ModelRun,
-    ask: Ask,
+    ask: RequestKind,
 }
 
 /// Requests each model's description. A model that does not respond gets a verdict with the reason.
 pub fn describe_all(
     models: &[FoundModel],
     options: &RunOptions,
-    tell: &mut dyn FnMut(RunEvent<'_>),
+    on_event: &mut dyn FnMut(RunEvent<'_>),
 ) -> Vec<ModelRun> {
     let speaking = models
         .iter()
@@ -104,9 +104,9 @@ pub fn describe_all(
     let jobs = speaking.map(|model| Job {
         model,
         run: ModelRun::of(model, None, Shard::WHOLE),
-        ask: Ask::Describe,
+        ask: RequestKind::Describe,
     });
-    let mut described = perform(jobs.collect(), options, tell).into_iter();
+    let mut described = perform(jobs.collect(), options, on_event).into_iter();
     let each = models.iter().map(|model| match model.kind {
         ModelKind::Interlock => described.next().unwrap_or_default(),
         ModelKind::OwnTest | ModelKind::Overlaid => ModelRun::of(model, None, Shard::WHOLE),
@@ -118,7 +118,7 @@ pub fn describe_all(
 pub fn run_all(
     models: &[FoundModel],
     options: &RunOptions,
-    tell: &mut dyn FnMut(RunEvent<'_>),
+    on_event: &mut dyn FnMut(RunEvent<'_>),
 ) -> Runs {
     let described = describe_all(models, options, &mut |_| ());
     let mut result = Runs::default();
@@ -154,10 +154,10 @@ pub fn run_all(
         }
     }
 
-    result.runs = perform(jobs, options, tell);
+    result.runs = perform(jobs, options, on_event);
     result.runs.extend(silent);
     for run in &mut result.runs {
-        run.hold_against_pin(&options.scale);
+        run.check_pinned(&options.scale);
     }
     // Each model is followed by its twins. The sort is stable, so they stay in declaration order.
     result
@@ -196,7 +196,7 @@ pub fn replay(
     });
 
     let mut job = job(model, &described, stated.as_ref(), Shard::WHOLE);
-    job.ask = Ask::Replay(token.to_owned());
+    job.ask = RequestKind::Replay(token.to_owned());
     perform(vec![job], options, &mut |_| ())
         .pop()
         .unwrap_or_default()
@@ -224,7 +224,7 @@ fn job<'a>(
     Job {
         model,
         run,
-        ask: Ask::Run,
+        ask: RequestKind::Run,
     }
 }
 
@@ -232,7 +232,7 @@ fn job<'a>(
 fn perform(
     jobs: Vec<Job<'_>>,
     options: &RunOptions,
-    tell: &mut dyn FnMut(RunEvent<'_>),
+    on_event: &mut dyn FnMut(RunEvent<'_>),
 ) -> Vec<ModelRun> {
     let mut results: Vec<Option<ModelRun>> = jobs.iter().map(|_| None).collect();
     let next = AtomicUsize::new(0);
@@ -248,11 +248,13 @@ fn perform(
                         // This cannot fail: the receiver outlives all senders.
                         let _ = sender.send((at, word));
                     };
-                    say(Word::Event(RunEvent::Started {
+                    say(WorkerMessage::Event(RunEvent::Started {
                         name: full_name(&job.run),
                     }));
-                    let run = run_one(at, job, options, &|event| say(Word::Event(event)));
-                    say(Word::Done(Box::new(confirm(at, job, run, options))));
+                    let run = run_one(at, job, options, &|event| say(WorkerMessage::Event(event)));
+                    say(WorkerMessage::Done(Box::new(confirm(
+                        at, job, run, options,
+                    ))));
                 }
             });
         }
@@ -260,9 +262,9 @@ fn perform(
 
         for (at, word) in receiver {
             match word {
-                Word::Event(event) => tell(event),
-                Word::Done(mut run) => {
-                    tell(RunEvent::Finished(&mut run));
+                WorkerMessage::Event(event) => on_event(event),
+                WorkerMessage::Done(mut run) => {
+                    on_event(RunEvent::Finished(&mut run));
                     results[at] = Some(*run);
                 }
             }
@@ -298,13 +300,13 @@ fn run_one(
         .folder
         .join(format!("{}-{at}.jsonl", std::process::id()));
     let _ = std::fs::remove_file(&file);
-    let speaks = run.kind != ModelKind::OwnTest;
+    let uses_protocol = run.kind != ModelKind::OwnTest;
     let told = options
         .folder
         .join(format!("{}-{at}.told", std::process::id()));
 
     let mut command = job.model.command();
-    if speaks {
+    if uses_protocol {
         let twin = run.twin.as_ref().map(|twin| twin.bug.as_str());
         let request = Request {
             ask: &job.ask,
@@ -317,12 +319,12 @@ fn run_one(
             .env(BUILD_VARIABLE, "1")
             .env(OUT_VARIABLE, &file)
             .env(REQUEST_VARIABLE, request.encoded());
-        command.env(TOLD_VARIABLE, &told);
+        command.env(TRACE_FILE_VARIABLE, &told);
     }
 
-    let mut said = Said::default();
-    let mut hear = |line: Line| {
-        said.hear(&line);
+    let mut said = Transcript::default();
+    let mut add_line = |line: Line| {
+        said.add_line(&line);
         if let Line::Progress {
             bound,
             executions,
@@ -337,20 +339,24 @@ fn run_one(
             });
         }
     };
-    let life = if speaks { Life::Lines } else { Life::Processor };
+    let life = if uses_protocol {
+        Liveness::Lines
+    } else {
+        Liveness::Processor
+    };
     let ended = child::run(
         &mut command,
-        speaks.then_some(file.as_path()),
+        uses_protocol.then_some(file.as_path()),
         limits(options, run.kind),
         life,
-        &mut hear,
+        &mut add_line,
     );
     for file in [&file, &told] {
         let _ = std::fs::remove_file(file);
     }
 
     // A process that only describes its model exits without a verdict.
-    let is_described = job.ask == Ask::Describe && said.description.is_some();
+    let is_described = job.ask == RequestKind::Describe && said.description.is_some();
     said.fill(&mut run, &ended, budget_ms);
     if let Some(failure) = &mut run.failure {
         failure.relative_to(&options.root);
@@ -364,7 +370,8 @@ fn run_one(
 /// Replays a failure in a fresh process. If it does not recur, it was caused by state left over
 /// from earlier executions and not by its schedule. Twins are not replayed.
 fn confirm(at: usize, job: &Job<'_>, mut run: ModelRun, options: &RunOptions) -> ModelRun {
-    let is_asked = job.ask == Ask::Run && run.twin.is_none() && run.verdict == Verdict::Failed;
+    let is_asked =
+        job.ask == RequestKind::Run && run.twin.is_none() && run.verdict == Verdict::Failed;
     let token = run
         .failure
         .as_ref()
@@ -376,12 +383,12 @@ fn confirm(at: usize, job: &Job<'_>, mut run: ModelRun, options: &RunOptions) ->
     let again = Job {
         model: job.model,
         run: job.run.clone(),
-        ask: Ask::Replay(token),
+        ask: RequestKind::Replay(token),
     };
     let again = run_one(at, &again, options, &|_| ());
     // A replay that timed out or did not run proves nothing.
     if matches!(again.verdict, Verdict::NotDeterministic(_)) {
-        run.verdict = Verdict::NotDeterministic(ALONE.to_owned());
+        run.verdict = Verdict::NotDeterministic(NOT_REPRODUCIBLE.to_owned());
     }
     run
 }

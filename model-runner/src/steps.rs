@@ -15,7 +15,7 @@ const KEPT_MAX: usize = 2_000;
 
 /// A row of an abridged step table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Told<'a> {
+pub enum StepRow<'a> {
     /// A step that is shown.
     Step(&'a FailureStep),
     /// This many steps are omitted here.
@@ -30,8 +30,10 @@ impl FailureStep {
     }
 
     /// Returns the step's object without the operation: `Mutex 1` for `lock Mutex 1`.
-    pub(crate) fn noun(&self) -> &str {
-        self.object.split_once(' ').map_or("", |(_, noun)| noun)
+    pub(crate) fn object_name(&self) -> &str {
+        self.object
+            .split_once(' ')
+            .map_or("", |(_, object_name)| object_name)
     }
 
     /// Returns the operation: `lock` for `lock Mutex 1`.
@@ -42,7 +44,7 @@ impl FailureStep {
     }
 
     /// Returns `true` if `holder` acquired its object in this step.
-    fn is_taking_of(&self, holder: &HolderAt) -> bool {
+    fn is_acquisition_by(&self, holder: &HolderAt) -> bool {
         matches!(self.what.as_str(), "takes" | "got")
             && self.task == holder.task
             && self.operation() == holder.operation
@@ -85,9 +87,9 @@ impl Failure {
     /// that they wait for are always included, even beyond `max`. The last steps fill the remaining
     /// room, with unexplored steps last in priority.
     #[must_use]
-    pub fn told(&self, max: usize) -> Vec<Told<'_>> {
+    pub fn step_rows(&self, max: usize) -> Vec<StepRow<'_>> {
         let shown = self.chosen(max);
-        let mut told = Vec::new();
+        let mut step_rows = Vec::new();
         let mut next = 1;
         for (step, _) in self
             .steps
@@ -96,15 +98,15 @@ impl Failure {
             .filter(|(_, is_shown)| *is_shown)
         {
             if step.step > next {
-                told.push(Told::LeftOut(step.step - next));
+                step_rows.push(StepRow::LeftOut(step.step - next));
             }
             next = step.step + 1;
-            told.push(Told::Step(step));
+            step_rows.push(StepRow::Step(step));
         }
-        if !told.is_empty() && self.n_steps() >= next {
-            told.push(Told::LeftOut(self.n_steps() + 1 - next));
+        if !step_rows.is_empty() && self.n_steps() >= next {
+            step_rows.push(StepRow::LeftOut(self.n_steps() + 1 - next));
         }
-        told
+        step_rows
     }
 
     /// Drops the steps beyond the number that the results keep. Returns `true` if any were dropped.
@@ -144,7 +146,7 @@ impl Failure {
                 self.steps[*idx]
                     .holders
                     .iter()
-                    .map(|holder| (self.steps[*idx].noun(), holder))
+                    .map(|holder| (self.steps[*idx].object_name(), holder))
             })
             .collect();
         wanted.sort_unstable();
@@ -155,7 +157,9 @@ impl Failure {
                 break;
             }
             let n_wanted = wanted.len();
-            wanted.retain(|(noun, holder)| *noun != step.noun() || !step.is_taking_of(holder));
+            wanted.retain(|(object_name, holder)| {
+                *object_name != step.object_name() || !step.is_acquisition_by(holder)
+            });
             if wanted.len() < n_wanted {
                 needed.insert(idx);
             }
@@ -207,13 +211,13 @@ mod tests {
         }
     }
 
-    fn told(failure: &Failure, max: usize) -> String {
-        let word = |told: &Told<'_>| match told {
-            Told::Step(step) => step.step.to_string(),
-            Told::LeftOut(n) => format!("({n})"),
+    fn step_rows(failure: &Failure, max: usize) -> String {
+        let word = |step_rows: &StepRow<'_>| match step_rows {
+            StepRow::Step(step) => step.step.to_string(),
+            StepRow::LeftOut(n) => format!("({n})"),
         };
         failure
-            .told(max)
+            .step_rows(max)
             .iter()
             .map(word)
             .collect::<Vec<_>>()
@@ -223,13 +227,13 @@ mod tests {
     #[test]
     fn what_is_stuck_and_who_took_it_are_told_then_the_last_ones_and_quiet_ones_last() {
         let failure = failure();
-        assert_eq!(told(&failure, 0), "1 (3) 5 (4)");
-        assert_eq!(told(&failure, 4), "1 (3) 5 (2) 8 9");
-        assert_eq!(told(&failure, 7), "1 (2) 4 5 6 7 8 9");
-        assert_eq!(told(&failure, 8), "1 (1) 3 4 5 6 7 8 9");
-        assert_eq!(told(&failure, 9), "1 2 3 4 5 6 7 8 9");
+        assert_eq!(step_rows(&failure, 0), "1 (3) 5 (4)");
+        assert_eq!(step_rows(&failure, 4), "1 (3) 5 (2) 8 9");
+        assert_eq!(step_rows(&failure, 7), "1 (2) 4 5 6 7 8 9");
+        assert_eq!(step_rows(&failure, 8), "1 (1) 3 4 5 6 7 8 9");
+        assert_eq!(step_rows(&failure, 9), "1 2 3 4 5 6 7 8 9");
         assert_eq!(
-            told(
+            step_rows(
                 &Failure {
                     steps_total: 12,
                     ..failure
@@ -238,7 +242,7 @@ mod tests {
             ),
             "1 2 3 4 5 6 7 8 9 (3)"
         );
-        assert_eq!(told(&Failure::default(), 9), "");
+        assert_eq!(step_rows(&Failure::default(), 9), "");
     }
 
     #[test]

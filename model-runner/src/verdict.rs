@@ -119,7 +119,7 @@ impl Verdict {
     }
 
     /// Returns `true` if the verdict claims that a search or a sample ran to completion.
-    pub(crate) fn answers_something(&self) -> bool {
+    pub(crate) fn claims_completion(&self) -> bool {
         matches!(
             self,
             Verdict::Complete | Verdict::CompleteUpTo { .. } | Verdict::Sampled(_)
@@ -128,7 +128,7 @@ impl Verdict {
 
     /// Returns the severity of the verdict; higher is worse. The most severe verdict of a model's
     /// shards wins.
-    pub(crate) fn gravity(&self) -> u8 {
+    pub(crate) fn severity(&self) -> u8 {
         match self {
             Verdict::Complete => 0,
             Verdict::CompleteUpTo { .. } => 1,

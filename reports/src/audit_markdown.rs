@@ -102,7 +102,7 @@ fn commit(audit: &Audit, provenance: Provenance<'_>) -> String {
         .reading
         .differences
         .iter()
-        .map(|difference| format!("; **{}**", flat(difference)));
+        .map(|difference| format!("; **{}**", one_line(difference)));
     [provenance.commit.map_or("not stated".to_owned(), code)]
         .into_iter()
         .chain(differences)
@@ -110,7 +110,7 @@ fn commit(audit: &Audit, provenance: Provenance<'_>) -> String {
 }
 
 fn listed(items: impl Iterator<Item = String>) -> String {
-    let items: Vec<String> = items.map(|item| flat(&item)).collect();
+    let items: Vec<String> = items.map(|item| one_line(&item)).collect();
     if items.is_empty() {
         "none".to_owned()
     } else {
@@ -150,7 +150,7 @@ fn target(info: &TargetInfo) -> String {
 
 /// Formats prose on one line, so that a line break in the manifest cannot start a list or a
 /// heading.
-fn flat(text: &str) -> String {
+fn one_line(text: &str) -> String {
     prose(&text.split_whitespace().collect::<Vec<_>>().join(" "))
 }
 

@@ -4,10 +4,10 @@ use interlock_lints::{Finding, Report};
 use interlock_model_runner::ModelReport;
 
 use crate::coverage_text::{LEVELS, verdict};
+use crate::explanation::plain_explanation;
 use crate::model_junit::details;
 use crate::model_words::{full_name, shown, summary};
-use crate::place::{Files, located};
-use crate::story::plain_story;
+use crate::place::{Files, format_location};
 use crate::visible::visible_line;
 
 /// The maximum number of annotations of one kind per workflow step. GitHub silently drops any more.
@@ -33,7 +33,13 @@ pub fn github(report: &Report, files: &dyn Files) -> String {
         if !more.is_empty() {
             let places: Vec<String> = more
                 .iter()
-                .map(|own| format!("{}: {}", located(own.primary.span, files), own.lint.id))
+                .map(|own| {
+                    format!(
+                        "{}: {}",
+                        format_location(own.primary.span, files),
+                        own.lint.id
+                    )
+                })
                 .collect();
             text += &format!(
                 "::{kind} title={} more {level} findings::{}\n",
@@ -97,7 +103,7 @@ fn annotation(kind: &str, finding: &Finding, files: &dyn Files) -> String {
         start.line,
         end.line,
         finding.lint.id,
-        data(&plain_story(finding, files))
+        data(&plain_explanation(finding, files))
     )
 }
 

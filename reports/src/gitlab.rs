@@ -3,8 +3,8 @@
 use interlock_lints::{Finding, Level, Report};
 use serde_json::{Value, json};
 
+use crate::explanation::short;
 use crate::place::Files;
-use crate::story::short;
 use crate::visible::json_text;
 
 /// Renders the report as one JSON array.

@@ -5,7 +5,7 @@ use interlock_source::{LockFamily, Mode, Wait};
 
 use crate::class_name::node_names;
 use crate::coverage_text::counted;
-use crate::place::{Files, located};
+use crate::place::{Files, format_location};
 use crate::visible::visible_line;
 
 /// Renders the graph as DOT. `cycles` must belong to this graph; their nodes and edges are drawn in
@@ -84,8 +84,8 @@ fn edge_label(edge: &Edge) -> String {
 }
 
 fn edge_tooltip(edge: &Edge, files: &dyn Files) -> String {
-    let held = located(edge.held.acquisition.span, files);
-    let acquired = located(edge.acquired.acquisition.span, files);
+    let held = format_location(edge.held.acquisition.span, files);
+    let acquired = format_location(edge.acquired.acquisition.span, files);
     let via: String = edge
         .chain()
         .iter()

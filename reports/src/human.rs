@@ -11,8 +11,8 @@ use miette::{GraphicalReportHandler, GraphicalTheme, LabeledSpan, Severity};
 
 use crate::coverage_text::{coverage_lines, verdict};
 use crate::excerpt::{Excerpt, Listing};
-use crate::place::{Files, located};
-use crate::story::{Numbered, Part, further, parts, short, short_path};
+use crate::explanation::{Numbered, Part, further, parts, short, short_path};
+use crate::place::{Files, format_location};
 use crate::visible::{visible, visible_line};
 
 /// The minimum output width that is still readable.
@@ -85,7 +85,7 @@ pub(crate) fn push_finding(
         _ => &[],
     };
 
-    push_excerpt(text, &headed(finding, first, files), style);
+    push_excerpt(text, &first_excerpt(finding, first, files), style);
     for part in parts.iter().skip(1) {
         match part {
             Part::Steps(steps) => push_excerpt(text, &steps_excerpt(finding, steps, files), style),
@@ -122,7 +122,11 @@ fn push_excerpt(text: &mut String, excerpt: &Excerpt<'_>, style: HumanStyle) {
 
 /// Builds the first excerpt: the headline and the first steps, or the finding's location if it has
 /// no steps.
-fn headed<'a>(finding: &Finding, steps: &[Numbered<'_>], files: &'a dyn Files) -> Excerpt<'a> {
+fn first_excerpt<'a>(
+    finding: &Finding,
+    steps: &[Numbered<'_>],
+    files: &'a dyn Files,
+) -> Excerpt<'a> {
     let primary = finding.primary.span;
     let file = steps
         .first()
@@ -143,7 +147,7 @@ fn headed<'a>(finding: &Finding, steps: &[Numbered<'_>], files: &'a dyn Files) -
         "{}[{}] {}",
         finding.level,
         finding.lint.id,
-        located(primary, files)
+        format_location(primary, files)
     ));
     Excerpt {
         code,

@@ -4,9 +4,9 @@ use interlock_lints::{Finding, Level, Report};
 
 use crate::Heading;
 use crate::coverage_text::{coverage_lines, verdict};
+use crate::explanation::{plain_explanation, short};
 use crate::model_junit::escaped;
-use crate::place::{Files, located};
-use crate::story::{plain_story, short};
+use crate::place::{Files, format_location};
 
 /// Renders the report as JUnit XML. Findings at or above `fail_on` are failures, and the others are
 /// skipped. A run that analysed nothing is an error.
@@ -52,10 +52,10 @@ pub fn junit(report: &Report, heading: Heading<'_>, files: &dyn Files, fail_on: 
 fn of_finding(finding: &Finding, files: &dyn Files, fail_on: Level) -> String {
     let message = escaped(&format!(
         "{}: {}",
-        located(finding.primary.span, files),
+        format_location(finding.primary.span, files),
         short(&finding.message)
     ));
-    let story = escaped(&plain_story(finding, files));
+    let story = escaped(&plain_explanation(finding, files));
     let result = match finding.level >= fail_on {
         true => format!(
             r#"<failure message="{message}" type="{}">{story}</failure>"#,

@@ -8,6 +8,7 @@ mod audit_markdown;
 mod class_name;
 mod coverage_text;
 mod excerpt;
+mod explanation;
 mod github;
 mod gitlab;
 mod graph_dot;
@@ -36,7 +37,6 @@ mod sample_model;
 mod sarif;
 mod stats_text;
 mod steps_table;
-mod story;
 mod visible;
 
 pub use audit_markdown::{Provenance, audit_markdown};

@@ -7,9 +7,9 @@ use interlock_source::{Cause, Coverage};
 
 use crate::Heading;
 use crate::coverage_text::{counted, coverage_lines, verdict};
+use crate::explanation::{Numbered, Part, further, parts};
 use crate::markdown_text::{cell, code, listing, prose};
-use crate::place::{Files, excerpt_lines, located};
-use crate::story::{Numbered, Part, further, parts};
+use crate::place::{Files, excerpt_lines, format_location};
 
 /// The maximum number of lines in the excerpt of one location.
 const N_LINES_MAX: usize = 8;
@@ -151,7 +151,7 @@ fn push_step(text: &mut String, (position, step): Numbered<'_>, files: &dyn File
 fn place(place: &Place, files: &dyn Files) -> String {
     format!(
         "{} in {}",
-        code(&located(place.span, files)),
+        code(&format_location(place.span, files)),
         code(&place.item)
     )
 }
@@ -177,7 +177,7 @@ fn push_suppressed(text: &mut String, suppressed: &[(Finding, String)], files: &
     for (finding, reason) in suppressed {
         let (lint, place) = (
             code(finding.lint.id),
-            code(&located(finding.primary.span, files)).replace('|', "\\|"),
+            code(&format_location(finding.primary.span, files)).replace('|', "\\|"),
         );
         let (message, reason) = (cell(&finding.message), cell(reason));
         text.push_str(&format!("| {lint} | {place} | {message} | {reason} |\n"));

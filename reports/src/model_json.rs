@@ -475,7 +475,7 @@ fn step_object(step: &FailureStep) -> StepObject<'_> {
 
 #[cfg(test)]
 mod tests {
-    use interlock_model_runner::{Part, Shard, merge};
+    use interlock_model_runner::{Shard, ShardResults, merge};
 
     use super::*;
     use crate::sample;
@@ -493,7 +493,7 @@ mod tests {
     #[test]
     fn what_is_written_can_be_joined() {
         let whole = report();
-        let part = Part::read("all.jsonl", &model_json(&whole, "0.1.0")).unwrap();
+        let part = ShardResults::read("all.jsonl", &model_json(&whole, "0.1.0")).unwrap();
         let joined = merge(&[part]);
         assert_eq!(joined.problems, Vec::<String>::new());
         assert_eq!((joined.runs, joined.empty), (whole.runs, whole.empty));
@@ -523,7 +523,7 @@ mod tests {
             "{text}"
         );
         assert_eq!(
-            merge(&[Part::read("all.jsonl", &text).unwrap()]).runs[..1],
+            merge(&[ShardResults::read("all.jsonl", &text).unwrap()]).runs[..1],
             whole.runs
         );
     }
@@ -532,19 +532,19 @@ mod tests {
     fn a_file_that_was_cut_is_noticed() {
         let text = model_json(&report(), "0.1.0");
         let cut = text.trim_end().rsplit_once('\n').unwrap().0;
-        let joined = merge(&[Part::read("cut.jsonl", cut).unwrap()]);
+        let joined = merge(&[ShardResults::read("cut.jsonl", cut).unwrap()]);
         assert_eq!(
             joined.problems,
             ["cut.jsonl ends early: its last line is missing"]
         );
         let within = &text[..text.len() / 2];
         assert!(
-            Part::read("cut.jsonl", within)
+            ShardResults::read("cut.jsonl", within)
                 .unwrap_err()
                 .to_string()
                 .starts_with("cut.jsonl: line ")
         );
-        assert!(Part::read("empty.jsonl", "").is_err());
+        assert!(ShardResults::read("empty.jsonl", "").is_err());
     }
 
     #[test]
@@ -553,7 +553,7 @@ mod tests {
             shard: Shard::WHOLE,
             ..merge(&[])
         };
-        let error = Part::read("joined.jsonl", &model_json(&joined, "0.1.0")).unwrap_err();
+        let error = ShardResults::read("joined.jsonl", &model_json(&joined, "0.1.0")).unwrap_err();
         assert_eq!(
             error.to_string(),
             "joined.jsonl: it is the result of `model merge`, not of `model run`"

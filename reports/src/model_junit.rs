@@ -12,8 +12,8 @@ pub fn model_junit(report: &ModelReport) -> String {
     let groups: Vec<&[ModelRun]> = report.runs.chunk_by(|a, b| a.id == b.id).collect();
     let n_broken = report.empty.len() + report.problems.len();
     let (failures, errors) = (
-        count(&report.runs, Fate::Failure),
-        count(&report.runs, Fate::Error) + n_broken,
+        count(&report.runs, CaseOutcome::Failure),
+        count(&report.runs, CaseOutcome::Error) + n_broken,
     );
     let n_tests = report.runs.len() + n_broken;
     let time = time(&report.runs);
@@ -25,14 +25,14 @@ pub fn model_junit(report: &ModelReport) -> String {
     for runs in groups {
         push_suite(&mut text, runs);
     }
-    push_broken(&mut text, report);
+    push_coverage_errors(&mut text, report);
     text.push_str("</testsuites>\n");
     text
 }
 
 /// The JUnit outcome of a test case.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Fate {
+enum CaseOutcome {
     Success,
     /// The property is violated, or a twin's bug was missed.
     Failure,
@@ -41,17 +41,21 @@ enum Fate {
     Skipped,
 }
 
-fn fate(run: &ModelRun) -> Fate {
+fn case_outcome(run: &ModelRun) -> CaseOutcome {
     match (run.is_failure(), run.is_fine()) {
-        (true, _) => Fate::Failure,
-        (false, false) => Fate::Error,
-        (false, true) if run.verdict == interlock_model_runner::Verdict::NotRun => Fate::Skipped,
-        (false, true) => Fate::Success,
+        (true, _) => CaseOutcome::Failure,
+        (false, false) => CaseOutcome::Error,
+        (false, true) if run.verdict == interlock_model_runner::Verdict::NotRun => {
+            CaseOutcome::Skipped
+        }
+        (false, true) => CaseOutcome::Success,
     }
 }
 
-fn count(runs: &[ModelRun], wanted: Fate) -> usize {
-    runs.iter().filter(|run| fate(run) == wanted).count()
+fn count(runs: &[ModelRun], wanted: CaseOutcome) -> usize {
+    runs.iter()
+        .filter(|run| case_outcome(run) == wanted)
+        .count()
 }
 
 fn time(runs: &[ModelRun]) -> String {
@@ -61,9 +65,9 @@ fn time(runs: &[ModelRun]) -> String {
 
 fn push_suite(text: &mut String, runs: &[ModelRun]) {
     let (failures, errors, skipped) = (
-        count(runs, Fate::Failure),
-        count(runs, Fate::Error),
-        count(runs, Fate::Skipped),
+        count(runs, CaseOutcome::Failure),
+        count(runs, CaseOutcome::Error),
+        count(runs, CaseOutcome::Skipped),
     );
     text.push_str(&format!(
         "  <testsuite name=\"{}\" tests=\"{}\" failures=\"{failures}\" errors=\"{errors}\" skipped=\"{skipped}\" time=\"{}\">\n",
@@ -85,21 +89,21 @@ fn push_case(text: &mut String, run: &ModelRun) {
     ));
 
     let (message, body) = (escaped(&shown(run)), escaped(&details(run)));
-    match fate(run) {
-        Fate::Success => {}
-        Fate::Failure => {
+    match case_outcome(run) {
+        CaseOutcome::Success => {}
+        CaseOutcome::Failure => {
             let kind = run.verdict.kind();
             text.push_str(&format!(
                 "      <failure message=\"{message}\" type=\"{kind}\">{body}</failure>\n"
             ));
         }
-        Fate::Error => {
+        CaseOutcome::Error => {
             let kind = run.verdict.kind();
             text.push_str(&format!(
                 "      <error message=\"{message}\" type=\"{kind}\">{body}</error>\n"
             ));
         }
-        Fate::Skipped => text.push_str("      <skipped message=\"listed only\"/>\n"),
+        CaseOutcome::Skipped => text.push_str("      <skipped message=\"listed only\"/>\n"),
     }
 
     let counted = if run.counts_executions() {
@@ -138,7 +142,7 @@ pub(crate) fn details(run: &ModelRun) -> String {
 
 /// Appends empty binaries and missing shards as errors, because a green run would otherwise hide
 /// them.
-fn push_broken(text: &mut String, report: &ModelReport) {
+fn push_coverage_errors(text: &mut String, report: &ModelReport) {
     let empty = report.empty.iter().map(|empty| {
         (
             format!("{}::{}", empty.package, empty.binary),

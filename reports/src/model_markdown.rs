@@ -5,8 +5,8 @@ use interlock_model_runner::{ModelReport, ModelRun};
 use crate::Heading;
 use crate::markdown_text::{cell, code, prose};
 use crate::model_words::{
-    STEP_HEADER, asked, asked_of_twin, found, full_name, left_out, lint_lines, message, remarks,
-    seconds, shown, step_rows, summary,
+    STEP_HEADER, asked, found, full_name, left_out, lint_lines, message, remarks, seconds, shown,
+    step_rows, summary, twin_expectation,
 };
 
 /// Renders model results as Markdown.
@@ -64,7 +64,7 @@ fn push_row(text: &mut String, run: &ModelRun) {
         None => code(&run.name),
     };
     let asked = match (&run.twin, run.counts_executions()) {
-        (Some(twin), _) => asked_of_twin(twin, &run.search()),
+        (Some(twin), _) => twin_expectation(twin, &run.search()),
         (None, true) => asked(&run.search()),
         (None, false) => "-".to_owned(),
     };

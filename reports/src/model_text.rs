@@ -4,8 +4,8 @@
 use interlock_model_runner::{ModelCommand, ModelReport, ModelRun, Verdict};
 
 use crate::model_words::{
-    STEP_HEADER, all_step_rows, asked, asked_of_twin, found, full_name, left_out, lint_lines,
-    message, remarks, row_name, seconds, shown, step_rows, summary,
+    STEP_HEADER, all_step_rows, asked, found, full_name, left_out, lint_lines, message, remarks,
+    row_name, seconds, shown, step_rows, summary, twin_expectation,
 };
 use crate::visible::{visible, visible_line};
 
@@ -25,7 +25,11 @@ pub fn model_text(report: &ModelReport, style: ModelTextStyle) -> String {
         ModelCommand::List => listing(report),
         _ => results(report, style),
     };
-    for run in report.runs.iter().filter(|run| is_told(run, report, style)) {
+    for run in report
+        .runs
+        .iter()
+        .filter(|run| is_failure_shown(run, report, style))
+    {
         push_failure(&mut text, run, style);
     }
 
@@ -56,7 +60,7 @@ pub fn model_text(report: &ModelReport, style: ModelTextStyle) -> String {
 }
 
 /// Returns `true` if a run's failure is shown: it is unexpected, or the user asked for it.
-fn is_told(run: &ModelRun, report: &ModelReport, style: ModelTextStyle) -> bool {
+fn is_failure_shown(run: &ModelRun, report: &ModelReport, style: ModelTextStyle) -> bool {
     run.failure.is_some()
         && (style.with_twins || !run.is_fine() || report.command == ModelCommand::Replay)
 }
@@ -134,7 +138,7 @@ fn results(report: &ModelReport, style: ModelTextStyle) -> String {
 /// shows it.
 fn about(run: &ModelRun) -> [String; 2] {
     match (&run.description, &run.twin) {
-        (_, Some(twin)) => [String::new(), asked_of_twin(twin, &run.search())],
+        (_, Some(twin)) => [String::new(), twin_expectation(twin, &run.search())],
         (Some(description), None) => [description.engine.clone(), asked(&description.search)],
         (None, None) if run.counts_executions() => ["-".to_owned(), "-".to_owned()],
         (None, None) => ["own test".to_owned(), "-".to_owned()],

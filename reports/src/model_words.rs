@@ -2,7 +2,7 @@
 //! step table.
 
 use interlock_model_runner::{
-    Bound, Failure, LintConcerned, ModelCommand, ModelReport, ModelRun, SearchPlan, Told, Twin,
+    Bound, Failure, LintConcerned, ModelCommand, ModelReport, ModelRun, SearchPlan, StepRow, Twin,
 };
 
 use crate::coverage_text::{counted, counted_as};
@@ -19,7 +19,7 @@ pub(crate) fn asked(search: &SearchPlan) -> String {
 }
 
 /// Describes what is expected of a twin: to fail within its bound.
-pub(crate) fn asked_of_twin(twin: &Twin, search: &SearchPlan) -> String {
+pub(crate) fn twin_expectation(twin: &Twin, search: &SearchPlan) -> String {
     let within = twin
         .found_within
         .map(|n| search.counted().words(u64::from(n)));
@@ -102,7 +102,7 @@ pub(crate) const STEP_HEADER: [&str; 6] = ["step", "task", "where", "what", "obj
 
 /// The number of steps shown per failure. The steps needed to understand the failure are shown even
 /// beyond this.
-const STEPS_TOLD: usize = 60;
+const STEPS_SHOWN: usize = 60;
 
 /// The maximum number of characters shown of a failure's message.
 const MESSAGE_MAX: usize = 4_000;
@@ -118,22 +118,30 @@ pub(crate) fn message(failure: &Failure) -> String {
 
 /// Returns the table rows of the most relevant steps.
 pub(crate) fn step_rows(failure: &Failure) -> Vec<[String; 6]> {
-    failure.told(STEPS_TOLD).into_iter().map(step_row).collect()
+    failure
+        .step_rows(STEPS_SHOWN)
+        .into_iter()
+        .map(step_row)
+        .collect()
 }
 
 /// Returns the table rows of all available steps.
 pub(crate) fn all_step_rows(failure: &Failure) -> Vec<[String; 6]> {
-    failure.told(usize::MAX).into_iter().map(step_row).collect()
+    failure
+        .step_rows(usize::MAX)
+        .into_iter()
+        .map(step_row)
+        .collect()
 }
 
 /// Describes which steps the abridged table shows. Returns `None` if it shows all of them.
 pub(crate) fn left_out(failure: &Failure) -> Option<String> {
-    let told = failure.told(STEPS_TOLD);
-    let n_told = told
+    let step_rows = failure.step_rows(STEPS_SHOWN);
+    let n_told = step_rows
         .iter()
-        .filter(|told| matches!(told, Told::Step(_)))
+        .filter(|step_rows| matches!(step_rows, StepRow::Step(_)))
         .count();
-    if told.len() == n_told {
+    if step_rows.len() == n_told {
         return None;
     }
     let quiet = match failure.steps_quiet {
@@ -146,10 +154,10 @@ pub(crate) fn left_out(failure: &Failure) -> Option<String> {
     ))
 }
 
-fn step_row(told: Told<'_>) -> [String; 6] {
-    let step = match told {
-        Told::Step(step) => step,
-        Told::LeftOut(n) => {
+fn step_row(step_rows: StepRow<'_>) -> [String; 6] {
+    let step = match step_rows {
+        StepRow::Step(step) => step,
+        StepRow::LeftOut(n) => {
             let object = format!("{n} step{} left out", if n == 1 { "" } else { "s" });
             return [
                 "..".to_owned(),

@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 use interlock_lints::{Finding, Level, Report};
 
 use crate::coverage_text::{LEVELS, coverage_lines, verdict};
+use crate::explanation::short as short_names;
 use crate::human::{HumanStyle, push_finding, push_wrapped};
 use crate::model_text::table;
-use crate::place::{Files, located};
-use crate::story::short as short_names;
+use crate::place::{Files, format_location};
 
 /// The minimum number of characters of a truncated message that is worth showing.
 const MESSAGE_MIN: usize = 24;
@@ -67,7 +67,7 @@ pub fn short(report: &Report, files: &dyn Files) -> String {
 fn line(finding: &Finding, files: &dyn Files, width: usize) -> String {
     let head = format!(
         "{}: {}[{}]",
-        located(finding.primary.span, files),
+        format_location(finding.primary.span, files),
         finding.level,
         finding.lint.id
     );

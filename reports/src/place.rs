@@ -63,7 +63,7 @@ impl Files for RepositoryFiles<'_> {
 }
 
 /// Formats the start of a span as `file:line:column`.
-pub(crate) fn located(span: Span, files: &dyn Files) -> String {
+pub(crate) fn format_location(span: Span, files: &dyn Files) -> String {
     let LineCol { line, column } = span.range.start;
     format!("{}:{line}:{column}", visible_line(files.path(span.file)))
 }
@@ -135,7 +135,10 @@ mod tests {
 
     #[test]
     fn a_place_reads_as_file_line_column() {
-        assert_eq!(located(span(0, 3, 20, 26), &Sample), "src/cluster.rs:3:20");
+        assert_eq!(
+            format_location(span(0, 3, 20, 26), &Sample),
+            "src/cluster.rs:3:20"
+        );
     }
 
     #[test]

@@ -4,10 +4,10 @@ use interlock_lints::{Finding, Report};
 use interlock_source::{FileId, Span, Workspace};
 use serde_json::{Value, json};
 
+use crate::explanation::{assumption, short};
 use crate::human::{HumanStyle, push_finding};
 use crate::place::{Files, excerpt_lines};
 use crate::sarif::severity;
-use crate::story::{assumption, short};
 use crate::visible::json_text;
 
 /// The maximum number of steps per finding that are sent to an editor.

@@ -10,8 +10,8 @@ use serde_json::{Value, json};
 
 use crate::Heading;
 use crate::coverage_text::coverage_lines;
+use crate::explanation::{assumption, short};
 use crate::place::Files;
-use crate::story::{assumption, short};
 use crate::visible::{json_text, visible_line};
 
 const SCHEMA: &str =

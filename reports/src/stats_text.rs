@@ -3,7 +3,7 @@
 
 use interlock_source::{Cause, Coverage, Span};
 
-use crate::place::{Files, located};
+use crate::place::{Files, format_location};
 
 /// Renders the share of resolved receivers and calls, then the causes of the unresolved ones, most
 /// frequent first and with a few example locations.
@@ -60,7 +60,7 @@ fn examples(known: &Cause, files: &dyn Files) -> String {
     let places: Vec<String> = known
         .examples
         .iter()
-        .map(|span: &Span| located(*span, files))
+        .map(|span: &Span| format_location(*span, files))
         .collect();
     let more = if known.count > places.len() {
         ", .."

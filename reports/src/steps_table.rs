@@ -4,10 +4,10 @@
 use interlock_lints::{Finding, Report, Step};
 
 use crate::coverage_text::verdict;
+use crate::explanation::{Part, further, parts, short};
 use crate::human::{HumanStyle, push_wrapped};
 use crate::model_text::table;
-use crate::place::{Files, located};
-use crate::story::{Part, further, parts, short};
+use crate::place::{Files, format_location};
 
 /// The text that precedes the name of the lock that a step waits for.
 const WAITS_FOR: &str = "waits here for ";
@@ -23,7 +23,7 @@ pub fn steps_table(report: &Report, files: &dyn Files, style: HumanStyle) -> Str
 }
 
 fn push_finding(text: &mut String, finding: &Finding, files: &dyn Files, style: HumanStyle) {
-    let place = located(finding.primary.span, files);
+    let place = format_location(finding.primary.span, files);
     text.push_str(&format!("{}[{}] {place}\n", finding.level, finding.lint.id));
     push_wrapped(text, "  ", &short(&finding.message), style);
     text.push('\n');

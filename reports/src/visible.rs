@@ -8,7 +8,13 @@ pub fn visible(text: &str) -> String {
     let is_kept =
         |at: usize, char: char| matches!(char, '\n' | '\t') || text[at..].starts_with("\r\n");
     text.char_indices()
-        .map(|(at, char)| if is_kept(at, char) { char } else { sign(char) })
+        .map(|(at, char)| {
+            if is_kept(at, char) {
+                char
+            } else {
+                visible_char(char)
+            }
+        })
         .collect()
 }
 
@@ -16,7 +22,13 @@ pub fn visible(text: &str) -> String {
 /// symbol. Tabs become spaces.
 pub(crate) fn visible_line(text: &str) -> String {
     text.chars()
-        .map(|char| if char == '\t' { ' ' } else { sign(char) })
+        .map(|char| {
+            if char == '\t' {
+                ' '
+            } else {
+                visible_char(char)
+            }
+        })
         .collect()
 }
 
@@ -24,7 +36,7 @@ pub(crate) fn visible_line(text: &str) -> String {
 pub(crate) fn json_text(json: &str) -> String {
     let mut text = String::with_capacity(json.len() + 1);
     for char in json.chars() {
-        match char > '~' && sign(char) != char {
+        match char > '~' && visible_char(char) != char {
             true => text.push_str(&format!("\\u{:04x}", u32::from(char))),
             false => text.push(char),
         }
@@ -32,7 +44,7 @@ pub(crate) fn json_text(json: &str) -> String {
     text + "\n"
 }
 
-fn sign(char: char) -> char {
+fn visible_char(char: char) -> char {
     const CONTROL_PICTURES: u32 = 0x2400;
     match char {
         '\0'..='\x1f' => char::from_u32(CONTROL_PICTURES + u32::from(char))

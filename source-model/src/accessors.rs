@@ -2,16 +2,16 @@
 //! (`fn core(&self) -> &RwLock<T> { &self.core }`).
 
 use crate::arms::acquired_in_arms;
-use crate::chosen::Chosen;
 use crate::flow::build::Value;
 use crate::flow::graph::Place;
 use crate::getters::{is_getter, shares_by_clone};
 use crate::index::{Def, Index, ModuleId};
 use crate::ir::{Block, ClosureDef, Expr, ExprKind, FnDef, Name, Param, Pat, PathRef};
 use crate::locks::{LockClass, Projection};
-use crate::looked_up::looked_up;
+use crate::lookups::looked_up;
 use crate::places::{element_of, field_of, guarded, static_of};
 use crate::resolve::Namespace;
+use crate::type_args::TypeArgs;
 use crate::types::{FnId, Ty};
 
 /// The maximum depth to which accessors that call other accessors are followed.
@@ -23,7 +23,7 @@ pub(crate) fn result_place(
     index: &Index,
     function: FnId,
     values: &[Value],
-    chosen: &Chosen<'_>,
+    chosen: &TypeArgs<'_>,
 ) -> Place {
     let args: Vec<(Ty, Place)> = values
         .iter()
@@ -66,17 +66,17 @@ pub(crate) fn result_place(
     }
 }
 
-/// Returns the place reached by dereferencing a value until its type satisfies `is_it`. The
+/// Returns the place reached by dereferencing a value until its type satisfies `predicate`. The
 /// workspace's `Deref` impls determine which field each step leads to.
 pub(crate) fn dereferenced(
     index: &Index,
     from: &Ty,
     place: Place,
     depth: u32,
-    is_it: impl Fn(&Ty) -> bool,
+    predicate: impl Fn(&Ty) -> bool,
 ) -> Place {
     let steps: Vec<Ty> = index.derefs(from).collect();
-    let Some(target) = steps.iter().position(is_it) else {
+    let Some(target) = steps.iter().position(predicate) else {
         return place;
     };
     steps[..target]

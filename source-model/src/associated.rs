@@ -1,7 +1,7 @@
 //! Resolves associated types: through the bounds for type parameters, through the impls for
 //! concrete types.
 
-use crate::budget::Question;
+use crate::budget::TypeQuery;
 use crate::index::{Index, TraitData};
 use crate::infer::{MAX_DEPTH, TypeScope, bound_args};
 use crate::ir::{ItemKind, Name, TypeRef};
@@ -14,7 +14,7 @@ const IMPL_DEPTH: u32 = 6;
 impl Index {
     /// Resolves `<T as Trait>::Name`.
     pub(crate) fn associated(&self, base: &Ty, name: &Name, depth: u32) -> Ty {
-        let Some(_question) = Question::open().filter(|_| depth <= MAX_DEPTH) else {
+        let Some(_question) = TypeQuery::open().filter(|_| depth <= MAX_DEPTH) else {
             return Ty::Unknown("type nested too deeply");
         };
 

@@ -5,7 +5,7 @@ use petgraph::algo::dominators::simple_fast;
 use petgraph::graph::{DiGraph, NodeIndex};
 
 use crate::facts::{Body, Effect};
-use crate::flow::graph::{Op, RawBody, Token};
+use crate::flow::graph::{Op, RawBody, Resource};
 use crate::span::Span;
 use crate::workspace::Workspace;
 
@@ -20,7 +20,7 @@ impl Workspace {
     pub fn assumed_branch(&self, body: &Body, effect: &Effect) -> Option<&'static str> {
         let lock = &effect.acquisition.span;
         let is_second_run = !effect.chain.is_empty() && effect.item == body.item;
-        if is_second_run && self.summaries.behind_branches.contains(lock) {
+        if is_second_run && self.summaries.conditional_acquisitions.contains(lock) {
             return Some("the second run takes the same branch to its lock");
         }
         let is_behind_flag = !effect.chain.is_empty() && self.summaries.behind_flags.contains(lock);
@@ -29,7 +29,7 @@ impl Workspace {
 }
 
 /// Returns the acquisitions that at least one path through `body` skips.
-pub(crate) fn behind_branches(body: &RawBody) -> Vec<Span> {
+pub(crate) fn conditional_acquisitions(body: &RawBody) -> Vec<Span> {
     let always = always_run(body);
     let blocks = body
         .blocks
@@ -38,8 +38,8 @@ pub(crate) fn behind_branches(body: &RawBody) -> Vec<Span> {
         .filter(|(at, _)| !always.contains(at));
     let ops = blocks.flat_map(|(_, block)| &block.ops);
     let acquired = ops.filter_map(|(op, _)| match op {
-        Op::Acquire { token, .. } => match &body.tokens[*token as usize] {
-            Token::Guard { acquisition, .. } => Some(acquisition.span),
+        Op::Acquire { resource, .. } => match &body.resources[*resource as usize] {
+            Resource::Guard { acquisition, .. } => Some(acquisition.span),
             _ => None,
         },
         _ => None,

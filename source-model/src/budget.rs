@@ -12,7 +12,7 @@ use std::cell::Cell;
 const NESTED_MAX: u32 = 96;
 /// The maximum number of type queries that one outermost query may cause. Real code stays below a
 /// thirtieth of this.
-const QUESTIONS_MAX: u32 = 1 << 12;
+const QUERIES_MAX: u32 = 1 << 12;
 
 thread_local! {
     /// The number of type queries in progress, and the number started since the outermost one
@@ -22,21 +22,21 @@ thread_local! {
 
 /// A type query in progress. One thread evaluates it from start to finish, so its cost is the same
 /// in every run.
-pub(crate) struct Question(());
+pub(crate) struct TypeQuery(());
 
-impl Question {
+impl TypeQuery {
     /// Starts a query. Returns `None` if the budget is exhausted and the answer must be `Unknown`.
-    pub(crate) fn open() -> Option<Question> {
+    pub(crate) fn open() -> Option<TypeQuery> {
         let (nested, asked) = SPENT.get();
-        if nested >= NESTED_MAX || asked >= QUESTIONS_MAX {
+        if nested >= NESTED_MAX || asked >= QUERIES_MAX {
             return None;
         }
         SPENT.set((nested + 1, asked + 1));
-        Some(Question(()))
+        Some(TypeQuery(()))
     }
 }
 
-impl Drop for Question {
+impl Drop for TypeQuery {
     fn drop(&mut self) {
         let (nested, asked) = SPENT.get();
         SPENT.set((nested - 1, if nested == 1 { 0 } else { asked }));

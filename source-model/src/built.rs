@@ -12,10 +12,10 @@ use rayon::prelude::*;
 use serde::{Deserialize, Serialize};
 
 use crate::cache::Key;
-use crate::encoding::{Code, Placed, decode_part, encode_part};
+use crate::encoding::{Code, HasRange, decode_part, encode_part};
 use crate::facts::BodyKind;
 use crate::flow::function::build_function;
-use crate::flow::graph::{Op, RawBody, Token};
+use crate::flow::graph::{Op, RawBody, Resource};
 use crate::flow::tally::Tally;
 use crate::index::{Index, position};
 use crate::ir::Name;
@@ -87,7 +87,7 @@ impl BuiltBody {
     }
 }
 
-impl Placed for RawBody {
+impl HasRange for RawBody {
     fn range(&self) -> TextRange {
         self.span.range
     }
@@ -98,7 +98,7 @@ impl Placed for RawBody {
 }
 
 fn callees(body: &RawBody) -> Box<[BodyId]> {
-    let glue = body.tokens.iter().flat_map(Token::glue);
+    let glue = body.resources.iter().flat_map(Resource::glue);
     let mut callees: Vec<BodyId> = glue
         .map(|glue| BodyId {
             function: glue.function.0,

@@ -51,12 +51,12 @@ pub(crate) struct Cache {
 #[derive(Debug)]
 struct Pack {
     file: Mutex<File>,
-    entries: FxHashMap<Key, Place>,
+    entries: FxHashMap<Key, EntryLocation>,
 }
 
 /// The location and digest of an entry in the pack file.
 #[derive(Clone, Copy, Debug)]
-struct Place {
+struct EntryLocation {
     start: u64,
     length: u32,
     digest: Key,
@@ -218,7 +218,7 @@ impl Pack {
         {
             entries.insert(
                 key,
-                Place {
+                EntryLocation {
                     start,
                     length,
                     digest,
@@ -237,7 +237,7 @@ impl Pack {
     }
 
     /// Reads the bytes of an entry, or returns `None` if they do not match its digest.
-    fn read(&self, place: &Place) -> Option<Vec<u8>> {
+    fn read(&self, place: &EntryLocation) -> Option<Vec<u8>> {
         let mut bytes = vec![0; place.length as usize];
         {
             let mut file = self.file.lock().unwrap_or_else(PoisonError::into_inner);

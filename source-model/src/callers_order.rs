@@ -40,7 +40,7 @@ const IN_ORDER: [&str; 24] = [
 ];
 
 /// Types that do not sort their elements: the order is arbitrary, or is the insertion order.
-const KEEP_ORDER: [&str; 9] = [
+const UNSORTED_TYPES: [&str; 9] = [
     "Arc", "Box", "Cow", "HashMap", "HashSet", "IndexMap", "IndexSet", "Vec", "VecDeque",
 ];
 
@@ -54,7 +54,7 @@ pub struct Keys {
 }
 
 /// A loop around a call, or a closure that an iterator runs for each element.
-struct Turns<'a> {
+struct KeyLoop<'a> {
     pat: &'a Pat,
     iter: &'a Expr,
     code: Vec<&'a Block>,
@@ -72,7 +72,7 @@ impl Workspace {
             loops
                 .into_iter()
                 .rev()
-                .find(|turns| Turn::of(turns).chooses(called))
+                .find(|turns| Iteration::of(turns).chooses(called))
         })
     }
 
@@ -82,7 +82,7 @@ impl Workspace {
     pub fn collected_in_callers_order(&self, id: BodyId, call: Span) -> Option<Keys> {
         self.keys_of(id, call, |code| {
             let (called, turns) = collected(code, call.range)?;
-            Turn::of(&turns).chooses(called).then_some(turns)
+            Iteration::of(&turns).chooses(called).then_some(turns)
         })
     }
 
@@ -90,7 +90,7 @@ impl Workspace {
         &self,
         id: BodyId,
         call: Span,
-        find: impl Fn(&Expr) -> Option<Turns<'_>>,
+        find: impl Fn(&Expr) -> Option<KeyLoop<'_>>,
     ) -> Option<Keys> {
         let def = self.function_of(id)?;
         let block = def.body.as_ref()?.decode();
@@ -187,7 +187,7 @@ fn is_sorted(code: &Expr, def: &FnDef, expr: &Expr) -> bool {
 }
 
 /// Finds the call at `at`, and pushes the enclosing loops onto `loops`, outermost first.
-fn find_call<'a>(expr: &'a Expr, at: TextRange, loops: &mut Vec<Turns<'a>>) -> Option<&'a Expr> {
+fn find_call<'a>(expr: &'a Expr, at: TextRange, loops: &mut Vec<KeyLoop<'a>>) -> Option<&'a Expr> {
     let is_it = match &expr.kind {
         ExprKind::MethodCall { call_range, .. } => call_range.plain() == at,
         ExprKind::Call { .. } => expr.range.plain() == at,
@@ -202,7 +202,7 @@ fn find_call<'a>(expr: &'a Expr, at: TextRange, loops: &mut Vec<Turns<'a>>) -> O
         pat, iter, body, ..
     } = &expr.kind
     {
-        loops.push(Turns {
+        loops.push(KeyLoop {
             pat,
             iter,
             code: vec![body],
@@ -218,7 +218,7 @@ fn find_call<'a>(expr: &'a Expr, at: TextRange, loops: &mut Vec<Turns<'a>>) -> O
 }
 
 /// Finds the call at `at` if a closure returns its result into a `collect`.
-fn collected(expr: &Expr, at: TextRange) -> Option<(&Expr, Turns<'_>)> {
+fn collected(expr: &Expr, at: TextRange) -> Option<(&Expr, KeyLoop<'_>)> {
     let mut link = match &expr.kind {
         ExprKind::MethodCall {
             receiver, method, ..
@@ -237,7 +237,7 @@ fn collected(expr: &Expr, at: TextRange) -> Option<(&Expr, Turns<'_>)> {
         {
             return Some((
                 called,
-                Turns {
+                KeyLoop {
                     pat: &param.pat,
                     iter: receiver,
                     code: blocks(&def.body),
@@ -266,16 +266,16 @@ fn yielded(expr: &Expr, at: TextRange) -> Option<&Expr> {
 
 /// The variables of one loop iteration.
 #[derive(Default)]
-struct Turn {
+struct Iteration {
     /// The variables that hold the key or are derived from it.
     keys: FxHashSet<Name>,
     /// The variables that hold a value looked up by the key.
     chosen: FxHashSet<Name>,
 }
 
-impl Turn {
-    fn of(turns: &Turns<'_>) -> Turn {
-        let mut turn = Turn::default();
+impl Iteration {
+    fn of(turns: &KeyLoop<'_>) -> Iteration {
+        let mut turn = Iteration::default();
         match turns.pat {
             // The index that `enumerate` adds is not a key.
             Pat::Tuple(parts) if calls(turns.iter, "enumerate") => {
@@ -446,7 +446,7 @@ fn keeps_order(ty: &TypeRef, def: &FnDef) -> bool {
                     .iter()
                     .any(|param| param.name == last.name)
             };
-            KEEP_ORDER.contains(&last.name.as_str()) && !last.args.iter().any(is_ordered)
+            UNSORTED_TYPES.contains(&last.name.as_str()) && !last.args.iter().any(is_ordered)
                 || is_param()
         }),
         _ => false,

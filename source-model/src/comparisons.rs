@@ -75,8 +75,8 @@ pub(crate) fn is_sort(method: &str) -> bool {
     )
 }
 
-pub(crate) fn any(expr: &Expr, is_it: &impl Fn(&Expr) -> bool) -> bool {
-    is_it(expr) || parts(expr).into_iter().any(|part| any(part, is_it))
+pub(crate) fn any(expr: &Expr, predicate: &impl Fn(&Expr) -> bool) -> bool {
+    predicate(expr) || parts(expr).into_iter().any(|part| any(part, predicate))
 }
 
 fn compared(expr: &Expr) -> Option<(&Expr, &Expr)> {

@@ -10,7 +10,7 @@ use std::ops::Range;
 use crate::lower::parse_file;
 use crate::sources::in_pool;
 use crate::span::TextRange;
-use crate::tokens::{TokenKind, byte_range, code_tokens, is_word, place_of, tokens};
+use crate::tokens::{TokenKind, byte_range, code_tokens, is_word, position_of, tokens};
 
 /// A change to a function.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -111,14 +111,17 @@ pub(crate) fn apply(
             let at = |statement: Range<usize>| {
                 (
                     statement.end..statement.end,
-                    format!(" {}", closed(inserted)),
+                    format!(" {}", end_line_comment(inserted)),
                 )
             };
             (statements.into_iter().map(at).collect(), n_matches)
         }
         Edit::InsertAtStart { text: inserted } => {
             let at = body_bytes(text, body)?.start;
-            (vec![(at..at, format!(" {}", closed(inserted)))], 1)
+            (
+                vec![(at..at, format!(" {}", end_line_comment(inserted)))],
+                1,
+            )
         }
         Edit::InsertAtEnd { text: inserted } => {
             let at = body_bytes(text, body)?.end;
@@ -190,8 +193,8 @@ fn statements_around(
     let mut around = BTreeSet::new();
     for found in &found {
         let place = TextRange {
-            start: place_of(text, found.start),
-            end: place_of(text, found.end),
+            start: position_of(text, found.start),
+            end: position_of(text, found.end),
         };
         let within = statements
             .iter()
@@ -210,7 +213,7 @@ fn statements_around(
 
 /// Appends a newline if `text` ends in a line comment, so that it cannot comment out the code that
 /// follows.
-fn closed(text: &str) -> String {
+fn end_line_comment(text: &str) -> String {
     let ends_in_comment = tokens(text).last().is_some_and(|last| {
         last.kind == TokenKind::Comment
             && text[last.bytes()].starts_with("//")
@@ -221,7 +224,7 @@ fn closed(text: &str) -> String {
 
 /// Returns `text` terminated and followed by a space, to separate it from the code that follows.
 fn separated(text: &str) -> String {
-    format!("{} ", closed(text))
+    format!("{} ", end_line_comment(text))
 }
 
 /// Pads a replacement so that it neither comments out the code that follows nor merges with an
@@ -235,7 +238,7 @@ fn standalone(text: &str, place: &Range<usize>, with: &str) -> String {
         text[..place.start].chars().next_back(),
         with.chars().next(),
     ));
-    let with = closed(with);
+    let with = end_line_comment(with);
     let after = space(joins(
         with.chars().next_back(),
         text[place.end..].chars().next(),

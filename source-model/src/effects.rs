@@ -10,22 +10,22 @@ use rustc_hash::FxBuildHasher;
 use crate::facts::Assumption;
 use crate::flow::graph::Place;
 use crate::locks::{Acquisition, BodyId, Extent, LockRef, Mode, Wait};
-use crate::needs::Needs;
+use crate::preconditions::Preconditions;
 use crate::span::Span;
-use crate::substitution::lock_through;
+use crate::substitution::substitute_lock;
 
 /// An acquisition that running a body performs.
 #[derive(Clone, Debug)]
 pub(crate) struct Entry {
     pub(crate) acquisition: Arc<Acquisition>,
-    pub(crate) way: Way,
+    pub(crate) call_path: CallPath,
     /// The preconditions that must hold when the body starts for the acquisition to happen.
-    pub(crate) needs: Needs,
+    pub(crate) needs: Preconditions,
 }
 
 /// The call path by which a body reaches an acquisition.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Way {
+pub(crate) struct CallPath {
     /// The location of the point in this body. For a call, `next` identifies the callee's own
     /// entry.
     pub(crate) span: Span,
@@ -36,9 +36,9 @@ pub(crate) struct Way {
     pub(crate) ended: u32,
 }
 
-impl Way {
-    pub(crate) fn here(span: Span, ended: u32) -> Way {
-        Way {
+impl CallPath {
+    pub(crate) fn here(span: Span, ended: u32) -> CallPath {
+        CallPath {
             span,
             next: None,
             length: 0,
@@ -50,16 +50,16 @@ impl Way {
 
 /// An acquisition as seen from one body. Most are duplicates, so the `Acquisition` is only
 /// allocated if it is new.
-pub(crate) struct Seen<'a> {
+pub(crate) struct AcquisitionView<'a> {
     of: &'a Arc<Acquisition>,
     /// The lock in terms of this body's variables, if that differs from the lock in `of`.
     lock: Option<LockRef>,
     wait: Wait,
 }
 
-impl<'a> Seen<'a> {
-    pub(crate) fn directly(of: &'a Arc<Acquisition>) -> Seen<'a> {
-        Seen {
+impl<'a> AcquisitionView<'a> {
+    pub(crate) fn directly(of: &'a Arc<Acquisition>) -> AcquisitionView<'a> {
+        AcquisitionView {
             of,
             lock: None,
             wait: of.wait,
@@ -73,10 +73,10 @@ impl<'a> Seen<'a> {
         wait: Wait,
         args: &[Place],
         callee: BodyId,
-    ) -> Seen<'a> {
-        Seen {
+    ) -> AcquisitionView<'a> {
+        AcquisitionView {
             of,
-            lock: lock_through(&of.lock, args, callee),
+            lock: substitute_lock(&of.lock, args, callee),
             wait,
         }
     }
@@ -119,44 +119,51 @@ impl Entries {
         };
         for Entry {
             acquisition,
-            way,
+            call_path,
             needs,
         } in entries
         {
-            all.add(Seen::directly(&acquisition), way, needs);
+            all.add(AcquisitionView::directly(&acquisition), call_path, needs);
         }
         all
     }
 
     /// Adds an effect, or records a better call path to a known one. Returns the effect's position.
-    pub(crate) fn add(&mut self, seen: Seen<'_>, way: Way, needs: Needs) -> u32 {
-        let hash = |seen: &Seen<'_>| FxBuildHasher.hash_one(seen.key());
+    pub(crate) fn add(
+        &mut self,
+        seen: AcquisitionView<'_>,
+        call_path: CallPath,
+        needs: Preconditions,
+    ) -> u32 {
+        let hash = |seen: &AcquisitionView<'_>| FxBuildHasher.hash_one(seen.key());
         let own = hash(&seen);
         let entries = &mut self.entries;
-        let is_same =
-            |at: &u32| Seen::directly(&entries[*at as usize].acquisition).key() == seen.key();
+        let is_same = |at: &u32| {
+            AcquisitionView::directly(&entries[*at as usize].acquisition).key() == seen.key()
+        };
 
         if let Some(at) = self.known.find(own, is_same).copied() {
             let old = &mut entries[at as usize];
             // A guard counts as released only if it is released on both paths.
-            let ended = way.ended & old.way.ended;
-            let way = Way { ended, ..way };
-            let better =
-                way.length < old.way.length || (way.assumed.is_none() && old.way.assumed.is_some());
+            let ended = call_path.ended & old.call_path.ended;
+            let call_path = CallPath { ended, ..call_path };
+            let better = call_path.length < old.call_path.length
+                || (call_path.assumed.is_none() && old.call_path.assumed.is_some());
             // The displayed call path must not have more preconditions than the entry records.
             let shows_more = needs
-                .are_within(&old.needs)
-                .cmp(&old.needs.are_within(&needs));
-            if shows_more.is_gt() || (shows_more.is_eq() && better && way.length <= old.way.length)
+                .is_subset_of(&old.needs)
+                .cmp(&old.needs.is_subset_of(&needs));
+            if shows_more.is_gt()
+                || (shows_more.is_eq() && better && call_path.length <= old.call_path.length)
             {
                 let needs = old.needs.common(&needs);
                 *old = Entry {
                     acquisition: seen.acquisition(),
-                    way,
+                    call_path,
                     needs,
                 };
             } else {
-                old.way.ended = ended;
+                old.call_path.ended = ended;
                 old.needs = old.needs.common(&needs);
             }
             return at;
@@ -170,11 +177,13 @@ impl Entries {
             .map_or(needs, |last| last.needs.clone());
         entries.push(Entry {
             acquisition: seen.acquisition(),
-            way,
+            call_path,
             needs,
         });
         self.known.insert_unique(own, at, |at| {
-            hash(&Seen::directly(&entries[*at as usize].acquisition))
+            hash(&AcquisitionView::directly(
+                &entries[*at as usize].acquisition,
+            ))
         });
         at
     }

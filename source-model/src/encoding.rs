@@ -15,7 +15,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::cache::Key;
 use crate::ir::{Block, Expr, ExprKind, FileIr, Item, Literal, Outline};
-use crate::looked_up::looked_up;
+use crate::lookups::looked_up;
 use crate::names::Name;
 use crate::span::{LineCol, TextRange};
 use crate::values::only_value;
@@ -204,7 +204,7 @@ impl FileCode {
 }
 
 /// Code that has a source range.
-pub trait Placed {
+pub trait HasRange {
     /// Returns the range from the first to the last token.
     fn range(&self) -> TextRange;
     /// Returns `true` if the code is a block that consists only of its value.
@@ -216,7 +216,7 @@ pub trait Placed {
     }
 }
 
-impl Placed for Block {
+impl HasRange for Block {
     fn range(&self) -> TextRange {
         self.range
     }
@@ -230,7 +230,7 @@ impl Placed for Block {
     }
 }
 
-impl Placed for Expr {
+impl HasRange for Expr {
     fn range(&self) -> TextRange {
         self.range
     }
@@ -252,7 +252,7 @@ impl Code<Expr> {
     }
 }
 
-impl<T: Placed + Serialize> Code<T> {
+impl<T: HasRange + Serialize> Code<T> {
     /// Encodes code of the file that this thread is lowering.
     pub(crate) fn of(code: &T) -> Code<T> {
         let range = code.range();

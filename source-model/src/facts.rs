@@ -202,7 +202,7 @@ impl Branch {
     pub(crate) const MANY: u16 = u16::MAX;
 
     /// Returns `true` if the two branches are polled concurrently.
-    pub(crate) fn is_beside(self, other: Branch) -> bool {
+    pub(crate) fn is_concurrent_with(self, other: Branch) -> bool {
         self.join == other.join && (self.at != other.at || self.at == Branch::MANY)
     }
 }

@@ -17,7 +17,7 @@ use crate::index::{FnData, Index, Owner, position};
 use crate::infer::TypeScope;
 use crate::ir::{Name, TypeRef};
 use crate::locks::{AccessPath, BodyId, LockClass, LockFamily, LockRef, Mode, Projection, Root};
-use crate::objects::{Construction, Meeting};
+use crate::objects::{Aliasing, Construction};
 use crate::substitution::as_called;
 use crate::types::Ty;
 use crate::workspace::Workspace;
@@ -51,7 +51,7 @@ pub(crate) struct Gates {
     /// Semaphores with one permit.
     single: HashSet<LockClass>,
     /// The thread-local statics that are locks.
-    own_of_threads: HashSet<Name>,
+    thread_locals: HashSet<Name>,
     /// The gates of each body, indexed by body position and computed lazily. `None` for a body that
     /// never runs.
     around: OnceLock<Vec<Option<Vec<Gate>>>>,
@@ -83,7 +83,7 @@ impl Gates {
         Gates {
             open: fns.map(|(at, _)| position(at)).collect(),
             single: single(bodies),
-            own_of_threads: statics.map(|data| data.path).collect(),
+            thread_locals: statics.map(|data| data.path).collect(),
             around: OnceLock::new(),
         }
     }
@@ -265,12 +265,12 @@ impl Workspace {
         &self,
         (gate, lock): (&Gate, &LockRef),
         (other, wanted): (&Gate, &LockRef),
-    ) -> Option<Meeting> {
+    ) -> Option<Aliasing> {
         if gate.class != other.class {
             return None;
         }
         if matches!(gate.class, LockClass::Static(_)) {
-            return Some(Meeting::Certain);
+            return Some(Aliasing::Certain);
         }
 
         let (up, down) = gate.seen_from(lock.path.as_ref()?)?;
@@ -296,9 +296,9 @@ impl Workspace {
         };
 
         let assumed =
-            || Meeting::Assumed("the lock that both places hold besides is one object".to_owned());
+            || Aliasing::Assumed("the lock that both places hold besides is one object".to_owned());
         Some(if ends_within && way.iter().all(is_owned) {
-            Meeting::Certain
+            Aliasing::Certain
         } else {
             assumed()
         })
@@ -306,8 +306,8 @@ impl Workspace {
 
     /// Returns `true` if each thread has its own lock of this class.
     #[must_use]
-    pub fn is_own_of_threads(&self, class: &LockClass) -> bool {
-        matches!(class, LockClass::Static(path) if self.gates.own_of_threads.contains(path))
+    pub fn is_thread_local(&self, class: &LockClass) -> bool {
+        matches!(class, LockClass::Static(path) if self.gates.thread_locals.contains(path))
     }
 }
 
@@ -342,7 +342,7 @@ fn around(workspace: &Workspace) -> Vec<Option<Vec<Gate>>> {
 
                 let args = workspace
                     .summaries
-                    .handed_over(bodies[at].id, position(position_of_point));
+                    .call_args(bodies[at].id, position(position_of_point));
                 let held = own
                     .iter()
                     .cloned()

@@ -17,7 +17,7 @@ pub(crate) fn is_getter(data: &FnData) -> bool {
         return false;
     }
     let tail = def.body.as_ref().and_then(|body| body.only_value());
-    tail.is_some_and(|tail| picks(&tail, &mut vec!["self".into()]))
+    tail.is_some_and(|tail| is_projection_of(&tail, &mut vec!["self".into()]))
 }
 
 /// Returns `true` if the method is a `clone` that must share its contents: the type's parameters
@@ -63,17 +63,19 @@ pub(crate) fn shares_by_clone(index: &Index, data: &FnData) -> bool {
 }
 
 /// Returns `true` if `expr` is a part of one of the variables in `names`.
-fn picks(expr: &Expr, names: &mut Vec<Name>) -> bool {
+fn is_projection_of(expr: &Expr, names: &mut Vec<Name>) -> bool {
     match &expr.kind {
         ExprKind::Path(path) => path.segments.len() == 1 && names.contains(&path.segments[0].name),
         ExprKind::Field { base, .. } | ExprKind::Ref(base) | ExprKind::Deref(base) => {
-            picks(base, names)
+            is_projection_of(base, names)
         }
         ExprKind::Block { block, label: None } => {
-            tail_of(block).is_some_and(|tail| picks(tail, names))
+            tail_of(block).is_some_and(|tail| is_projection_of(tail, names))
         }
         ExprKind::Call { callee, args } => match (&callee.kind, args.as_slice()) {
-            (ExprKind::Path(path), [only]) => is_clone(path.segments.last()) && picks(only, names),
+            (ExprKind::Path(path), [only]) => {
+                is_clone(path.segments.last()) && is_projection_of(only, names)
+            }
             _ => false,
         },
         ExprKind::MethodCall {
@@ -81,9 +83,12 @@ fn picks(expr: &Expr, names: &mut Vec<Name>) -> bool {
             method,
             args,
             ..
-        } => args.is_empty() && SAME.contains(&method.as_str()) && picks(receiver, names),
+        } => {
+            args.is_empty() && SAME.contains(&method.as_str()) && is_projection_of(receiver, names)
+        }
         ExprKind::Match { scrutinee, arms } => {
-            picks(scrutinee, names) && arms.iter().all(|arm| arm_picks(arm, names))
+            is_projection_of(scrutinee, names)
+                && arms.iter().all(|arm| arm_is_projection_of(arm, names))
         }
         _ => false,
     }
@@ -101,10 +106,10 @@ fn tail_of(block: &Block) -> Option<&Expr> {
     }
 }
 
-fn arm_picks(arm: &Arm, names: &mut Vec<Name>) -> bool {
+fn arm_is_projection_of(arm: &Arm, names: &mut Vec<Name>) -> bool {
     let outer = names.len();
     bind(&arm.pat, names);
-    let picked = arm.guard.is_none() && picks(&arm.body, names);
+    let picked = arm.guard.is_none() && is_projection_of(&arm.body, names);
     names.truncate(outer);
     picked
 }

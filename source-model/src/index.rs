@@ -29,7 +29,7 @@ use crate::ir::{
     AliasDef, EnumDef, Field, FnDef, Generics, ImplDef, Item, Name, StaticDef, StructDef, TraitDef,
     TypeRef, UseLeaf,
 };
-use crate::models::{FnModel, MODELS, TypeModel, exists_in, parsed_models};
+use crate::library_models::{FnModel, MODELS, TypeModel, exists_in, parsed_models};
 use crate::project::Edition;
 use crate::resolve::ResolveMemo;
 use crate::sources::Sources;
@@ -378,7 +378,7 @@ impl Index {
                 .outline
                 .cfg
                 .as_ref()
-                .is_some_and(collect::asks_for_test);
+                .is_some_and(collect::requires_test);
         let root = self.new_module(
             krate,
             None,

@@ -4,7 +4,7 @@
 use std::iter::successors;
 use std::sync::Arc;
 
-use crate::budget::Question;
+use crate::budget::TypeQuery;
 use crate::index::{Def, FnData, ImplData, Index, ModuleId, Owner, Shape};
 use crate::ir::{Generics, Name, PathRef, Segment, TypeRef};
 use crate::names::joined;
@@ -63,7 +63,7 @@ impl Index {
     }
 
     pub(crate) fn lower_at(&self, ty: &TypeRef, scope: &TypeScope, depth: u32) -> Ty {
-        let Some(_question) = Question::open().filter(|_| depth <= MAX_DEPTH) else {
+        let Some(_question) = TypeQuery::open().filter(|_| depth <= MAX_DEPTH) else {
             return Ty::Unknown("type nested too deeply");
         };
 
@@ -232,7 +232,7 @@ impl Index {
         let future = self.well_known.future;
         // A subtrait of `Future` without functions of its own is just an alias for `Future`.
         let is_name =
-            |own: TraitId| self.trait_data(own).fns.is_empty() && self.asks_for_trait(own, future);
+            |own: TraitId| self.trait_data(own).fns.is_empty() && self.is_subtrait_of(own, future);
         let is_future = |bound: &&Bound| {
             bound
                 .of_trait
@@ -349,7 +349,7 @@ impl Index {
 
     /// Returns `true` for `Deref` and its subtraits, such as `DerefMut`.
     pub(crate) fn is_deref(&self, of_trait: TraitId) -> bool {
-        self.asks_for_trait(of_trait, self.well_known.deref)
+        self.is_subtrait_of(of_trait, self.well_known.deref)
     }
 
     /// Returns the `deref` function of the type's `Deref` impl.
@@ -491,7 +491,7 @@ impl Index {
 
     /// Returns the type of `x` in `for x in value`, for a value of type `ty`.
     pub(crate) fn iterated(&self, ty: &Ty) -> Ty {
-        let Some(_question) = Question::open() else {
+        let Some(_question) = TypeQuery::open() else {
             return Ty::Unknown("type nested too deeply");
         };
         let by_ref = matches!(ty, Ty::Ref(_));

@@ -10,7 +10,6 @@
 )]
 
 mod accessors;
-mod alone;
 mod arms;
 mod associated;
 mod branches;
@@ -19,16 +18,17 @@ mod built;
 mod cache;
 mod callers_order;
 mod cfg;
-mod chosen;
 mod code;
 mod comparisons;
 mod conditions;
 mod coverage;
+mod deprecated;
 mod drops;
 mod edit;
 mod effects;
 mod elements;
 mod encoding;
+mod exclusive_access;
 mod facts;
 mod file_owner;
 mod flow;
@@ -38,17 +38,17 @@ mod index;
 mod infer;
 mod ir;
 mod levels;
+mod library_models;
 mod locks;
-mod looked_up;
+mod lookups;
 mod lower;
 mod macros;
 mod memo;
 mod methods;
-mod models;
 mod names;
-mod needs;
 mod objects;
 mod places;
+mod preconditions;
 mod project;
 mod prover;
 mod resolve;
@@ -60,6 +60,7 @@ mod symbols;
 mod tasks;
 mod threads;
 mod tokens;
+mod type_args;
 mod types;
 mod unify;
 mod usage;
@@ -71,6 +72,7 @@ pub use callers_order::Keys;
 pub use cfg::{CfgExpr, CfgSet};
 pub use conditions::Condition;
 pub use coverage::{Cause, Coverage, Receiver, ReceiverKind, Unparsed};
+pub use deprecated::*;
 pub use edit::{Edit, EditError};
 pub use facts::{
     Assumption, Body, BodyKind, Branch, Call, ChainStep, Construct, Dispatch, Effect, Held, Kept,
@@ -79,18 +81,18 @@ pub use facts::{
 pub use file_owner::FileOwner;
 pub use gates::Gate;
 pub use ir::{Directive, FileIr, Gap, Name, Outline};
+pub use library_models::{ModelError, Unknown, UserModel};
 pub use locks::{
     AccessPath, Acquisition, BodyId, Extent, LockClass, LockFamily, LockRef, Mode, Projection,
     Root, Wait,
 };
-pub use models::{ModelError, Unknown, UserModel};
-pub use objects::Meeting;
+pub use objects::Aliasing;
 pub use project::{Edition, LoadError, LoadOptions};
 pub use prover::{Answer, Doubt, DoubtStep, Goal, LiveCall, Prover, Question, Subject};
 pub use sources::{SourceFile, Sources, in_pool};
 pub use span::{FileId, LineCol, Span, TextRange};
 pub use symbols::SymbolPattern;
-pub use tasks::Unheard;
-pub use threads::{Beside, Exclusive};
+pub use tasks::UnnoticedProblem;
+pub use threads::{Exclusive, Overlap};
 pub use tokens::{byte_range, normalised_tokens};
 pub use workspace::{Function, Reach, Workspace};

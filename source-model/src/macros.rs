@@ -16,28 +16,28 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use crate::ir::Name;
 use crate::project::{Package, Project};
 pub(crate) use definitions::{Definition, definitions};
-use definitions::{Mentions, called_names};
+use definitions::{MacroUses, called_names};
 
 /// The macro definitions of a workspace.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Macros {
-    packages: Arc<[Member]>,
-    by_name: BTreeMap<Name, Vec<Known>>,
+    packages: Arc<[PackageInfo]>,
+    by_name: BTreeMap<Name, Vec<PackageMacro>>,
     /// The `#[macro_use]` attributes of each package.
-    mentions: FxHashMap<usize, Mentions>,
+    mentions: FxHashMap<usize, MacroUses>,
 }
 
 /// A definition and the package whose directory contains it.
 #[derive(Clone, Debug)]
-struct Known {
+struct PackageMacro {
     definition: Arc<Definition>,
     home: usize,
 }
 
 /// The information about a package that macro resolution needs.
 #[derive(Debug)]
-struct Member {
-    folder: PathBuf,
+struct PackageInfo {
+    directory: PathBuf,
     library: Option<Name>,
     /// The extern crate names of the package's workspace dependencies, each with the dependency's
     /// package index.
@@ -53,7 +53,7 @@ pub(crate) struct Reachable {
     pub(crate) krate: Option<Name>,
     /// `true` if the macro needs no import, because it is in the same package or under
     /// `#[macro_use] extern crate`.
-    pub(crate) is_used_whole: bool,
+    pub(crate) needs_no_import: bool,
 }
 
 /// The macro definitions that one file can use.
@@ -95,9 +95,9 @@ impl FileMacros {
             let Reachable {
                 definition,
                 krate,
-                is_used_whole,
+                needs_no_import,
             } = reachable;
-            whole += &format!("{:?}\n", (definition, krate, is_used_whole));
+            whole += &format!("{:?}\n", (definition, krate, needs_no_import));
         }
         whole
     }
@@ -107,7 +107,7 @@ impl Macros {
     /// Collects the definitions of all files in and below the directories of the project's target
     /// roots.
     pub(crate) fn of(project: &Project) -> Macros {
-        let packages: Arc<[Member]> = project
+        let packages: Arc<[PackageInfo]> = project
             .packages
             .iter()
             .map(|package| member(project, package))
@@ -122,7 +122,7 @@ impl Macros {
             let text = std::fs::read(path).ok()?;
             let text = str::from_utf8(&text).ok()?;
             let found = definitions(text, path);
-            let mentions = Mentions::of(text);
+            let mentions = MacroUses::of(text);
             (!found.is_empty() || !mentions.is_empty()).then_some((found, mentions))
         };
         let all: Vec<_> = files.par_iter().map(read).collect();
@@ -172,7 +172,7 @@ impl Macros {
             self.by_name
                 .entry(definition.name)
                 .or_default()
-                .push(Known { definition, home });
+                .push(PackageMacro { definition, home });
         }
     }
 
@@ -182,9 +182,9 @@ impl Macros {
             .packages
             .iter()
             .enumerate()
-            .filter(|(_, package)| file.starts_with(&package.folder));
+            .filter(|(_, package)| file.starts_with(&package.directory));
         holding
-            .max_by_key(|(_, package)| package.folder.as_os_str().len())
+            .max_by_key(|(_, package)| package.directory.as_os_str().len())
             .map(|(position, _)| position)
     }
 
@@ -230,19 +230,19 @@ impl Macros {
 
     /// Returns the way in which a file of `package` can refer to a definition in another file, or
     /// `None` if it cannot.
-    fn reach(&self, package: usize, file: &Path, known: &Known) -> Option<Reachable> {
+    fn reach(&self, package: usize, file: &Path, known: &PackageMacro) -> Option<Reachable> {
         let mentions = self.mentions.get(&package);
         let (definition, home) = (Arc::clone(&known.definition), known.home);
         if home == package {
             let is_visible = definition.is_exported
                 || definition.is_reexported
-                || definition.is_free
-                    && (is_above(&definition.file, file)
+                || definition.is_file_scoped
+                    && (is_ancestor_module(&definition.file, file)
                         || mentions.is_some_and(|mentions| mentions.uses_module(&definition.file)));
             return is_visible.then_some(Reachable {
                 definition,
                 krate: None,
-                is_used_whole: true,
+                needs_no_import: true,
             });
         }
 
@@ -255,16 +255,16 @@ impl Macros {
             .find(|(_, meant)| *meant == home)
             .map(|(name, _)| *name);
         let krate = direct.or(self.packages[home].library)?;
-        let is_used_whole = mentions.is_some_and(|mentions| mentions.uses_crate(krate.as_str()));
+        let needs_no_import = mentions.is_some_and(|mentions| mentions.uses_crate(krate.as_str()));
         Some(Reachable {
             definition,
             krate: Some(krate),
-            is_used_whole,
+            needs_no_import,
         })
     }
 }
 
-fn member(project: &Project, package: &Package) -> Member {
+fn member(project: &Project, package: &Package) -> PackageInfo {
     let position = |krate: &Name| {
         project
             .packages
@@ -272,11 +272,11 @@ fn member(project: &Project, package: &Package) -> Member {
             .position(|other| other.library() == Some(krate.as_str()))
     };
     let externs = package.dependencies.iter();
-    Member {
-        folder: package
+    PackageInfo {
+        directory: package
             .manifest
             .parent()
-            .and_then(|folder| std::fs::canonicalize(folder).ok())
+            .and_then(|directory| std::fs::canonicalize(directory).ok())
             .unwrap_or_default(),
         library: package.library().map(Into::into),
         externs: externs
@@ -294,7 +294,7 @@ fn files_of(project: &Project) -> BTreeSet<PathBuf> {
         .iter()
         .partition(|package| !package.manifest.parent().is_some_and(Path::is_file));
     let roots = packages.iter().flat_map(|package| &package.targets);
-    let folders: BTreeSet<PathBuf> = roots
+    let directories: BTreeSet<PathBuf> = roots
         .filter_map(|target| std::fs::canonicalize(target.root.parent()?).ok())
         .collect();
     let mut files = single
@@ -303,13 +303,13 @@ fn files_of(project: &Project) -> BTreeSet<PathBuf> {
         .map(|target| target.root.clone())
         .collect();
 
-    for folder in &folders {
-        let is_below_another = folder
+    for directory in &directories {
+        let is_below_another = directory
             .ancestors()
             .skip(1)
-            .any(|above| folders.contains(above));
+            .any(|above| directories.contains(above));
         if !is_below_another {
-            crate::sources::collect_rust_files(folder.clone(), &mut files);
+            crate::sources::collect_rust_files(directory.clone(), &mut files);
         }
     }
     files
@@ -317,15 +317,15 @@ fn files_of(project: &Project) -> BTreeSet<PathBuf> {
 
 /// Returns `true` if `file` is a descendant module of `above`, so that the `macro_rules!` of
 /// `above` are in its textual scope.
-fn is_above(above: &Path, file: &Path) -> bool {
-    let Some(folder) = above.parent() else {
+fn is_ancestor_module(above: &Path, file: &Path) -> bool {
+    let Some(directory) = above.parent() else {
         return false;
     };
     let is_folder_root = above
         .file_name()
         .is_some_and(|name| name == "lib.rs" || name == "main.rs" || name == "mod.rs");
     let modules = if is_folder_root {
-        folder.to_owned()
+        directory.to_owned()
     } else {
         above.with_extension("")
     };

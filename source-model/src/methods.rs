@@ -220,7 +220,7 @@ impl Index {
                 let asks = |known: &Bound| {
                     known
                         .of_trait
-                        .is_none_or(|of_trait| self.asks_for_trait(of_trait, wanted))
+                        .is_none_or(|of_trait| self.is_subtrait_of(of_trait, wanted))
                 };
                 own.iter().any(asks)
                     || self
@@ -239,7 +239,7 @@ impl Index {
     }
 
     /// Returns `true` if `of_trait` is `wanted` or has it as a supertrait.
-    pub(crate) fn asks_for_trait(&self, of_trait: TraitId, wanted: TraitId) -> bool {
+    pub(crate) fn is_subtrait_of(&self, of_trait: TraitId, wanted: TraitId) -> bool {
         of_trait == wanted || self.trait_data(of_trait).supers.contains(&wanted)
     }
 

@@ -28,22 +28,22 @@
 //! The records are cached with their file and never depend on another function's body, so an edit
 //! lowers only one file again. `--without objects` switches linking off.
 
+mod aliases;
 mod holdings;
 mod names;
 mod sources;
-mod ways;
 
 use serde::{Deserialize, Serialize};
 
 use crate::built::BuiltBody;
-use crate::flow::graph::{Op, Place, RawBody, RawCall, Runnable, Token};
+use crate::flow::graph::{Op, Place, RawBody, RawCall, Resource, Runnable};
 use crate::index::Index;
 use crate::ir::Name;
 use crate::locks::{AccessPath, LockClass, LockRef};
+use crate::objects::aliases::PathAliases;
 use crate::objects::holdings::Holdings;
 use crate::objects::names::Names;
-use crate::objects::sources::Made;
-use crate::objects::ways::Ways;
+use crate::objects::sources::Constructions;
 use crate::symbols::SymbolPattern;
 use crate::workspace::Workspace;
 
@@ -100,13 +100,13 @@ pub(crate) struct FieldSource {
 #[derive(Debug, Default)]
 pub(crate) struct Objects {
     names: Names,
-    ways: Ways,
+    ways: PathAliases,
     holdings: Holdings,
 }
 
 /// The certainty with which two access paths lead to the same object.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Meeting {
+pub enum Aliasing {
     /// Every construction stores the same object in both fields.
     Certain,
     /// One path is assumed to lead back to the object it started from. The string describes the
@@ -116,10 +116,10 @@ pub enum Meeting {
 
 impl Objects {
     pub(crate) fn of(index: &Index, bodies: &[BuiltBody]) -> Objects {
-        let made = Made::of(bodies);
+        let made = Constructions::of(bodies);
         Objects {
             names: Names::of(&made, index),
-            ways: Ways::of(&made),
+            ways: PathAliases::of(&made),
             holdings: Holdings::of(&made),
         }
     }
@@ -129,8 +129,8 @@ impl Objects {
         if self.names.is_empty() {
             return body;
         }
-        for token in &mut body.tokens {
-            if let Token::Guard { acquisition, .. } = token
+        for resource in &mut body.resources {
+            if let Resource::Guard { acquisition, .. } = resource
                 && let Some(class) = self.names.of_lock(&acquisition.lock.class)
             {
                 Arc::make_mut(acquisition).lock.class = class;
@@ -176,7 +176,7 @@ impl Workspace {
 
     /// Determines whether two different access paths to locks of one class lead to the same object.
     #[must_use]
-    pub fn meeting(&self, first: &LockRef, second: &LockRef) -> Option<Meeting> {
+    pub fn meeting(&self, first: &LockRef, second: &LockRef) -> Option<Aliasing> {
         let (Some(path), Some(other)) = (&first.path, &second.path) else {
             return None;
         };

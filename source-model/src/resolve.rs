@@ -279,7 +279,7 @@ impl Index {
     }
 
     /// Returns the external crate that a macro's path or import refers to.
-    pub(crate) fn home_of_macro(&self, module: ModuleId, path: &[Name]) -> Option<Name> {
+    pub(crate) fn crate_of_macro(&self, module: ModuleId, path: &[Name]) -> Option<Name> {
         match self.resolve(module, path, Namespace::Macros)?.def {
             Def::Outside(path) => path.split("::").next().map(Name::from),
             _ => None,

@@ -16,12 +16,12 @@ use crate::cfg::CfgSet;
 use crate::conditions::{Condition, Ignored};
 use crate::encoding::EncodedFile;
 use crate::ir::{Item, Name, Outline};
+use crate::library_models::{UserModel, parsed_models};
 use crate::macros::Macros;
-use crate::models::{UserModel, parsed_models};
 use crate::project::{Edition, LoadError, LoadOptions, Project, TargetKind, discover};
 use crate::span::{FileId, TextRange};
 
-use mount::{Loaded, Place};
+use mount::{Loaded, ModuleLocation};
 
 /// The stack size of the parser threads. Nested code is parsed and lowered recursively.
 const STACK_BYTES: usize = 64 << 20;
@@ -89,7 +89,7 @@ pub struct CrateSource {
     pub module_files: HashMap<(FileId, TextRange), FileId>,
     /// Each file's position in the crate's module tree, which determines where its submodules are
     /// searched for.
-    places: HashMap<FileId, Place>,
+    places: HashMap<FileId, ModuleLocation>,
 }
 
 /// A file that could not be read.

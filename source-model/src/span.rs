@@ -38,7 +38,7 @@ pub(crate) const MAX_CALL: usize = (1 << (32 - COLUMN_BITS)) - 1;
 /// have these bits removed (`Index::span`).
 impl LineCol {
     /// Tags the position with an origin. A line number that does not fit is clamped.
-    pub(crate) fn of_origin(self, origin: u32) -> LineCol {
+    pub(crate) fn with_origin(self, origin: u32) -> LineCol {
         LineCol {
             line: self.line.min((1 << LINE_BITS) - 1) | origin << LINE_BITS,
             ..self
@@ -86,7 +86,7 @@ impl TextRange {
     /// reversed their order, the range covers only `start`.
     pub(crate) fn from_to(start: LineCol, end: LineCol) -> TextRange {
         let range = TextRange { start, end };
-        if range.is_of_one_text() && start > end {
+        if range.has_one_origin() && start > end {
             range.first()
         } else {
             range
@@ -105,14 +105,14 @@ impl TextRange {
     }
 
     /// Returns `true` if the range starts and ends in the same origin.
-    pub(crate) fn is_of_one_text(self) -> bool {
+    pub(crate) fn has_one_origin(self) -> bool {
         self.start.origin() == self.end.origin()
     }
 
     /// Returns the range without origin and call tags. A range that ends in another origin is
     /// reduced to its first character.
     pub(crate) fn plain(self) -> TextRange {
-        if !self.is_of_one_text() {
+        if !self.has_one_origin() {
             return self.first().plain();
         }
         TextRange {

@@ -25,7 +25,7 @@ pub(crate) fn substitute(
     args: &[Place],
     callee: BodyId,
 ) -> Arc<Acquisition> {
-    match lock_through(&acquisition.lock, args, callee) {
+    match substitute_lock(&acquisition.lock, args, callee) {
         None => Arc::clone(acquisition),
         Some(lock) => Arc::new(Acquisition {
             lock,
@@ -35,13 +35,13 @@ pub(crate) fn substitute(
 }
 
 /// Translates a callee's lock into its caller's terms. Returns `None` if the lock is unchanged.
-pub(crate) fn lock_through(lock: &LockRef, args: &[Place], callee: BodyId) -> Option<LockRef> {
+pub(crate) fn substitute_lock(lock: &LockRef, args: &[Place], callee: BodyId) -> Option<LockRef> {
     let path = lock.path.as_ref()?;
     match &path.root {
         Root::Param { body, index, .. } if *body == callee => {
             let unknown = Place::default();
             let place = args.get(*index as usize).unwrap_or(&unknown);
-            let class = class_through(&lock.class, path.projections.is_empty(), place);
+            let class = substitute_class(&lock.class, path.projections.is_empty(), place);
             Some(LockRef {
                 class,
                 path: place
@@ -83,7 +83,7 @@ fn joined(base: &AccessPath, steps: &[Projection]) -> Option<AccessPath> {
 }
 
 /// Returns a callee's place with the caller's arguments substituted for the parameters.
-pub(crate) fn place_through(place: &Place, args: &[Place], callee: BodyId) -> Place {
+pub(crate) fn substitute_place(place: &Place, args: &[Place], callee: BodyId) -> Place {
     let Some(class) = &place.class else {
         return Place::default();
     };
@@ -91,14 +91,14 @@ pub(crate) fn place_through(place: &Place, args: &[Place], callee: BodyId) -> Pl
         class: class.clone(),
         path: place.path.clone(),
     };
-    let lock = lock_through(&lock, args, callee).unwrap_or(lock);
+    let lock = substitute_lock(&lock, args, callee).unwrap_or(lock);
     Place {
         path: lock.path,
         class: Some(lock.class),
     }
 }
 
-fn class_through(class: &LockClass, is_whole: bool, place: &Place) -> LockClass {
+fn substitute_class(class: &LockClass, is_whole: bool, place: &Place) -> LockClass {
     match (class, &place.class) {
         (LockClass::Param { .. }, Some(given)) if is_whole => given.clone(),
         (LockClass::Element(of), Some(given)) if matches!(**of, LockClass::Param { .. }) => {

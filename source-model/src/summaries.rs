@@ -7,10 +7,10 @@ use std::sync::Arc;
 use rayon::prelude::*;
 use rustc_hash::FxHashMap as HashMap;
 
-use crate::branches::behind_branches;
+use crate::branches::conditional_acquisitions;
 use crate::built::BuiltBody;
 use crate::conditions::{Condition, Ignored};
-use crate::effects::{Entries, Entry, Seen, Way};
+use crate::effects::{AcquisitionView, CallPath, Entries, Entry};
 use crate::facts::{Assumption, Call, ChainStep, Dispatch, Effect, Point, PointKind};
 use crate::flow::callbacks::Callback;
 use crate::flow::graph::{Place, RawBody};
@@ -20,8 +20,8 @@ use crate::flow::tuples::Part;
 use crate::ir::Name;
 use crate::levels::levels;
 use crate::locks::{Acquisition, BodyId, Wait};
-use crate::needs::{Feasible, Needs};
 use crate::objects::Objects;
+use crate::preconditions::{Feasible, Preconditions};
 use crate::span::Span;
 use crate::substitution::as_called;
 use crate::threads::Declared;
@@ -30,7 +30,7 @@ use crate::types::FnId;
 /// The maximum number of effects stored per body. Further effects are cut off and counted.
 const MAX_EFFECTS: usize = 256;
 /// The number of bodies solved in one parallel batch before their results are stored.
-const BODIES_AT_ONCE: usize = 512;
+const BATCH_SIZE: usize = 512;
 /// The maximum number of iterations over a group of mutually recursive bodies.
 const MAX_ROUNDS: usize = 8;
 
@@ -50,7 +50,7 @@ struct Summary {
     returned: Vec<Returned>,
     /// The guard parameters that the body returns, as (parameter, returned on every path, position
     /// in the result).
-    handed_back: Vec<(u32, bool, Part)>,
+    returned_params: Vec<(u32, bool, Part)>,
     callbacks: Vec<Callback>,
     /// Nested acquisitions whose locks are determined by the callers.
     orders: Vec<Order>,
@@ -61,13 +61,13 @@ struct Summary {
     never_returns: bool,
     /// `true` for a future that completes on its first poll, because nothing in it suspends the
     /// task.
-    runs_through: bool,
+    never_suspends: bool,
 }
 
 /// The argument places of a call that acquires a lock, and which of the callee's effects are
 /// feasible there.
 #[derive(Debug)]
-struct Handed {
+struct CallArgs {
     places: Box<[Place]>,
     feasible: Option<Box<Feasible>>,
 }
@@ -80,13 +80,13 @@ pub(crate) struct Summaries {
     /// The points of each body, until `take_points` removes them.
     points: HashMap<BodyId, Vec<Point>>,
     /// The arguments of each call that acquires a lock, keyed by body and point index.
-    args: HashMap<(BodyId, u32), Handed>,
+    args: HashMap<(BodyId, u32), CallArgs>,
     /// Bodies whose effects were cut off.
     pub(crate) truncated: BTreeSet<BodyId>,
     /// For each function that returns a future, the body that polling the future runs.
     yields: HashMap<u32, BodyId>,
     /// Acquisitions in recursive functions that not every execution reaches.
-    pub(crate) behind_branches: BTreeSet<Span>,
+    pub(crate) conditional_acquisitions: BTreeSet<Span>,
     /// Acquisitions that are guarded by an atomic test-and-set flag.
     pub(crate) behind_flags: BTreeSet<Span>,
     /// Conditions that are switched off.
@@ -95,15 +95,15 @@ pub(crate) struct Summaries {
 }
 
 /// The maximum number of functions through which a returned future is followed.
-const MAX_HANDED_ON: usize = 16;
+const MAX_FORWARDED_FUTURES: usize = 16;
 
 /// The result of solving one body, before it is stored in `Summaries`.
-struct Found {
+struct SolvedBody {
     body: BodyId,
     summary: Summary,
     is_cut_off: bool,
     points: Vec<Point>,
-    args: Vec<(u32, Handed)>,
+    args: Vec<(u32, CallArgs)>,
 }
 
 impl Summaries {
@@ -129,11 +129,11 @@ impl Summaries {
         }
 
         for level in levels(bodies) {
-            for alone in level.alone.chunks(BODIES_AT_ONCE) {
+            for alone in level.alone.chunks(BATCH_SIZE) {
                 let found = alone
                     .par_iter()
                     .map(|at| summaries.found(&objects.named(bodies[*at].decode())));
-                for found in found.collect::<Vec<Found>>() {
+                for found in found.collect::<Vec<SolvedBody>>() {
                     summaries.put(found);
                 }
             }
@@ -145,7 +145,7 @@ impl Summaries {
     }
 
     /// Solves a body whose callees have been solved.
-    fn found(&self, body: &RawBody) -> Found {
+    fn found(&self, body: &RawBody) -> SolvedBody {
         let solved = solve(body, self);
         let (summary, is_cut_off) = self.summarised(body.id, Summary::default(), &solved);
         self.kept(body.id, summary, is_cut_off, solved)
@@ -168,7 +168,8 @@ impl Summaries {
         }
 
         for body in &group {
-            self.behind_branches.extend(behind_branches(body));
+            self.conditional_acquisitions
+                .extend(conditional_acquisitions(body));
             let summary = *self.summaries.get(&body.id).cloned().unwrap_or_default();
             let found = self.kept(
                 body.id,
@@ -192,7 +193,13 @@ impl Summaries {
 
     /// Keeps the parts of a solved body that are needed later: its points, and the arguments of
     /// calls that have effects.
-    fn kept(&self, body: BodyId, summary: Summary, is_cut_off: bool, mut solved: Solved) -> Found {
+    fn kept(
+        &self,
+        body: BodyId,
+        summary: Summary,
+        is_cut_off: bool,
+        mut solved: Solved,
+    ) -> SolvedBody {
         let acquires = |target| {
             self.summaries
                 .get(target)
@@ -214,7 +221,7 @@ impl Summaries {
                 args.extend(solved.args.remove(&at).map(|places| {
                     (
                         at,
-                        Handed {
+                        CallArgs {
                             places: places.into(),
                             feasible,
                         },
@@ -224,7 +231,7 @@ impl Summaries {
         }
 
         solved.points.shrink_to_fit();
-        Found {
+        SolvedBody {
             body,
             summary,
             is_cut_off,
@@ -233,15 +240,16 @@ impl Summaries {
         }
     }
 
-    fn put(&mut self, found: Found) {
-        let Found {
+    fn put(&mut self, found: SolvedBody) {
+        let SolvedBody {
             body,
             summary,
             is_cut_off,
             points,
             args,
         } = found;
-        let behind_flag = |entry: &&Entry| entry.way.length == 0 && entry.needs.take_flag();
+        let behind_flag =
+            |entry: &&Entry| entry.call_path.length == 0 && entry.needs.passes_test_and_set();
         let spans = summary
             .entries
             .iter()
@@ -272,7 +280,7 @@ impl Summaries {
         let is_returned = |target: BodyId| target == BodyId::returned_by(target.function);
         let mut at = target;
         // Functions may return each other's futures, possibly in a cycle.
-        for _ in 0..MAX_HANDED_ON {
+        for _ in 0..MAX_FORWARDED_FUTURES {
             if !is_returned(at) {
                 return Some(at);
             }
@@ -305,8 +313,8 @@ impl Summaries {
                 PointKind::Acquire(acquisition) => {
                     let needs = feasible.map(Feasible::here).unwrap_or_default();
                     let entry = entries.add(
-                        Seen::directly(acquisition),
-                        Way::here(point.span, given.ended),
+                        AcquisitionView::directly(acquisition),
+                        CallPath::here(point.span, given.ended),
                         needs,
                     );
                     under_guards.extend((!point.held.is_empty()).then_some((point, entry)));
@@ -314,14 +322,14 @@ impl Summaries {
                 PointKind::Call(call) => {
                     let args = solved.args.get(&at).map(Vec::as_slice).unwrap_or_default();
                     for target in &call.targets {
-                        for (seen, way, needs) in
+                        for (seen, call_path, needs) in
                             self.through(body, *target, call, args, point.span, feasible)
                         {
-                            let way = Way {
-                                ended: given.within(way.ended),
-                                ..way
+                            let call_path = CallPath {
+                                ended: given.within(call_path.ended),
+                                ..call_path
                             };
-                            let entry = entries.add(seen, way, needs);
+                            let entry = entries.add(seen, call_path, needs);
                             under_guards.extend((!point.held.is_empty()).then_some((point, entry)));
                         }
                     }
@@ -344,12 +352,12 @@ impl Summaries {
         let summary = Summary {
             entries,
             returned: solved.returned.clone(),
-            handed_back: solved.handed_back.clone(),
+            returned_params: solved.returned_params.clone(),
             callbacks: solved.callbacks.clone(),
             orders,
             gives: solved.gives.clone(),
             never_returns: !solved.returns,
-            runs_through: solved.runs_through,
+            never_suspends: solved.never_suspends,
         };
         (summary, is_cut_off)
     }
@@ -363,7 +371,7 @@ impl Summaries {
         args: &'a [Place],
         span: Span,
         feasible: Option<&'a Feasible>,
-    ) -> impl Iterator<Item = (Seen<'a>, Way, Needs)> + 'a {
+    ) -> impl Iterator<Item = (AcquisitionView<'a>, CallPath, Preconditions)> + 'a {
         let entries = self
             .summaries
             .get(&target)
@@ -379,15 +387,15 @@ impl Summaries {
         entries.iter().enumerate().filter_map(move |(at, entry)| {
             let at = crate::index::position(at);
             let needs = feasible.map_or_else(
-                || Some(Needs::default()),
+                || Some(Preconditions::default()),
                 |feasible| feasible.of_effect(target, at),
             )?;
-            let way = Way {
+            let call_path = CallPath {
                 span,
                 next: Some((target, at)),
-                length: entry.way.length + 1,
-                assumed: assumed.or(entry.way.assumed),
-                ended: entry.way.ended,
+                length: entry.call_path.length + 1,
+                assumed: assumed.or(entry.call_path.assumed),
+                ended: entry.call_path.ended,
             };
             let is_never_waited =
                 call.is_bounded || (call.dispatch == Dispatch::Drop && self.is_own(target, entry));
@@ -397,8 +405,8 @@ impl Summaries {
                 entry.acquisition.wait
             };
             Some((
-                Seen::through(&entry.acquisition, wait, args, callee),
-                way,
+                AcquisitionView::through(&entry.acquisition, wait, args, callee),
+                call_path,
                 needs,
             ))
         })
@@ -408,12 +416,12 @@ impl Summaries {
     /// that lock can exist, because it would borrow the value.
     fn is_own(&self, drop: BodyId, entry: &Entry) -> bool {
         let receiver = self.declared.exclusive(drop, &entry.acquisition.lock);
-        self.asks_for_owners() && receiver.is_some_and(|receiver| receiver.is_part)
+        self.tracks_owners() && receiver.is_some_and(|receiver| receiver.is_part)
     }
 
     /// Returns the argument places of the call at point `at`, or nothing if the call acquires no
     /// lock.
-    pub(crate) fn handed_over(&self, body: BodyId, at: u32) -> &[Place] {
+    pub(crate) fn call_args(&self, body: BodyId, at: u32) -> &[Place] {
         self.args
             .get(&(body, at))
             .map(|handed| &*handed.places)
@@ -429,11 +437,11 @@ impl Summaries {
 
     /// If the body returns the guard of parameter `param`, returns whether it does so on every path
     /// and the guard's position in the result.
-    pub(crate) fn handed_back(&self, body: BodyId, param: u32) -> Option<(bool, Part)> {
+    pub(crate) fn returned_params(&self, body: BodyId, param: u32) -> Option<(bool, Part)> {
         let found = self
             .summaries
             .get(&body)?
-            .handed_back
+            .returned_params
             .iter()
             .find(|(own, ..)| *own == param);
         found.map(|(_, must, part)| (*must, *part))
@@ -473,18 +481,18 @@ impl Summaries {
                 .get(body)
                 .is_some_and(|summary| may_give(summary))
         };
-        !self.asks_for_owners() || bodies.iter().any(given)
+        !self.tracks_owners() || bodies.iter().any(given)
     }
 
     /// Returns `true` if polling exactly these bodies never suspends the task. An empty list means
     /// unknown and returns `false`.
     pub(crate) fn run_through(&self, polled: &[BodyId]) -> bool {
-        let runs_through = |body: &BodyId| {
+        let never_suspends = |body: &BodyId| {
             self.summaries
                 .get(body)
-                .is_some_and(|summary| summary.runs_through)
+                .is_some_and(|summary| summary.never_suspends)
         };
-        !polled.is_empty() && polled.iter().all(runs_through)
+        !polled.is_empty() && polled.iter().all(never_suspends)
     }
 
     /// Returns `true` if no path through the body returns.
@@ -496,13 +504,13 @@ impl Summaries {
 
     /// Returns `true` if the `Owners` condition is on, so that only the last owner of a value drops
     /// it.
-    pub(crate) fn asks_for_owners(&self) -> bool {
+    pub(crate) fn tracks_owners(&self) -> bool {
         !self.ignored.has(Condition::Owners)
     }
 
     /// Returns the preconditions of those effects of a body that have any, with each effect's
     /// index.
-    pub(crate) fn needs(&self, body: BodyId) -> impl Iterator<Item = (u32, &Needs)> {
+    pub(crate) fn needs(&self, body: BodyId) -> impl Iterator<Item = (u32, &Preconditions)> {
         let entries = self
             .summaries
             .get(&body)
@@ -523,7 +531,7 @@ impl Summaries {
 
     /// Returns `true` if the `Paths` condition is on, so that effects are excluded if they
     /// contradict a call's arguments or a branch condition.
-    pub(crate) fn asks_for_paths(&self) -> bool {
+    pub(crate) fn is_path_sensitive(&self) -> bool {
         !self.ignored.has(Condition::Paths)
     }
 
@@ -551,10 +559,10 @@ impl Summaries {
                 let feasible = handed.and_then(|handed| handed.feasible.as_deref());
                 let mut effects = Vec::new();
                 for target in &call.targets {
-                    for (seen, way, _) in
+                    for (seen, call_path, _) in
                         self.through(body, *target, call, args, point.span, feasible)
                     {
-                        effects.push(self.effect(body, seen.acquisition(), way));
+                        effects.push(self.effect(body, seen.acquisition(), call_path));
                     }
                 }
                 effects
@@ -570,17 +578,22 @@ impl Summaries {
         };
         let entries = summary.entries.iter();
         entries
-            .map(|entry| self.effect(body, Arc::clone(&entry.acquisition), entry.way))
+            .map(|entry| self.effect(body, Arc::clone(&entry.acquisition), entry.call_path))
             .collect()
     }
 
-    fn effect(&self, body: BodyId, acquisition: Arc<Acquisition>, mut way: Way) -> Effect {
-        let mut chain = Vec::with_capacity(way.length as usize);
-        let (mut at, ended) = (body, way.ended);
+    fn effect(
+        &self,
+        body: BodyId,
+        acquisition: Arc<Acquisition>,
+        mut call_path: CallPath,
+    ) -> Effect {
+        let mut chain = Vec::with_capacity(call_path.length as usize);
+        let (mut at, ended) = (body, call_path.ended);
 
-        while let Some((callee, next)) = way.next {
+        while let Some((callee, next)) = call_path.next {
             chain.push(ChainStep {
-                span: way.span,
+                span: call_path.span,
                 item: self.item(at),
                 callee: self.item(callee),
             });
@@ -596,13 +609,13 @@ impl Summaries {
                 break;
             }
             at = callee;
-            way = Way {
-                assumed: way.assumed.or(found.way.assumed),
-                ..found.way
+            call_path = CallPath {
+                assumed: call_path.assumed.or(found.call_path.assumed),
+                ..found.call_path
             };
         }
 
-        let assumed = way.assumed.or(acquisition.assumption());
+        let assumed = call_path.assumed.or(acquisition.assumption());
         Effect {
             acquisition,
             chain,
@@ -623,10 +636,10 @@ impl Summary {
         [
             n_needs,
             self.entries.len(),
-            self.returned.len() + self.handed_back.len(),
+            self.returned.len() + self.returned_params.len(),
             self.callbacks.len(),
             self.orders.len(),
-            self.gives.len() + usize::from(self.never_returns) + usize::from(self.runs_through),
+            self.gives.len() + usize::from(self.never_returns) + usize::from(self.never_suspends),
         ]
     }
 }

@@ -13,8 +13,8 @@
 //! - The task writes one file and ends.
 
 mod endings;
-mod kept;
 mod owners;
+mod stored_handles;
 
 use std::collections::BTreeMap;
 
@@ -32,7 +32,7 @@ pub(crate) use owners::bind;
 
 /// The problem that goes unnoticed when a task's handle is dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Unheard {
+pub enum UnnoticedProblem {
     /// The task can end with an error that it has not reported.
     Error,
     /// The task never ends, although its owner stores the handles of other tasks.
@@ -48,14 +48,14 @@ pub enum Unheard {
 }
 
 /// Directories of examples, benchmarks and tests, whose programs are short-lived.
-const DEMONSTRATIONS: [&str; 5] = ["examples", "benches", "benchmarks", "tests", "fuzz"];
+const NON_PRODUCTION_DIRS: [&str; 5] = ["examples", "benches", "benchmarks", "tests", "fuzz"];
 
 impl Workspace {
     /// Returns the problem that goes unnoticed if `spawner` drops the task's handle. Returns `None`
     /// if the task finishes successfully by itself, or is meant to live as long as the process.
     #[must_use]
-    pub fn unheard(&self, spawner: &Body, spawn: &Spawn) -> Option<Unheard> {
-        if self.is_demonstration(spawner) {
+    pub fn unnoticed_problem(&self, spawner: &Body, spawn: &Spawn) -> Option<UnnoticedProblem> {
+        if self.is_non_production(spawner) {
             return None;
         }
 
@@ -75,11 +75,11 @@ impl Workspace {
         // A command-line program that is about to exit need not report that its terminal has
         // closed.
         let is_expected = |task: &BodyCode| {
-            endings::ends_with_others(&task.code) && self.starts_with_process(spawner.id)
+            endings::fails_only_with_peer(&task.code) && self.starts_with_process(spawner.id)
         };
         let loses_error = |task: &BodyCode| endings::loses_error(&task.code) && !is_expected(task);
         if yields_result && !is_passed && task.as_ref().is_some_and(loses_error) {
-            return Some(Unheard::Error);
+            return Some(UnnoticedProblem::Error);
         }
 
         if spawn.loops
@@ -88,20 +88,20 @@ impl Workspace {
                 .into_iter()
                 .any(|body| self.reads_own_channel(body))
         {
-            return Some(Unheard::OwnChannel);
+            return Some(UnnoticedProblem::OwnChannel);
         }
         if spawn.loops
             && task.is_some_and(|task| endings::receives(&task.code))
             && self.writes_files(task_id, 0)
         {
-            return Some(Unheard::Writes);
+            return Some(UnnoticedProblem::Writes);
         }
-        if spawn.runs_forever && self.keeps_others(spawner) {
-            return Some(Unheard::Endless);
+        if spawn.runs_forever && self.owner_stores_handles(spawner) {
+            return Some(UnnoticedProblem::Endless);
         }
 
         let is_missed = || self.has_owner(spawner, task_id) && self.may_panic(task_id);
-        (spawn.runs_forever && is_missed()).then_some(Unheard::Panic)
+        (spawn.runs_forever && is_missed()).then_some(UnnoticedProblem::Panic)
     }
 
     /// Returns `true` if the task, or a function that it calls directly, can panic on an unexpected
@@ -114,14 +114,14 @@ impl Workspace {
     }
 
     /// Returns `true` if the type that spawns the task stores task handles in a field.
-    fn keeps_others(&self, spawner: &Body) -> bool {
+    fn owner_stores_handles(&self, spawner: &Body) -> bool {
         let owner = spawner
             .item
             .rsplit("::")
             .nth(1)
             .filter(|owner| owner.starts_with(char::is_uppercase));
         owner.is_some_and(|owner| {
-            kept::keeps_handles(&self.sources.file(spawner.span.file).items(), owner)
+            stored_handles::keeps_handles(&self.sources.file(spawner.span.file).items(), owner)
         })
     }
 
@@ -135,12 +135,13 @@ impl Workspace {
             .nth(1)
             .filter(|owner| owner.starts_with(char::is_uppercase))?;
         if !spawn.runs_forever
-            || self.is_demonstration(spawner)
-            || kept::returns_handle(&*self.function_of(spawner.id)?)
+            || self.is_non_production(spawner)
+            || stored_handles::returns_handle(&*self.function_of(spawner.id)?)
         {
             return None;
         }
-        kept::detaches(&self.sources.file(spawner.span.file).items(), owner).then(|| owner.into())
+        stored_handles::detaches(&self.sources.file(spawner.span.file).items(), owner)
+            .then(|| owner.into())
     }
 
     /// Returns `true` if the body writes files, itself or through directly dispatched calls.
@@ -174,12 +175,12 @@ impl Workspace {
         })
     }
 
-    fn is_demonstration(&self, body: &Body) -> bool {
+    fn is_non_production(&self, body: &Body) -> bool {
         let path = &self.file(body.span.file).path;
         body.is_test
             || path
                 .split('/')
-                .any(|folder| DEMONSTRATIONS.contains(&folder))
+                .any(|folder| NON_PRODUCTION_DIRS.contains(&folder))
     }
 
     /// Returns the task's body and the functions that it calls directly.
@@ -272,7 +273,11 @@ fn yields_result(task: &BodyCode) -> bool {
 
 /// Records for each spawn whether its task loops, in its own body or in a function that the body
 /// calls.
-pub(crate) fn grade_spawns(bodies: &mut [Body], raw: &[BuiltBody], starts: &BTreeMap<u32, usize>) {
+pub(crate) fn mark_looping_spawns(
+    bodies: &mut [Body],
+    raw: &[BuiltBody],
+    starts: &BTreeMap<u32, usize>,
+) {
     let at = |id: BodyId| {
         starts
             .get(&id.function)

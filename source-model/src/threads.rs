@@ -9,9 +9,9 @@
 
 mod branches;
 mod clones;
+mod construction;
 mod declared;
 mod dominators;
-mod making;
 mod parts;
 mod phases;
 pub(crate) mod processes;
@@ -21,14 +21,14 @@ use std::sync::{Arc, OnceLock};
 
 use rustc_hash::FxHashSet;
 
-use crate::alone::Alone;
 use crate::conditions::Condition;
+use crate::exclusive_access::ExclusiveAccess;
 use crate::ir::Name;
 use crate::locks::{BodyId, LockClass, LockRef, Root};
 use crate::memo::Memo;
 use crate::workspace::Workspace;
+use construction::ConstructionIndex;
 pub(crate) use declared::Declared;
-use making::Making;
 use phases::Phases;
 use roots::{Roots, ThreadRoot};
 
@@ -39,16 +39,16 @@ pub(crate) struct Threads {
     /// The thread roots, computed on first use, as are `phases` and `making`.
     roots: OnceLock<Roots>,
     phases: OnceLock<Phases>,
-    making: OnceLock<Making>,
+    making: OnceLock<ConstructionIndex>,
     /// Paths of types that can be cloned.
     clones: FxHashSet<Name>,
-    alone: Alone,
+    alone: ExclusiveAccess,
     dominators: Memo<BodyId, Arc<[BodyId]>>,
 }
 
 /// The answer to whether two bodies can run concurrently on the same object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Beside {
+pub enum Overlap {
     /// The bodies cannot run concurrently.
     Never,
     /// Nothing rules out that the bodies run concurrently.
@@ -80,7 +80,7 @@ impl Threads {
         &self.declared
     }
 
-    pub(crate) fn alone(&self) -> &Alone {
+    pub(crate) fn alone(&self) -> &ExclusiveAccess {
         &self.alone
     }
 
@@ -94,17 +94,18 @@ impl Workspace {
     /// Determines whether two bodies can run concurrently, each on its own thread or task. A body
     /// may run concurrently with itself.
     #[must_use]
-    pub fn runs_beside(&self, first: BodyId, second: BodyId) -> Beside {
-        if !self.asks_for(Condition::Threads) {
-            return Beside::Surely;
+    pub fn runs_concurrently(&self, first: BodyId, second: BodyId) -> Overlap {
+        if !self.is_enabled(Condition::Threads) {
+            return Overlap::Surely;
         }
         let at = (self.position(first), self.position(second));
         match self.roots().beside(at.0, at.1) {
-            Beside::Surely if self.are_phases(at.0, at.1) => Beside::Perhaps,
-            Beside::Surely
-                if self.is_over_before(first, second) || self.is_over_before(second, first) =>
+            Overlap::Surely if self.are_phases(at.0, at.1) => Overlap::Perhaps,
+            Overlap::Surely
+                if self.finishes_before_spawn(first, second)
+                    || self.finishes_before_spawn(second, first) =>
             {
-                Beside::Perhaps
+                Overlap::Perhaps
             }
             beside => beside,
         }
@@ -112,7 +113,7 @@ impl Workspace {
 
     /// Returns `true` if `body` runs before the single thread that runs `other` is spawned. The two
     /// can then only overlap if a second such thread is spawned.
-    fn is_over_before(&self, body: BodyId, other: BodyId) -> bool {
+    fn finishes_before_spawn(&self, body: BodyId, other: BodyId) -> bool {
         let thread = self
             .started_in(other)
             .filter(|thread| !self.is_repeated(*thread));
@@ -140,7 +141,7 @@ impl Workspace {
     /// Returns `true` if `body`, or code that runs it, is passed to code outside the workspace, so
     /// that it may run on any thread.
     #[must_use]
-    pub fn is_given_away(&self, body: BodyId) -> bool {
+    pub fn is_passed_to_external_code(&self, body: BodyId) -> bool {
         self.roots().is_handed(self.position(body))
     }
 
@@ -220,7 +221,7 @@ impl Workspace {
     /// is one.
     #[must_use]
     pub fn exclusive(&self, body: BodyId, lock: &LockRef) -> Option<Exclusive> {
-        if !self.asks_for(Condition::Exclusive) {
+        if !self.is_enabled(Condition::Exclusive) {
             return None;
         }
         self.threads.declared.exclusive(body, lock)

@@ -48,7 +48,7 @@ pub(crate) fn byte_offset(text: &str, place: LineCol) -> usize {
 
 /// Returns the line and column of a byte offset.
 #[must_use]
-pub(crate) fn place_of(text: &str, offset: usize) -> LineCol {
+pub(crate) fn position_of(text: &str, offset: usize) -> LineCol {
     let before = &text[..offset];
     let line_start = before.rfind('\n').map_or(0, |newline| newline + 1);
     let columns = before[line_start..]
@@ -322,11 +322,11 @@ mod tests {
         assert_eq!(&text[byte_range(text, range(1, 4, 5))], "x");
         assert_eq!(&text[byte_range(text, range(2, 3, 4))], "y");
         assert_eq!(
-            place_of(text, text.find('x').unwrap()),
+            position_of(text, text.find('x').unwrap()),
             LineCol { line: 1, column: 4 }
         );
         assert_eq!(
-            place_of(text, text.find('y').unwrap()),
+            position_of(text, text.find('y').unwrap()),
             LineCol { line: 2, column: 3 }
         );
     }

@@ -1,6 +1,6 @@
 //! Unification: infers the generic arguments of a signature from the types of the call's arguments.
 
-use crate::budget::Question;
+use crate::budget::TypeQuery;
 use crate::index::Index;
 use crate::infer::TypeScope;
 use crate::ir::{Generics, Name, PathRef, TypeRef};
@@ -10,7 +10,7 @@ use crate::types::{Ty, TypeId};
 const MAX_NESTING: u32 = 12;
 
 /// The state of one unification: the scope being bound, and the bounds already visited.
-struct Binding<'a> {
+struct Unifier<'a> {
     scope: &'a mut TypeScope,
     generics: &'a Generics,
     /// The parameters whose bounds were already unified with a type, each with the depth at which
@@ -18,11 +18,11 @@ struct Binding<'a> {
     read: Vec<(Name, Ty, u32)>,
 }
 
-impl Binding<'_> {
+impl Unifier<'_> {
     /// Records a visit, and returns `true` if the bounds of `param` have not yet been unified with
     /// `actual` at this depth or a smaller one. Without this check,
     /// `T: Add<Output = T> + Sub<Output = T>` would recurse exponentially.
-    fn is_news(&mut self, param: &Name, actual: &Ty, depth: u32) -> bool {
+    fn first_visit(&mut self, param: &Name, actual: &Ty, depth: u32) -> bool {
         match self
             .read
             .iter_mut()
@@ -53,13 +53,13 @@ impl Index {
     ) {
         // Bounds can lead to ever larger types. Run them as one query, so that they share one
         // budget.
-        let Some(_question) = Question::open() else {
+        let Some(_question) = TypeQuery::open() else {
             return;
         };
         self.unify_at(
             written,
             actual,
-            &mut Binding {
+            &mut Unifier {
                 scope,
                 generics,
                 read: Vec::new(),
@@ -101,7 +101,7 @@ impl Index {
         }
     }
 
-    fn unify_at(&self, written: &TypeRef, actual: &Ty, to: &mut Binding<'_>, depth: u32) {
+    fn unify_at(&self, written: &TypeRef, actual: &Ty, to: &mut Unifier<'_>, depth: u32) {
         // `I: Iterator<Item = I>` would recurse forever.
         if depth > MAX_NESTING {
             return;
@@ -132,7 +132,7 @@ impl Index {
         }
     }
 
-    fn unify_path(&self, path: &PathRef, actual: &Ty, to: &mut Binding<'_>, depth: u32) {
+    fn unify_path(&self, path: &PathRef, actual: &Ty, to: &mut Unifier<'_>, depth: u32) {
         let Some(last) = path.segments.last() else {
             return;
         };
@@ -147,7 +147,7 @@ impl Index {
             if known.is_none_or(|ty| is_open(ty, &param.name)) {
                 to.scope.bind(&param.name, actual.clone());
             }
-            if !param.bounds.is_empty() && to.is_news(&param.name, actual, depth) {
+            if !param.bounds.is_empty() && to.first_visit(&param.name, actual, depth) {
                 self.unify_bounds(&param.bounds, actual, to, depth);
             }
             return;
@@ -198,7 +198,7 @@ impl Index {
 
     /// Binds the parameters that occur in bounds: `B` in `F: FnOnce(A) -> B`, and `T` in
     /// `I: IntoIterator<Item = T>` or `F: Future<Output = T>`.
-    fn unify_bounds(&self, bounds: &[TypeRef], actual: &Ty, to: &mut Binding<'_>, depth: u32) {
+    fn unify_bounds(&self, bounds: &[TypeRef], actual: &Ty, to: &mut Unifier<'_>, depth: u32) {
         for bound in bounds {
             match (bound, actual) {
                 (TypeRef::Fn { ret, .. }, Ty::Callable(callable)) => {

@@ -30,7 +30,7 @@ fn is_part_of_self(expr: &Expr) -> bool {
 fn binds(stmt: &Stmt) -> bool {
     match &stmt.kind {
         StmtKind::Let(binding) => {
-            binding.otherwise.is_none() && binding.init.as_ref().is_none_or(goes_on)
+            binding.otherwise.is_none() && binding.init.as_ref().is_none_or(cannot_return_early)
         }
         StmtKind::Expr(_) => false,
     }
@@ -38,19 +38,25 @@ fn binds(stmt: &Stmt) -> bool {
 
 /// Returns `true` if `expr` cannot return another value from the function. `?` is allowed, because
 /// it returns an error and not a place.
-fn goes_on(expr: &Expr) -> bool {
+fn cannot_return_early(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::Path(_) | ExprKind::Literal(_) | ExprKind::Closure(_) => true,
-        ExprKind::Field { base, .. } => goes_on(base),
-        ExprKind::Ref(base) | ExprKind::Deref(base) | ExprKind::Try(base) => goes_on(base),
-        ExprKind::Unary { base, .. } => goes_on(base),
-        ExprKind::Cast { expr, .. } => goes_on(expr),
-        ExprKind::Index { base, index } => goes_on(base) && goes_on(index),
-        ExprKind::Binary { left, right, .. } => goes_on(left) && goes_on(right),
-        ExprKind::MethodCall { receiver, args, .. } => {
-            goes_on(receiver) && args.iter().all(goes_on)
+        ExprKind::Field { base, .. } => cannot_return_early(base),
+        ExprKind::Ref(base) | ExprKind::Deref(base) | ExprKind::Try(base) => {
+            cannot_return_early(base)
         }
-        ExprKind::Call { callee, args } => goes_on(callee) && args.iter().all(goes_on),
+        ExprKind::Unary { base, .. } => cannot_return_early(base),
+        ExprKind::Cast { expr, .. } => cannot_return_early(expr),
+        ExprKind::Index { base, index } => cannot_return_early(base) && cannot_return_early(index),
+        ExprKind::Binary { left, right, .. } => {
+            cannot_return_early(left) && cannot_return_early(right)
+        }
+        ExprKind::MethodCall { receiver, args, .. } => {
+            cannot_return_early(receiver) && args.iter().all(cannot_return_early)
+        }
+        ExprKind::Call { callee, args } => {
+            cannot_return_early(callee) && args.iter().all(cannot_return_early)
+        }
         _ => false,
     }
 }

@@ -22,7 +22,7 @@ use crate::sources::{SourceFile, Sources, in_pool};
 use crate::span::{FileId, Span, TextRange};
 use crate::summaries::Summaries;
 use crate::symbols::SymbolPattern;
-use crate::tasks::grade_spawns;
+use crate::tasks::mark_looping_spawns;
 use crate::threads::Threads;
 use crate::tokens::normalised_tokens;
 use crate::usage::Usage;
@@ -96,7 +96,7 @@ impl Workspace {
     /// Returns `true` if a deadlock condition is enabled. All are, unless one is disabled to
     /// measure its effect.
     #[must_use]
-    pub fn asks_for(&self, condition: Condition) -> bool {
+    pub fn is_enabled(&self, condition: Condition) -> bool {
         !self.sources.ignored.has(condition)
     }
 
@@ -421,7 +421,7 @@ fn analyse(sources: Sources) -> Workspace {
         let points = summaries.take_points(body.id);
         bodies.push(public_body(body, points));
     }
-    grade_spawns(&mut bodies, &raw, &starts);
+    mark_looping_spawns(&mut bodies, &raw, &starts);
 
     Workspace {
         sources,

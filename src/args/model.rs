@@ -77,7 +77,7 @@ pub(crate) struct ModelBuildArgs {
 
 impl ModelBuildArgs {
     /// Returns the options that select and build the models, quoted for a shell.
-    pub(crate) fn as_given(&self) -> Vec<String> {
+    pub(crate) fn to_shell_words(&self) -> Vec<String> {
         let path = |path: &PathBuf| path.display().to_string();
         let mut given: Vec<(&str, String)> = Vec::new();
         given.extend(

@@ -34,7 +34,7 @@ enum Undo {
 impl Change {
     /// Returns all changes in the working tree since its branch diverged from `revision`.
     pub(super) fn since(sources: &Sources, revision: &str) -> anyhow::Result<Change> {
-        let (root, ends) = (&sources.project.root, input_ends(sources));
+        let (root, ends) = (&sources.project.root, input_suffixes(sources));
         let outside = || {
             UsageError(format!(
                 "--since needs a git repository, and {} is in none",
@@ -104,7 +104,7 @@ impl Change {
     }
 
     /// Runs `work` on the workspace's files as they were before the change.
-    pub(super) fn with_undone<T>(
+    pub(super) fn with_earlier_sources<T>(
         &self,
         sources: &Sources,
         options: &LoadOptions,
@@ -290,7 +290,7 @@ impl TreeCopy {
                     strip,
                 ]);
                 git.args(["--unidiff-zero", "--whitespace=nowarn"]).args(
-                    input_ends(sources)
+                    input_suffixes(sources)
                         .iter()
                         .map(|end| format!("--include=*{end}")),
                 );
@@ -360,7 +360,7 @@ fn add_inputs(folder: &Path, above: &mut Vec<PathBuf>, files: &mut BTreeSet<Path
 
 /// Returns the file name suffixes of the inputs: the usual ones, plus the names of module files
 /// that have another extension through `#[path]`.
-fn input_ends(sources: &Sources) -> Vec<&str> {
+fn input_suffixes(sources: &Sources) -> Vec<&str> {
     sources
         .files
         .iter()

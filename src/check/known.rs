@@ -14,16 +14,16 @@ use crate::exit_code::UsageError;
 use crate::levels::Levels;
 
 /// The maximum number of fixed findings that are listed. The rest are only counted.
-const N_GONE_MAX: usize = 10;
+const N_FIXED_MAX: usize = 10;
 
 /// The findings that are already known.
-pub(super) struct Known {
+pub(super) struct KnownFindings {
     accepted: Option<Baseline>,
     /// The findings from before a change, with a description of that state.
     earlier: Option<(Baseline, String)>,
 }
 
-impl Known {
+impl KnownFindings {
     /// Reads the baseline, and analyses the workspace as it was before the change, using the
     /// current configuration.
     pub(super) fn of(
@@ -31,7 +31,7 @@ impl Known {
         settings: &Settings,
         levels: &Levels,
         args: &CheckArgs,
-    ) -> anyhow::Result<Known> {
+    ) -> anyhow::Result<KnownFindings> {
         let root = &sources.project.root;
         let accepted =
             match &args.baseline {
@@ -46,22 +46,23 @@ impl Known {
             (Some(revision), _) => Change::since(sources, revision)?,
             (None, Some(file)) => Change::of_diff(file)?,
             (None, None) => {
-                return Ok(Known {
+                return Ok(KnownFindings {
                     accepted,
                     earlier: None,
                 });
             }
         };
 
-        let earlier = change.with_undone(sources, &args.workspace.options(), |before| {
-            let before = Workspace::analyse(
-                before
-                    .with_models(settings.models.clone())
-                    .ignoring(&args.workspace.without),
-            );
-            Baseline::of(&before, &levels.run_by_place(&before).findings)
-        })?;
-        Ok(Known {
+        let earlier =
+            change.with_earlier_sources(sources, &args.workspace.options(), |before| {
+                let before = Workspace::analyse(
+                    before
+                        .with_models(settings.models.clone())
+                        .ignoring(&args.workspace.without),
+                );
+                Baseline::of(&before, &levels.run_by_place(&before).findings)
+            })?;
+        Ok(KnownFindings {
             accepted,
             earlier: Some((earlier, change.before)),
         })
@@ -101,7 +102,7 @@ impl Known {
             let is_unread =
                 |entry| !workspace.coverage().unparsed.is_empty() && !today.has_functions_of(entry);
             let stays = |at: &usize| {
-                today.has_ring(&earlier.entries[*at]) || is_unread(&earlier.entries[*at])
+                today.has_cycle(&earlier.entries[*at]) || is_unread(&earlier.entries[*at])
             };
             let staying = (0..earlier.entries.len()).filter(stays);
             remarks.extend(gone(
@@ -201,10 +202,10 @@ fn gone(earlier: &Baseline, left: &BTreeSet<usize>) -> Vec<String> {
         .map(sentence)
         .collect();
     let more =
-        (all.len() > N_GONE_MAX).then(|| format!("{} more are gone", all.len() - N_GONE_MAX));
+        (all.len() > N_FIXED_MAX).then(|| format!("{} more are gone", all.len() - N_FIXED_MAX));
     all.into_iter()
         .rev()
-        .take(N_GONE_MAX)
+        .take(N_FIXED_MAX)
         .map(|(_, sentence)| sentence)
         .chain(more)
         .collect()

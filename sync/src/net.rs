@@ -8,12 +8,12 @@ pub use tokio::net::{TcpListener, TcpStream};
 pub use tokio::process::{Child, ChildStdin, Command};
 
 /// A listener for the shutdown signals `SIGINT` and `SIGTERM`.
-pub struct EndSignals {
+pub struct ShutdownSignals {
     interrupt: Signal,
     terminate: Signal,
 }
 
-impl EndSignals {
+impl ShutdownSignals {
     /// Installs handlers for both signals, so that neither terminates the process by itself any
     /// more.
     ///
@@ -49,3 +49,7 @@ pub fn run<T>(future: impl Future<Output = T>) -> std::io::Result<T> {
     runtime.shutdown_background();
     Ok(output)
 }
+
+/// The former name of [`ShutdownSignals`].
+#[deprecated(note = "renamed to `ShutdownSignals`")]
+pub type EndSignals = ShutdownSignals;

@@ -37,7 +37,7 @@ mod recorded {
         place: Place,
         future: impl Future<Output = ()>,
     ) -> impl Future<Output = ()> {
-        lock.told(name, place, future)
+        lock.record_wait(name, place, future)
     }
 }
 

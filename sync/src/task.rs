@@ -24,7 +24,7 @@ where
 }
 
 /// A future that has been polled once and is still pending.
-pub type Begun<T> = Pin<Box<dyn Future<Output = T> + Send>>;
+pub type PendingFuture<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 
 /// Polls a future once, inline. Returns its output if it is ready, and otherwise the pending
 /// future, to be spawned. Everything before the future's first wait has run when this returns, so
@@ -32,7 +32,7 @@ pub type Begun<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 ///
 /// # Errors
 /// The future is still pending, and is returned as the error.
-pub fn begin<F>(future: F) -> Result<F::Output, Begun<F::Output>>
+pub fn begin<F>(future: F) -> Result<F::Output, PendingFuture<F::Output>>
 where
     F: Future + Send + 'static,
 {
@@ -60,7 +60,7 @@ pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'stat
 /// Runs a closure that may block on the disk on the current thread, because it needs locks that the
 /// caller holds. On a multi-threaded runtime, other threads take over this thread's queued tasks.
 #[cfg(not(any(feature = "model-loom", feature = "model-shuttle")))]
-pub fn give_way<T>(work: impl FnOnce() -> T) -> T {
+pub fn block_in_place<T>(work: impl FnOnce() -> T) -> T {
     let has_others = Handle::try_current()
         .is_ok_and(|handle| handle.runtime_flavor() == RuntimeFlavor::MultiThread);
     if has_others {
@@ -73,7 +73,7 @@ pub fn give_way<T>(work: impl FnOnce() -> T) -> T {
 /// Runs a closure inline. This is not a scheduling step, because the checker already schedules all
 /// other tasks independently of this one.
 #[cfg(any(feature = "model-loom", feature = "model-shuttle"))]
-pub fn give_way<T>(work: impl FnOnce() -> T) -> T {
+pub fn block_in_place<T>(work: impl FnOnce() -> T) -> T {
     work()
 }
 
@@ -152,4 +152,14 @@ impl Drop for Running {
             tracked.n_panicked += n_panicked;
         });
     }
+}
+
+/// The former name of [`PendingFuture`].
+#[deprecated(note = "renamed to `PendingFuture`")]
+pub type Begun<T> = PendingFuture<T>;
+
+/// The former name of [`block_in_place`].
+#[deprecated(note = "renamed to `block_in_place`")]
+pub fn give_way<T>(work: impl FnOnce() -> T) -> T {
+    block_in_place(work)
 }

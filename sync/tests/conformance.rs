@@ -11,18 +11,18 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 
 use interlock_sync::map::ConcurrentMap;
-use programs::{MapOfTwo, Stage, Verdict, programs};
+use programs::{Environment, MapOfTwo, Verdict, programs};
 
 /// The watchdog timeouts: the first for a program that is expected to hang, the second for one that
 /// is expected to finish.
-const PATIENCE: [Duration; 2] = [Duration::from_secs(6), Duration::from_secs(60)];
+const WATCHDOG_TIMEOUTS: [Duration; 2] = [Duration::from_secs(6), Duration::from_secs(60)];
 
 /// The time that a new thread gets to reach the point where it blocks.
-const WAY: Duration = Duration::from_millis(800);
+const TIME_TO_BLOCK: Duration = Duration::from_millis(800);
 
 struct Threads;
 
-impl Stage for Threads {
+impl Environment for Threads {
     fn beside(work: impl FnOnce() + Send + 'static) -> Box<dyn FnOnce()> {
         let (begins, begun) = mpsc::channel();
         let thread = std::thread::spawn(move || {
@@ -30,7 +30,7 @@ impl Stage for Threads {
             work();
         });
         begun.recv().unwrap();
-        std::thread::sleep(WAY);
+        std::thread::sleep(TIME_TO_BLOCK);
         Box::new(move || thread.join().unwrap())
     }
 
@@ -58,7 +58,7 @@ fn verdict(program: fn(), expected: Verdict) -> Verdict {
         program();
         done.send(()).ok();
     });
-    match watched.recv_timeout(PATIENCE[usize::from(expected == Verdict::Ends)]) {
+    match watched.recv_timeout(WATCHDOG_TIMEOUTS[usize::from(expected == Verdict::Ends)]) {
         Ok(()) => Verdict::Ends,
         Err(RecvTimeoutError::Timeout) => Verdict::Hangs,
         Err(RecvTimeoutError::Disconnected) => {

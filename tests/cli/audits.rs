@@ -26,17 +26,17 @@ fn a_claim_is_decided_in_every_build() {
     scratch
         .package(SOURCE)
         .write("audit.toml", format!("[target]\npath = '.'\n{CLAIM}"));
-    scratch.run(&["audit", "."]).ends(4, "cfg(metrics)");
+    scratch.run(&["audit", "."]).assert_exit(4, "cfg(metrics)");
     scratch
         .run(&["audit", ".", "--cfg", "metrics"])
-        .ends(0, "audit . --cfg metrics");
+        .assert_exit(0, "audit . --cfg metrics");
     scratch.write(
         "audit.toml",
         format!("[target]\npath = '.'\n[[target.build]]\ncfg = ['metrics']\n{CLAIM}"),
     );
-    scratch.run(&["audit", "."]).ends(0, "VERIFIED");
+    scratch.run(&["audit", "."]).assert_exit(0, "VERIFIED");
     scratch.package(&SOURCE.replace("log.reserve", "node.log.lock().unwrap().reserve"));
-    scratch.run(&["audit", "."]).ends(3, "in build 2");
+    scratch.run(&["audit", "."]).assert_exit(3, "in build 2");
 }
 
 #[test]
@@ -59,17 +59,21 @@ fn a_report_says_when_the_tree_is_not_the_commit_of_the_manifest() {
 
     let clean = audit();
     assert!(
-        !clean.ends(0, &commit).err.contains("note:"),
+        !clean.assert_exit(0, &commit).err.contains("note:"),
         "{}",
         clean.err
     );
 
     scratch.package(&format!("{SOURCE} fn more() {{}}"));
     assert_ne!(
-        digest(&audit().ends(0, "uncommitted changes in `src/lib.rs`").out),
+        digest(
+            &audit()
+                .assert_exit(0, "uncommitted changes in `src/lib.rs`")
+                .out
+        ),
         digest(&clean.out)
     );
 
     let later = scratch.commit();
-    audit().ends(0, &format!("the target is at `{later}`"));
+    audit().assert_exit(0, &format!("the target is at `{later}`"));
 }

@@ -250,7 +250,7 @@ fn explain_and_lints_know_every_lint() {
 // ---- bad input ----
 
 /// Runs `check` and asserts the exit code, that stderr contains `says`, and that stdout is empty.
-fn refuses(scratch: &Scratch, arguments: &[&str], code: i32, says: &str) {
+fn assert_refused(scratch: &Scratch, arguments: &[&str], code: i32, says: &str) {
     let run = interlock_in(&scratch.0, &[&["check"], arguments].concat());
     assert_eq!(run.code, code, "{}{}", run.out, run.err);
     assert!(run.err.contains(says), "{says:?} is not in: {}", run.err);
@@ -264,8 +264,8 @@ fn refuses(scratch: &Scratch, arguments: &[&str], code: i32, says: &str) {
 #[test]
 fn no_manifest_is_an_error_that_names_the_folder() {
     let scratch = Scratch::new("no-manifest");
-    refuses(&scratch, &[], 101, "no Cargo.toml in");
-    refuses(
+    assert_refused(&scratch, &[], 101, "no Cargo.toml in");
+    assert_refused(
         &scratch,
         &["--manifest-path", "absent/Cargo.toml"],
         101,
@@ -277,14 +277,14 @@ fn no_manifest_is_an_error_that_names_the_folder() {
 fn a_broken_manifest_is_an_error_that_names_the_file() {
     let scratch = Scratch::new("broken-manifest");
     scratch.write("Cargo.toml", "[package\nname = 3\n");
-    refuses(&scratch, &[], 101, "Cargo.toml");
+    assert_refused(&scratch, &[], 101, "Cargo.toml");
 }
 
 #[test]
 fn an_empty_workspace_is_nothing_analysed() {
     let scratch = Scratch::new("empty");
     scratch.write("Cargo.toml", "[workspace]\nmembers = []\n");
-    refuses(&scratch, &[], 5, "no packages");
+    assert_refused(&scratch, &[], 5, "no packages");
 }
 
 #[test]
@@ -298,7 +298,7 @@ fn a_workspace_without_code_is_nothing_analysed() {
 
 /// Asserts that the coverage lists a gap in `file` whose reason contains `says`, and that the other
 /// code is still analysed.
-fn counts_gap(scratch: &Scratch, file: &str, says: &str) {
+fn assert_gap(scratch: &Scratch, file: &str, says: &str) {
     let run = interlock_in(&scratch.0, &["check", "--message-format", "json"]);
     assert_eq!(
         run.code, 1,
@@ -323,7 +323,7 @@ fn a_file_that_is_not_utf8_is_a_gap() {
     scratch
         .package(&format!("mod bad;\n{BUG}"))
         .write("src/bad.rs", [0xff, 0xfe, b'f']);
-    counts_gap(&scratch, "src/bad.rs", "UTF-8");
+    assert_gap(&scratch, "src/bad.rs", "UTF-8");
 }
 
 #[test]
@@ -332,14 +332,14 @@ fn an_item_that_does_not_parse_is_a_gap() {
     scratch
         .package(&format!("mod bad;\n{BUG}"))
         .write("src/bad.rs", "fn a() {}\nfn b( {}\n");
-    counts_gap(&scratch, "src/bad.rs", "");
+    assert_gap(&scratch, "src/bad.rs", "");
 }
 
 #[test]
 fn a_missing_module_file_is_a_gap() {
     let scratch = Scratch::new("no-module");
     scratch.package(&format!("mod bad;\n{BUG}"));
-    counts_gap(&scratch, "src/bad.rs", "");
+    assert_gap(&scratch, "src/bad.rs", "");
 }
 
 #[cfg(unix)]
@@ -348,7 +348,7 @@ fn a_symlink_loop_is_a_gap() {
     let scratch = Scratch::new("symlink");
     scratch.package(&format!("mod bad;\n{BUG}"));
     std::os::unix::fs::symlink("bad.rs", scratch.0.join("src/bad.rs")).unwrap();
-    counts_gap(&scratch, "src/bad.rs", "");
+    assert_gap(&scratch, "src/bad.rs", "");
 }
 
 #[test]
@@ -356,36 +356,36 @@ fn a_folder_in_place_of_a_file_is_a_gap() {
     let scratch = Scratch::new("folder");
     scratch.package(&format!("mod bad;\n{BUG}"));
     std::fs::create_dir_all(scratch.0.join("src/bad.rs")).unwrap();
-    counts_gap(&scratch, "src/bad.rs", "");
+    assert_gap(&scratch, "src/bad.rs", "");
 }
 
 #[test]
 fn an_unknown_key_or_lint_in_the_configuration_is_an_error() {
     let scratch = Scratch::new("config");
     scratch.package(BUG).write("interlock.toml", "[lint]\n");
-    refuses(
+    assert_refused(
         &scratch,
         &[],
         2,
         "unknown key `lint`; did you mean `lints`?",
     );
     scratch.write("interlock.toml", "[lints]\nunawaited-futures = \"warn\"\n");
-    refuses(&scratch, &[], 2, "did you mean `unawaited-future`?");
+    assert_refused(&scratch, &[], 2, "did you mean `unawaited-future`?");
     scratch.write("interlock.toml", "[lints\n");
-    refuses(&scratch, &[], 2, "interlock.toml");
+    assert_refused(&scratch, &[], 2, "interlock.toml");
 }
 
 #[test]
 fn unknown_arguments_are_usage_errors() {
     let scratch = Scratch::new("arguments");
     scratch.package(BUG);
-    refuses(
+    assert_refused(
         &scratch,
         &["--message-format", "jsn"],
         2,
         "did you mean `json`?",
     );
-    refuses(&scratch, &["--fail-on", "loud"], 2, "is no level");
+    assert_refused(&scratch, &["--fail-on", "loud"], 2, "is no level");
     assert_eq!(interlock_in(&scratch.0, &["chek"]).code, 2);
 }
 

@@ -138,8 +138,9 @@ fn has_fields(object: &serde_json::Value, fields: &str) {
 #[test]
 fn check_keeps_its_options_formats_and_exit_codes() {
     let scratch = Scratch::new("compatible-check");
-    run(&scratch, "check").ends(101, "Cargo.toml");
-    run(scratch.package("pub struct Empty;"), "check --no-cache").ends(5, "nothing was analysed");
+    run(&scratch, "check").assert_exit(101, "Cargo.toml");
+    run(scratch.package("pub struct Empty;"), "check --no-cache")
+        .assert_exit(5, "nothing was analysed");
     assert!(!scratch.0.join("target").exists());
 
     scratch.package(BUG);
@@ -149,17 +150,17 @@ fn check_keeps_its_options_formats_and_exit_codes() {
         "check -p sample",
         "check --message-format human",
     ] {
-        run(&scratch, line).ends(1, "deny[reentrant-lock]");
+        run(&scratch, line).assert_exit(1, "deny[reentrant-lock]");
     }
-    run(&scratch, "check --exclude sample").ends(0, "");
-    run(&scratch, "check --stats").ends(1, "lock-like receivers");
-    run(&scratch, "check --fail-on loud").ends(2, "loud");
+    run(&scratch, "check --exclude sample").assert_exit(0, "");
+    run(&scratch, "check --stats").assert_exit(1, "lock-like receivers");
+    run(&scratch, "check --fail-on loud").assert_exit(2, "loud");
 
     run(
         &scratch,
         "check --message-format markdown --message-format json=report.jsonl",
     )
-    .ends(1, "# ");
+    .assert_exit(1, "# ");
     assert_eq!(
         read(&scratch, "report.jsonl"),
         run(&scratch, "check --message-format json").out
@@ -168,9 +169,9 @@ fn check_keeps_its_options_formats_and_exit_codes() {
     scratch.package(&format!(
         "// interlock: allow(reentrant-lock): another instance\n{BUG}"
     ));
-    run(&scratch, "check").ends(0, "");
+    run(&scratch, "check").assert_exit(0, "");
     scratch.package(&format!("{BUG} // interlock: allow(reentrant-lock)"));
-    run(&scratch, "check").ends(1, "suppression-without-reason");
+    run(&scratch, "check").assert_exit(1, "suppression-without-reason");
 }
 
 #[test]
@@ -183,7 +184,7 @@ fn features_cfgs_and_targets_choose_the_code() {
         "Cargo.toml",
         format!("{MANIFEST}[features]\ndefault = ['a']\na = []\nb = []\n"),
     );
-    run(scratch.write("tests/bug.rs", BUG), "check").ends(0, "nothing found");
+    run(scratch.write("tests/bug.rs", BUG), "check").assert_exit(0, "nothing found");
     for option in [
         "--features b",
         "--all-features",
@@ -191,7 +192,7 @@ fn features_cfgs_and_targets_choose_the_code() {
         "--cfg loom",
         "--all-targets",
     ] {
-        run(&scratch, &format!("check {option}")).ends(1, "reentrant-lock");
+        run(&scratch, &format!("check {option}")).assert_exit(1, "reentrant-lock");
     }
 }
 
@@ -203,7 +204,7 @@ fn the_configuration_keeps_its_keys_and_places() {
         format!("{MANIFEST}[workspace.metadata.interlock.lints]\nreentrant-lock = 'warn'"),
     );
     for (level, code) in [("note", 1), ("warn", 1), ("deny", 0)] {
-        run(&scratch, &format!("check --fail-on {level}")).ends(code, "reentrant-lock");
+        run(&scratch, &format!("check --fail-on {level}")).assert_exit(code, "reentrant-lock");
     }
 
     let with = |text: &str| run(scratch.write("interlock.toml", text), "check");
@@ -212,15 +213,15 @@ fn the_configuration_keeps_its_keys_and_places() {
         with(&format!(
             "fail-on = 'warn'\n[lints]\nreentrant-lock = '{level}'"
         ))
-        .ends(code, "");
+        .assert_exit(code, "");
     }
-    with("[lint]").ends(2, "did you mean");
+    with("[lint]").assert_exit(2, "did you mean");
 
     let suite = "[[model-suite]]\npackage = 'sample'\ncfg = ['loom']\nfeatures = []\nno-default-features = true\n";
     with(&format!(
         "{suite}test = ['loom']\n{suite}lib = true\nown-tests = true"
     ))
-    .ends(1, "reentrant-lock");
+    .assert_exit(1, "reentrant-lock");
 
     scratch
         .package(
@@ -228,18 +229,19 @@ fn the_configuration_keeps_its_keys_and_places() {
                 .replace("lock", "grab"),
         )
         .write("models/store.rs", CELL);
-    with("").ends(0, "nothing found");
+    with("").assert_exit(0, "nothing found");
     with(&format!(
         "[[model]]\ncrate = 'store'\nsource = '''{CELL}'''"
     ))
-    .ends(1, "reentrant-lock");
-    with("[[model]]\ncrate = 'store'\nfiles = ['models/store.rs']").ends(1, "reentrant-lock");
+    .assert_exit(1, "reentrant-lock");
+    with("[[model]]\ncrate = 'store'\nfiles = ['models/store.rs']")
+        .assert_exit(1, "reentrant-lock");
 }
 
 #[test]
 fn every_lint_keeps_its_name() {
     for lint in LINTS.split_whitespace() {
-        interlock_in(root(), &["explain", lint]).ends(0, "Why it matters");
+        interlock_in(root(), &["explain", lint]).assert_exit(0, "Why it matters");
     }
 }
 
@@ -278,7 +280,7 @@ fn the_json_lines_keep_their_fields() {
 #[test]
 fn the_graph_keeps_its_formats_and_fields() {
     let scratch = Scratch::new("compatible-graph");
-    run(scratch.package(SOURCE), "graph --format dot").ends(0, "digraph");
+    run(scratch.package(SOURCE), "graph --format dot").assert_exit(0, "digraph");
     let graph = &documents(&run(&scratch, "graph --format json").out)[0];
     assert_eq!(graph["schema"], 1);
     has_fields(graph, "version workspace cycles/0/edges cycles/0/classes");
@@ -304,26 +306,26 @@ fn the_audit_keeps_its_manifest_options_and_exit_codes() {
         &format!("{:?}", fixture("p0-3-fixed")),
     );
 
-    run(scratch.write("audit.toml", &audit), "audit audit.toml").ends(0, "VERIFIED");
+    run(scratch.write("audit.toml", &audit), "audit audit.toml").assert_exit(0, "VERIFIED");
     assert_eq!(
         run(&scratch, "audit . --out report/")
-            .ends(0, "VERIFIED")
+            .assert_exit(0, "VERIFIED")
             .out,
         ""
     );
     assert!(read(&scratch, "report/report.md").contains("raft-loop-no-second-lock"));
-    run(&scratch, "audit . --no-controls").ends(4, "INCONCLUSIVE");
+    run(&scratch, "audit . --no-controls").assert_exit(4, "INCONCLUSIVE");
     scratch
         .run(&["audit", ".", "--target", &fixture("p0-3-buggy")])
-        .ends(3, "REFUTED");
+        .assert_exit(3, "REFUTED");
 
     scratch.write(
         "audit.toml",
         format!("{audit}[[claim]]\nid = 'a'\ntitle = 't'\n[[claim.check]]\nkind = 'test'\n"),
     );
-    run(&scratch, "audit .").ends(4, "NOT RUN");
-    run(&scratch, "audit . --allow-not-run").ends(0, "NOT RUN");
-    run(scratch.write("audit.toml", "[[claims]]"), "audit .").ends(2, "claims");
+    run(&scratch, "audit .").assert_exit(4, "NOT RUN");
+    run(&scratch, "audit . --allow-not-run").assert_exit(0, "NOT RUN");
+    run(scratch.write("audit.toml", "[[claims]]"), "audit .").assert_exit(2, "claims");
 }
 
 #[test]
@@ -350,9 +352,9 @@ fn the_options_of_model_still_parse() {
         "run --overlay -p pool --add-test race.rs",
         "run --overlay -p pool --also flume --keep-std",
     ] {
-        model(line).ends(101, "absent");
+        model(line).assert_exit(101, "absent");
     }
-    model("run --no-such-option").ends(2, "--no-such-option");
+    model("run --no-such-option").assert_exit(2, "--no-such-option");
 }
 
 #[test]
@@ -363,7 +365,7 @@ fn a_shard_is_still_merged_into_every_format() {
         let line = format!(
             "model run --merge 0.jsonl --message-format {format} --message-format json=all.jsonl"
         );
-        run(&scratch, &line).ends(0, "hand");
+        run(&scratch, &line).assert_exit(0, "hand");
     }
     let merged = documents(&read(&scratch, "all.jsonl"));
     for (line_idx, line) in documents(SHARD).iter().enumerate() {

@@ -20,7 +20,7 @@ fn lost_futures(n_calls: usize) -> String {
 fn document(scratch: &Scratch, format: &str) -> String {
     scratch
         .run(&["--message-format", format])
-        .ends(1, "")
+        .assert_exit(1, "")
         .out
         .clone()
 }
@@ -54,7 +54,7 @@ fn the_terminal_ends_with_what_matters() {
         document(&scratch, "junit").contains(r#"tests="4" failures="1" errors="0" skipped="2""#)
     );
     check_fixture("p0-3-fixed", &["--message-format", "xml"])
-        .ends(2, "sarif, github, gitlab, junit");
+        .assert_exit(2, "sarif, github, gitlab, junit");
 }
 
 #[test]
@@ -100,8 +100,8 @@ fn code_hosts_get_paths_from_the_root_of_the_repository() {
     let run = |format| scratch.run(&["check", "a,b", "--message-format", format]);
     let github = run("github");
     github
-        .ends(1, "::error file=a%2Cb/src/lib.rs,line=3,")
-        .ends(1, "title=3 more deny findings");
+        .assert_exit(1, "::error file=a%2Cb/src/lib.rs,line=3,")
+        .assert_exit(1, "title=3 more deny findings");
     assert_eq!(github.out.matches("::error ").count(), 10);
     let issues: Vec<Value> = serde_json::from_str(&run("gitlab").out).unwrap();
     assert_eq!(
@@ -118,9 +118,10 @@ fn an_editor_reads_our_diagnostics_with_those_of_the_compiler() {
         .package(&format!("{RING}pub const N: u8 = \"\";"))
         .run(&["--message-format", "rustc-json", "--also-check"]);
 
-    let mut messages: Vec<Message> = Message::parse_stream(run.ends(101, "E0308").out.as_bytes())
-        .map(Result::unwrap)
-        .collect();
+    let mut messages: Vec<Message> =
+        Message::parse_stream(run.assert_exit(101, "E0308").out.as_bytes())
+            .map(Result::unwrap)
+            .collect();
     assert!(matches!(messages.pop(), Some(Message::BuildFinished(end)) if !end.success));
 
     let [
@@ -190,5 +191,5 @@ fn a_link_or_a_pipe_is_written_into() {
 
     scratch
         .run(&["--message-format", "short=real/below"])
-        .ends(101, "failed to write real/below");
+        .assert_exit(101, "failed to write real/below");
 }

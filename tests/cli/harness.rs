@@ -122,7 +122,7 @@ impl Scratch {
 impl Run {
     /// Asserts the exit code, and that stdout or stderr contains `text`.
     #[track_caller]
-    pub(crate) fn ends(&self, code: i32, text: &str) -> &Run {
+    pub(crate) fn assert_exit(&self, code: i32, text: &str) -> &Run {
         let all = format!("{}{}", self.out, self.err);
         assert!(
             self.code == code && all.contains(text),

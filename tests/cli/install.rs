@@ -63,9 +63,9 @@ fn a_package_has_every_file_that_the_command_carries() {
 #[test]
 fn completions_and_the_man_page_know_the_subcommands() {
     for shell in ["bash", "zsh", "fish", "powershell", "elvish"] {
-        interlock_in(root(), &["completions", shell]).ends(0, "accept-new");
+        interlock_in(root(), &["completions", shell]).assert_exit(0, "accept-new");
     }
     interlock_in(root(), &["man"])
-        .ends(0, ".TH cargo-interlock 1")
-        .ends(0, r"\-\-hang\-after");
+        .assert_exit(0, ".TH cargo-interlock 1")
+        .assert_exit(0, r"\-\-hang\-after");
 }

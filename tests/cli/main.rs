@@ -3,13 +3,13 @@
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod audits;
+mod baselines;
 mod check;
 mod compatibility;
 mod damage;
 mod formats;
 mod harness;
 mod install;
-mod old_code;
 #[cfg(unix)]
 mod recipes;
 mod robustness;

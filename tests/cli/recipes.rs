@@ -97,7 +97,7 @@ fn check(name: &str, script: &str, code: i32, artifacts: &[(&str, &str)]) -> Run
     let run_on = |source: &str, code: i32| {
         scratch.package(source).write("audit.toml", AUDIT).commit();
         let run = bash(&scratch, script);
-        run.ends(code, "");
+        run.assert_exit(code, "");
         for (file, text) in artifacts {
             let report = std::fs::read_to_string(scratch.0.join(file))
                 .expect("the recipe names what it writes");
@@ -115,7 +115,7 @@ fn check(name: &str, script: &str, code: i32, artifacts: &[(&str, &str)]) -> Run
 
 #[test]
 fn the_action_annotates() {
-    check("action", &action(&[]), 1, &[]).ends(1, "::error file=src/lib.rs");
+    check("action", &action(&[]), 1, &[]).assert_exit(1, "::error file=src/lib.rs");
 }
 
 #[test]
@@ -123,13 +123,13 @@ fn the_action_passes_its_inputs_on_as_text() {
     let scratch = Scratch::new("recipe-inputs");
     let clean = scratch.package(CLEAN).commit();
     scratch.package(&double_lock()).commit();
-    bash(&scratch, &action(&[("since", &clean)])).ends(1, "::error");
-    bash(&scratch, &action(&[("since", "HEAD")])).ends(0, "");
+    bash(&scratch, &action(&[("since", &clean)])).assert_exit(1, "::error");
+    bash(&scratch, &action(&[("since", "HEAD")])).assert_exit(0, "");
     bash(
         &scratch,
         &action(&[("args", "--all-features\n-W all"), ("sarif", "a $b.sarif")]),
     )
-    .ends(0, "::warning");
+    .assert_exit(0, "::warning");
     assert!(scratch.0.join("a $b.sarif").exists());
 }
 
@@ -165,7 +165,7 @@ fn gitlab_gets_its_code_quality_report() {
         1,
         &[(value(&recipe, "codequality:"), "check_name")],
     )
-    .ends(1, "reentrant-lock");
+    .assert_exit(1, "reentrant-lock");
 }
 
 #[test]
@@ -177,14 +177,14 @@ fn jenkins_gets_its_junit_report() {
         1,
         &[(value(&recipe, "testResults:"), "<failure")],
     )
-    .ends(1, "reentrant-lock");
+    .assert_exit(1, "reentrant-lock");
 }
 
 #[test]
 fn the_hook_refuses_a_double_lock() {
     let hooks = read(".pre-commit-hooks.yaml");
     assert_eq!(value(&hooks, "id:"), value(&recipe("pre-commit"), "id:"));
-    check("hook", value(&hooks, "entry:"), 1, &[]).ends(1, "reentrant-lock");
+    check("hook", value(&hooks, "entry:"), 1, &[]).assert_exit(1, "reentrant-lock");
 }
 
 #[test]

@@ -95,7 +95,7 @@ fn damaged_files_neither_panic_nor_hang() {
 
 /// Self-referential types, some of which double in size at each step. Most do not compile, but
 /// users can still write them.
-const RINGS: [&str; 5] = [
+const RECURSIVE_TYPES: [&str; 5] = [
     "struct A<T = A> { t: T } fn f(a: A) { a.t.lock(); }",
     "struct A<T = B, U = B>(T, U); struct B<T = A, U = A>(T, U); fn f(a: A) { a.0.1.lock(); }",
     "type A = (A, A, A, A, A, A, A, A); fn f(a: A) { a.0.1.lock(); }",
@@ -106,7 +106,7 @@ const RINGS: [&str; 5] = [
 
 #[test]
 fn types_that_lead_to_themselves_come_to_an_end() {
-    for text in RINGS {
+    for text in RECURSIVE_TYPES {
         assert_eq!(n_gaps(text.to_owned(), Edition::E2021), Some(0), "{text}");
     }
 }

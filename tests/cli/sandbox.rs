@@ -16,25 +16,25 @@ impl Depot {
 
 /// A sandbox directory with a workspace, home, temporary and working directories, and wrapper
 /// programs that log their use.
-struct Machine(PathBuf);
+struct Sandbox(PathBuf);
 
-impl Machine {
-    fn new(name: &str) -> Machine {
+impl Sandbox {
+    fn new(name: &str) -> Sandbox {
         let folder = Path::new(env!("CARGO_TARGET_TMPDIR"))
             .join(format!("sandbox-{}-{name}", std::process::id()));
         let _ = std::fs::remove_dir_all(&folder);
-        let machine = Machine(folder);
+        let sandbox = Sandbox(folder);
         for part in ["home", "tmp", "work", "bin", "tree/src"] {
-            std::fs::create_dir_all(machine.0.join(part)).unwrap();
+            std::fs::create_dir_all(sandbox.0.join(part)).unwrap();
         }
-        std::fs::write(machine.0.join("tree/src/lib.rs"), SOURCE).unwrap();
+        std::fs::write(sandbox.0.join("tree/src/lib.rs"), SOURCE).unwrap();
         let manifest =
             "[package]\nname = \"sample\"\nversion = \"0.1.0\"\nedition = \"2021\"\n[workspace]\n";
-        std::fs::write(machine.0.join("tree/Cargo.toml"), manifest).unwrap();
+        std::fs::write(sandbox.0.join("tree/Cargo.toml"), manifest).unwrap();
         for program in ["cargo", "rustc", "git", "sh"] {
-            machine.program(program);
+            sandbox.program(program);
         }
-        machine
+        sandbox
     }
 
     /// Installs a wrapper that logs its parent process and arguments. The `cargo` and `rustc`
@@ -105,7 +105,7 @@ impl Machine {
     }
 }
 
-impl Drop for Machine {
+impl Drop for Sandbox {
     fn drop(&mut self) {
         let _ = std::fs::remove_dir_all(&self.0);
     }
@@ -124,10 +124,10 @@ fn collect(folder: &Path, into: &mut BTreeMap<PathBuf, Vec<u8>>) {
 
 #[test]
 fn the_only_process_is_cargo_metadata() {
-    let machine = Machine::new("process");
-    let (code, id) = machine.check();
+    let sandbox = Sandbox::new("process");
+    let (code, id) = sandbox.check();
     assert_eq!(code, Some(1), "the finding of the example is there");
-    let started = machine.started_by(id);
+    let started = sandbox.started_by(id);
     let is_metadata =
         |line: &String| line.starts_with("cargo metadata ") && line.contains("--no-deps");
     assert!(
@@ -138,17 +138,17 @@ fn the_only_process_is_cargo_metadata() {
 
 #[test]
 fn the_log_shows_every_program_that_is_started() {
-    let machine = Machine::new("logged");
+    let sandbox = Sandbox::new("logged");
     for program in ["git", "sh"] {
         assert!(
-            machine
-                .command(machine.0.join("bin").join(program))
+            sandbox
+                .command(sandbox.0.join("bin").join(program))
                 .status()
                 .unwrap()
                 .success()
         );
     }
-    let started = machine.started_by(std::process::id());
+    let started = sandbox.started_by(std::process::id());
     assert_eq!(
         started.iter().map(|line| line.trim()).collect::<Vec<_>>(),
         ["git", "sh"]
@@ -157,20 +157,20 @@ fn the_log_shows_every_program_that_is_started() {
 
 #[test]
 fn nothing_is_written_outside_the_target_folder() {
-    let machine = Machine::new("files");
-    let before = machine.files();
-    assert_eq!(machine.check().0, Some(1));
-    assert_eq!(changed(&before, &machine.files()), Vec::<PathBuf>::new());
+    let sandbox = Sandbox::new("files");
+    let before = sandbox.files();
+    assert_eq!(sandbox.check().0, Some(1));
+    assert_eq!(changed(&before, &sandbox.files()), Vec::<PathBuf>::new());
     assert!(
-        machine.0.join("tree/target").exists(),
+        sandbox.0.join("tree/target").exists(),
         "the facts were kept, so the run could write"
     );
     for folder in ["home", "tmp", "work", "tree/src"] {
-        std::fs::write(machine.0.join(folder).join("planted"), "").unwrap();
+        std::fs::write(sandbox.0.join(folder).join("planted"), "").unwrap();
     }
-    std::fs::write(machine.manifest(), "").unwrap();
+    std::fs::write(sandbox.manifest(), "").unwrap();
     assert_eq!(
-        changed(&before, &machine.files()).len(),
+        changed(&before, &sandbox.files()).len(),
         5,
         "the comparison sees new and changed files"
     );
@@ -189,7 +189,7 @@ fn changed(
 
 #[test]
 fn no_connection_is_opened() {
-    let machine = Machine::new("net");
+    let sandbox = Sandbox::new("net");
     let Some(strace) = ["/usr/bin/strace", "/bin/strace"]
         .into_iter()
         .find(|path| Path::new(path).exists())
@@ -198,15 +198,15 @@ fn no_connection_is_opened() {
         return;
     };
 
-    let trace = machine.0.join("trace");
-    let mut command = machine.command(strace);
+    let trace = sandbox.0.join("trace");
+    let mut command = sandbox.command(strace);
     command
         .args(["-f", "-e", "trace=network", "-o"])
         .arg(&trace)
         .arg(env!("CARGO_BIN_EXE_cargo-interlock"));
     let code = command
         .args(["interlock", "check", "-q", "--manifest-path"])
-        .arg(machine.manifest())
+        .arg(sandbox.manifest())
         .status()
         .unwrap();
 

@@ -117,7 +117,7 @@ fn the_command_prints_only_what_the_schemas_declare() {
         closed("graph-1.json"),
         &scratch
             .run(&["graph", "--format", "json"])
-            .ends(0, "callee")
+            .assert_exit(0, "callee")
             .out,
     )
     .unwrap();

@@ -26,25 +26,25 @@ fn the_last_level_wins() {
 
     scratch
         .run(&["-D", "reentrant-lock", "-A", "all"])
-        .ends(0, "nothing found");
+        .assert_exit(0, "nothing found");
     scratch
         .run(&["-A", "all", "-W", "reentrant_lock"])
-        .ends(0, "0 deny, 2 warn");
+        .assert_exit(0, "0 deny, 2 warn");
     scratch
         .run(&["-W", "reentrant-lock", "-D", "warnings"])
-        .ends(1, "0 deny, 2 warn");
+        .assert_exit(1, "0 deny, 2 warn");
     scratch
         .run(&["-A", "reentrant"])
-        .ends(2, "did you mean `reentrant-lock`?");
+        .assert_exit(2, "did you mean `reentrant-lock`?");
 
     scratch.write(
         "old/Cargo.toml",
         "[package]\nname = 'old'\n[package.metadata.interlock.lints]\nreentrant-lock = 'note'",
     );
-    scratch.run(&[]).ends(1, "1 deny, 0 warn, 1 note");
+    scratch.run(&[]).assert_exit(1, "1 deny, 0 warn, 1 note");
     scratch
         .run(&["config", "--show"])
-        .ends(0, "[package.old.lints]\nreentrant-lock = \"note\"");
+        .assert_exit(0, "[package.old.lints]\nreentrant-lock = \"note\"");
 
     scratch
         .write(
@@ -52,12 +52,14 @@ fn the_last_level_wins() {
             "[package.old.lints]\nreentrant-lock = 'warn'",
         )
         .run(&[])
-        .ends(1, "1 deny, 1 warn");
-    scratch.run(&["-D", "reentrant-lock"]).ends(1, "2 deny");
+        .assert_exit(1, "1 deny, 1 warn");
+    scratch
+        .run(&["-D", "reentrant-lock"])
+        .assert_exit(1, "2 deny");
     scratch
         .write("interlock.toml", "[package.olds.lints]")
         .run(&[])
-        .ends(2, "did you mean `old`?");
+        .assert_exit(2, "did you mean `old`?");
 }
 
 #[test]
@@ -65,41 +67,45 @@ fn a_folder_or_a_path_narrows_the_report() {
     let scratch = members("scope");
     let inside = scratch.0.join("old/src");
     interlock_in(&inside, &[])
-        .ends(1, "1 finding:")
-        .ends(1, "`--workspace` has 1 more");
-    interlock_in(&inside, &["--workspace"]).ends(1, "2 findings:");
+        .assert_exit(1, "1 finding:")
+        .assert_exit(1, "`--workspace` has 1 more");
+    interlock_in(&inside, &["--workspace"]).assert_exit(1, "2 findings:");
     scratch
         .run(&["check", "new/src/lib.rs"])
-        .ends(1, "1 finding:")
-        .ends(1, "new/src/lib.rs:3");
-    scratch.run(&["check", "absent.rs"]).ends(2, "absent.rs");
+        .assert_exit(1, "1 finding:")
+        .assert_exit(1, "new/src/lib.rs:3");
+    scratch
+        .run(&["check", "absent.rs"])
+        .assert_exit(2, "absent.rs");
     Scratch::new("single")
         .write("lone.rs", BUG)
         .run(&["check", "lone.rs"])
-        .ends(1, "lone.rs:3");
+        .assert_exit(1, "lone.rs:3");
 }
 
 #[test]
 fn init_pins_the_lints_of_this_release() {
     let scratch = members("init");
-    scratch.run(&["init"]).ends(0, "interlock.toml");
+    scratch.run(&["init"]).assert_exit(0, "interlock.toml");
     scratch
         .run(&["init"])
-        .ends(2, "has a configuration already");
+        .assert_exit(2, "has a configuration already");
     let shown = scratch.run(&["config", "--show"]);
     assert!(
         !shown
-            .ends(0, "# interlock.toml")
+            .assert_exit(0, "# interlock.toml")
             .out
             .contains("# lints-as-of"),
         "add the new lint to `RELEASES`"
     );
-    scratch.run(&[]).ends(1, "2 deny");
+    scratch.run(&[]).assert_exit(1, "2 deny");
     scratch
         .write("interlock.toml", "lints-as-of = '0.0'")
         .run(&[])
-        .ends(0, "0 deny, 0 warn, 2 note");
-    scratch.run(&["config", "--show"]).ends(0, "# lints-as-of");
+        .assert_exit(0, "0 deny, 0 warn, 2 note");
+    scratch
+        .run(&["config", "--show"])
+        .assert_exit(0, "# lints-as-of");
 }
 
 #[test]
@@ -117,13 +123,13 @@ fn every_kind_of_comment_suppresses_or_is_told() {
                 .package(&format!("{}\n{BUG}", form.replace('@', words)))
                 .run(&[])
         };
-        with("Interlock: Allow(Reentrant_Lock): two objects").ends(0, "1 suppressed");
+        with("Interlock: Allow(Reentrant_Lock): two objects").assert_exit(0, "1 suppressed");
         scratch
             .run(&["-A", "reentrant-lock"])
-            .ends(0, "nothing found");
-        with("interlock: allow(reentrant-lock)").ends(1, "suppression-without-reason");
-        with("interlock: allow(recursive-read): stale").ends(1, "unused-suppression");
-        with("Interlock: a safety device").ends(1, "1 finding:");
+            .assert_exit(0, "nothing found");
+        with("interlock: allow(reentrant-lock)").assert_exit(1, "suppression-without-reason");
+        with("interlock: allow(recursive-read): stale").assert_exit(1, "unused-suppression");
+        with("Interlock: a safety device").assert_exit(1, "1 finding:");
     }
 }
 
@@ -146,12 +152,12 @@ fn a_configuration_is_read_as_people_save_it() {
         scratch
             .write("interlock.toml", bytes)
             .run(&[])
-            .ends(0, "2 warn");
+            .assert_exit(0, "2 warn");
     }
     scratch
         .write("interlock.toml", b"[lints]\n# gr\xf6\xdfer\n")
         .run(&[])
-        .ends(2, "interlock.toml:2: not valid UTF-8");
+        .assert_exit(2, "interlock.toml:2: not valid UTF-8");
 }
 
 #[test]
@@ -175,7 +181,7 @@ fn unreadable_source_is_named_once_with_its_line() {
             !scratch
                 .write("src/bad.rs", bytes)
                 .run(&[])
-                .ends(1, message)
+                .assert_exit(1, message)
                 .out
                 .contains("no target reaches")
         );
@@ -208,7 +214,7 @@ fn workspaces_that_share_a_target_folder_have_a_cache_each() {
 fn the_configuration_is_found_in_any_letter_case() {
     let scratch = Scratch::new("letter-case");
     scratch.package("pub fn f(n: &std::sync::Mutex<u8>) { let a = n.lock(); let b = n.lock(); }");
-    scratch.run(&[]).ends(1, "reentrant-lock");
+    scratch.run(&[]).assert_exit(1, "reentrant-lock");
     scratch.write("Interlock.toml", "[lints]\nreentrant-lock = 'warn'\n");
-    scratch.run(&[]).ends(0, "reentrant-lock");
+    scratch.run(&[]).assert_exit(0, "reentrant-lock");
 }

@@ -96,7 +96,7 @@ fn stray_parsers(edges: &[Edge]) -> Vec<String> {
 }
 
 /// Returns the crate names that are in no dependency chain.
-fn strangers(names: &[String]) -> Vec<String> {
+fn unlisted_crates(names: &[String]) -> Vec<String> {
     names
         .iter()
         .filter(|name| !is_known(name))
@@ -175,13 +175,13 @@ fn every_crate_is_on_the_line() {
         .iter()
         .map(|package| package.name.to_string())
         .collect();
-    assert_eq!(strangers(&names), Vec::<String>::new());
+    assert_eq!(unlisted_crates(&names), Vec::<String>::new());
 }
 
 #[test]
 fn a_crate_off_the_line_is_caught() {
     assert_eq!(
-        strangers(&["interlock-common".to_owned(), "interlock-lints".to_owned()]),
+        unlisted_crates(&["interlock-common".to_owned(), "interlock-lints".to_owned()]),
         ["interlock-common"]
     );
 }

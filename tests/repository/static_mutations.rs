@@ -2,7 +2,7 @@
 //! one in memory, and the analysis must report it while staying silent on the shipped source.
 //!
 //! `audits/controls/README.md` lists these bugs, and those that exist only as run-time mutations
-//! (`docs/engine/mutations.md`). `INTERLOCK_BLESS=1 cargo test --test repository static_mutations`
+//! (`docs/engine/testing.md`). `INTERLOCK_BLESS=1 cargo test --test repository static_mutations`
 //! rewrites the lists.
 
 use std::collections::BTreeSet;
@@ -24,17 +24,16 @@ fn read(path: impl AsRef<Path>) -> String {
     std::fs::read_to_string(root().join(path)).expect("a file of this workspace is readable")
 }
 
-/// Returns the bug ids from catalogue lines such as `M01 "M-01" "S-01 S-02" "the bug"`.
-fn bugs(catalogue: &str) -> Vec<String> {
-    let rows = catalogue
-        .lines()
-        .filter(|line| line.trim_start().starts_with('M'));
-    rows.filter_map(|row| row.split('"').nth(1))
-        .map(str::to_owned)
-        .collect()
+/// Returns the name and id of each catalogue line, such as `AckFailedWrite "M-61" "S-50" "the bug"`.
+fn catalogue() -> Vec<(String, String)> {
+    let row = |line: &str| {
+        let (name, rest) = line.trim_start().split_once(" \"M-")?;
+        Some((name.to_owned(), format!("M-{}", rest.split_once('"')?.0)))
+    };
+    read(CATALOGUE).lines().filter_map(row).collect()
 }
 
-/// Collects the ids of all switches such as `mutant!(M01)` under a directory.
+/// Collects the names in all switches such as `mutant!(AckFailedWrite)` under a directory.
 fn switches(folder: &Path, found: &mut BTreeSet<String>) {
     for entry in std::fs::read_dir(folder).expect("the engine's source is readable") {
         let path = entry.expect("its entries too").path();
@@ -42,20 +41,20 @@ fn switches(folder: &Path, found: &mut BTreeSet<String>) {
             switches(&path, found);
         } else {
             let text = read(&path);
-            let names = text
-                .split("mutant!(M")
-                .skip(1)
-                .filter_map(|rest| Some(rest.split_once(')')?.0));
-            let ids = names.filter(|number| number.chars().all(|c| c.is_ascii_digit()));
-            found.extend(ids.map(|number| format!("M-{number}")));
+            let calls = text.split("mutant!(").skip(1);
+            found.extend(calls.filter_map(|rest| Some(rest.split_once(')')?.0.trim().to_owned())));
         }
     }
 }
 
+/// Returns the ids of the mutations that have a run-time switch.
 fn at_run_time() -> BTreeSet<String> {
-    let mut found = BTreeSet::new();
-    switches(&root().join("engine/src"), &mut found);
-    found
+    let mut names = BTreeSet::new();
+    switches(&root().join("engine/src"), &mut names);
+    let switched = catalogue()
+        .into_iter()
+        .filter(|(name, _)| names.contains(name));
+    switched.map(|(_, id)| id).collect()
 }
 
 fn controls() -> Manifest {
@@ -105,7 +104,8 @@ fn with_lists(page: &str, lists: &str) -> String {
 
 #[test]
 fn every_bug_has_a_form_and_the_page_lists_them() {
-    let (bugs, at_run_time, manifest) = (bugs(&read(CATALOGUE)), at_run_time(), controls());
+    let bugs: Vec<String> = catalogue().into_iter().map(|(_, id)| id).collect();
+    let (at_run_time, manifest) = (at_run_time(), controls());
     assert_eq!(bugs.len(), 98);
     let static_ids = manifest.claims.iter().map(|claim| claim.id.clone());
     let with_a_form: BTreeSet<String> = at_run_time.iter().cloned().chain(static_ids).collect();

@@ -6,13 +6,13 @@ use std::cell::RefCell;
 use interlock_source::Workspace;
 
 use crate::analysis::Analysis;
-use crate::doubts::{Inquiry, Trail};
-use crate::neighbours::{Neighbours, pasted};
+use crate::doubts::{CheckContext, VisitedCode};
+use crate::neighbours::{Neighbours, duplicate_claim_doubt};
 use crate::outcome::{Outcome, Status};
 use crate::subject::counted;
 use crate::symbol_record::{named_symbols, rests_on};
 use crate::verdict::{Grounds, Verdict, confidence, verdict};
-use crate::{Assume, CheckResult, Claim, ClaimResult, ControlResult, check, mending, subject};
+use crate::{Assume, CheckResult, Claim, ClaimResult, ControlResult, check, subject, suggestions};
 
 /// The maximum number of locations listed per `cfg` predicate. The rest are only counted.
 const N_PLACES_MAX: usize = 8;
@@ -20,7 +20,7 @@ const N_PLACES_MAX: usize = 8;
 /// The treatment of a similar bug found near a check's subject: a remark, or a doubt that blocks
 /// VERIFIED.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum NextDoor {
+pub(super) enum NearbyBugPolicy {
     Remark,
     Doubt,
 }
@@ -29,7 +29,7 @@ pub(super) enum NextDoor {
 pub(super) struct Checked<'m> {
     pub(super) claim: &'m Claim,
     pub(super) checks: Vec<CheckResult>,
-    pub(super) trail: Trail,
+    pub(super) trail: VisitedCode,
     pub(super) controls: Vec<ControlResult>,
     pub(super) remarks: Vec<String>,
     /// Doubts that the manifest checks the right code.
@@ -44,10 +44,10 @@ impl<'m> Checked<'m> {
         builds: &[Analysis<'_>],
         all: &[Claim],
         claim: &'m Claim,
-        next_door: NextDoor,
-        tell: &mut dyn FnMut(usize),
+        nearby_bugs: NearbyBugPolicy,
+        report_progress: &mut dyn FnMut(usize),
     ) -> Checked<'m> {
-        let mut checked = Checked::assuming(builds, claim, claim.assumes.clone(), tell);
+        let mut checked = Checked::assuming(builds, claim, claim.assumes.clone(), report_progress);
 
         let mut needless = Vec::new();
         for assume in &claim.assumes {
@@ -76,8 +76,8 @@ impl<'m> Checked<'m> {
         {
             checked.remarks.append(&mut needless);
         }
-        checked.doubts.extend(pasted(claim, all));
-        if next_door == NextDoor::Remark {
+        checked.doubts.extend(duplicate_claim_doubt(claim, all));
+        if nearby_bugs == NearbyBugPolicy::Remark {
             checked.remarks.append(&mut checked.doubts);
         }
 
@@ -88,24 +88,24 @@ impl<'m> Checked<'m> {
         builds: &[Analysis<'_>],
         claim: &'m Claim,
         assumed: Vec<Assume>,
-        tell: &mut dyn FnMut(usize),
+        report_progress: &mut dyn FnMut(usize),
     ) -> Checked<'m> {
         let (trail, mut neighbours, mut checks) =
             (RefCell::default(), Neighbours::default(), Vec::new());
         let workspaces: Vec<&Workspace> = builds.iter().map(|build| build.workspace).collect();
 
         for (idx, check) in claim.checks.iter().enumerate() {
-            tell(idx);
+            report_progress(idx);
             let outcomes = builds.iter().enumerate().map(|(at, analysis)| {
-                let inquiry = Inquiry {
+                let context = CheckContext {
                     analysis,
                     assumes: &assumed,
                     builds: &workspaces,
                     trail: &trail,
                 };
-                let outcome = check::run(&inquiry, &check.kind);
+                let outcome = check::run(&context, &check.kind);
                 if outcome.status == Status::Pass {
-                    neighbours.add(&inquiry, claim, &check.kind);
+                    neighbours.add(&context, claim, &check.kind);
                 }
                 if at == 0 {
                     outcome
@@ -123,19 +123,19 @@ impl<'m> Checked<'m> {
             .iter()
             .all(|check| check.outcome.status == Status::Pass)
         {
-            let inquiry = Inquiry {
+            let context = CheckContext {
                 analysis: &builds[0],
                 assumes: &assumed,
                 builds: &workspaces,
                 trail: &trail,
             };
-            neighbours.add_title(&inquiry, claim);
-            neighbours.add_described_lock(&inquiry, claim);
-            neighbours.add_default_features(&inquiry);
+            neighbours.add_title(&context, claim);
+            neighbours.add_described_lock(&context, claim);
+            neighbours.add_default_features(&context);
         }
 
         let (remarks, doubts) = (
-            neighbours.twins.into_iter().collect(),
+            neighbours.namesakes.into_iter().collect(),
             neighbours.doubts.into_iter().collect(),
         );
         Checked {
@@ -164,7 +164,7 @@ impl<'m> Checked<'m> {
         let verdict = match scope_verdict(workspaces[0], claim, verdict(&checks, &controls)) {
             Verdict::Verified if !doubts.is_empty() => Verdict::Inconclusive(doubts.join("; ")),
             Verdict::Inconclusive(why) => {
-                let advice = mending::for_names(&builds[0], claim);
+                let advice = suggestions::for_names(&builds[0], claim);
                 Verdict::Inconclusive(
                     [why]
                         .into_iter()
@@ -212,7 +212,7 @@ fn in_build(number: usize, mut outcome: Outcome) -> Outcome {
     outcome
 }
 
-fn unread(trail: &Trail) -> Vec<String> {
+fn unread(trail: &VisitedCode) -> Vec<String> {
     let all: Vec<_> = trail.left_out.iter().collect();
     let sentence = |same: &[&(String, String, u32)]| {
         let places: Vec<String> = same

@@ -7,21 +7,21 @@ use interlock_lints::Certainty;
 use interlock_source::{Acquisition, Function, Goal, LockClass, Point, Subject, Workspace};
 
 use super::lock_not_acquired_while::{held_step, if_held};
-use crate::callee::{Callee, Fit, bare_name};
-use crate::doubts::Inquiry;
+use crate::callee::{Callee, CalleeMatch, bare_name};
+use crate::doubts::CheckContext;
 use crate::nearest::{did_you_mean, nearest_paths};
 use crate::outcome::{Evidence, Outcome, Search};
 use crate::place::{Place, Site};
-use crate::points::{held_of, points, what_happens};
+use crate::points::{describe_point, held_of, points};
 use crate::traversal::{Reached, bodies_within};
 
 pub(crate) fn check(
-    inquiry: &Inquiry<'_, '_>,
+    context: &CheckContext<'_, '_>,
     call: &str,
     lock: &Acquisition,
     functions: &[&Function],
 ) -> Outcome {
-    let (workspace, class) = (inquiry.analysis.workspace, &lock.lock.class);
+    let (workspace, class) = (context.analysis.workspace, &lock.lock.class);
     let mut search = Search::default();
     let mut under_lock = Vec::new();
 
@@ -29,11 +29,11 @@ pub(crate) fn check(
         let Some(held) = held_of(point, class) else {
             continue;
         };
-        let what = format!("{} while `{class}` is held", what_happens(point));
+        let what = format!("{} while `{class}` is held", describe_point(point));
         search
             .sites
             .push(Site::new(workspace, point.span, &body.item, what));
-        if let Some(name) = fitting(call, point) {
+        if let Some(name) = matching_callee(call, point) {
             let primary = Place::new(workspace, point.span, &body.item);
             let found = Evidence::new(
                 Certainty::Derived,
@@ -41,22 +41,22 @@ pub(crate) fn check(
                 format!("`{name}` runs while `{class}` is held"),
             );
             search.counterexamples.push(if_held(
-                inquiry,
+                context,
                 held,
                 held_step(workspace, body, held, found),
             ));
         }
-        under_lock.extend((held.must || inquiry.is_control()).then_some((body, point)));
+        under_lock.extend((held.must || context.is_control()).then_some((body, point)));
     }
 
     let is_live = |point: &&Point| {
         let mut live = functions.iter().flat_map(|function| {
-            inquiry
+            context
                 .analysis
                 .prover()
                 .live_calls(function, &|word| word == "return")
         });
-        inquiry.is_control()
+        context.is_control()
             || live.any(|live| live.point.span == point.span && live.doubt.is_none())
     };
     for reached in bodies_within(workspace, &under_lock) {
@@ -64,29 +64,29 @@ pub(crate) fn check(
             .body
             .points
             .iter()
-            .filter(|point| fitting(call, point).is_some())
+            .filter(|point| matching_callee(call, point).is_some())
             .filter(is_live);
         let found = calls.filter_map(|point| within_calls(workspace, call, class, &reached, point));
         search.counterexamples.extend(found);
     }
 
-    search.doubts = inquiry.doubts(
+    search.doubts = context.doubts(
         functions,
         Some(lock),
-        Goal::CallUnderOwnGuard(&|subject| may_be(subject, call)),
+        Goal::CallUnderOwnGuard(&|subject| may_be_callee(subject, call)),
     );
     let vacuous = search
         .sites
         .is_empty()
         .then(|| format!("nothing happens while `{class}` is held"));
     search
-        .vouched(|path| inquiry.vouches_for(path))
-        .absence(vacuous.or_else(|| unknown_callee(inquiry, call)))
+        .without_assumed_safe(|path| context.vouches_for(path))
+        .absence(vacuous.or_else(|| unknown_callee(context, call)))
 }
 
 /// Returns `true` if a call has the callee's bare name. The match is loose because the manifest may
 /// name the trait, another path, or the wrong type.
-pub(crate) fn may_be(subject: &Subject, call: &str) -> bool {
+pub(crate) fn may_be_callee(subject: &Subject, call: &str) -> bool {
     let Subject::Call { name, path } = subject else {
         return false;
     };
@@ -95,24 +95,24 @@ pub(crate) fn may_be(subject: &Subject, call: &str) -> bool {
 
 /// Returns the reason why the check is vacuous if nothing declares or calls `call`. A misspelt
 /// callee would otherwise always pass.
-fn unknown_callee(inquiry: &Inquiry<'_, '_>, call: &str) -> Option<String> {
-    let workspace = inquiry.analysis.workspace;
+fn unknown_callee(context: &CheckContext<'_, '_>, call: &str) -> Option<String> {
+    let workspace = context.analysis.workspace;
     let fits = |path| {
         Callee::of(&Subject::Call {
             name: path,
             path: Some(path),
         })
-        .is_some_and(|own| own.fit(call) == Fit::Yes)
+        .is_some_and(|own| own.fit(call) == CalleeMatch::Yes)
     };
     let is_called = || {
         workspace
             .bodies()
             .iter()
             .flat_map(|body| &body.points)
-            .any(|point| fitting(call, point).is_some())
+            .any(|point| matching_callee(call, point).is_some())
     };
-    if inquiry.is_control()
-        || inquiry
+    if context.is_control()
+        || context
             .analysis
             .prover()
             .paths_named(bare_name(call))
@@ -142,7 +142,7 @@ fn within_calls(
     reached: &Reached<'_>,
     point: &Point,
 ) -> Option<Evidence> {
-    let (name, first) = (fitting(call, point)?, reached.chain.first()?);
+    let (name, first) = (matching_callee(call, point)?, reached.chain.first()?);
     let certainty = match reached.is_assumed {
         true => Certainty::Assumed("this target of a call is the one that runs".to_owned()),
         false => Certainty::Derived,
@@ -157,8 +157,8 @@ fn within_calls(
 }
 
 /// Returns the name of the callee at `point` if it matches `call`.
-fn fitting(call: &str, point: &Point) -> Option<String> {
+fn matching_callee(call: &str, point: &Point) -> Option<String> {
     Callee::at(point)
-        .filter(|callee| callee.fit(call) == Fit::Yes)
+        .filter(|callee| callee.fit(call) == CalleeMatch::Yes)
         .map(|callee| callee.name())
 }

@@ -7,27 +7,31 @@
 use interlock_lints::Certainty;
 use interlock_source::{Function, Goal, LiveCall, PointKind};
 
-use super::call_absent_under_lock::may_be;
-use crate::callee::{Callee, Fit, bare_name};
-use crate::doubts::Inquiry;
+use super::call_absent_under_lock::may_be_callee;
+use crate::callee::{Callee, CalleeMatch, bare_name};
+use crate::doubts::CheckContext;
 use crate::outcome::{Evidence, Outcome, Status};
 use crate::place::{Place, Site};
-use crate::points::{points, what_happens};
+use crate::points::{describe_point, points};
 
 /// Runs the check. If the symbol matches several functions, each must contain the call.
-pub(crate) fn check(inquiry: &Inquiry<'_, '_>, call: &str, functions: &[&Function]) -> Outcome {
+pub(crate) fn check(
+    context: &CheckContext<'_, '_>,
+    call: &str,
+    functions: &[&Function],
+) -> Outcome {
     let outcomes = functions
         .iter()
-        .map(|function| of_function(inquiry, call, function));
+        .map(|function| of_function(context, call, function));
     outcomes
         .reduce(Outcome::and)
         .unwrap_or_else(|| Outcome::without_sites(Status::Vacuous("no function".to_owned())))
 }
 
-fn of_function(inquiry: &Inquiry<'_, '_>, call: &str, function: &Function) -> Outcome {
-    let workspace = inquiry.analysis.workspace;
-    let live = inquiry.analysis.prover().live_calls(function, &|word| {
-        inquiry.is_control() || inquiry.vouches_for(word)
+fn of_function(context: &CheckContext<'_, '_>, call: &str, function: &Function) -> Outcome {
+    let workspace = context.analysis.workspace;
+    let live = context.analysis.prover().live_calls(function, &|word| {
+        context.is_control() || context.vouches_for(word)
     });
 
     let own = live
@@ -39,14 +43,16 @@ fn of_function(inquiry: &Inquiry<'_, '_>, call: &str, function: &Function) -> Ou
                 workspace,
                 live.point.span,
                 &live.item,
-                what_happens(&live.point),
+                describe_point(&live.point),
             )
         })
         .collect();
     sites.sort();
     sites.dedup();
 
-    let found = live.iter().filter_map(|live| seen(inquiry, call, live));
+    let found = live
+        .iter()
+        .filter_map(|live| evidence_for_call(context, call, live));
     let (mut doubts, present): (Vec<Evidence>, Vec<Evidence>) =
         found.partition(Evidence::is_assumed);
     if !present.is_empty() {
@@ -57,13 +63,13 @@ fn of_function(inquiry: &Inquiry<'_, '_>, call: &str, function: &Function) -> Ou
                 .map(|step| &step.place)
                 .chain([&found.primary])
         });
-        inquiry
+        context
             .trail
             .borrow_mut()
             .followed
             .extend(places.map(|place| interlock_source::Name::new(&place.item)));
         // Code behind an unread `cfg` may return before the call.
-        let unread = inquiry.doubts(&[function], None, Goal::Unread);
+        let unread = context.doubts(&[function], None, Goal::Unread);
         return unresolved(sites.clone(), unread).unwrap_or(Outcome {
             status: Status::Pass,
             sites,
@@ -71,15 +77,15 @@ fn of_function(inquiry: &Inquiry<'_, '_>, call: &str, function: &Function) -> Ou
         });
     }
 
-    doubts.extend(inquiry.doubts(
+    doubts.extend(context.doubts(
         &[function],
         None,
-        Goal::CallInAnyTask(&|subject| may_be(subject, call)),
+        Goal::CallInAnyTask(&|subject| may_be_callee(subject, call)),
     ));
-    if let Some(outcome) = unresolved(sites.clone(), doubts).filter(|_| !inquiry.is_control()) {
+    if let Some(outcome) = unresolved(sites.clone(), doubts).filter(|_| !context.is_control()) {
         return outcome;
     }
-    if !inquiry.is_control() && points(workspace, &[function]).next().is_none() {
+    if !context.is_control() && points(workspace, &[function]).next().is_none() {
         return Outcome::without_sites(Status::Vacuous("the function calls nothing".to_owned()));
     }
 
@@ -112,12 +118,16 @@ fn unresolved(sites: Vec<Site>, doubts: Vec<Evidence>) -> Option<Outcome> {
 
 /// Returns the evidence for a live call that may match `call`. It is `assumed` if the match is
 /// doubtful.
-fn seen(inquiry: &Inquiry<'_, '_>, call: &str, live: &LiveCall) -> Option<Evidence> {
-    let workspace = inquiry.analysis.workspace;
-    let callee = Callee::at(&live.point).filter(|callee| callee.fit(call) != Fit::No)?;
+fn evidence_for_call(
+    context: &CheckContext<'_, '_>,
+    call: &str,
+    live: &LiveCall,
+) -> Option<Evidence> {
+    let workspace = context.analysis.workspace;
+    let callee = Callee::at(&live.point).filter(|callee| callee.fit(call) != CalleeMatch::No)?;
 
     let is_own = matches!(&live.point.kind, PointKind::Call(own) if !own.targets.is_empty())
-        && inquiry.analysis.prover().paths_named(call).count() == 1;
+        && context.analysis.prover().paths_named(call).count() == 1;
     let argument = call
         .split_once('<')
         .filter(|(ty, _)| !ty.is_empty())

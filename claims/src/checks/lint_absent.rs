@@ -9,10 +9,10 @@ use std::collections::BTreeSet;
 use interlock_lints::{Certainty, Finding};
 use interlock_source::{Acquisition, Function, Goal, LockFamily, Point, PointKind, Workspace};
 
-use crate::doubts::Inquiry;
+use crate::doubts::CheckContext;
 use crate::outcome::{Evidence, Outcome, Search};
 use crate::place::{Place, Site};
-use crate::points::{points, what_happens};
+use crate::points::{describe_point, points};
 
 /// The kinds of points that a lint examines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,8 +32,12 @@ pub(crate) const REENTRIES: [&str; 4] = [
     "dashmap-guard-reentry",
 ];
 
-pub(crate) fn check(inquiry: &Inquiry<'_, '_>, lint: &str, functions: &[&Function]) -> Outcome {
-    let workspace = inquiry.analysis.workspace;
+pub(crate) fn check(
+    context: &CheckContext<'_, '_>,
+    lint: &str,
+    functions: &[&Function],
+) -> Outcome {
+    let workspace = context.analysis.workspace;
     let subject = Subject::of(lint);
     let mut search = Search::default();
     for (body, point) in points(workspace, functions).filter(|(_, point)| subject.concerns(point)) {
@@ -41,20 +45,20 @@ pub(crate) fn check(inquiry: &Inquiry<'_, '_>, lint: &str, functions: &[&Functio
             workspace,
             point.span,
             &body.item,
-            what_happens(point),
+            describe_point(point),
         ));
     }
 
-    let findings = inquiry
+    let findings = context
         .analysis
         .findings()
         .filter(|(finding, _)| finding.lint.id == lint && touches(finding, functions));
     let mut vacuous = search
         .sites
         .is_empty()
-        .then(|| nothing_to_see(workspace, lint, functions));
+        .then(|| vacuous_reason(workspace, lint, functions));
     for (finding, reason) in findings {
-        if inquiry
+        if context
             .analysis
             .original
             .is_some_and(|original| !is_about_own_lock(original, finding, functions))
@@ -75,62 +79,62 @@ pub(crate) fn check(inquiry: &Inquiry<'_, '_>, lint: &str, functions: &[&Functio
         });
     }
 
-    if !inquiry.is_control() {
-        search.doubts = doubts(inquiry, lint, functions);
+    if !context.is_control() {
+        search.doubts = doubts(context, lint, functions);
     }
     search
-        .vouched(|path| inquiry.vouches_for(path))
+        .without_assumed_safe(|path| context.vouches_for(path))
         .absence(vacuous)
 }
 
 /// Asks the prover for all paths on which the lint's bug might occur, and returns them as doubts.
-fn doubts(inquiry: &Inquiry<'_, '_>, lint: &str, functions: &[&Function]) -> Vec<Evidence> {
+fn doubts(context: &CheckContext<'_, '_>, lint: &str, functions: &[&Function]) -> Vec<Evidence> {
     let goal = match lint {
         "unawaited-future" => Goal::LostFuture,
         "let-underscore-guard" => Goal::LostGuard,
         _ => Goal::Unread,
     };
-    let mut doubts = inquiry.doubts(functions, None, goal);
-    for guard in inquiry.analysis.prover().guards_within(functions) {
+    let mut doubts = context.doubts(functions, None, goal);
+    for guard in context.analysis.prover().guards_within(functions) {
         let goal = match lint {
             _ if matches!(guard.family, LockFamily::Cell | LockFamily::Semaphore) => continue,
             _ if REENTRIES.contains(&lint) => Goal::Reentry(&guard),
             "guard-across-await" if guard.blocking_guard => Goal::Suspension,
             "lock-order-inversion" => {
-                doubts.extend(ring_through(inquiry, &guard, functions[0]));
+                doubts.extend(cycle_doubt(context, &guard, functions[0]));
                 Goal::HiddenOrder
             }
             _ => continue,
         };
-        doubts.extend(inquiry.doubts(functions, Some(&guard), goal));
+        doubts.extend(context.doubts(functions, Some(&guard), goal));
     }
     doubts
 }
 
 /// Returns a doubt if the guard's lock is on any cycle of the lock graph, because the lint omits
 /// cycles whose parties it believes never run concurrently.
-fn ring_through(
-    inquiry: &Inquiry<'_, '_>,
+fn cycle_doubt(
+    context: &CheckContext<'_, '_>,
     guard: &Acquisition,
     function: &Function,
 ) -> Option<Evidence> {
-    let (graph, class) = (inquiry.analysis.graph(), &guard.lock.class);
+    let (graph, class) = (context.analysis.graph(), &guard.lock.class);
     let is_on_ring = graph
         .rings()
         .iter()
         .flatten()
         .any(|node| graph.nodes[*node].class == *class);
-    (is_on_ring && !inquiry.vouches_for(&class.to_string())).then(|| {
+    (is_on_ring && !context.vouches_for(&class.to_string())).then(|| {
         let certainty = Certainty::Assumed("the parties of that ring meet".to_owned());
         let message = format!(
             "`{class}` is on a ring of the lock graph (if its parties never meet, assume `call = \"{class}\"`)"
         );
-        Evidence::new(certainty, Place::new(inquiry.analysis.workspace, guard.span, &function.path), message)
+        Evidence::new(certainty, Place::new(context.analysis.workspace, guard.span, &function.path), message)
     })
 }
 
 /// Explains why the lint has nothing to examine in these functions, and suggests a lint that has.
-fn nothing_to_see(workspace: &Workspace, lint: &str, functions: &[&Function]) -> String {
+fn vacuous_reason(workspace: &Workspace, lint: &str, functions: &[&Function]) -> String {
     let sees = |other: &&str| {
         points(workspace, functions).any(|(_, point)| Subject::of(other).concerns(point))
     };

@@ -10,36 +10,36 @@ use interlock_source::{
     Workspace,
 };
 
-use crate::doubts::Inquiry;
+use crate::doubts::CheckContext;
 use crate::outcome::{Evidence, Outcome, Search};
 use crate::place::{Place, Site};
-use crate::points::{held_of, points, what_happens};
+use crate::points::{describe_point, held_of, points};
 use crate::traversal::bodies_within;
 
 pub(crate) fn check(
-    inquiry: &Inquiry<'_, '_>,
+    context: &CheckContext<'_, '_>,
     lock: &Acquisition,
     functions: &[&Function],
 ) -> Outcome {
-    let (workspace, class) = (inquiry.analysis.workspace, &lock.lock.class);
+    let (workspace, class) = (context.analysis.workspace, &lock.lock.class);
     let mut search = Search::default();
 
     let own: Vec<_> = points(workspace, functions).collect();
     for (body, point) in &own {
         if held_of(point, class).is_some() {
-            let what = format!("{} while `{class}` is held", what_happens(point));
+            let what = format!("{} while `{class}` is held", describe_point(point));
             search
                 .sites
                 .push(Site::new(workspace, point.span, &body.item, what));
             search
                 .counterexamples
-                .extend(reentries(inquiry, class, body, point));
+                .extend(reentries(context, class, body, point));
         } else if yields_guard(point, class) {
             search.sites.push(Site::new(
                 workspace,
                 point.span,
                 &body.item,
-                what_happens(point),
+                describe_point(point),
             ));
         }
     }
@@ -58,17 +58,17 @@ pub(crate) fn check(
                 .body
                 .points
                 .iter()
-                .flat_map(|point| reentries(inquiry, class, callee.body, point)),
+                .flat_map(|point| reentries(context, class, callee.body, point)),
         );
     }
 
-    search.doubts = inquiry.doubts(functions, Some(lock), Goal::Lock(lock));
+    search.doubts = context.doubts(functions, Some(lock), Goal::Lock(lock));
     let vacuous = search
         .sites
         .is_empty()
         .then(|| format!("the function never holds `{class}`"));
     search
-        .vouched(|path| inquiry.vouches_for(path))
+        .without_assumed_safe(|path| context.vouches_for(path))
         .absence(vacuous)
 }
 
@@ -77,12 +77,12 @@ fn yields_guard(point: &Point, class: &LockClass) -> bool {
 }
 
 fn reentries(
-    inquiry: &Inquiry<'_, '_>,
+    context: &CheckContext<'_, '_>,
     class: &LockClass,
     body: &Body,
     point: &Point,
 ) -> Vec<Evidence> {
-    let (workspace, Some(held)) = (inquiry.analysis.workspace, held_of(point, class)) else {
+    let (workspace, Some(held)) = (context.analysis.workspace, held_of(point, class)) else {
         return Vec::new();
     };
 
@@ -95,13 +95,13 @@ fn reentries(
             .any(|name| workspace.text(step.span).starts_with(name))
     };
     let effects =
-        effects.filter(|effect| inquiry.is_control() || !effect.chain.iter().any(runs_once));
+        effects.filter(|effect| context.is_control() || !effect.chain.iter().any(runs_once));
 
     let again = effects.filter(|effect| waits_for(effect, class) && effect.is_under(held));
     again
         .map(|effect| {
             if_held(
-                inquiry,
+                context,
                 held,
                 reentry(workspace, body, point, held, &effect),
             )
@@ -111,8 +111,8 @@ fn reentries(
 
 /// Marks the evidence as `assumed` if the guard is held only on some paths, since those may never
 /// be taken. Under a control the evidence stays as it is.
-pub(crate) fn if_held(inquiry: &Inquiry<'_, '_>, held: &Held, evidence: Evidence) -> Evidence {
-    if held.must || inquiry.is_control() {
+pub(crate) fn if_held(context: &CheckContext<'_, '_>, held: &Held, evidence: Evidence) -> Evidence {
+    if held.must || context.is_control() {
         return evidence;
     }
     Evidence {

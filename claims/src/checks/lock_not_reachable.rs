@@ -6,17 +6,17 @@
 use interlock_source::{Acquisition, Effect, Function, Goal, Point, PointKind, Reach, Workspace};
 
 use super::lock_not_acquired_while::{certainty, waits_for};
-use crate::doubts::Inquiry;
+use crate::doubts::CheckContext;
 use crate::outcome::{Evidence, Outcome, Search};
 use crate::place::{Place, Site};
-use crate::points::what_happens;
+use crate::points::describe_point;
 
 pub(crate) fn check(
-    inquiry: &Inquiry<'_, '_>,
+    context: &CheckContext<'_, '_>,
     lock: &Acquisition,
     functions: &[&Function],
 ) -> Outcome {
-    let workspace = inquiry.analysis.workspace;
+    let workspace = context.analysis.workspace;
     let mut search = Search::default();
 
     for function in functions {
@@ -31,13 +31,13 @@ pub(crate) fn check(
             .extend(effects.map(|effect| counterexample(workspace, function, effect)));
     }
 
-    search.doubts = inquiry.doubts(functions, None, Goal::Lock(lock));
+    search.doubts = context.doubts(functions, None, Goal::Lock(lock));
     let vacuous = search
         .sites
         .is_empty()
         .then(|| "the function calls and acquires nothing".to_owned());
     search
-        .vouched(|path| inquiry.vouches_for(path))
+        .without_assumed_safe(|path| context.vouches_for(path))
         .absence(vacuous)
 }
 
@@ -46,7 +46,7 @@ fn sites(workspace: &Workspace, reach: &Reach) -> Vec<Site> {
     let points = bodies.flat_map(|body| body.points.iter().map(move |point| (body, point)));
     let looked_at = points.filter(|(_, point)| is_looked_at(point));
     looked_at
-        .map(|(body, point)| Site::new(workspace, point.span, &body.item, what_happens(point)))
+        .map(|(body, point)| Site::new(workspace, point.span, &body.item, describe_point(point)))
         .collect()
 }
 

@@ -11,7 +11,7 @@ use crate::{CheckResult, Control, ControlResult, ControlVerdict};
 
 /// With at most this many controls, each gets its own analysis, so that no other edit shifts the
 /// line numbers of its evidence.
-const N_ALONE: usize = 16;
+const MAX_UNBATCHED: usize = 16;
 
 /// A control that is ready to run.
 pub(crate) struct Trial<'a> {
@@ -42,7 +42,7 @@ pub(crate) fn run_all(
     for (at, trial) in trials.iter().enumerate() {
         match batches
             .iter_mut()
-            .find(|batch| trials.len() > N_ALONE && batch.admits(trial))
+            .find(|batch| trials.len() > MAX_UNBATCHED && batch.admits(trial))
         {
             Some(batch) => batch.add(at, trial),
             None => batches.push(Batch::of(at, trial)),
@@ -62,7 +62,7 @@ pub(crate) fn run_all(
             if batch.trials.len() > 1
                 && result
                     .as_ref()
-                    .is_none_or(|result| batch.has_helped(trial, result))
+                    .is_none_or(|result| batch.depends_on_other_edit(trial, result))
             {
                 batches.push(Batch::of(at, trial));
                 continue;
@@ -115,7 +115,7 @@ impl Batch {
 
     /// Returns `true` if the failure's evidence passes through a function that another control of
     /// the batch edited.
-    fn has_helped(&self, trial: &Trial<'_>, result: &ControlResult) -> bool {
+    fn depends_on_other_edit(&self, trial: &Trial<'_>, result: &ControlResult) -> bool {
         let places = result.evidence.iter().flat_map(|found| {
             found
                 .steps

@@ -6,9 +6,9 @@ use interlock_source::{Edit, EditError, Function, Name, Span};
 
 use crate::analysis::Analysis;
 use crate::callee::bare_name;
-use crate::mending::{for_pattern, renamed_in, tokens, with_text};
 use crate::place::changed_lines;
 use crate::subject::{counted, no_function};
+use crate::suggestions::{for_pattern, renamed_in, tokens, with_text};
 use crate::{AppliedEdit, Change, Control, ControlEdit, Excerpt, Place};
 
 /// The edits of a control, applied to source text.

@@ -320,7 +320,7 @@ fn control(table: &Table<'_>) -> Control {
         table
             .tables("edits", "an entry of `edits`")
             .iter()
-            .map(whole_edit)
+            .map(edit_table)
             .collect()
     } else {
         vec![control_edit(table)]
@@ -336,7 +336,7 @@ fn control(table: &Table<'_>) -> Control {
 }
 
 /// Parses an entry of `edits`, which is a table of its own.
-fn whole_edit(table: &Table<'_>) -> Option<ControlEdit> {
+fn edit_table(table: &Table<'_>) -> Option<ControlEdit> {
     let edit = control_edit(table);
     table.reject_unknown_keys();
     edit

@@ -189,9 +189,9 @@ fn trim(node: &RawNode<MemStorage>) {
 
 /// An in-process network that passes messages directly to the nodes.
 #[derive(Clone, Default)]
-struct Neighbours(Arc<[OnceLock<Node>; N_NODES as usize]>);
+struct LocalNetwork(Arc<[OnceLock<Node>; N_NODES as usize]>);
 
-impl Network for Neighbours {
+impl Network for LocalNetwork {
     fn send(&self, to: ServerId, _group: &GroupName, message: Message) {
         let place = usize::try_from(to.0 - 1).ok().and_then(|at| self.0.get(at));
         if let Some(node) = place.and_then(OnceLock::get) {
@@ -200,9 +200,9 @@ impl Network for Neighbours {
     }
 }
 
-struct Silence;
+struct LogErrors;
 
-impl Reactions for Silence {
+impl Reactions for LogErrors {
     fn on_write_error(&self, _group: &GroupName, error: &WriteError) {
         tracing::error!(%error, "the measurement fails");
     }
@@ -214,7 +214,7 @@ impl Reactions for Silence {
 /// # Errors
 /// Fails if a node does not start or no leader is elected within 30 seconds.
 pub async fn group(folder: &Path, load: Load) -> io::Result<Measured> {
-    let neighbours = Neighbours::default();
+    let neighbours = LocalNetwork::default();
     let mut leader_queue = None;
 
     for server in 1..=N_NODES {
@@ -280,7 +280,7 @@ pub async fn group(folder: &Path, load: Load) -> io::Result<Measured> {
 async fn start(
     folder: &Path,
     server: u64,
-    neighbours: Neighbours,
+    neighbours: LocalNetwork,
 ) -> Result<(Node, ApplyQueue), WriteError> {
     let voters = (1..=N_NODES).map(ServerId).collect();
     let own = folder.join(format!("raft-{server}"));
@@ -288,7 +288,7 @@ async fn start(
     let context = NodeContext {
         disk: Disk::standard(),
         network: Arc::new(neighbours),
-        reactions: Arc::new(Silence),
+        reactions: Arc::new(LogErrors),
     };
     Node::start(options, context).await
 }

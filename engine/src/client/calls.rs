@@ -2,7 +2,7 @@
 
 use interlock_sync::time::Duration;
 
-use super::{Answer, Answered, Client, ClientError};
+use super::{Answer, Client, ClientError, ResponseResult};
 use crate::api::{
     AckKind, ConsumerInfo, Delivery, Fetch, FetchEnd, Message, MessageAt, PubAck, Publish, Request,
     Response, StreamInfo,
@@ -242,10 +242,10 @@ impl Client {
     }
 }
 
-fn stream(answered: Answered) -> Result<StreamInfo, ClientError> {
+fn stream(answered: ResponseResult) -> Result<StreamInfo, ClientError> {
     expect!(answered, Response::Stream(info) => *info)
 }
 
-fn done(answered: Answered) -> Result<(), ClientError> {
+fn done(answered: ResponseResult) -> Result<(), ClientError> {
     expect!(answered, Response::Done => ())
 }

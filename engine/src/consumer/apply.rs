@@ -86,12 +86,12 @@ impl Consumer {
                 ConsumerAction::NotDelivered { origin } => {
                     self.answer(me, origin, Answer::NotDelivered)
                 }
-                ConsumerAction::Settled { stream_seq } => self.let_go(stream_seq),
+                ConsumerAction::Settled { stream_seq } => self.notify_settled(stream_seq),
                 ConsumerAction::Exhausted {
                     stream_seq: seq,
                     n_deliveries,
                 } => {
-                    self.tell_as_leader(|consumer| Event::DeliveriesExhausted {
+                    self.emit_if_leader(|consumer| Event::DeliveriesExhausted {
                         consumer,
                         seq,
                         n_deliveries,
@@ -103,20 +103,20 @@ impl Consumer {
                     origin,
                     stream_seq: seq,
                 } if origin.is_awaited() => {
-                    self.tell_as_leader(|consumer| Event::MessageGivenUp { consumer, seq });
+                    self.emit_if_leader(|consumer| Event::MessageGivenUp { consumer, seq });
                 }
                 ConsumerAction::Terminated { .. } => {}
-                ConsumerAction::Configured => self.wants_others(),
+                ConsumerAction::Configured => self.request_retention_scan(),
             }
         }
 
-        self.stirred.send_modify(|count| *count += 1);
+        self.state_changes.send_modify(|count| *count += 1);
     }
 
     /// Emits an event on the leader only, because every replica computes the same action.
-    fn tell_as_leader(&self, event: impl FnOnce(ConsumerKey) -> Event) {
+    fn emit_if_leader(&self, event: impl FnOnce(ConsumerKey) -> Event) {
         if self.member.leads() {
-            self.context.events.tell(event(self.key.clone()));
+            self.context.events.emit(event(self.key.clone()));
         }
     }
 
@@ -129,7 +129,7 @@ impl Consumer {
 
     /// Notifies the stream that a message is settled, so that interest or work-queue retention can
     /// remove it.
-    fn let_go(&self, stream_seq: u64) {
+    fn notify_settled(&self, stream_seq: u64) {
         if let Some(stream) = self.stream.upgrade() {
             stream.note_settled(stream_seq);
         }
@@ -137,9 +137,9 @@ impl Consumer {
 
     /// Makes the stream recheck retention for all messages, since this consumer may now need
     /// different ones.
-    pub(super) fn wants_others(&self) {
+    pub(super) fn request_retention_scan(&self) {
         if let Some(stream) = self.stream.upgrade() {
-            stream.look_at_all();
+            stream.request_full_scan();
         }
     }
 }

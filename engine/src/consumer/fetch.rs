@@ -38,7 +38,7 @@ struct Offer {
     gone: Vec<u64>,
     n_bytes: usize,
     /// `true` if a message was left out because the response would be too large.
-    has_no_room: bool,
+    hit_size_limit: bool,
     /// The read error, if a message could not be read.
     unreadable: Option<String>,
 }
@@ -89,20 +89,20 @@ impl Consumer {
 
         let deadline = Instant::now() + fetch.expires;
         let mut last_seq = stream.watch_last_seq();
-        let mut stirred = self.stirred.subscribe();
+        let mut state_changes = self.state_changes.subscribe();
         loop {
             last_seq.borrow_and_update();
-            stirred.borrow_and_update();
+            state_changes.borrow_and_update();
 
-            let (delivered, has_no_room) = match self.offer(&stream, fetch.batch).await? {
-                Offered::Delivered(delivered, has_no_room) => (delivered, has_no_room),
+            let (delivered, hit_size_limit) = match self.offer(&stream, fetch.batch).await? {
+                Offered::Delivered(delivered, hit_size_limit) => (delivered, hit_size_limit),
                 Offered::Unreadable(reason) => {
                     return Ok(Response::Error(ApiError::cannot_read(reason)));
                 }
             };
             if !delivered.is_empty() {
                 let is_full = delivered.len() as u64 == u64::from(fetch.batch);
-                let end = match (is_full, has_no_room) {
+                let end = match (is_full, hit_size_limit) {
                     (true, _) => FetchEnd::Full,
                     (false, true) => FetchEnd::MaxBytes,
                     (false, false) => FetchEnd::NoMessages,
@@ -116,9 +116,9 @@ impl Consumer {
             let wake = self.next_due().map_or(deadline, |due| due.min(deadline));
             interlock_sync::select! {
                 biased;
-                () = token.cancelled() => return Ok(Response::Fetched(Vec::new(), self.why_ended())),
+                () = token.cancelled() => return Ok(Response::Fetched(Vec::new(), self.fetch_end_reason())),
                 _ = last_seq.changed() => {}
-                _ = stirred.changed() => {}
+                _ = state_changes.changed() => {}
                 () = sleep_until(wake) => {
                     if Instant::now() >= deadline {
                         return Ok(Response::Fetched(Vec::new(), FetchEnd::Timeout));
@@ -128,7 +128,7 @@ impl Consumer {
         }
     }
 
-    fn why_ended(&self) -> FetchEnd {
+    fn fetch_end_reason(&self) -> FetchEnd {
         if self.context.quit.is_cancelled() {
             FetchEnd::ServerShutdown
         } else if self.member.slot.is_closed() {
@@ -152,11 +152,11 @@ impl Consumer {
     ) -> Result<Offered, NoAnswer> {
         let _one_at_a_time = self.offering.lock().await;
         self.begin().await?;
-        self.skip_what_is_gone(stream).await?;
+        self.skip_removed(stream).await?;
 
         let mut offer = self.next_offer(stream, batch);
         if !offer.gone.is_empty() {
-            self.settle_gone(&offer.gone).await?;
+            self.settle_removed(&offer.gone).await?;
         }
         if offer.seqs.is_empty() {
             return Ok(match offer.unreadable {
@@ -192,7 +192,7 @@ impl Consumer {
         };
         Ok(Offered::Delivered(
             sent.into_iter().filter_map(delivery).collect(),
-            offer.has_no_room,
+            offer.hit_size_limit,
         ))
     }
 
@@ -220,11 +220,14 @@ impl Consumer {
             DeliverPolicy::FromSequence(seq) => seq,
         };
 
-        let mut stirred = self.stirred.subscribe();
+        let mut state_changes = self.state_changes.subscribe();
         self.propose(ConsumerEntry::Begin { next_seq }).await?;
         let begun = async {
             while !self.inner.lock().state.has_begun() {
-                stirred.changed().await.map_err(|_| NoAnswer::Unknown)?;
+                state_changes
+                    .changed()
+                    .await
+                    .map_err(|_| NoAnswer::Unknown)?;
             }
             Ok(())
         };
@@ -247,7 +250,7 @@ impl Consumer {
         };
         let wanted = batch as usize;
         let mut offer = Offer::default();
-        if !stream.is_whole() {
+        if !stream.is_caught_up() {
             // The local replica is still catching up, so missing messages may yet arrive.
             return offer;
         }
@@ -290,16 +293,16 @@ impl Consumer {
 
     /// Proposes to forget given-up messages that the stream has removed. They are tracked only
     /// while the stream has them.
-    async fn skip_what_is_gone(self: &Arc<Self>, stream: &Arc<Stream>) -> Result<(), NoAnswer> {
+    async fn skip_removed(self: &Arc<Self>, stream: &Arc<Stream>) -> Result<(), NoAnswer> {
         let first_given_up = self.inner.lock().state.first_given_up();
         let first_seq = stream.totals().first_seq;
-        match first_given_up.filter(|seq| *seq < first_seq && stream.is_whole()) {
+        match first_given_up.filter(|seq| *seq < first_seq && stream.is_caught_up()) {
             Some(_) => self.propose(ConsumerEntry::Skip { first_seq }).await,
             None => Ok(()),
         }
     }
 
-    async fn settle_gone(self: &Arc<Self>, gone: &[u64]) -> Result<(), NoAnswer> {
+    async fn settle_removed(self: &Arc<Self>, gone: &[u64]) -> Result<(), NoAnswer> {
         let ack = |seq: &u64| Ack {
             origin: Origin::NOBODY,
             stream_seq: *seq,
@@ -323,7 +326,7 @@ impl Consumer {
         // state may still be loading.
         let _leadership = self.member.leadership().ok_or(NoAnswer::NotLeader)?;
         let now_ns = self.context.clock.now_ns();
-        let marks_late = crate::mutant!(M50);
+        let marks_late = crate::mutant!(MarkActivityAfterAck);
         if !marks_late {
             // Record the activity before processing, so that the inactivity timer cannot see the
             // consumer as idle meanwhile (O-16).
@@ -376,13 +379,13 @@ impl Offer {
     fn add(&mut self, message: Message) -> bool {
         let n_bytes =
             message.subject.len() + message.headers.len() + message.payload.len() + DELIVERY_BYTES;
-        self.has_no_room = !self.seqs.is_empty() && self.n_bytes + n_bytes > FETCH_BYTES_MAX;
-        if !self.has_no_room {
+        self.hit_size_limit = !self.seqs.is_empty() && self.n_bytes + n_bytes > FETCH_BYTES_MAX;
+        if !self.hit_size_limit {
             self.n_bytes += n_bytes;
             self.seqs.push(message.seq);
             self.messages.insert(message.seq, message);
         }
-        !self.has_no_room
+        !self.hit_size_limit
     }
 }
 

@@ -1,11 +1,11 @@
 //! One server's replica of a consumer: its state, its raft group membership and its waiting
 //! requests.
 
-mod alone;
 mod apply;
 mod fetch;
-mod idle;
+mod inactivity_timer;
 mod monitor;
+mod unreplicated;
 
 use std::path::PathBuf;
 use std::sync::{Arc, Weak};
@@ -72,7 +72,7 @@ pub struct Consumer {
     offering: AsyncMutex<()>,
     /// A counter that wakes waiting fetches. It is incremented on changes such as acknowledgements
     /// and shortened redelivery delays.
-    stirred: watch::Sender<u64>,
+    state_changes: watch::Sender<u64>,
     /// `true` if an unreplicated consumer's state has unsaved changes.
     dirty: watch::Sender<bool>,
     /// The highest index that a request is waiting to see saved. Only used when unreplicated.
@@ -118,7 +118,7 @@ impl Consumer {
         let state = ConsumerState::new(assignment.config.clone());
         let owner = format!("{}/{}", assignment.stream, assignment.config.name);
         let mut random = Random::split(context.settings.seed, &owner);
-        let threshold = draw_threshold(&assignment.config, &mut random);
+        let threshold = jittered_threshold(&assignment.config, &mut random);
 
         let inner = Inner {
             state,
@@ -141,7 +141,7 @@ impl Consumer {
             inner: Mutex::new(inner),
             answers,
             offering: AsyncMutex::new(()),
-            stirred: watch::Sender::new(0),
+            state_changes: watch::Sender::new(0),
             dirty: watch::Sender::new(false),
             wanted_index: watch::Sender::new(0),
             saved: watch::Sender::new(Saved::default()),
@@ -161,7 +161,7 @@ impl Consumer {
             }
             self.take_over_log().await?;
             *is_loaded = true;
-            self.wants_others();
+            self.request_retention_scan();
         }
         Ok(())
     }
@@ -244,7 +244,7 @@ impl Consumer {
 
     /// Marks the state as loaded. The raft log is now authoritative, so a state file from an
     /// unreplicated period is ignored.
-    pub(super) async fn is_replicated_from_here_on(&self) {
+    pub(super) async fn mark_replicated(&self) {
         *self.is_loaded.lock().await = true;
     }
 
@@ -271,7 +271,7 @@ impl Consumer {
         let old = std::mem::replace(&mut inner.assignment, own);
         let shown = |config: &ConsumerConfig| (inactivity::shown_threshold(config), config.mode);
         if old.is_none_or(|old| shown(&old.config) != shown(&assignment.config)) {
-            let threshold = draw_threshold(&assignment.config, &mut inner.random);
+            let threshold = jittered_threshold(&assignment.config, &mut inner.random);
             inner.threshold = threshold;
         }
     }
@@ -334,7 +334,7 @@ impl Consumer {
             .config()
             .filter
             .as_ref()
-            .is_none_or(|filter| subject::fits(filter, subject));
+            .is_none_or(|filter| subject::matches_filter(filter, subject));
         fits && !state.has_settled(stream_seq)
     }
 
@@ -346,7 +346,7 @@ impl Consumer {
             .config()
             .filter
             .as_ref()
-            .is_none_or(|filter| subject::fits(filter, subject));
+            .is_none_or(|filter| subject::matches_filter(filter, subject));
         fits && state.has_settled(stream_seq)
     }
 
@@ -396,7 +396,7 @@ impl Consumer {
     pub(crate) async fn fail(&self, error: &WriteError) {
         if self.member.fail(error.clone()).await {
             let source = format!("consumer {}", self.key);
-            self.context.events.tell(Event::WriteError {
+            self.context.events.emit(Event::WriteError {
                 source,
                 error: error.to_string(),
             });
@@ -439,7 +439,7 @@ impl Consumer {
     }
 }
 
-fn draw_threshold(config: &ConsumerConfig, random: &mut Random) -> Option<Duration> {
+fn jittered_threshold(config: &ConsumerConfig, random: &mut Random) -> Option<Duration> {
     let bound = u64::try_from(inactivity::THRESHOLD_JITTER.as_nanos()).unwrap_or(u64::MAX);
     inactivity::effective_threshold(config, Duration::from_nanos(random.below(bound)))
 }

@@ -8,56 +8,62 @@ use bytes::Bytes;
 use super::Consumer;
 use crate::core::consumer::ConsumerState;
 use crate::core::entry::Encoded;
-use crate::core::snapshot::{Occasion, Verdict};
+use crate::core::snapshot::{SnapshotTrigger, Verdict};
 use crate::core::write_error::WriteError;
 use crate::engine::{AssetKey, Engine};
-use crate::generation::{Generation, Happening};
+use crate::generation::{Generation, MonitorEvent};
 use crate::raft::Apply;
-use crate::slot::Presence;
+use crate::slot::Registration;
 use crate::snapshots::Covered;
 
 /// The reason why the monitor exits.
-enum Leave {
-    Told,
+enum ExitReason {
+    StopRequested,
     NodeGone,
     Failed(WriteError),
 }
 
 impl Consumer {
     /// Runs the consumer's monitor until it is stopped or fails.
-    pub(crate) async fn monitor(self: Arc<Self>, engine: Arc<Engine>, mut presence: Presence) {
+    pub(crate) async fn monitor(
+        self: Arc<Self>,
+        engine: Arc<Engine>,
+        mut registration: Registration,
+    ) {
         let asset = AssetKey::Consumer(self.key.clone());
-        let begun = Generation::begin(engine, &self.member, &asset, &mut presence).await;
+        let begun = Generation::begin(engine, &self.member, &asset, &mut registration).await;
         let Some(mut generation) = begun else { return };
-        self.is_replicated_from_here_on().await;
+        self.mark_replicated().await;
         let leave = self.run(&mut generation).await;
         self.leave(&mut generation, leave).await;
         generation.end(&self.member).await;
-        drop(presence);
+        drop(registration);
     }
 
-    async fn run(self: &Arc<Self>, generation: &mut Generation) -> Leave {
+    async fn run(self: &Arc<Self>, generation: &mut Generation) -> ExitReason {
         loop {
             match generation.next(None).await {
-                Happening::Told => return Leave::Told,
-                Happening::NodeGone => return Leave::NodeGone,
-                Happening::Items(items) => {
+                MonitorEvent::StopRequested => return ExitReason::StopRequested,
+                MonitorEvent::NodeGone => return ExitReason::NodeGone,
+                MonitorEvent::Items(items) => {
                     if let Err(error) = self.apply_items(generation, items).await {
-                        return Leave::Failed(error);
+                        return ExitReason::Failed(error);
                     }
                 }
-                Happening::Leads(true) => self.lead(generation).await,
-                Happening::Leads(false) => self.member.end_leadership(),
-                Happening::Updated => self.follow_update(generation).await,
-                Happening::MembersDue => {
+                MonitorEvent::Leads(true) => self.lead(generation).await,
+                MonitorEvent::Leads(false) => self.member.end_leadership(),
+                MonitorEvent::Updated => self.follow_update(generation).await,
+                MonitorEvent::MembersDue => {
                     generation
                         .engine
                         .seek_leadership(&self.member, &generation.node)
                         .await;
                     self.follow_update(generation).await;
                 }
-                Happening::SnapshotDue => self.take_snapshot(generation, Occasion::Timer).await,
-                Happening::Installed(_) | Happening::Due => {}
+                MonitorEvent::SnapshotDue => {
+                    self.take_snapshot(generation, SnapshotTrigger::Timer).await
+                }
+                MonitorEvent::Installed(_) | MonitorEvent::Due => {}
             }
         }
     }
@@ -79,13 +85,14 @@ impl Consumer {
                     let state = ConsumerState::decode(&data)
                         .map_err(|error| WriteError::other(error.to_string()))?;
                     self.inner.lock().state = state;
-                    self.wants_others();
+                    self.request_retention_scan();
                 }
             }
         }
 
         generation.node.applied(self.inner.lock().state.applied());
-        self.take_snapshot(generation, Occasion::Drained).await;
+        self.take_snapshot(generation, SnapshotTrigger::Drained)
+            .await;
         Ok(())
     }
 
@@ -93,7 +100,7 @@ impl Consumer {
         let leadership = self.member.begin_leadership();
         let now_ns = self.context.clock.now_ns();
         self.inner.lock().activity = crate::core::inactivity::Activity::starting_at(now_ns);
-        if !crate::mutant!(M39) {
+        if !crate::mutant!(NewLeaderArmsNoTimer) {
             self.arm_inactivity(&generation.engine, leadership);
         }
         self.update_config().await;
@@ -111,7 +118,7 @@ impl Consumer {
         }
     }
 
-    async fn take_snapshot(&self, generation: &mut Generation, occasion: Occasion) {
+    async fn take_snapshot(&self, generation: &mut Generation, occasion: SnapshotTrigger) {
         let Generation {
             node,
             schedule,
@@ -142,20 +149,21 @@ impl Consumer {
         (inner.state.applied(), Bytes::from(inner.state.encode()))
     }
 
-    async fn leave(self: &Arc<Self>, generation: &mut Generation, leave: Leave) {
+    async fn leave(self: &Arc<Self>, generation: &mut Generation, leave: ExitReason) {
         self.member.end_leadership();
         match leave {
-            Leave::Told if generation.shuts_down() => {
-                let verdict = generation
-                    .schedule
-                    .judge(Occasion::Shutdown, &generation.node, 0);
+            ExitReason::StopRequested if generation.shuts_down() => {
+                let verdict =
+                    generation
+                        .schedule
+                        .judge(SnapshotTrigger::Shutdown, &generation.node, 0);
                 if matches!(verdict, Verdict::Take { .. }) {
                     // Best effort: without it the next start replays the log.
                     let _installed = generation.node.install_forced(self.snapshot().1).await;
                 }
             }
-            Leave::Told | Leave::NodeGone => {}
-            Leave::Failed(error) => self.fail(&error).await,
+            ExitReason::StopRequested | ExitReason::NodeGone => {}
+            ExitReason::Failed(error) => self.fail(&error).await,
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Assignments, which place a stream or consumer on servers, and the plans that a server follows
 //! when an assignment changes.
 //!
-//! A plan is an ordered list of steps (`docs/engine/transitions.md`). `engine/placement.rs`
+//! A plan is an ordered list of steps (`docs/engine/replication.md`). `engine/placement.rs`
 //! executes it.
 
 use serde::{Deserialize, Serialize};
@@ -78,7 +78,7 @@ impl RaftGroup {
 /// The origin of a request. It only routes the response, so it is not part of an assignment's
 /// identity.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Asker {
+pub struct RequestOrigin {
     /// The server that received the request.
     pub server: Option<ServerId>,
     /// The request's number on that server.
@@ -95,7 +95,7 @@ pub struct StreamAssignment {
     /// The raft group that hosts the stream.
     pub group: RaftGroup,
     /// The request to respond to.
-    pub asker: Asker,
+    pub asker: RequestOrigin,
     /// A counter of changes. Each change names the revision it is based on, so only one of two
     /// concurrent changes is applied.
     pub revision: u64,
@@ -113,7 +113,7 @@ pub struct ConsumerAssignment {
     /// The raft group that hosts the consumer.
     pub group: RaftGroup,
     /// The request to respond to.
-    pub asker: Asker,
+    pub asker: RequestOrigin,
     /// A counter of changes. Each change names the revision it is based on, so only one of two
     /// concurrent changes is applied.
     pub revision: u64,
@@ -246,7 +246,7 @@ fn create(me: ServerId, group: &RaftGroup) -> Vec<Step> {
 fn remove_here() -> Vec<Step> {
     let mut steps = vec![Step::StepDown];
     steps.push(Step::DeleteNode);
-    if !crate::mutant!(M08) {
+    if !crate::mutant!(RemovalLeaksNewNode) {
         steps.push(Step::ClearGroupNode);
     }
     steps.extend([Step::StopSlot, Step::RemoveHere]);
@@ -255,8 +255,8 @@ fn remove_here() -> Vec<Step> {
 
 fn change(old: Option<&RaftGroup>, new: &RaftGroup) -> Vec<Step> {
     let was_replicated = old.is_some_and(RaftGroup::is_replicated);
-    let is_same =
-        old.is_some_and(|old| old.name == new.name) || (crate::mutant!(M04) && was_replicated);
+    let is_same = old.is_some_and(|old| old.name == new.name)
+        || (crate::mutant!(ReuseNodeAfterGroupRename) && was_replicated);
     match (was_replicated, new.is_replicated()) {
         (_, true) if is_same && was_replicated => vec![Step::LinkAssignment, Step::UpdateConfig],
         (false, false) => vec![Step::LinkAssignment, Step::UpdateConfig],
@@ -274,7 +274,7 @@ fn change(old: Option<&RaftGroup>, new: &RaftGroup) -> Vec<Step> {
 /// its group starts (O-11), and its node before the monitor does (O-12).
 fn remap() -> Vec<Step> {
     let mut steps = vec![Step::RetireNode];
-    if !crate::mutant!(M01) {
+    if !crate::mutant!(RemapSkipsMonitorWait) {
         steps.push(Step::StopSlot);
     }
     steps.push(Step::ClearGroupNode);
@@ -303,7 +303,7 @@ fn scale_up() -> Vec<Step> {
 /// entries.
 fn scale_down() -> Vec<Step> {
     let mut steps = vec![Step::RetireNode];
-    if !crate::mutant!(M03) {
+    if !crate::mutant!(DowngradeSkipsMonitorWait) {
         steps.push(Step::StopSlot);
     }
     steps.extend([
@@ -315,6 +315,10 @@ fn scale_down() -> Vec<Step> {
     ]);
     steps
 }
+
+/// The former name of [`RequestOrigin`].
+#[deprecated(note = "renamed to `RequestOrigin`")]
+pub type Asker = RequestOrigin;
 
 #[cfg(test)]
 mod tests {

@@ -208,7 +208,7 @@ impl Staging {
     /// If the timer has already fired, the batch has ended and must not be committed (O-29).
     pub fn message(&mut self, seq: u32, n_bytes: u64, commit: bool) -> Staged {
         let is_late = self.phase != Phase::Collecting;
-        if is_late && !(commit && crate::mutant!(M90)) {
+        if is_late && !(commit && crate::mutant!(IgnoreBatchTimerStopResult)) {
             return Staged::Ended;
         }
         self.n_messages += 1;
@@ -244,7 +244,9 @@ impl Staging {
                 self.phase = Phase::Ended;
                 Staged::Commit
             }
-            Err(_) if crate::mutant!(M89) => self.abandon(AbandonReason::Timeout),
+            Err(_) if crate::mutant!(ReportFlushErrorAsTimeout) => {
+                self.abandon(AbandonReason::Timeout)
+            }
             Err(_) => self.abandon(AbandonReason::FlushError),
         }
     }
@@ -327,7 +329,7 @@ mod tests {
 
         let mut misreported = staged();
         misreported.message(2, 10, true);
-        crate::mutation::set(Some(crate::mutation::Mutation::M89));
+        crate::mutation::set(Some(crate::mutation::Mutation::ReportFlushErrorAsTimeout));
         assert_eq!(
             misreported.flushed(Err(&error)),
             Staged::Abandon(AbandonReason::Timeout)

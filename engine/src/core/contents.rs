@@ -51,7 +51,7 @@ pub struct LostMessage {
 }
 
 #[derive(Clone, Debug)]
-struct OfSubject {
+struct SubjectState {
     n_messages: u64,
     /// A lower bound of the subject's live sequences, at which searches start. Its tightness
     /// depends on earlier operations.
@@ -59,13 +59,13 @@ struct OfSubject {
     last_seq: u64,
 }
 
-impl PartialEq for OfSubject {
+impl PartialEq for SubjectState {
     fn eq(&self, other: &Self) -> bool {
         self.n_messages == other.n_messages && self.last_seq == other.last_seq
     }
 }
 
-impl Eq for OfSubject {}
+impl Eq for SubjectState {}
 
 /// The part of [`Contents`] that a snapshot carries. The subjects are rebuilt from the store.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -127,7 +127,7 @@ impl Extent {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Contents {
     extent: Extent,
-    subjects: BTreeMap<Arc<str>, OfSubject>,
+    subjects: BTreeMap<Arc<str>, SubjectState>,
 }
 
 impl Default for Contents {
@@ -249,7 +249,7 @@ impl Contents {
     fn count(&mut self, seq: u64, facts: &Facts) {
         self.extent.n_messages += 1;
         self.extent.bytes += facts.bytes;
-        let new = || OfSubject {
+        let new = || SubjectState {
             n_messages: 0,
             first_from: seq,
             last_seq: seq,

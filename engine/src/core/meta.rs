@@ -501,7 +501,7 @@ impl Assignments {
 #[cfg(test)]
 mod tests {
     use super::{Assignments, Changed, Identity, MetaChange, Refused, Settled, decode, encode};
-    use crate::core::assignment::{Asker, ConsumerAssignment, RaftGroup, StreamAssignment};
+    use crate::core::assignment::{ConsumerAssignment, RaftGroup, RequestOrigin, StreamAssignment};
     use crate::core::config::{ConsumerConfig, Retention, StreamConfig};
     use crate::core::names::{GroupName, ServerId};
 
@@ -515,7 +515,7 @@ mod tests {
             config,
             created_ns,
             group,
-            asker: Asker::default(),
+            asker: RequestOrigin::default(),
             revision: 0,
         }
     }
@@ -531,7 +531,7 @@ mod tests {
             config,
             created_ns,
             group,
-            asker: Asker::default(),
+            asker: RequestOrigin::default(),
             revision: 0,
         }
     }

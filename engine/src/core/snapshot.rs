@@ -1,5 +1,5 @@
 //! The policy that decides when to snapshot a group's state so that its log can be compacted
-//! (`docs/engine/transitions.md`, `docs/engine/constants.md`).
+//! (`docs/engine/replication.md`, `docs/engine/replication.md`).
 
 use std::time::Duration;
 
@@ -53,7 +53,7 @@ impl Kind {
 
 /// The event that prompts a snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Occasion {
+pub enum SnapshotTrigger {
     /// All committed entries were applied.
     Drained,
     /// The periodic snapshot timer fired.
@@ -138,7 +138,7 @@ impl Snapshots {
     }
 
     /// Decides whether to take a snapshot.
-    pub fn judge(&self, occasion: Occasion, facts: &Facts) -> Verdict {
+    pub fn judge(&self, occasion: SnapshotTrigger, facts: &Facts) -> Verdict {
         if facts.is_recovering {
             return Verdict::Skip(SkipReason::Recovering);
         }
@@ -146,17 +146,17 @@ impl Snapshots {
             return Verdict::Skip(SkipReason::NodeUnusable);
         }
         // A requesting follower knows of a change that may not be among the counted entries.
-        if facts.n_entries == 0 && occasion != Occasion::Requested {
+        if facts.n_entries == 0 && occasion != SnapshotTrigger::Requested {
             return Verdict::Skip(SkipReason::NothingNew);
         }
 
         let skip = match occasion {
             // Shutdown is the last chance, so earlier failures and a snapshot in progress do not
             // prevent it.
-            Occasion::Shutdown if !crate::mutant!(M16) => None,
-            Occasion::Shutdown => self.reason_to_wait().or_else(|| busy(facts)),
-            Occasion::Timer | Occasion::Requested => busy(facts),
-            Occasion::Drained => self
+            SnapshotTrigger::Shutdown if !crate::mutant!(SkipShutdownSnapshot) => None,
+            SnapshotTrigger::Shutdown => self.reason_to_wait().or_else(|| busy(facts)),
+            SnapshotTrigger::Timer | SnapshotTrigger::Requested => busy(facts),
+            SnapshotTrigger::Drained => self
                 .reason_to_wait()
                 .or_else(|| self.not_due(facts))
                 .or_else(|| busy(facts)),
@@ -165,7 +165,7 @@ impl Snapshots {
         match skip {
             Some(reason) => Verdict::Skip(reason),
             None => Verdict::Take {
-                forced: occasion == Occasion::Shutdown || self.n_failures > 0,
+                forced: occasion == SnapshotTrigger::Shutdown || self.n_failures > 0,
             },
         }
     }
@@ -212,6 +212,10 @@ impl Snapshots {
 fn busy(facts: &Facts) -> Option<SkipReason> {
     facts.is_in_progress.then_some(SkipReason::InProgress)
 }
+
+/// The former name of [`SnapshotTrigger`].
+#[deprecated(note = "renamed to `SnapshotTrigger`")]
+pub type Occasion = SnapshotTrigger;
 
 #[cfg(test)]
 mod tests {
@@ -294,7 +298,7 @@ mod tests {
 
         for (kind, facts, expected) in cases {
             assert_eq!(
-                Snapshots::new(kind).judge(Occasion::Drained, &facts),
+                Snapshots::new(kind).judge(SnapshotTrigger::Drained, &facts),
                 expected,
                 "{kind:?} {facts:?}"
             );
@@ -304,9 +308,9 @@ mod tests {
     #[test]
     fn the_timer_takes_whatever_is_new() {
         let snapshots = Snapshots::new(Kind::Stream);
-        assert_eq!(snapshots.judge(Occasion::Timer, &grown(1, 1)), TAKE);
+        assert_eq!(snapshots.judge(SnapshotTrigger::Timer, &grown(1, 1)), TAKE);
         assert_eq!(
-            snapshots.judge(Occasion::Timer, &grown(0, 0)),
+            snapshots.judge(SnapshotTrigger::Timer, &grown(0, 0)),
             skip(SkipReason::NothingNew)
         );
         let jitter = Duration::from_secs(7);
@@ -319,7 +323,8 @@ mod tests {
 
     #[test]
     fn a_follower_that_asks_is_given_one() {
-        let judge = |facts: Facts| Snapshots::new(Kind::Stream).judge(Occasion::Requested, &facts);
+        let judge =
+            |facts: Facts| Snapshots::new(Kind::Stream).judge(SnapshotTrigger::Requested, &facts);
         assert_eq!(
             judge(Facts {
                 since_last: Some(Duration::ZERO),
@@ -340,10 +345,10 @@ mod tests {
     #[test]
     fn states_that_forbid_it_do_so_on_every_occasion() {
         for occasion in [
-            Occasion::Drained,
-            Occasion::Timer,
-            Occasion::Requested,
-            Occasion::Shutdown,
+            SnapshotTrigger::Drained,
+            SnapshotTrigger::Timer,
+            SnapshotTrigger::Requested,
+            SnapshotTrigger::Shutdown,
         ] {
             let judge = |facts: Facts| Snapshots::new(Kind::Stream).judge(occasion, &facts);
             let large = grown(100_000, 9 * MIB);
@@ -375,26 +380,29 @@ mod tests {
     fn a_failure_leaves_the_next_one_to_the_timer_which_forces_it() {
         let mut snapshots = Snapshots::new(Kind::Stream);
         let large = grown(100_000, 9 * MIB);
-        assert_eq!(snapshots.judge(Occasion::Timer, &large), TAKE);
+        assert_eq!(snapshots.judge(SnapshotTrigger::Timer, &large), TAKE);
         assert_eq!(snapshots.failed(), Some(TIMER_AFTER_FAILURE));
         assert_eq!(
-            snapshots.judge(Occasion::Drained, &large),
+            snapshots.judge(SnapshotTrigger::Drained, &large),
             skip(SkipReason::WaitsForTimer)
         );
-        assert_eq!(snapshots.judge(Occasion::Timer, &large), FORCE);
+        assert_eq!(snapshots.judge(SnapshotTrigger::Timer, &large), FORCE);
         let writing = Facts {
             is_in_progress: true,
             ..large
         };
         assert_eq!(
-            snapshots.judge(Occasion::Timer, &writing),
+            snapshots.judge(SnapshotTrigger::Timer, &writing),
             skip(SkipReason::InProgress)
         );
         let waits: Vec<_> = (0..4).map(|_| snapshots.failed()).collect();
         assert_eq!(waits, [None; 4]);
-        assert_eq!(snapshots.judge(Occasion::Timer, &large), FORCE);
+        assert_eq!(snapshots.judge(SnapshotTrigger::Timer, &large), FORCE);
         snapshots.installed();
-        assert_eq!(snapshots.judge(Occasion::Drained, &grown(65_536, 1)), TAKE);
+        assert_eq!(
+            snapshots.judge(SnapshotTrigger::Drained, &grown(65_536, 1)),
+            TAKE
+        );
     }
 
     #[test]
@@ -405,10 +413,10 @@ mod tests {
             is_in_progress: true,
             ..grown(1, 1)
         };
-        assert_eq!(snapshots.judge(Occasion::Shutdown, &busy), FORCE);
-        crate::mutation::set(Some(crate::mutation::Mutation::M16));
+        assert_eq!(snapshots.judge(SnapshotTrigger::Shutdown, &busy), FORCE);
+        crate::mutation::set(Some(crate::mutation::Mutation::SkipShutdownSnapshot));
         assert_eq!(
-            snapshots.judge(Occasion::Shutdown, &busy),
+            snapshots.judge(SnapshotTrigger::Shutdown, &busy),
             skip(SkipReason::WaitsForTimer)
         );
         crate::mutation::set(None);

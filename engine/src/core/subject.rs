@@ -2,7 +2,7 @@
 //! segment and a final `>` matches the rest.
 
 /// Returns `true` if `subject` matches `filter`.
-pub fn fits(filter: &str, subject: &str) -> bool {
+pub fn matches_filter(filter: &str, subject: &str) -> bool {
     let mut tokens = subject.split('.');
     for part in filter.split('.') {
         match (part, tokens.next()) {
@@ -63,9 +63,15 @@ pub fn overlap(left: &str, right: &str) -> bool {
     }
 }
 
+/// The former name of [`matches_filter`].
+#[deprecated(note = "renamed to `matches_filter`")]
+pub fn fits(filter: &str, subject: &str) -> bool {
+    matches_filter(filter, subject)
+}
+
 #[cfg(test)]
 mod tests {
-    use super::{fits, overlap, refuse_filter, refuse_subject};
+    use super::{matches_filter, overlap, refuse_filter, refuse_subject};
 
     #[test]
     fn filters_fit_token_by_token() {
@@ -81,7 +87,11 @@ mod tests {
             ("*.b", "a.b", true),
         ];
         for (filter, subject, expected) in cases {
-            assert_eq!(fits(filter, subject), expected, "{filter} {subject}");
+            assert_eq!(
+                matches_filter(filter, subject),
+                expected,
+                "{filter} {subject}"
+            );
         }
     }
 

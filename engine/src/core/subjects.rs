@@ -92,7 +92,7 @@ mod tests {
 
     use super::Subjects;
     use crate::core::config::StreamConfig;
-    use crate::core::subject::{fits, overlap};
+    use crate::core::subject::{matches_filter, overlap};
 
     fn stream(name: &str, subjects: &[&str]) -> StreamConfig {
         let subjects = subjects
@@ -158,7 +158,7 @@ mod tests {
             ] {
                 let looked = streams
                     .iter()
-                    .find(|config| fits(&config.subjects[0], subject));
+                    .find(|config| matches_filter(&config.subjects[0], subject));
                 assert_eq!(
                     subjects.stream_of(subject),
                     looked.map(|config| config.name.as_str()),

@@ -116,7 +116,12 @@ impl dyn VfsFile + '_ {
 /// Fails on any disk error except `Unsupported`.
 pub fn sync_folder(vfs: &dyn Vfs, folder: &Path) -> io::Result<()> {
     match vfs.sync_folder(folder) {
-        Err(error) if error.kind() == io::ErrorKind::Unsupported && !crate::mutant!(M95) => Ok(()),
+        Err(error)
+            if error.kind() == io::ErrorKind::Unsupported
+                && !crate::mutant!(LatchUnsupportedDirectorySync) =>
+        {
+            Ok(())
+        }
         result => result,
     }
 }
@@ -127,19 +132,20 @@ pub fn sync_folder(vfs: &dyn Vfs, folder: &Path) -> io::Result<()> {
 /// # Errors
 /// Fails on a disk error. The temporary file is then removed if possible.
 pub fn replace_file(vfs: &dyn Vfs, path: &Path, bytes: &[u8]) -> io::Result<()> {
-    let beside = path.with_extension("new");
-    let written = write_beside(vfs, &beside, bytes).and_then(|()| vfs.rename(&beside, path));
+    let temp_path = path.with_extension("new");
+    let written =
+        write_temp_file(vfs, &temp_path, bytes).and_then(|()| vfs.rename(&temp_path, path));
     if let Err(error) = written {
         // The disk is already failing, and only the first error matters.
-        let _removed = vfs.remove_file(&beside);
+        let _removed = vfs.remove_file(&temp_path);
         return Err(error);
     }
     path.parent()
         .map_or(Ok(()), |folder| sync_folder(vfs, folder))
 }
 
-fn write_beside(vfs: &dyn Vfs, beside: &Path, bytes: &[u8]) -> io::Result<()> {
-    let file = vfs.open(beside, Open::Truncate)?;
+fn write_temp_file(vfs: &dyn Vfs, temp_path: &Path, bytes: &[u8]) -> io::Result<()> {
+    let file = vfs.open(temp_path, Open::Truncate)?;
     file.write_all_at(bytes, 0)?;
     file.sync()
 }

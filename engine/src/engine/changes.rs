@@ -130,7 +130,7 @@ impl Engine {
             .await;
         saved.map_err(|error| {
             let error = WriteError::io("replace", &path, &error);
-            self.context.react("assignments", &error);
+            self.context.report_fatal_error("assignments", &error);
             self.meta_error.set(error).0
         })
     }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use super::Engine;
 use crate::consumer::Consumer;
 use crate::core::api_error::ApiError;
-use crate::core::assignment::{Asker, ConsumerAssignment, RaftGroup};
+use crate::core::assignment::{ConsumerAssignment, RaftGroup, RequestOrigin};
 use crate::core::config::ConsumerConfig;
 use crate::core::names::GroupName;
 
@@ -43,7 +43,7 @@ impl Engine {
             ..config
         };
         let group = RaftGroup::fresh(GroupName::new(config.name.clone()), vec![self.me()]);
-        let asker = Asker {
+        let asker = RequestOrigin {
             server: Some(self.me()),
             request: 0,
         };
@@ -58,7 +58,7 @@ impl Engine {
 
         let consumer = Consumer::new(self, &of_stream, &assignment);
         of_stream.add_consumer(consumer.clone());
-        self.lead_consumer_alone(consumer.clone()).await;
+        self.lead_consumer_unreplicated(consumer.clone()).await;
         Ok(consumer)
     }
 }

@@ -9,12 +9,12 @@ use bytes::Bytes;
 use super::placement::Entity;
 use super::running::Running;
 use super::{Engine, TableEntry};
-use crate::context::make_durably;
+use crate::context::create_dir_durably;
 use crate::core::assignment::RaftGroup;
 use crate::core::names::GroupName;
 use crate::core::write_error::WriteError;
 use crate::disk::sync_folder;
-use crate::raft::{ApplyQueue, GroupOptions, Node, NodeContext, has_begun};
+use crate::raft::{ApplyQueue, GroupOptions, Node, NodeContext, has_log_or_snapshot};
 
 /// The initial state that an existing stream or consumer contributes to its new group.
 pub struct Foundation {
@@ -31,14 +31,14 @@ impl Engine {
     ///
     /// # Errors
     /// Fails if the entity has failed, or on a disk error.
-    pub(super) async fn end_lone_leadership(
+    pub(super) async fn end_unreplicated_leadership(
         &self,
         entity: &Entity,
         running: Option<Running>,
     ) -> Result<(), WriteError> {
         match running {
             Some(Running::Stream(stream)) => {
-                stream.set_alone(false);
+                stream.set_unreplicated(false);
                 if let Some(reason) = stream.unreadable() {
                     // The state and the store may have diverged, so a group must not start from
                     // them.
@@ -56,7 +56,7 @@ impl Engine {
             .new_group()
             .and_then(|group| group.grown_from.as_ref())
         {
-            Some(name) => self.end_alone(name).await,
+            Some(name) => self.record_unreplicated_ended(name).await,
             None => Ok(()),
         }
     }
@@ -78,9 +78,9 @@ impl Engine {
         }
 
         if running.is_some() && self.has_failed_to_found(&group.name) {
-            self.remove_unfounded(&group.name)
+            self.remove_partial_log(&group.name)
                 .await
-                .inspect_err(|_| self.note_unfounded(&group.name))?;
+                .inspect_err(|_| self.record_founding_failure(&group.name))?;
         }
         let founds =
             running.is_some() && group.is_founded_by(self.me()) && !self.has_log(group).await?;
@@ -89,7 +89,7 @@ impl Engine {
             stream.persist().await.inspect_err(|_| {
                 // The stream itself reports the first failure.
                 if self.has_failed_to_found(&group.name) {
-                    self.note_unfounded(&group.name);
+                    self.record_founding_failure(&group.name);
                 }
             })?;
         }
@@ -103,7 +103,7 @@ impl Engine {
         };
         let (node, queue) = starting.await.inspect_err(|_| {
             if founds {
-                self.note_unfounded(&group.name);
+                self.record_founding_failure(&group.name);
             }
         })?;
 
@@ -113,7 +113,7 @@ impl Engine {
         };
         let mut state = self.state.write();
         state.nodes.insert(group.name.clone(), entry);
-        state.unfounded.remove(&group.name);
+        state.founding_failures.remove(&group.name);
         Ok(())
     }
 
@@ -123,9 +123,9 @@ impl Engine {
         let places: Vec<_> = names.map(|name| self.context.group_folder(name)).collect();
         let folder = self.context.group_folder(&group.name);
         let looking = self.context.disk.run(&folder, move |vfs| {
-            places
-                .iter()
-                .try_fold(false, |found, place| Ok(found || has_begun(vfs, place)?))
+            places.iter().try_fold(false, |found, place| {
+                Ok(found || has_log_or_snapshot(vfs, place)?)
+            })
         });
         looking
             .await
@@ -146,7 +146,7 @@ impl Engine {
         let settings = &context.settings;
         let folder = context.group_folder(&group.name);
 
-        self.refuse_ended(self.context.group_tombstone(&group.name))
+        self.ensure_no_tombstone(self.context.group_tombstone(&group.name))
             .await?;
         self.inherit(&group.predecessors, folder.clone()).await?;
 
@@ -185,7 +185,7 @@ impl Engine {
     /// A member that restarts with an empty log would vote as if it had never made any promise. An
     /// outdated meta state can ask for that after a restart, so the server waits until the meta
     /// layer has caught up.
-    async fn refuse_ended(&self, tombstone: PathBuf) -> Result<(), WriteError> {
+    async fn ensure_no_tombstone(&self, tombstone: PathBuf) -> Result<(), WriteError> {
         let looked_for = tombstone.clone();
         if self
             .context
@@ -210,15 +210,22 @@ impl Engine {
     ///
     /// # Errors
     /// Fails if a tombstone records that the server gave up this leadership.
-    pub(super) async fn may_lead_alone(&self, group: &GroupName) -> Result<(), WriteError> {
-        self.refuse_ended(self.context.alone_tombstone(group)).await
+    pub(super) async fn ensure_may_lead_unreplicated(
+        &self,
+        group: &GroupName,
+    ) -> Result<(), WriteError> {
+        self.ensure_no_tombstone(self.context.alone_tombstone(group))
+            .await
     }
 
     /// Durably records that this server no longer leads a group as its only replica.
     ///
     /// # Errors
     /// Fails on a disk error.
-    pub(super) async fn end_alone(&self, group: &GroupName) -> Result<(), WriteError> {
+    pub(super) async fn record_unreplicated_ended(
+        &self,
+        group: &GroupName,
+    ) -> Result<(), WriteError> {
         self.context
             .note_ended(self.context.alone_tombstone(group))
             .await
@@ -254,7 +261,7 @@ impl Engine {
 
         let renamed = self.context.disk.run(&path, move |vfs| {
             for (from, tombstone) in predecessors.iter().filter(|(from, _)| vfs.exists(from)) {
-                make_durably(vfs, tombstone)?;
+                create_dir_durably(vfs, tombstone)?;
                 if vfs.exists(&to) {
                     vfs.remove_folder(from)?
                 } else {

@@ -91,7 +91,7 @@ impl Engine {
             AssetKey::Stream(name) => {
                 let stream = self.stream(name);
                 #[cfg(feature = "mutation")]
-                if stream.is_none() && crate::mutant!(M91) {
+                if stream.is_none() && crate::mutant!(HealthLeaksEngineLock) {
                     std::mem::forget(self.state.read());
                 }
                 stream.map(|stream| EntityFacts {
@@ -100,7 +100,7 @@ impl Engine {
                 })
             }
             #[cfg(feature = "mutation")]
-            AssetKey::Consumer(key) if crate::mutant!(M92) => {
+            AssetKey::Consumer(key) if crate::mutant!(HealthHoldsConsumerMapGuard) => {
                 self.stream(&key.stream).and_then(|stream| {
                     stream.with_consumer(&key.name, |consumer| EntityFacts {
                         is_catching_up: consumer.info().n_pending > u64::from(u32::MAX),

@@ -22,46 +22,47 @@ use crate::raft::eraftpb::{ConfChangeSingle, ConfChangeType, ConfChangeV2};
 use crate::raft::{Node, Status};
 
 /// The maximum number of entries that a learner may lag behind when it becomes a voter.
-const ALMOST: u64 = 256;
+const MAX_LEARNER_LAG: u64 = 256;
 
 /// The next membership action for the leader.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Move {
+enum MembershipStep {
     /// The membership already matches the target.
     Done,
     /// A joining server is still catching up, or a change is in progress.
     Wait,
     /// Add these servers as learners.
-    Learn(Vec<ServerId>),
+    AddLearners(Vec<ServerId>),
     /// Make these servers the voters, and remove all other members.
-    Vote(Vec<ServerId>),
+    SetVoters(Vec<ServerId>),
     /// Transfer leadership to this server, because the current leader is leaving the group.
     HandOver(ServerId),
 }
 
-fn next_move(
+fn next_membership_step(
     me: ServerId,
     wanted: &[ServerId],
     status: &Status,
-    is_whole: impl Fn(ServerId) -> bool,
-) -> Move {
+    is_caught_up: impl Fn(ServerId) -> bool,
+) -> MembershipStep {
     let wanted: BTreeSet<ServerId> = wanted.iter().copied().collect();
     let voters: BTreeSet<ServerId> = status.voters.iter().copied().collect();
     let learners: BTreeSet<ServerId> = status.learners.iter().copied().collect();
 
     if status.is_changing {
         // The reported membership is stale, because a change is already in the log.
-        return Move::Wait;
+        return MembershipStep::Wait;
     }
     if voters == wanted && learners.is_empty() {
-        return Move::Done;
+        return MembershipStep::Done;
     }
 
     let has_almost_all = |server: &ServerId| {
         let peer = status.peers.iter().find(|peer| peer.server == *server);
-        let has_log =
-            || peer.is_some_and(|peer| peer.heard && peer.matched + ALMOST >= status.commit);
-        *server == me || voters.contains(server) && has_log() || has_log() && is_whole(*server)
+        let has_log = || {
+            peer.is_some_and(|peer| peer.heard && peer.matched + MAX_LEARNER_LAG >= status.commit)
+        };
+        *server == me || voters.contains(server) && has_log() || has_log() && is_caught_up(*server)
     };
 
     let unknown: Vec<ServerId> = wanted
@@ -70,16 +71,16 @@ fn next_move(
         .copied()
         .collect();
     if !unknown.is_empty() {
-        return Move::Learn(unknown);
+        return MembershipStep::AddLearners(unknown);
     }
     if !wanted.iter().all(has_almost_all) {
-        return Move::Wait;
+        return MembershipStep::Wait;
     }
 
     match wanted.iter().find(|server| voters.contains(server)) {
         // A departing leader cannot complete the change, so a voter that stays takes over.
-        Some(heir) if !wanted.contains(&me) => Move::HandOver(*heir),
-        _ => Move::Vote(wanted.into_iter().collect()),
+        Some(successor) if !wanted.contains(&me) => MembershipStep::HandOver(*successor),
+        _ => MembershipStep::SetVoters(wanted.into_iter().collect()),
     }
 }
 
@@ -134,13 +135,13 @@ impl Engine {
     /// Takes the next step towards the membership in `group`, and returns `true` once its target is
     /// reached. The group's leader calls this periodically.
     ///
-    /// `is_whole` checks that a server's state machine is complete up to an index. An incomplete
+    /// `is_caught_up` checks that a server's state machine is complete up to an index. An incomplete
     /// voter could become leader of a group in which no member has the missing data.
     pub(crate) async fn follow_members(
         self: &Arc<Self>,
         group: &RaftGroup,
         node: &Node,
-        is_whole: impl Fn(ServerId, u64) -> bool,
+        is_caught_up: impl Fn(ServerId, u64) -> bool,
     ) -> bool {
         if node.group() != &group.name {
             return false;
@@ -148,20 +149,22 @@ impl Engine {
         let wanted = group.target.clone().unwrap_or_else(|| group.peers.clone());
         let status = node.status();
 
-        let outcome = match next_move(self.me(), &wanted, &status, |server| {
-            is_whole(server, status.snapshot_index)
+        let outcome = match next_membership_step(self.me(), &wanted, &status, |server| {
+            is_caught_up(server, status.snapshot_index)
         }) {
-            Move::Done => {
+            MembershipStep::Done => {
                 // A single remaining replica deletes its log, so every entry must be applied first.
                 let needs_log = wanted.len() == 1 && status.applied < status.commit;
                 return group.target.is_some() && !needs_log;
             }
-            Move::Wait => return false,
-            Move::Learn(servers) => node.change_members(learners(&servers)).await,
-            Move::Vote(servers) => node.change_members(voters(&servers, &status)).await,
-            Move::HandOver(heir) => {
+            MembershipStep::Wait => return false,
+            MembershipStep::AddLearners(servers) => node.change_members(learners(&servers)).await,
+            MembershipStep::SetVoters(servers) => {
+                node.change_members(voters(&servers, &status)).await
+            }
+            MembershipStep::HandOver(successor) => {
                 // A closed node is no longer the leader, so the error is ignored.
-                let _closed = node.step_down(Some(heir)).await;
+                let _closed = node.step_down(Some(successor)).await;
                 return false;
             }
         };
@@ -217,7 +220,7 @@ impl Engine {
 
 #[cfg(test)]
 mod tests {
-    use super::{Move, next_move};
+    use super::{MembershipStep, next_membership_step};
     use crate::core::names::ServerId;
     use crate::raft::{Peer, Status};
 
@@ -255,26 +258,29 @@ mod tests {
             is_changing: true,
             ..status(&[1], &[], 1000)
         };
-        assert_eq!(next_move(ME, &ids(&[1]), &changing, all), Move::Wait);
+        assert_eq!(
+            next_membership_step(ME, &ids(&[1]), &changing, all),
+            MembershipStep::Wait
+        );
     }
 
     #[test]
     fn members_that_are_as_wanted_stay() {
         assert_eq!(
-            next_move(ME, &ids(&[1, 2, 3]), &status(&[1, 2, 3], &[], 1000), all),
-            Move::Done
+            next_membership_step(ME, &ids(&[1, 2, 3]), &status(&[1, 2, 3], &[], 1000), all),
+            MembershipStep::Done
         );
     }
 
     #[test]
     fn who_has_nothing_does_not_take_the_place_of_who_has_all() {
         assert_eq!(
-            next_move(ME, &ids(&[2]), &status(&[1], &[2], 0), all),
-            Move::Wait
+            next_membership_step(ME, &ids(&[2]), &status(&[1], &[2], 0), all),
+            MembershipStep::Wait
         );
         assert_eq!(
-            next_move(ME, &ids(&[2]), &status(&[1], &[2], 1000), all),
-            Move::Vote(ids(&[2]))
+            next_membership_step(ME, &ids(&[2]), &status(&[1], &[2], 1000), all),
+            MembershipStep::SetVoters(ids(&[2]))
         );
     }
 
@@ -282,12 +288,12 @@ mod tests {
     fn who_has_the_log_and_lacks_messages_does_not_vote() {
         let lacks = |server: ServerId| server != ServerId(2);
         assert_eq!(
-            next_move(ME, &ids(&[2]), &status(&[1], &[2], 1000), lacks),
-            Move::Wait
+            next_membership_step(ME, &ids(&[2]), &status(&[1], &[2], 1000), lacks),
+            MembershipStep::Wait
         );
         assert_eq!(
-            next_move(ME, &ids(&[1, 2]), &status(&[1], &[2], 1000), lacks),
-            Move::Wait
+            next_membership_step(ME, &ids(&[1, 2]), &status(&[1], &[2], 1000), lacks),
+            MembershipStep::Wait
         );
     }
 
@@ -295,32 +301,32 @@ mod tests {
     fn who_joins_learns_first_and_votes_once_it_has_almost_all() {
         let wanted = ids(&[1, 2, 4]);
         assert_eq!(
-            next_move(ME, &wanted, &status(&[1, 2, 3], &[], 1000), all),
-            Move::Learn(ids(&[4]))
+            next_membership_step(ME, &wanted, &status(&[1, 2, 3], &[], 1000), all),
+            MembershipStep::AddLearners(ids(&[4]))
         );
         assert_eq!(
-            next_move(ME, &wanted, &status(&[1, 2, 3], &[4], 10), all),
-            Move::Wait
+            next_membership_step(ME, &wanted, &status(&[1, 2, 3], &[4], 10), all),
+            MembershipStep::Wait
         );
         assert_eq!(
-            next_move(ME, &wanted, &status(&[1, 2, 3], &[4], 900), all),
-            Move::Vote(wanted)
+            next_membership_step(ME, &wanted, &status(&[1, 2, 3], &[4], 900), all),
+            MembershipStep::SetVoters(wanted)
         );
     }
 
     #[test]
     fn a_leader_that_leaves_hands_over() {
         assert_eq!(
-            next_move(ME, &ids(&[2, 3]), &status(&[1, 2, 3], &[], 1000), all),
-            Move::HandOver(ServerId(2))
+            next_membership_step(ME, &ids(&[2, 3]), &status(&[1, 2, 3], &[], 1000), all),
+            MembershipStep::HandOver(ServerId(2))
         );
     }
 
     #[test]
     fn a_downgrade_is_one_change() {
         assert_eq!(
-            next_move(ME, &ids(&[1]), &status(&[1, 2, 3], &[], 1000), all),
-            Move::Vote(ids(&[1]))
+            next_membership_step(ME, &ids(&[1]), &status(&[1, 2, 3], &[], 1000), all),
+            MembershipStep::SetVoters(ids(&[1]))
         );
     }
 }

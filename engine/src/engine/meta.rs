@@ -11,11 +11,11 @@ use interlock_sync::time::{Duration, sleep, sleep_until, timeout};
 use super::{AssetKey, Engine};
 use crate::core::meta::{Assignments, MetaEntry, decode, encode};
 use crate::core::names::GroupName;
-use crate::core::snapshot::{Kind, Occasion, Verdict};
+use crate::core::snapshot::{Kind, SnapshotTrigger, Verdict};
 use crate::core::write_error::WriteError;
 use crate::events::Event;
 use crate::raft::{Apply, ApplyQueue, GroupOptions, Node, NodeContext};
-use crate::slot::Presence;
+use crate::slot::Registration;
 use crate::snapshots::{Covered, Schedule};
 
 /// The name of the meta layer's group.
@@ -52,16 +52,21 @@ pub async fn start(engine: &Arc<Engine>) -> Result<(), WriteError> {
     let (node, queue) = Node::start(options, node_context).await?;
     engine.state.write().meta = Some(node.clone());
 
-    let presence = engine.meta_slot.register().await;
+    let registration = engine.meta_slot.register().await;
     // The spawn is refused during shutdown. Dropping the future then ends the registration.
     let _started = context
         .tasks
-        .spawn(run(engine.clone(), node, queue, presence));
+        .spawn(run(engine.clone(), node, queue, registration));
     Ok(())
 }
 
-async fn run(engine: Arc<Engine>, node: Node, mut queue: ApplyQueue, mut presence: Presence) {
-    if !presence.enter() {
+async fn run(
+    engine: Arc<Engine>,
+    node: Node,
+    mut queue: ApplyQueue,
+    mut registration: Registration,
+) {
+    if !registration.enter() {
         return;
     }
     let mut schedule = Schedule::new(&engine.context, Kind::Meta, GROUP);
@@ -79,7 +84,7 @@ async fn run(engine: Arc<Engine>, node: Node, mut queue: ApplyQueue, mut presenc
                 continue;
             }
             () = sleep_until(due) => {
-                take_snapshot(&engine, &node, &mut schedule, Occasion::Timer).await;
+                take_snapshot(&engine, &node, &mut schedule, SnapshotTrigger::Timer).await;
                 continue;
             }
         };
@@ -99,11 +104,11 @@ async fn run(engine: Arc<Engine>, node: Node, mut queue: ApplyQueue, mut presenc
         if !engine.is_recovering() {
             schedule.recovered();
         }
-        take_snapshot(&engine, &node, &mut schedule, Occasion::Drained).await;
+        take_snapshot(&engine, &node, &mut schedule, SnapshotTrigger::Drained).await;
     }
 
     take_last_snapshot(&engine, &node, &mut schedule).await;
-    drop(presence);
+    drop(registration);
 }
 
 /// Applies one item. Returns `false` if the meta layer cannot continue.
@@ -154,9 +159,9 @@ async fn apply(engine: &Arc<Engine>, node: &Node, item: Apply) -> bool {
 impl Engine {
     /// Latches the meta layer's error.
     fn freeze(&self, error: &crate::core::meta::DecodeError) -> bool {
-        assert!(!crate::mutant!(M85), "{error}");
+        assert!(!crate::mutant!(PanicOnUndecodableEntry), "{error}");
         let error = WriteError::other(error.to_string());
-        self.context.events.tell(Event::WriteError {
+        self.context.events.emit(Event::WriteError {
             source: GROUP.to_owned(),
             error: error.to_string(),
         });
@@ -167,7 +172,7 @@ impl Engine {
     /// Waits until this server has applied everything that the meta layer had committed at the time
     /// of the call. Returns `false` if that cannot be confirmed. A monitor must not await this,
     /// because the meta layer waits for monitors.
-    pub(crate) async fn knows_assignments(&self) -> bool {
+    pub(crate) async fn sync_assignments(&self) -> bool {
         if !self.context.settings.is_clustered() {
             return true;
         }
@@ -245,7 +250,7 @@ async fn take_snapshot(
     engine: &Arc<Engine>,
     node: &Node,
     schedule: &mut Schedule,
-    occasion: Occasion,
+    occasion: SnapshotTrigger,
 ) {
     if engine.meta_error().is_some() {
         return;
@@ -271,7 +276,7 @@ async fn take_snapshot(
 
 async fn take_last_snapshot(engine: &Arc<Engine>, node: &Node, schedule: &mut Schedule) {
     let is_wanted = matches!(
-        schedule.judge(Occasion::Shutdown, node, 0),
+        schedule.judge(SnapshotTrigger::Shutdown, node, 0),
         Verdict::Take { .. }
     );
     if is_wanted && engine.meta_error().is_none() {

@@ -1,8 +1,6 @@
 //! The engine of a server, which owns its streams, its raft nodes and its replica of the meta
 //! layer.
 
-#[cfg(feature = "mutation")]
-mod bare;
 mod changes;
 mod direct;
 mod founding;
@@ -15,6 +13,8 @@ mod removal;
 mod retry;
 mod running;
 mod serving;
+#[cfg(feature = "mutation")]
+mod unstarted;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,7 +23,7 @@ use bytes::Bytes;
 use interlock_sync::channel::watch;
 use interlock_sync::lock::RwLock;
 use interlock_sync::time::{Duration, Instant, sleep, timeout};
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 
 use crate::calls::Calls;
 use crate::consumer::Consumer;
@@ -86,9 +86,9 @@ struct State {
     /// The error for each asset that is assigned to this server but not running.
     errors: BTreeMap<AssetKey, String>,
     /// The number of failed attempts for each group that this server could not found.
-    unfounded: BTreeMap<GroupName, u32>,
+    founding_failures: BTreeMap<GroupName, u32>,
     /// The time at which each stream was last reopened.
-    opened_again: BTreeMap<String, Instant>,
+    last_reopened: BTreeMap<String, Instant>,
 }
 
 /// The stream engine of one server.
@@ -100,9 +100,9 @@ pub struct Engine {
     /// `true` while the meta layer is replaying its log after a start.
     recovering: watch::Sender<bool>,
     /// Cancelled when the engine's shutdown begins, before anything is stopped (O-37).
-    stopping: Token,
+    stopping: CancellationToken,
     /// Cancelled once the streams are stopped.
-    cluster_quit: Token,
+    cluster_quit: CancellationToken,
     /// Pending assignment changes that this server proposed.
     changes: Calls<Result<(), Refused>>,
     /// Serializes assignment changes on a standalone server. Acquired before every other lock of
@@ -139,8 +139,8 @@ impl Engine {
             state: RwLock::default(),
             meta_error: Sticky::default(),
             recovering: watch::Sender::new(true),
-            stopping: Token::new(),
-            cluster_quit: Token::new(),
+            stopping: CancellationToken::new(),
+            cluster_quit: CancellationToken::new(),
             changes,
             standalone: interlock_sync::lock::AsyncMutex::new(()),
             placing: interlock_sync::lock::AsyncMutex::new(()),
@@ -165,12 +165,12 @@ impl Engine {
     }
 
     /// Returns the cancellation token that is cancelled when the engine's shutdown begins.
-    pub fn stopping(&self) -> &Token {
+    pub fn stopping(&self) -> &CancellationToken {
         &self.stopping
     }
 
     /// Returns the cancellation token that is cancelled when the meta layer stops.
-    pub fn cluster_quit(&self) -> &Token {
+    pub fn cluster_quit(&self) -> &CancellationToken {
         &self.cluster_quit
     }
 

@@ -22,7 +22,7 @@ impl Engine {
         let current = async {
             sleep(GRACE).await;
             // With an outdated meta state, newly assigned assets would look like orphans.
-            while !self.knows_assignments().await {
+            while !self.sync_assignments().await {
                 sleep(PAUSE).await;
             }
         };
@@ -58,7 +58,7 @@ impl Engine {
 
         // Read the assignments after listing: a directory in use was assigned before it was
         // created, so it is never missed.
-        let kept = self.named_folders();
+        let kept = self.referenced_paths();
         let orphans: Vec<PathBuf> = folders
             .into_iter()
             .filter(|folder| !kept.contains(folder))
@@ -77,7 +77,7 @@ impl Engine {
     /// Returns the paths that this server keeps for a group: its log under any of its names, if
     /// this server is a member, and its tombstones. The tombstones are needed after a restart with
     /// an outdated meta state.
-    fn traces_of(&self, group: &RaftGroup) -> Vec<PathBuf> {
+    fn paths_of_group(&self, group: &RaftGroup) -> Vec<PathBuf> {
         let names = || group.predecessors.iter().chain([&group.name]);
         let logs = names()
             .filter(|_| group.has(self.me()))
@@ -90,7 +90,7 @@ impl Engine {
         logs.chain(tombstones).chain(alone).collect()
     }
 
-    fn named_folders(&self) -> BTreeSet<PathBuf> {
+    fn referenced_paths(&self) -> BTreeSet<PathBuf> {
         // Direct consumers have no assignment, so include all running ones. Do this before taking
         // the engine's lock.
         let running = self
@@ -103,12 +103,12 @@ impl Engine {
         let state = self.state.read();
         for stream in state.assignments.streams() {
             let assignment = &stream.assignment;
-            folders.extend(self.traces_of(&assignment.group));
+            folders.extend(self.paths_of_group(&assignment.group));
             if assignment.group.has(self.me()) {
                 folders.insert(crate::stream::folder(&self.context, assignment));
             }
             for consumer in stream.consumers.values() {
-                folders.extend(self.traces_of(&consumer.group));
+                folders.extend(self.paths_of_group(&consumer.group));
                 if consumer.group.has(self.me()) {
                     folders.insert(crate::consumer::folder(&self.context, consumer));
                 }

@@ -92,7 +92,7 @@ impl Engine {
                 old.as_ref().map(|old| &old.group),
                 new.as_ref().map(|new| &new.group),
             );
-            self.close_unless_sound(Running::Stream(stream), groups)
+            self.close_if_inconsistent(Running::Stream(stream), groups)
                 .await;
         }
 
@@ -153,7 +153,7 @@ impl Engine {
         let running = self.consumer(&key);
         if let (None, Some(new), Some(running)) = (&old, &new, &running)
             && running.is_assigned(new)
-            && !self.is_to_found(&Running::Consumer(running.clone()), &new.group)
+            && !self.must_found_group(&Running::Consumer(running.clone()), &new.group)
         {
             // The consumer was already placed together with its stream.
             return;
@@ -164,7 +164,7 @@ impl Engine {
                 old.as_ref().map(|old| &old.group),
                 new.as_ref().map(|new| &new.group),
             );
-            self.close_unless_sound(Running::Consumer(running), groups)
+            self.close_if_inconsistent(Running::Consumer(running), groups)
                 .await;
         }
 
@@ -202,9 +202,9 @@ impl Engine {
         old: &RaftGroup,
         new: Option<&RaftGroup>,
     ) -> bool {
-        let is_to_found =
-            |group: &RaftGroup| running.is_some_and(|entity| self.is_to_found(entity, group));
-        !new.is_some_and(|group| old.name == group.name && is_to_found(group))
+        let must_found_group =
+            |group: &RaftGroup| running.is_some_and(|entity| self.must_found_group(entity, group));
+        !new.is_some_and(|group| old.name == group.name && must_found_group(group))
     }
 
     /// Closes an entity that a plan must not continue with, so that it is reopened from disk. There
@@ -213,7 +213,7 @@ impl Engine {
     /// After a read failure, its state and store may have diverged. Or it is scaling down to one
     /// replica without having applied the whole log, for example after a restart; the reopened
     /// replica then takes over that log.
-    async fn close_unless_sound(
+    async fn close_if_inconsistent(
         self: &Arc<Self>,
         running: Running,
         (old, new): (Option<&RaftGroup>, Option<&RaftGroup>),
@@ -247,7 +247,7 @@ impl Engine {
         tracing::debug!("{}: {}: {steps:?}", self.me(), entity.asset());
         for step in steps {
             if let Err(error) = self.take_step(entity, old, step).await {
-                self.end_plan(entity, step, &error).await;
+                self.handle_failed_step(entity, step, &error).await;
                 return;
             }
         }
@@ -257,7 +257,7 @@ impl Engine {
 
     /// Handles a failed step. An unreplicated leader that was about to found a group stays
     /// available for reads only (W8), because no other server has its data until the group exists.
-    async fn end_plan(self: &Arc<Self>, entity: &Entity, step: Step, error: &WriteError) {
+    async fn handle_failed_step(self: &Arc<Self>, entity: &Entity, step: Step, error: &WriteError) {
         let founds = matches!(step, Step::EndAlone | Step::CreateGroup);
         let group = entity
             .new_group()
@@ -277,7 +277,7 @@ impl Engine {
             None => self.give_up(entity, error).await,
         }
         if let Some(unfounded) = group.filter(|_| !self.is_stopping()) {
-            self.found_later(entity.asset(), unfounded.name.clone(), error);
+            self.schedule_founding_retry(entity.asset(), unfounded.name.clone(), error);
         }
     }
 
@@ -316,7 +316,7 @@ impl Engine {
             (Step::RetireNode, Some(running)) => self.retire_node(&running).await,
             (Step::DeleteNode, Some(running)) => self.delete_node(&running).await?,
             (Step::StopSlot, Some(running)) => self.stop_slot(&running).await,
-            (Step::EndAlone, running) => self.end_lone_leadership(entity, running).await?,
+            (Step::EndAlone, running) => self.end_unreplicated_leadership(entity, running).await?,
             (Step::StopCatchup, Some(running)) => {
                 if let Running::Stream(stream) = &running {
                     stream.stop_catchup();
@@ -352,7 +352,7 @@ impl Engine {
 
     async fn stop_slot(&self, running: &Running) {
         failpoint!("before_slot_stop");
-        if matches!(running, Running::Consumer(_)) && crate::mutant!(M05) {
+        if matches!(running, Running::Consumer(_)) && crate::mutant!(ConsumerSkipsMonitorWait) {
             return;
         }
         running.member().slot.stop().await;
@@ -394,7 +394,7 @@ impl Engine {
             return;
         };
         let node = self.node(&group.name);
-        if crate::mutant!(M52) {
+        if crate::mutant!(SignalAssignmentTooEarly) {
             running.member().link(group.clone(), node);
             interlock_sync::task::yield_now().await;
             running.link(entity);
@@ -420,11 +420,11 @@ impl Engine {
     async fn create_entity(self: &Arc<Self>, entity: &Entity) -> Result<(), WriteError> {
         if let Some(group) = entity.new_group() {
             if !group.is_replicated() {
-                self.may_lead_alone(&group.name).await?;
+                self.ensure_may_lead_unreplicated(&group.name).await?;
             } else if self.has_failed_to_found(&group.name) {
                 // The remains of the failed attempt are not a valid log. The group is founded from
                 // the entity's own files once it is open.
-                self.remove_unfounded(&group.name).await?;
+                self.remove_partial_log(&group.name).await?;
             } else if self.has_log(group).await? {
                 // The group was founded earlier, so the current state is in its log and not in the
                 // entity's own files.
@@ -459,18 +459,18 @@ impl Engine {
 
     async fn spawn_monitor(self: &Arc<Self>, running: Running) {
         let slot = running.member().slot.clone();
-        let presence = slot.register().await;
+        let registration = slot.register().await;
         let started = match running {
             Running::Stream(stream) => self
                 .context
                 .tasks
-                .spawn(stream.monitor(self.clone(), presence)),
+                .spawn(stream.monitor(self.clone(), registration)),
             Running::Consumer(consumer) => self
                 .context
                 .tasks
-                .spawn(consumer.monitor(self.clone(), presence)),
+                .spawn(consumer.monitor(self.clone(), registration)),
         };
-        if !started && crate::mutant!(M09) {
+        if !started && crate::mutant!(IgnoreRefusedSpawn) {
             std::mem::forget(slot.register().await);
         }
         // A refused future is dropped, which also ends the registration (O-8).
@@ -482,39 +482,40 @@ impl Engine {
     async fn lead_alone(self: &Arc<Self>, running: Running) {
         running.member().lead_alone();
         if let Running::Consumer(consumer) = &running
-            && crate::mutant!(M07)
+            && crate::mutant!(UnregisteredLeadershipTask)
         {
             // The bug: the task registers with another slot, so the consumer's slot does not know
             // about it.
             let unregistered = crate::slot::Slot::default().register().await;
-            let _started = self
-                .context
-                .tasks
-                .spawn(consumer.clone().drive_alone(self.clone(), unregistered));
+            let _started = self.context.tasks.spawn(
+                consumer
+                    .clone()
+                    .drive_unreplicated(self.clone(), unregistered),
+            );
             return;
         }
         if let Running::Consumer(consumer) = &running
-            && crate::mutant!(M06)
+            && crate::mutant!(LeadershipWorkRunsInline)
         {
-            consumer.clone().become_leader_alone(self).await;
+            consumer.clone().become_unreplicated_leader(self).await;
             return;
         }
 
-        let presence = running.member().slot.register().await;
+        let registration = running.member().slot.register().await;
         let _started = match running {
             Running::Stream(stream) => self
                 .context
                 .tasks
-                .spawn(stream.drive_alone(self.clone(), presence)),
+                .spawn(stream.drive_unreplicated(self.clone(), registration)),
             Running::Consumer(consumer) => self
                 .context
                 .tasks
-                .spawn(consumer.drive_alone(self.clone(), presence)),
+                .spawn(consumer.drive_unreplicated(self.clone(), registration)),
         };
     }
 
     /// Starts the unreplicated driver of a consumer that has no plan, such as a direct consumer.
-    pub(super) async fn lead_consumer_alone(self: &Arc<Self>, consumer: Arc<Consumer>) {
+    pub(super) async fn lead_consumer_unreplicated(self: &Arc<Self>, consumer: Arc<Consumer>) {
         self.lead_alone(Running::Consumer(consumer)).await;
     }
 
@@ -532,7 +533,7 @@ impl Engine {
         everywhere: bool,
     ) -> Result<(), WriteError> {
         if let Some(old) = old.filter(|old| !old.is_replicated()) {
-            self.end_alone(&old.name).await?;
+            self.record_unreplicated_ended(&old.name).await?;
         }
 
         match running {
@@ -547,7 +548,7 @@ impl Engine {
                 }
                 stream.remove(self).await;
                 if everywhere {
-                    self.context.events.tell(Event::StreamDeleted {
+                    self.context.events.emit(Event::StreamDeleted {
                         stream: stream.name().to_owned(),
                     });
                 }
@@ -558,7 +559,7 @@ impl Engine {
                 }
                 consumer.remove(self).await;
                 if everywhere {
-                    self.context.events.tell(Event::ConsumerDeleted {
+                    self.context.events.emit(Event::ConsumerDeleted {
                         consumer: consumer.key().clone(),
                     });
                 }
@@ -569,11 +570,11 @@ impl Engine {
 
     fn note_failure(&self, entity: &Entity, error: &WriteError) {
         let asset = entity.asset();
-        self.context.events.tell(Event::WriteError {
+        self.context.events.emit(Event::WriteError {
             source: asset.to_string(),
             error: error.to_string(),
         });
-        self.context.react(&asset.to_string(), error);
+        self.context.report_fatal_error(&asset.to_string(), error);
         self.note_error(asset, Some(error.to_string()));
     }
 

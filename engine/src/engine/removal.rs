@@ -17,12 +17,12 @@ use crate::stream::Stream;
 
 /// If a stream must be reopened again within this time, the previous reopening is considered to
 /// have failed.
-const LASTS: Duration = Duration::from_secs(60);
+const REOPEN_WINDOW: Duration = Duration::from_secs(60);
 /// The delay before a stream's second consecutive reset. It doubles with each further reset.
 const PAUSE: Duration = Duration::from_secs(1);
 const PAUSE_MAX: Duration = Duration::from_secs(16);
 /// The time after a stream's last reset at which its backoff is forgotten.
-const MEMORY: Duration = Duration::from_secs(120);
+const BACKOFF_EXPIRY: Duration = Duration::from_secs(120);
 
 /// The backoff state of recently reset streams: the number of consecutive resets, and when the last
 /// one was due.
@@ -34,7 +34,7 @@ impl Resets {
     /// would not help immediately.
     fn pause(&mut self, stream: &str, now: Instant) -> Duration {
         self.0
-            .retain(|_, (_, due)| now.saturating_duration_since(*due) < MEMORY);
+            .retain(|_, (_, due)| now.saturating_duration_since(*due) < BACKOFF_EXPIRY);
         let (n_earlier, due) = self.0.entry(stream.to_owned()).or_insert((0, now));
         let doublings = n_earlier.checked_sub(1);
         let pause = doublings.map_or(Duration::ZERO, |n| {
@@ -67,7 +67,7 @@ impl Engine {
         consumer.remove(self).await;
         self.context
             .events
-            .tell(Event::ConsumerDeleted { consumer: key });
+            .emit(Event::ConsumerDeleted { consumer: key });
     }
 
     /// Wipes a stream and rebuilds it from its group's log and leader. Must run on its own task,
@@ -77,13 +77,13 @@ impl Engine {
         stream: Arc<Stream>,
     ) -> Pin<Box<dyn Future<Output = ()> + Send>> {
         // Boxed because of recursion: a reset starts a monitor, and a monitor may start a reset.
-        Box::pin(self.make_anew(stream, true))
+        Box::pin(self.recreate(stream, true))
     }
 
     /// Reopens a stream after a read failure, rebuilding its index from disk. Must run on its own
     /// task. If the failure recurs soon, a replicated stream is reset from its peers and an
     /// unreplicated one stops accepting writes.
-    pub(crate) fn open_again(
+    pub(crate) fn reopen(
         self: Arc<Self>,
         stream: Arc<Stream>,
         reason: String,
@@ -93,13 +93,13 @@ impl Engine {
             let earlier = self
                 .state
                 .write()
-                .opened_again
+                .last_reopened
                 .insert(stream.name().to_owned(), now);
-            let lasted = earlier.is_none_or(|earlier| now.duration_since(earlier) > LASTS);
+            let lasted = earlier.is_none_or(|earlier| now.duration_since(earlier) > REOPEN_WINDOW);
             if lasted {
-                self.make_anew(stream, false).await;
+                self.recreate(stream, false).await;
             } else if stream.member().group().is_replicated() {
-                self.make_anew(stream, true).await;
+                self.recreate(stream, true).await;
             } else {
                 stream.fail(&WriteError::other(reason)).await;
             }
@@ -107,7 +107,7 @@ impl Engine {
     }
 
     /// Recreates a stream: empty if `is_wiped`, otherwise from its data on disk.
-    async fn make_anew(self: Arc<Self>, stream: Arc<Stream>, is_wiped: bool) {
+    async fn recreate(self: Arc<Self>, stream: Arc<Stream>, is_wiped: bool) {
         if is_wiped {
             let pause = self.resets.lock().pause(stream.name(), Instant::now());
             let (quit, stopping) = (self.context.quit.clone(), self.stopping.clone());
@@ -159,11 +159,11 @@ impl Engine {
     /// Spawns a second monitor for a stream that already has one. The engine itself never does
     /// this.
     pub async fn spawn_second_monitor(self: &Arc<Self>, stream: &Arc<Stream>) {
-        let presence = stream.member().slot.register().await;
+        let registration = stream.member().slot.register().await;
         let _started = self
             .context
             .tasks
-            .spawn(stream.clone().monitor(self.clone(), presence));
+            .spawn(stream.clone().monitor(self.clone(), registration));
     }
 
     /// Replaces the meta layer's node and returns the previous one.
@@ -189,7 +189,7 @@ mod tests {
         assert_eq!(pauses, [0, 1, 2, 4, 8, 16, 16]);
         assert_eq!(resets.pause("T", now), Duration::ZERO, "another stream");
         assert_eq!(
-            resets.pause("S", now + MEMORY + PAUSE_MAX),
+            resets.pause("S", now + BACKOFF_EXPIRY + PAUSE_MAX),
             Duration::ZERO,
             "that was long ago"
         );

@@ -24,7 +24,7 @@ const PAUSE_MAX: Duration = Duration::from_secs(32);
 impl Engine {
     /// Returns `true` if an entity still runs unreplicated here and has yet to found its assigned
     /// group.
-    pub(super) fn is_to_found(&self, running: &Running, group: &RaftGroup) -> bool {
+    pub(super) fn must_found_group(&self, running: &Running, group: &RaftGroup) -> bool {
         let member = running.member();
         group.is_founded_by(self.me())
             && member.node().is_none()
@@ -34,21 +34,21 @@ impl Engine {
 
     /// Returns `true` if an attempt to found `group` has failed since this server started.
     pub(super) fn has_failed_to_found(&self, group: &GroupName) -> bool {
-        self.state.read().unfounded.contains_key(group)
+        self.state.read().founding_failures.contains_key(group)
     }
 
     /// Records a failed attempt to found `group`.
-    pub(super) fn note_unfounded(&self, group: &GroupName) {
+    pub(super) fn record_founding_failure(&self, group: &GroupName) {
         *self
             .state
             .write()
-            .unfounded
+            .founding_failures
             .entry(group.clone())
             .or_insert(0) += 1;
     }
 
     /// Removes the partial log that a failed attempt left behind.
-    pub(super) async fn remove_unfounded(&self, group: &GroupName) -> Result<(), WriteError> {
+    pub(super) async fn remove_partial_log(&self, group: &GroupName) -> Result<(), WriteError> {
         let folder = self.context.group_folder(group);
         let removed = folder.clone();
         let removing = self.context.disk.run(&folder, move |vfs| {
@@ -66,24 +66,24 @@ impl Engine {
     }
 
     /// Reports a failed attempt and schedules the next one after a backoff.
-    pub(super) fn found_later(
+    pub(super) fn schedule_founding_retry(
         self: &Arc<Self>,
         asset: AssetKey,
         group: GroupName,
         error: &WriteError,
     ) {
-        let Some(n_failed) = self.state.read().unfounded.get(&group).copied() else {
+        let Some(n_failed) = self.state.read().founding_failures.get(&group).copied() else {
             return;
         };
 
         let n_earlier = n_failed.saturating_sub(1);
         let (name, text) = (asset.to_string(), error.to_string());
-        self.context.events.tell(Event::FoundingFailed {
+        self.context.events.emit(Event::FoundingFailed {
             asset: name.clone(),
             error: text.clone(),
             n_earlier,
         });
-        self.context.react(&name, error);
+        self.context.report_fatal_error(&name, error);
         self.note_error(
             asset.clone(),
             Some(format!("its group is not founded: {text}")),
@@ -95,10 +95,10 @@ impl Engine {
         let _started = self
             .context
             .tasks
-            .spawn(async move { engine.found_again(asset, group, n_failed, pause).await });
+            .spawn(async move { engine.retry_founding(asset, group, n_failed, pause).await });
     }
 
-    async fn found_again(
+    async fn retry_founding(
         self: Arc<Self>,
         asset: AssetKey,
         group: GroupName,
@@ -113,13 +113,13 @@ impl Engine {
         }
         let _one_at_a_time = self.placing.lock().await;
         // An assignment change may have made another attempt since, which schedules its own retry.
-        let is_latest = self.state.read().unfounded.get(&group) == Some(&n_failed);
+        let is_latest = self.state.read().founding_failures.get(&group) == Some(&n_failed);
         if self.is_stopping() || !is_latest {
             return;
         }
         match self.assigned_to(&asset, &group) {
             Some(changed) => self.place_boxed(changed).await,
-            None => drop(self.state.write().unfounded.remove(&group)),
+            None => drop(self.state.write().founding_failures.remove(&group)),
         }
     }
 

@@ -60,7 +60,7 @@ impl Running {
 
     pub(super) async fn persist(&self) -> Result<(), WriteError> {
         match self {
-            Self::Stream(stream) => stream.outlive_log().await,
+            Self::Stream(stream) => stream.flush_before_log_removal().await,
             Self::Consumer(consumer) => consumer.persist().await,
         }
     }

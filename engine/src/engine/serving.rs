@@ -9,9 +9,17 @@ use crate::peer::PeerFrame;
 
 impl Engine {
     /// Records the index up to which another member of a stream's group reports being caught up.
-    pub(crate) fn note_whole(&self, from: ServerId, stream: &str, group: &GroupName, applied: u64) {
+    pub(crate) fn record_caught_up(
+        &self,
+        from: ServerId,
+        stream: &str,
+        group: &GroupName,
+        applied: u64,
+    ) {
         if let Some(stream) = self.stream(stream) {
-            stream.member().note_whole(from, group.clone(), applied);
+            stream
+                .member()
+                .record_caught_up(from, group.clone(), applied);
         }
     }
 
@@ -83,7 +91,7 @@ impl Engine {
                     },
                 ),
                 Err(reason) => {
-                    engine.context.events.tell(Event::CatchupEnded {
+                    engine.context.events.emit(Event::CatchupEnded {
                         stream: name,
                         with: from,
                         reason,

@@ -9,7 +9,7 @@ use interlock_sync::map::{ConcurrentMap, Entry};
 use interlock_sync::select;
 use interlock_sync::task::JoinSet;
 use interlock_sync::time::{Duration, Instant, timeout};
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 
 use super::trigger::TriggerQueue;
 use super::{Partition, Table, Timing};
@@ -78,7 +78,7 @@ impl ElectionWorker {
 
     /// Handles triggers until `quit` is cancelled. Elections that are still running are then
     /// dropped.
-    pub async fn run(mut self, mut queue: TriggerQueue, quit: Token) {
+    pub async fn run(mut self, mut queue: TriggerQueue, quit: CancellationToken) {
         loop {
             let has_room = self.elections.len() < self.timing.max_elections.max(1);
             select! {
@@ -102,7 +102,7 @@ impl ElectionWorker {
         if partition.is_internal() {
             return;
         }
-        let is_free = if crate::mutant!(M109) {
+        let is_free = if crate::mutant!(NonAtomicCheckAndInsert) {
             !self.marks.contains_key(&partition)
         } else {
             self.mark(&partition)
@@ -133,10 +133,10 @@ impl ElectionWorker {
 }
 
 async fn elect(mut election: Election, elector: Arc<dyn Elector>, timing: Timing) {
-    if crate::mutant!(M109) {
+    if crate::mutant!(NonAtomicCheckAndInsert) {
         election.marks.insert(election.partition.clone(), ());
     }
-    let limit = if crate::mutant!(M108) {
+    let limit = if crate::mutant!(ElectionWithoutTimeout) {
         Duration::MAX
     } else {
         timing.election
@@ -157,7 +157,7 @@ mod tests {
     use interlock_sync::lock::Mutex;
     use interlock_sync::task;
     use interlock_sync::time::{Duration, sleep};
-    use interlock_sync::token::Token;
+    use interlock_sync::token::CancellationToken;
     use std::future::Future;
     use std::pin::Pin;
     use std::sync::Arc;
@@ -214,7 +214,7 @@ mod tests {
     async fn a_worker_outlives_panics_passes_over_internal_topics_and_ends_with_its_owner() {
         let (elector, table) = (Arc::new(ByTopic::default()), Arc::new(Table::default()));
         let (sender, queue) = triggers(8);
-        let quit = Token::new();
+        let quit = CancellationToken::new();
         let worker = ElectionWorker::new(elector.clone(), table, Timing::default());
         let running = task::spawn(worker.run(queue, quit.clone()));
         let asked = ["panics", "fine"].map(|topic| Partition::new(topic, 0));

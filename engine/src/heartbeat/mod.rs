@@ -1,4 +1,4 @@
-//! Failure detection by heartbeats (`docs/engine/heartbeats.md`). A table tracks the partitions
+//! Failure detection by heartbeats (`docs/engine/health.md`). A table tracks the partitions
 //! that other servers send to this one, a scan finds those that fell silent, and a worker elects
 //! new leaders for them.
 //!

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use interlock_sync::lock::Mutex;
 use interlock_sync::select;
 use interlock_sync::time::{Instant, MissedTickBehavior, interval};
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 
 #[cfg(feature = "mutation")]
 use super::Elector;
@@ -68,7 +68,7 @@ impl TimeoutMonitor {
 
     /// Gives the monitor direct access to the elector, which only a mutation uses.
     #[cfg(feature = "mutation")]
-    pub fn knowing(self, elector: Arc<dyn Elector>) -> Self {
+    pub fn with_elector(self, elector: Arc<dyn Elector>) -> Self {
         Self {
             elector: Some(elector),
             ..self
@@ -81,7 +81,7 @@ impl TimeoutMonitor {
     }
 
     /// Scans periodically until `quit` is cancelled.
-    pub async fn run(self, quit: Token) {
+    pub async fn run(self, quit: CancellationToken) {
         let _running = Running::enter(self.status.clone());
         let mut scans = interval(self.timing.scan);
         scans.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -98,7 +98,7 @@ impl TimeoutMonitor {
     /// removed after its trigger was queued, and kept if the queue is full (O-34, G-19).
     pub async fn scan(&self, now: Instant) {
         #[cfg(feature = "mutation")]
-        if crate::mutant!(M101) {
+        if crate::mutant!(MonitorCallsElectorInline) {
             if let Some(elector) = &self.elector {
                 self.table
                     .elect_within_iteration(elector.as_ref(), now, self.timing.silence)
@@ -110,7 +110,7 @@ impl TimeoutMonitor {
             let offer = self.triggers.offer(&partition);
             self.count(offer);
             crate::failpoint!("after_scan_before_remove");
-            if offer == Offer::Queued || crate::mutant!(M105) {
+            if offer == Offer::Queued || crate::mutant!(IgnoreTriggerSendError) {
                 self.table.remove_observed(&partition, observed);
             } else {
                 tracing::warn!(%partition, ?offer, "silent partition stays watched");
@@ -125,6 +125,12 @@ impl TimeoutMonitor {
             Offer::Full | Offer::Closed => status.n_refused += 1,
             Offer::AlreadyQueued => {}
         }
+    }
+
+    /// The former name of [`Self::with_elector`].
+    #[deprecated(note = "renamed to `with_elector`")]
+    pub fn knowing(self, elector: Arc<dyn Elector>) -> Self {
+        self.with_elector(elector)
     }
 }
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use interlock_sync::task::Tracker;
 use interlock_sync::time::Instant;
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 
 use super::monitor::{MonitorStatus, TimeoutMonitor};
 use super::{ElectionWorker, Elector, Partition, Table, Timing, triggers};
@@ -16,7 +16,7 @@ use super::{ElectionWorker, Elector, Partition, Table, Timing, triggers};
 pub struct Receiver {
     table: Arc<Table>,
     monitor: TimeoutMonitor,
-    quit: Token,
+    quit: CancellationToken,
     tasks: Tracker,
 }
 
@@ -32,7 +32,7 @@ pub struct ReceiverStatus {
 impl Receiver {
     /// Starts the monitor and the worker. They stop when `quit` is cancelled or the receiver is
     /// dropped.
-    pub fn start(elector: Arc<dyn Elector>, timing: Timing, quit: &Token) -> Self {
+    pub fn start(elector: Arc<dyn Elector>, timing: Timing, quit: &CancellationToken) -> Self {
         let (table, quit, tasks) = (
             Arc::new(Table::default()),
             quit.child_token(),
@@ -41,7 +41,7 @@ impl Receiver {
         let (sender, queue) = triggers(timing.max_queued);
         let monitor = TimeoutMonitor::new(table.clone(), sender, timing);
         #[cfg(feature = "mutation")]
-        let monitor = monitor.knowing(elector.clone());
+        let monitor = monitor.with_elector(elector.clone());
         let worker = ElectionWorker::new(elector, table.clone(), timing);
         let is_started = tasks.spawn(monitor.clone().run(quit.clone()))
             && tasks.spawn(worker.run(queue, quit.clone()));
@@ -60,7 +60,7 @@ impl Receiver {
     /// Registers a connection from a peer.
     pub fn connect(&self) -> Connection {
         #[cfg(feature = "mutation")]
-        if crate::mutant!(M107) {
+        if crate::mutant!(MonitorPerConnection) {
             interlock_sync::task::spawn(self.monitor.clone().run(self.quit.clone()));
         }
         Connection {
@@ -125,7 +125,7 @@ impl Connection {
 
     /// Handles a heartbeat frame, which refreshes all partitions of this connection (G-16).
     pub fn heartbeat_frame(&self, now: Instant) {
-        if crate::mutant!(M106) {
+        if crate::mutant!(HeartbeatSkipsRefresh) {
             return;
         }
         for partition in &self.partitions {

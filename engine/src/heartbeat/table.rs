@@ -36,7 +36,7 @@ impl Table {
             Entry::Vacant(unseen) => {
                 let _guard = unseen.insert(now);
                 #[cfg(feature = "mutation")]
-                if crate::mutant!(M103) {
+                if crate::mutant!(HoldTableGuardAcrossLen) {
                     // `len` locks every shard, and this shard's lock is already held.
                     return Some(self.seen.len());
                 }
@@ -70,7 +70,7 @@ impl Table {
             if now.saturating_duration_since(seen) >= silence {
                 silent.push((entry.key().clone(), seen));
                 #[cfg(feature = "mutation")]
-                if crate::mutant!(M102) {
+                if crate::mutant!(RemoveKeysWhileIterating) {
                     // The iterator holds the lock of the shard that `remove` needs.
                     self.seen.remove(entry.key());
                 }
@@ -83,7 +83,8 @@ impl Table {
     /// Removes a partition unless a frame has arrived since `observed` (G-17). Returns `true` if it
     /// was removed.
     pub fn remove_observed(&self, partition: &Partition, observed: Instant) -> bool {
-        let is_observed = |_: &Partition, seen: &Instant| *seen == observed || crate::mutant!(M104);
+        let is_observed =
+            |_: &Partition, seen: &Instant| *seen == observed || crate::mutant!(ExpireRefreshedKey);
         self.seen.remove_if(partition, is_observed).is_some()
     }
 

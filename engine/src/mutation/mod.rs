@@ -4,6 +4,7 @@
 //! pass, and again with each of its mutations, where it must fail with the expected symptom.
 
 mod catalogue;
+mod deprecated;
 
 use std::cell::Cell;
 use std::str::FromStr;

@@ -9,7 +9,7 @@ use interlock_sync::net::{AsyncWriteExt, OwnedWriteHalf, TcpListener, TcpStream}
 use interlock_sync::select;
 use interlock_sync::task::{Tracker, begin};
 use interlock_sync::time::{Duration, sleep, timeout};
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 
 use super::connection::{self, ConnectionError, FrameSource};
 use super::peers::refuse;
@@ -65,7 +65,7 @@ pub struct Clients {
     limits: ClientLimits,
     counters: Counters,
     tasks: Tracker,
-    quit: Token,
+    quit: CancellationToken,
 }
 
 /// A message for a connection to write: a response with its in-flight permit, or a reply to a ping.
@@ -84,7 +84,7 @@ struct Connection<H> {
     in_flight: Arc<Semaphore>,
     sender: mpsc::UnboundedSender<Outgoing>,
     /// Cancelled when the client disconnects, so that fetches stop waiting for messages.
-    gone: Token,
+    gone: CancellationToken,
 }
 
 impl Clients {
@@ -94,7 +94,7 @@ impl Clients {
         me: ServerId,
         limits: ClientLimits,
         counters: Counters,
-        quit: Token,
+        quit: CancellationToken,
     ) -> Self {
         Self {
             cluster,
@@ -222,7 +222,7 @@ impl Clients {
             host,
             in_flight: in_flight.clone(),
             sender,
-            gone: Token::new(),
+            gone: CancellationToken::new(),
         };
         let writer = Writer {
             half: write_half,
@@ -357,7 +357,11 @@ struct Writer {
 }
 
 impl Writer {
-    async fn run(mut self, mut receiver: mpsc::UnboundedReceiver<Outgoing>, gone: Token) {
+    async fn run(
+        mut self,
+        mut receiver: mpsc::UnboundedReceiver<Outgoing>,
+        gone: CancellationToken,
+    ) {
         let mut outgoing = Vec::with_capacity(BATCH_RESPONSES);
         let mut bytes = Vec::new();
         loop {

@@ -63,7 +63,7 @@ impl FrameSource {
             if let Some(frame) = self.reader.next_frame()? {
                 return Ok(Some(frame));
             }
-            if self.half.read_buf(self.reader.room()).await? == 0 {
+            if self.half.read_buf(self.reader.buffer_mut()).await? == 0 {
                 return if self.reader.n_left() == 0 {
                     Ok(None)
                 } else {

@@ -10,7 +10,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use interlock_sync::net::TcpListener;
 use interlock_sync::time::Instant;
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 use prometheus_client::registry::Registry;
 use serde_json::{Map, Value, json};
 
@@ -21,7 +21,7 @@ const JSON: &str = "application/json";
 const METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
 /// The state shared by the endpoint handlers.
-struct Pages<H> {
+struct HttpState<H> {
     host: Arc<H>,
     counters: Counters,
     registry: Registry,
@@ -36,9 +36,9 @@ pub async fn serve<H: Host>(
     listener: TcpListener,
     host: Arc<H>,
     counters: Counters,
-    quit: Token,
+    quit: CancellationToken,
 ) -> std::io::Result<()> {
-    let pages = Arc::new(Pages {
+    let pages = Arc::new(HttpState {
         registry: registry_of(&host, &counters),
         host,
         counters,
@@ -65,7 +65,7 @@ fn registry_of<H: Host>(host: &Arc<H>, counters: &Counters) -> Registry {
 type Options = BTreeMap<String, String>;
 
 async fn healthz<H: Host>(
-    State(pages): State<Arc<Pages<H>>>,
+    State(pages): State<Arc<HttpState<H>>>,
     Query(options): Query<Options>,
 ) -> Response {
     let (code, document) = match health_options(&options) {
@@ -141,7 +141,7 @@ fn problem_document(problem: &health::Problem) -> Value {
     Value::Object(document)
 }
 
-async fn varz<H: Host>(State(pages): State<Arc<Pages<H>>>) -> Response {
+async fn varz<H: Host>(State(pages): State<Arc<HttpState<H>>>) -> Response {
     let mut numbers = pages.host.varz();
     let counters = &pages.counters;
     let own = json!({
@@ -167,13 +167,13 @@ async fn varz<H: Host>(State(pages): State<Arc<Pages<H>>>) -> Response {
 }
 
 async fn jsz<H: Host>(
-    State(pages): State<Arc<Pages<H>>>,
+    State(pages): State<Arc<HttpState<H>>>,
     Query(options): Query<Options>,
 ) -> Response {
     document(&pages.host.jsz(&options))
 }
 
-async fn metrics<H: Host>(State(pages): State<Arc<Pages<H>>>) -> Response {
+async fn metrics<H: Host>(State(pages): State<Arc<HttpState<H>>>) -> Response {
     let mut text = String::new();
     match prometheus_client::encoding::text::encode(&mut text, &pages.registry) {
         Ok(()) => ([(header::CONTENT_TYPE, METRICS)], text).into_response(),

@@ -14,15 +14,15 @@ use interlock_sync::net::{OwnedWriteHalf, TcpListener, TcpStream};
 use interlock_sync::select;
 use interlock_sync::task::Tracker;
 use interlock_sync::time::{Duration, Instant, interval, sleep};
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 
 use super::connection::{self, ConnectionError, FrameSource};
 use super::{Counters, Host};
 use crate::core::names::ServerId;
 use crate::peer::{PeerFrame, PeerNetwork};
 use crate::wire::{
-    Greeting, Hello, Limit, Role, WireError, greeting_of, peer_frame_of, put_greeting,
-    put_peer_frame, weight,
+    Greeting, Hello, Limit, Role, WireError, estimated_frame_bytes, greeting_of, peer_frame_of,
+    put_greeting, put_peer_frame,
 };
 
 /// The maximum number of frames in one write. This bounds the time during which the sender handles
@@ -91,7 +91,7 @@ struct Link {
     /// The number of connections from the peer to this server. The peer's frames arrive on them.
     n_incoming: AtomicUsize,
     /// Notified when the peer connects, which makes an outgoing attempt likely to succeed.
-    has_come: Notify,
+    peer_connected: Notify,
     /// The estimated size of the queue. It is increased before a frame is queued and decreased when
     /// the frame leaves.
     queued_bytes: AtomicUsize,
@@ -107,7 +107,7 @@ impl Link {
         Arc::new(Self {
             is_up: AtomicBool::new(false),
             n_incoming: AtomicUsize::new(0),
-            has_come: Notify::new(),
+            peer_connected: Notify::new(),
             queued_bytes: AtomicUsize::new(0),
             sender,
             receiver: Mutex::new(Some(receiver)),
@@ -119,7 +119,7 @@ impl Link {
         if !self.is_up.load(Ordering::Acquire) {
             return false;
         }
-        let n_bytes = weight(&frame);
+        let n_bytes = estimated_frame_bytes(&frame);
         let before = self.queued_bytes.fetch_add(n_bytes, Ordering::AcqRel);
         // An empty queue accepts any frame, so that a large frame is not refused forever.
         let fits = before == 0 || before + n_bytes <= bytes_max;
@@ -138,7 +138,7 @@ impl Incoming {
     fn new(link: Option<&Arc<Link>>) -> Self {
         if let Some(link) = link {
             link.n_incoming.fetch_add(1, Ordering::AcqRel);
-            link.has_come.notify_one();
+            link.peer_connected.notify_one();
         }
         Self(link.cloned())
     }
@@ -156,9 +156,9 @@ impl PeerNetwork for Peers {
     fn try_send(&self, to: ServerId, frame: PeerFrame) -> bool {
         // The peer would close the connection for all groups on an oversized frame, and the frame
         // would be resent endlessly.
-        let is_readable = weight(&frame) <= Limit::PEER.0 as usize;
+        let is_readable = estimated_frame_bytes(&frame) <= Limit::PEER.0 as usize;
         if !is_readable {
-            tracing::error!(%to, "a frame of {} bytes is more than a server takes, and is dropped", weight(&frame));
+            tracing::error!(%to, "a frame of {} bytes is more than a server takes, and is dropped", estimated_frame_bytes(&frame));
         }
         let queue_bytes = self.options.limits.queue_bytes;
         let is_queued = is_readable
@@ -198,7 +198,12 @@ impl Peers {
     }
 
     /// Accepts connections from peers and connects to them, until `quit` is cancelled.
-    pub fn start<H: Host>(self: &Arc<Self>, listener: TcpListener, host: &Arc<H>, quit: &Token) {
+    pub fn start<H: Host>(
+        self: &Arc<Self>,
+        listener: TcpListener,
+        host: &Arc<H>,
+        quit: &CancellationToken,
+    ) {
         for (peer, link) in &self.links {
             let Some(receiver) = link.receiver.lock().take() else {
                 continue;
@@ -227,7 +232,7 @@ impl Peers {
 
     /// Spawns a task that runs until it finishes or `quit` is cancelled. It may be cancelled at any
     /// await.
-    fn spawn(&self, quit: &Token, future: impl Future<Output = ()> + Send + 'static) {
+    fn spawn(&self, quit: &CancellationToken, future: impl Future<Output = ()> + Send + 'static) {
         let quit = quit.clone();
         let is_spawned = self.tasks.spawn(async move {
             select! {
@@ -241,7 +246,12 @@ impl Peers {
         }
     }
 
-    async fn accept<H: Host>(self: Arc<Self>, listener: TcpListener, host: Arc<H>, quit: Token) {
+    async fn accept<H: Host>(
+        self: Arc<Self>,
+        listener: TcpListener,
+        host: Arc<H>,
+        quit: CancellationToken,
+    ) {
         let permits = Arc::new(Semaphore::new(self.options.limits.n_connections));
         loop {
             let stream = match listener.accept().await {
@@ -398,7 +408,7 @@ impl<H: Host> Sender<H> {
             };
             select! {
                 biased;
-                () = self.link.has_come.notified() => {}
+                () = self.link.peer_connected.notified() => {}
                 () = sleep(wait) => {}
             }
             wait = (wait * 2).min(limits.reconnect_max);
@@ -411,7 +421,7 @@ impl<H: Host> Sender<H> {
         while let Ok(frame) = self.receiver.try_recv() {
             self.link
                 .queued_bytes
-                .fetch_sub(weight(&frame), Ordering::AcqRel);
+                .fetch_sub(estimated_frame_bytes(&frame), Ordering::AcqRel);
             self.peers.counters.peer_frames_dropped.inc();
         }
     }
@@ -445,7 +455,7 @@ impl<H: Host> Sender<H> {
         mut write_half: OwnedWriteHalf,
     ) -> ConnectionError {
         let limits = self.peers.options.limits;
-        let mut signs_of_life = interval(limits.idle / 3);
+        let mut ping_interval = interval(limits.idle / 3);
         let mut heard = Instant::now();
         let mut frames = Vec::with_capacity(BATCH_FRAMES);
         let mut bytes = Vec::new();
@@ -457,7 +467,7 @@ impl<H: Host> Sender<H> {
                     Ok(()) => heard = Instant::now(),
                     Err(error) => return error,
                 },
-                _tick = signs_of_life.tick() => {
+                _tick = ping_interval.tick() => {
                     if heard.elapsed() > limits.idle {
                         return ConnectionError::Silent(limits.idle);
                     }
@@ -486,7 +496,7 @@ impl<H: Host> Sender<H> {
             put_peer_frame(bytes, &frame);
             self.link
                 .queued_bytes
-                .fetch_sub(weight(&frame), Ordering::AcqRel);
+                .fetch_sub(estimated_frame_bytes(&frame), Ordering::AcqRel);
         }
     }
 

@@ -8,7 +8,7 @@ use interlock_sync::net::TcpListener;
 use interlock_sync::select;
 use interlock_sync::task::{self, JoinHandle};
 use interlock_sync::time::{Duration, timeout};
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 use thiserror::Error;
 
 use super::clients::{ClientLimits, Clients};
@@ -71,7 +71,7 @@ async fn bind(key: &'static str, address: &str) -> Result<TcpListener, ServeErro
 pub async fn serve<H: Host, F>(
     config: &Config,
     make_host: impl FnOnce(Arc<Peers>) -> F,
-    quit: Token,
+    quit: CancellationToken,
 ) -> Result<(), ServeError>
 where
     F: Future<Output = Result<Arc<H>, String>>,
@@ -125,9 +125,9 @@ async fn start<H: Host>(
     peers: &Arc<Peers>,
     host: &Arc<H>,
     counters: &Counters,
-    quit: &Token,
+    quit: &CancellationToken,
 ) -> Result<Started, ServeError> {
-    if crate::mutant!(M117) {
+    if crate::mutant!(AwaitLeaderBeforeListening) {
         until(quit, host.leader_is_known()).await;
     }
 
@@ -165,7 +165,7 @@ async fn start<H: Host>(
 }
 
 /// Waits until `future` completes or `quit` is cancelled.
-async fn until(quit: &Token, future: impl Future<Output = ()>) {
+async fn until(quit: &CancellationToken, future: impl Future<Output = ()>) {
     select! {
         biased;
         () = quit.cancelled() => {}

@@ -2,13 +2,13 @@
 //! process.
 
 mod counted_disk;
-mod numbers;
+mod stats;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use interlock_sync::time::Duration;
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 use prometheus_client::registry::Registry;
 use serde_json::{Map, Value};
 
@@ -41,7 +41,7 @@ struct Served {
 ///
 /// # Errors
 /// Fails if an address cannot be bound or the data on disk cannot be recovered.
-pub async fn serve(config: &Config, quit: Token) -> Result<(), ServeError> {
+pub async fn serve(config: &Config, quit: CancellationToken) -> Result<(), ServeError> {
     let settings = settings(config);
     let make = |peers: Arc<Peers>| async move {
         let vfs = CountedVfs::standard();
@@ -86,7 +86,7 @@ impl Host for Served {
     }
 
     fn lose(&self, peer: ServerId) {
-        self.server.lose(peer);
+        self.server.on_disconnect(peer);
     }
 
     async fn handle(self: Arc<Self>, request: Request) -> Response {
@@ -98,16 +98,16 @@ impl Host for Served {
     }
 
     fn varz(&self) -> Map<String, Value> {
-        numbers::of_server(&self.server)
+        stats::of_server(&self.server)
     }
 
     fn jsz(&self, options: &BTreeMap<String, String>) -> Value {
-        numbers::of_engine(&self.server, options)
+        stats::of_engine(&self.server, options)
     }
 
     fn register(self: Arc<Self>, registry: &mut Registry) {
         self.disk.register(registry);
-        registry.register_collector(Box::new(numbers::Collected(self.server.clone())));
+        registry.register_collector(Box::new(stats::ServerCollector(self.server.clone())));
     }
 
     async fn leader_is_known(&self) {

@@ -18,7 +18,7 @@ pub(super) fn is_contiguous(message: &Message) -> bool {
 
 /// Sets the `index` and `log_term` of each append message to those of the entry before its first
 /// entry. Drops a message that cannot be repaired, since raft resends lost messages.
-pub(super) fn mend(messages: &mut Vec<Message>, term: impl Fn(u64) -> Option<u64>) {
+pub(super) fn repair_appends(messages: &mut Vec<Message>, term: impl Fn(u64) -> Option<u64>) {
     messages.retain_mut(|message| {
         if message.get_msg_type() != MessageType::MsgAppend {
             return true;
@@ -39,7 +39,7 @@ pub(super) fn mend(messages: &mut Vec<Message>, term: impl Fn(u64) -> Option<u64
 
 #[cfg(test)]
 mod tests {
-    use super::{is_contiguous, mend};
+    use super::{is_contiguous, repair_appends};
     use raft::eraftpb::{Entry, Message, MessageType};
 
     fn append(index: u64, log_term: u64, entries: std::ops::Range<u64>) -> Message {
@@ -70,7 +70,7 @@ mod tests {
             append(87, 3, 0..0),
             append(5, 3, 2..4),
         ];
-        mend(&mut messages, |index| (index >= 80).then_some(2));
+        repair_appends(&mut messages, |index| (index >= 80).then_some(2));
         let found: Vec<_> = messages
             .iter()
             .map(|message| (message.index, message.log_term))
@@ -88,7 +88,7 @@ mod tests {
         let mut read = append(0, 0, 0..1);
         read.set_msg_type(MessageType::MsgReadIndex);
         let mut messages = vec![read];
-        mend(&mut messages, |_| None);
+        repair_appends(&mut messages, |_| None);
         assert_eq!(messages.len(), 1);
     }
 }

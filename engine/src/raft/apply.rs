@@ -59,7 +59,7 @@ impl Apply {
 }
 
 #[derive(Default)]
-struct Waiting {
+struct QueueState {
     applies: Vec<Apply>,
     is_paused: bool,
     /// `true` if no more items will be pushed.
@@ -71,12 +71,12 @@ struct Waiting {
 /// The state shared by both ends of the queue. No other lock is acquired while its lock is held.
 #[derive(Default)]
 pub(super) struct ApplyChannel {
-    waiting: Mutex<Waiting>,
+    waiting: Mutex<QueueState>,
     changed: Notify,
 }
 
 impl ApplyChannel {
-    fn change(&self, act: impl FnOnce(&mut Waiting)) {
+    fn change(&self, act: impl FnOnce(&mut QueueState)) {
         act(&mut self.waiting.lock());
         self.changed.notify_one();
     }

@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 use bytes::Bytes;
 use thiserror::Error;
 
-use super::log::{Position, StoredSnapshot, adopted_path, remove_older, write_beside};
+use super::log::{Position, StoredSnapshot, adopted_path, remove_older, write_temp_file};
 use super::node::Node;
 use super::status::Role;
 use crate::core::write_error::{ErrorClass, WriteError};
@@ -68,7 +68,7 @@ impl CheckpointSlot {
 
     /// Ends the snapshot `id`. A newer snapshot is not affected.
     fn end(&mut self, id: u64) {
-        if self.is_current(id) || crate::mutant!(M17) {
+        if self.is_current(id) || crate::mutant!(InstallAbortedCheckpoint) {
             self.current = None;
         }
     }
@@ -157,26 +157,28 @@ impl Checkpoint {
             members,
             data,
         };
-        let beside = folder.join(format!("{}.new", self.id));
+        let temp_path = folder.join(format!("{}.new", self.id));
 
         let written = {
-            let (snapshot, path) = (snapshot.clone(), beside.clone());
+            let (snapshot, path) = (snapshot.clone(), temp_path.clone());
             shared
                 .context
                 .disk
-                .run(&beside, move |vfs| write_beside(vfs, &path, &snapshot))
+                .run(&temp_path, move |vfs| {
+                    write_temp_file(vfs, &path, &snapshot)
+                })
                 .await
         };
         let adopted = adopted_path(&folder, self.position);
         if let Some(why) = self.interrupted() {
-            return Err(self.give_up(beside, why, written.err()).await);
+            return Err(self.give_up(temp_path, why, written.err()).await);
         }
         if let Err(error) = written {
-            return Err(self.fail("write", beside, &error).await);
+            return Err(self.fail("write", temp_path, &error).await);
         }
 
         let renamed = {
-            let (from, to, folder) = (beside.clone(), adopted.clone(), folder.clone());
+            let (from, to, folder) = (temp_path.clone(), adopted.clone(), folder.clone());
             shared
                 .context
                 .disk
@@ -184,8 +186,8 @@ impl Checkpoint {
                 .await
         };
         match renamed {
-            Err(error) if !crate::mutant!(M73) => {
-                return Err(self.fail("rename", beside, &error).await);
+            Err(error) if !crate::mutant!(CompactAfterFailedRename) => {
+                return Err(self.fail("rename", temp_path, &error).await);
             }
             _ => {}
         }
@@ -195,7 +197,7 @@ impl Checkpoint {
             return Err(self.give_up(adopted, why, None).await);
         }
 
-        self.cut_log(&folder).await;
+        self.compact_log(&folder).await;
         Ok(())
     }
 
@@ -205,7 +207,8 @@ impl Checkpoint {
         if shared.is_closed() {
             return Some(InstallError::Closed);
         }
-        let is_current = shared.checkpoint.lock().is_current(self.id) || crate::mutant!(M17);
+        let is_current = shared.checkpoint.lock().is_current(self.id)
+            || crate::mutant!(InstallAbortedCheckpoint);
         (!is_current).then_some(InstallError::Aborted)
     }
 
@@ -216,8 +219,8 @@ impl Checkpoint {
             return false;
         }
         self.node.shared.view.with(|state| {
-            let is_newer =
-                snapshot.position.index > state.snapshot.position.index || crate::mutant!(M17);
+            let is_newer = snapshot.position.index > state.snapshot.position.index
+                || crate::mutant!(InstallAbortedCheckpoint);
             if is_newer {
                 state.snapshot = snapshot;
             }
@@ -225,7 +228,7 @@ impl Checkpoint {
         })
     }
 
-    async fn cut_log(&self, folder: &Path) {
+    async fn compact_log(&self, folder: &Path) {
         let index = self.position.index;
         let of_removal = folder.to_owned();
         let removed = self
@@ -254,7 +257,7 @@ impl Checkpoint {
         self.remove(path).await;
         if let Some(error) = error {
             tracing::debug!(%error, "an interrupted snapshot failed to be written");
-            if crate::mutant!(M93) {
+            if crate::mutant!(LatchSnapshotErrorAfterClose) {
                 let error = WriteError::io("write", &self.node.shared.options.folder, &error);
                 self.node.shared.fail(&error);
             }
@@ -300,8 +303,8 @@ impl Checkpoint {
     }
 }
 
-fn rename(vfs: &dyn Vfs, folder: &Path, beside: &Path, adopted: &Path) -> std::io::Result<()> {
-    vfs.rename(beside, adopted)?;
+fn rename(vfs: &dyn Vfs, folder: &Path, temp_path: &Path, adopted: &Path) -> std::io::Result<()> {
+    vfs.rename(temp_path, adopted)?;
     sync_folder(vfs, folder)
 }
 

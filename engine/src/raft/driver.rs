@@ -29,7 +29,7 @@ use raft::ReadState;
 use raft::eraftpb::{ConfChangeV2, Message};
 
 use super::error::{ChangeError, ProposeError};
-use super::host::{Held, Host};
+use super::host::{Host, NodeGuard};
 use super::log::LogWriter;
 use super::machine::Machine;
 use super::node::{Proposed, Shared};
@@ -88,18 +88,18 @@ pub(super) enum Input {
     RequestSnapshot,
     /// Another holder of the lock has changed the node.
     #[cfg(feature = "shared-lock")]
-    Look,
+    Wake,
 }
 
 /// The reason why the driver's loop stopped.
-pub(super) enum End {
+pub(super) enum ExitReason {
     /// The node was closed.
     Quit,
     /// The node failed with a write error.
     Failed(WriteError),
 }
 
-impl From<WriteError> for End {
+impl From<WriteError> for ExitReason {
     fn from(error: WriteError) -> Self {
         Self::Failed(error)
     }
@@ -127,19 +127,19 @@ pub(super) struct Driver {
     /// The highest index that all responsive peers have, while this node is the leader.
     pub(super) slowest: Option<u64>,
     /// Pending step-down requests, each with the tick at which the step-down is forced.
-    leaving: Vec<(oneshot::Sender<()>, u64)>,
+    pending_step_downs: Vec<(oneshot::Sender<()>, u64)>,
     /// Replies to send at the end of the turn, after the turn's messages.
     replies: Vec<oneshot::Sender<()>>,
     pub(super) compactions: Vec<(u64, oneshot::Sender<()>)>,
     /// `true` if a heartbeat interval has passed since the commit index was last checked for
     /// persisting.
-    pub(super) keeps_commit: bool,
+    pub(super) commit_write_due: bool,
 }
 
 /// A guard that closes the node when the driver's task exits for any reason.
-struct Ending(Arc<Shared>);
+struct CloseOnExit(Arc<Shared>);
 
-impl Drop for Ending {
+impl Drop for CloseOnExit {
     fn drop(&mut self) {
         if !self.0.is_closed() {
             // Raft panics when its invariants are violated. Record the panic as the node's error.
@@ -167,16 +167,16 @@ impl Driver {
             n_reads: 0,
             answers_reads: false,
             slowest: None,
-            leaving: Vec::new(),
+            pending_step_downs: Vec::new(),
             replies: Vec::new(),
             compactions: Vec::new(),
-            keeps_commit: false,
+            commit_write_due: false,
         }
     }
 
     /// Drives the node until it is closed or fails.
     pub(super) async fn run(mut self, mut host: Host) {
-        let _ending = Ending(self.shared.clone());
+        let _ending = CloseOnExit(self.shared.clone());
         let mut next = Next::Again;
 
         let end = loop {
@@ -194,8 +194,8 @@ impl Driver {
         };
 
         match end {
-            End::Quit => self.leave().await,
-            End::Failed(error) => {
+            ExitReason::Quit => self.leave().await,
+            ExitReason::Failed(error) => {
                 host.hold().await.forget_vote();
                 self.shared.fail(&error);
             }
@@ -204,19 +204,19 @@ impl Driver {
     }
 
     /// Waits for an input or a tick.
-    async fn next_input(&mut self) -> Result<Option<Input>, End> {
+    async fn next_input(&mut self) -> Result<Option<Input>, ExitReason> {
         let quit = self.shared.quit.clone();
         select! {
             biased;
-            () = quit.cancelled() => Err(End::Quit),
-            input = self.inputs.recv() => input.map(Some).ok_or(End::Quit),
+            () = quit.cancelled() => Err(ExitReason::Quit),
+            input = self.inputs.recv() => input.map(Some).ok_or(ExitReason::Quit),
             () = sleep_until(self.next_tick) => Ok(None),
         }
     }
 
-    async fn turn(&mut self, host: &mut Host, input: Option<Input>) -> Result<Next, End> {
+    async fn turn(&mut self, host: &mut Host, input: Option<Input>) -> Result<Next, ExitReason> {
         if self.shared.is_closed() {
-            return Err(End::Quit);
+            return Err(ExitReason::Quit);
         }
         self.take_inputs(&mut *host.hold().await, input);
         let outcome = self.handle_ready(host).await?;
@@ -240,7 +240,7 @@ impl Driver {
 
     /// Handles one `Ready`, if there is one: persists it, sends the messages that had to wait for
     /// that (O-23, O-24, W13), and applies the committed entries.
-    async fn handle_ready(&mut self, host: &mut Host) -> Result<Outcome, End> {
+    async fn handle_ready(&mut self, host: &mut Host) -> Result<Outcome, ExitReason> {
         let mut held = host.hold().await;
         if !held.has_ready() {
             return Ok(Outcome::default());
@@ -251,13 +251,13 @@ impl Driver {
         self.send(std::mem::take(&mut turn.messages));
         self.answer_reads(std::mem::take(&mut turn.reads));
         #[cfg(feature = "mutation")]
-        if crate::mutant!(M115) {
+        if crate::mutant!(HoldNodeLockDuringIo) {
             self.persist(&mut turn).await?;
             return self.settle(held, turn, false).await;
         }
         // A shared node is advanced now, so that raft can continue during the disk write. An
         // actor-owned node stays in this turn until the write completes.
-        let is_early = held.is_shared() && !crate::mutant!(M114);
+        let is_early = held.is_shared() && !crate::mutant!(UnlockBetweenReadyAndAdvance);
         if is_early {
             held.advance_early(&mut turn);
         }
@@ -269,12 +269,12 @@ impl Driver {
     /// Completes a turn after it has been persisted, and returns its outcome.
     async fn settle(
         &mut self,
-        mut held: Held<'_>,
+        mut held: NodeGuard<'_>,
         mut turn: Turn,
         is_early: bool,
-    ) -> Result<Outcome, End> {
+    ) -> Result<Outcome, ExitReason> {
         held.persisted(&turn, is_early);
-        if crate::mutant!(M110) && turn.snapshot.is_some() {
+        if crate::mutant!(SnapshotReadyNeverAdvanced) && turn.snapshot.is_some() {
             return Ok(Outcome {
                 applies: turn.snapshot.iter().map(super::turn::installed).collect(),
                 waits: true,
@@ -284,7 +284,7 @@ impl Driver {
         self.send(std::mem::take(&mut turn.persisted_messages));
         let mut outcome = held.finish(turn)?;
         #[cfg(all(feature = "shared-lock", feature = "mutation"))]
-        if crate::mutant!(M100) && outcome.members.is_some() {
+        if crate::mutant!(ConfChangeRelocksNode) && outcome.members.is_some() {
             held.lock_again().await;
         }
         self.send(std::mem::take(&mut outcome.messages));
@@ -330,7 +330,7 @@ impl Driver {
                 .n_ticks()
                 .is_multiple_of(self.shared.options.timing.heartbeat_ticks as u64);
             if is_heartbeat {
-                self.keeps_commit = true;
+                self.commit_write_due = true;
                 self.retry_reads(machine);
             }
         }
@@ -372,7 +372,8 @@ impl Driver {
             Input::StepDown { preferred, reply } => {
                 machine.step_down(preferred);
                 let patience = 3 * self.shared.options.timing.heartbeat_ticks as u64;
-                self.leaving.push((reply, machine.n_ticks() + patience));
+                self.pending_step_downs
+                    .push((reply, machine.n_ticks() + patience));
             }
             Input::Observer { observer, reply } => {
                 machine.set_observer(observer);
@@ -383,7 +384,7 @@ impl Driver {
                 let _asked_again = machine.request_snapshot();
             }
             #[cfg(feature = "shared-lock")]
-            Input::Look => {}
+            Input::Wake => {}
         }
     }
 
@@ -406,7 +407,12 @@ impl Driver {
     /// compaction.
     fn conclude(&mut self, machine: &mut Machine) {
         let now = machine.n_ticks();
-        if machine.is_leader() && self.leaving.iter().any(|(_, until)| now >= *until) {
+        if machine.is_leader()
+            && self
+                .pending_step_downs
+                .iter()
+                .any(|(_, until)| now >= *until)
+        {
             machine.follow();
         }
         let answers_reads = machine.answers_reads();
@@ -415,16 +421,16 @@ impl Driver {
         }
         self.answers_reads = answers_reads;
         if !self.compactions.is_empty() {
-            self.slowest = machine.slowest_heard();
+            self.slowest = machine.min_responsive_match();
         }
         if !machine.is_leader() {
             self.replies
-                .extend(self.leaving.drain(..).map(|(reply, _)| reply));
+                .extend(self.pending_step_downs.drain(..).map(|(reply, _)| reply));
         }
     }
 
     fn publish(&mut self, machine: &Machine) {
-        machine.show(&mut self.shown);
+        machine.write_status(&mut self.shown);
         self.shared.status.send_if_modified(|published| {
             let is_new = *published != self.shown;
             if is_new {

@@ -20,23 +20,23 @@ pub(super) enum Host {
 }
 
 /// A guard that gives exclusive access to the raft node.
-pub(super) enum Held<'h> {
+pub(super) enum NodeGuard<'h> {
     Own(&'h mut Machine),
     #[cfg(feature = "shared-lock")]
     Guard(AsyncMutexGuard<'h, Machine>, &'h AsyncMutex<Machine>),
 }
 
 impl Host {
-    pub(super) async fn hold(&mut self) -> Held<'_> {
+    pub(super) async fn hold(&mut self) -> NodeGuard<'_> {
         match self {
-            Self::Actor(machine) => Held::Own(machine),
+            Self::Actor(machine) => NodeGuard::Own(machine),
             #[cfg(feature = "shared-lock")]
-            Self::SharedLock(lock) => Held::Guard(lock.lock().await, lock),
+            Self::SharedLock(lock) => NodeGuard::Guard(lock.lock().await, lock),
         }
     }
 }
 
-impl Held<'_> {
+impl NodeGuard<'_> {
     pub(super) fn is_shared(&self) -> bool {
         match self {
             Self::Own(_) => false,
@@ -57,7 +57,7 @@ impl Held<'_> {
     }
 }
 
-impl Deref for Held<'_> {
+impl Deref for NodeGuard<'_> {
     type Target = Machine;
 
     fn deref(&self) -> &Machine {
@@ -69,7 +69,7 @@ impl Deref for Held<'_> {
     }
 }
 
-impl DerefMut for Held<'_> {
+impl DerefMut for NodeGuard<'_> {
     fn deref_mut(&mut self) -> &mut Machine {
         match self {
             Self::Own(machine) => machine,

@@ -102,7 +102,7 @@ impl Machine {
             recovers_until: Some(commit),
         };
         machine.refresh_members();
-        machine.draw_timeout();
+        machine.randomize_timeout();
         Ok(machine)
     }
 
@@ -120,7 +120,7 @@ impl Machine {
 
     // ---- time ----
 
-    fn draw_timeout(&mut self) {
+    fn randomize_timeout(&mut self) {
         let range = &self.timing.election_ticks;
         let width = u64::try_from(range.len()).unwrap_or(u64::MAX);
         let drawn = usize::try_from(self.random.below(width)).unwrap_or(0);
@@ -131,7 +131,7 @@ impl Machine {
     /// Chooses a new election timeout if the term or role has changed.
     fn refresh_timeout(&mut self) {
         if self.timeout_of != (self.node.raft.term, self.node.raft.state) {
-            self.draw_timeout();
+            self.randomize_timeout();
         }
     }
 
@@ -144,15 +144,15 @@ impl Machine {
             self.node.tick();
             self.resend_snapshots();
             self.expire_requests();
-            self.guard_overrun();
-            self.leave_if_demoted();
+            self.step_down_if_overrun();
+            self.step_down_if_demoted();
         } else {
             self.withdraw_request();
             self.node.raft.election_elapsed += 1;
             let is_due = self.node.raft.election_elapsed >= self.timeout_ticks;
             if is_due && !self.observer && self.node.raft.promotable() {
                 self.node.raft.election_elapsed = 0;
-                self.draw_timeout();
+                self.randomize_timeout();
                 self.ask_for_votes();
             }
         }
@@ -166,7 +166,7 @@ impl Machine {
     }
 
     /// Steps down if too many entries are uncommitted, so that a leader that can commit takes over.
-    fn guard_overrun(&mut self) {
+    fn step_down_if_overrun(&mut self) {
         let raft = &self.node.raft;
         let uncommitted = raft
             .raft_log
@@ -179,7 +179,7 @@ impl Machine {
     }
 
     /// Steps down if this leader has become a learner. Raft itself would let it keep leading.
-    fn leave_if_demoted(&mut self) {
+    fn step_down_if_demoted(&mut self) {
         if self.is_leader()
             && !self.node.raft.promotable()
             && self.node.raft.lead_transferee.is_none()
@@ -210,7 +210,7 @@ impl Machine {
     }
 
     /// Returns the number of ticks after which a snapshot request counts as withdrawn.
-    pub(super) fn request_patience(&self) -> u64 {
+    pub(super) fn request_timeout_ticks(&self) -> u64 {
         self.timing.election_ticks.start as u64
     }
 
@@ -233,7 +233,7 @@ impl Machine {
                 unapplied >= self.limits.unapplied || !is_contiguous(&message)
             }
             MessageType::MsgTimeoutNow => self.observer,
-            MessageType::MsgSnapshot => self.is_not_what_it_asks_for(&message),
+            MessageType::MsgSnapshot => self.is_older_than_requested(&message),
             // The engine's servers never forward these messages.
             MessageType::MsgPropose | MessageType::MsgTransferLeader => true,
             _ => false,
@@ -241,7 +241,7 @@ impl Machine {
         if is_refused {
             return;
         }
-        if let Err(error) = self.step_noting_requests(message) {
+        if let Err(error) = self.step_tracking_requests(message) {
             tracing::debug!(%error, "a message was not stepped");
         }
         self.refresh_timeout();
@@ -378,7 +378,7 @@ impl Machine {
     /// Steps down at once if this leader is no longer a member, because raft would panic at the
     /// next commit. Asks the best peer to take over. Returns the messages queued as leader, since a
     /// follower's messages would have to wait for the disk.
-    pub(super) fn leave_if_gone(&mut self) -> Vec<Message> {
+    pub(super) fn step_down_if_removed(&mut self) -> Vec<Message> {
         if !self.is_leader() || self.node.raft.prs().get(self.node.raft.id).is_some() {
             return Vec::new();
         }
@@ -457,7 +457,7 @@ impl Machine {
     }
 
     /// Returns the highest index that all responsive peers of this leader have.
-    pub(super) fn slowest_heard(&self) -> Option<u64> {
+    pub(super) fn min_responsive_match(&self) -> Option<u64> {
         self.peers()
             .filter(|peer| peer.heard)
             .map(|peer| peer.matched)
@@ -471,7 +471,7 @@ impl Machine {
     }
 
     /// Writes the node's state into `status`, except for the fields that the state machine reports.
-    pub(super) fn show(&self, status: &mut Status) {
+    pub(super) fn write_status(&self, status: &mut Status) {
         let raft = &self.node.raft;
         let hears_leader = self.leader().is_some_and(|leader| self.was_heard(leader.0));
         status.role = match raft.state {

@@ -39,5 +39,5 @@ pub use options::{GroupOptions, Limits, Network, NodeContext, NodeHost, Reaction
 pub use salvage::{Salvage, salvage};
 #[cfg(feature = "shared-lock")]
 pub use shared::{SharedGuard, SharedNode};
-pub(crate) use start::has_begun;
+pub(crate) use start::has_log_or_snapshot;
 pub use status::{Peer, Role, Status};

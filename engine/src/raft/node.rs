@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use bytes::Bytes;
 use interlock_sync::channel::{mpsc, oneshot, watch};
 use interlock_sync::lock::Mutex;
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 use raft::eraftpb::{ConfChangeV2, Message};
 
 use super::apply::{ApplyChannel, ApplyQueue};
@@ -48,9 +48,9 @@ pub(super) struct Shared {
     /// The first write error. No other lock is acquired while this one is held.
     error: Mutex<Option<WriteError>>,
     /// Cancelled when the node is first stopped or deleted, or when it fails.
-    pub(super) quit: Token,
+    pub(super) quit: CancellationToken,
     /// Cancelled when the driver has exited.
-    pub(super) ended: Token,
+    pub(super) ended: CancellationToken,
     pub(super) checkpoint: Mutex<CheckpointSlot>,
     pub(super) blocks_snapshots: AtomicBool,
 }
@@ -77,7 +77,7 @@ impl Shared {
         }
         tracing::error!(group = %self.options.name, server = %self.options.server, %error, "raft write error");
         self.checkpoint.lock().abort();
-        if crate::mutant!(M70) {
+        if crate::mutant!(AssertBeforeErrorHandler) {
             self.close();
             assert!(
                 !error.class().latches(),
@@ -114,9 +114,9 @@ impl Shared {
 }
 
 /// A guard that stops the node when the last handle is dropped.
-struct Life(Arc<Shared>);
+struct StopOnDrop(Arc<Shared>);
 
-impl Drop for Life {
+impl Drop for StopOnDrop {
     fn drop(&mut self) {
         self.0.quit.cancel();
     }
@@ -130,7 +130,7 @@ pub struct Node {
     inputs: mpsc::UnboundedSender<Input>,
     #[cfg(feature = "shared-lock")]
     pub(super) lock: Option<super::shared::SharedNode>,
-    _life: Arc<Life>,
+    _life: Arc<StopOnDrop>,
 }
 
 impl Node {
@@ -147,7 +147,7 @@ impl Node {
             inputs: started.inputs,
             #[cfg(feature = "shared-lock")]
             lock: started.lock,
-            _life: Arc::new(Life(started.shared.clone())),
+            _life: Arc::new(StopOnDrop(started.shared.clone())),
             shared: started.shared.clone(),
         };
         Ok((node, ApplyQueue::new(started.shared.applies.clone())))
@@ -332,7 +332,7 @@ impl Node {
 
     /// Returns a cancellation token that is cancelled when the node is first stopped or deleted, or
     /// when it fails.
-    pub fn quit(&self) -> Token {
+    pub fn quit(&self) -> CancellationToken {
         self.shared.quit.clone()
     }
 
@@ -450,8 +450,8 @@ impl Shared {
             n_dropped: AtomicU64::new(0),
             n_syncs: AtomicU64::new(0),
             error: Mutex::new(None),
-            quit: Token::new(),
-            ended: Token::new(),
+            quit: CancellationToken::new(),
+            ended: CancellationToken::new(),
             checkpoint: Mutex::new(CheckpointSlot::default()),
             blocks_snapshots: AtomicBool::new(false),
         }

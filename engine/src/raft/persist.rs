@@ -7,16 +7,16 @@ use std::sync::atomic::Ordering;
 use interlock_sync::select;
 use interlock_sync::time::sleep;
 
-use super::driver::{Driver, End, answer};
+use super::driver::{Driver, ExitReason, answer};
 use super::log::{
-    Batch, LogWriter, Position, StoredSnapshot, adopted_path, remove_older, write_beside,
+    Batch, LogWriter, Position, StoredSnapshot, adopted_path, remove_older, write_temp_file,
 };
 use super::turn::{Outcome, Turn};
 use crate::core::write_error::WriteError;
 use crate::disk::{Vfs, sync_folder};
 
 /// The factor by which compaction may exceed `kept_entries` for a responsive peer that lags behind.
-const PATIENCE: u64 = 64;
+const LAGGING_PEER_FACTOR: u64 = 64;
 
 impl Driver {
     /// Runs `work` on the disk and waits for it. If the node is closed in the meantime, the work is
@@ -24,7 +24,7 @@ impl Driver {
     async fn on_disk<T: Send + 'static>(
         &mut self,
         work: impl FnOnce(&dyn Vfs, &mut LogWriter) -> T + Send + 'static,
-    ) -> Result<T, End> {
+    ) -> Result<T, ExitReason> {
         self.shared.n_syncs.fetch_add(1, Ordering::Relaxed);
         let mut writer = self
             .writer
@@ -47,13 +47,13 @@ impl Driver {
                 self.writer = Some(returned);
                 Ok(result)
             }
-            () = impatience => Err(End::Quit),
+            () = impatience => Err(ExitReason::Quit),
         }
     }
 
     /// Persists a turn's snapshot and then its batch (O-32). A failure is never ignored: it stops
     /// the node (G-10, G-12).
-    pub(super) async fn persist(&mut self, turn: &mut Turn) -> Result<(), End> {
+    pub(super) async fn persist(&mut self, turn: &mut Turn) -> Result<(), ExitReason> {
         if turn.batch.is_empty() {
             return Ok(());
         }
@@ -75,7 +75,7 @@ impl Driver {
 
         match written {
             Ok(places) => turn.places = places,
-            Err(error) if is_passed_over(&turn.batch, self.shared.options.server.0) => {
+            Err(error) if is_failure_ignored(&turn.batch, self.shared.options.server.0) => {
                 tracing::warn!(%error, "the log is not durable");
             }
             Err(error) => return Err(error.into()),
@@ -85,7 +85,7 @@ impl Driver {
 
     /// Persists the membership that a turn's entries produced, and then delivers the entries to the
     /// state machine (G-14).
-    pub(super) async fn deliver(&mut self, outcome: Outcome) -> Result<(), End> {
+    pub(super) async fn deliver(&mut self, outcome: Outcome) -> Result<(), ExitReason> {
         if outcome.members.is_some() {
             let batch = Batch {
                 members: outcome.members,
@@ -97,15 +97,15 @@ impl Driver {
         if !outcome.applies.is_empty() {
             self.shared.applies.push(outcome.applies);
         }
-        if std::mem::take(&mut self.keeps_commit) {
-            self.keep_commit().await?;
+        if std::mem::take(&mut self.commit_write_due) {
+            self.persist_commit().await?;
         }
         Ok(())
     }
 
     /// Writes the commit index if the one on disk is out of date. It is normally written along with
     /// entries, so this matters when there are none.
-    async fn keep_commit(&mut self) -> Result<(), End> {
+    async fn persist_commit(&mut self) -> Result<(), ExitReason> {
         let hard_state = self.shared.view.with(|state| state.hard_state.clone());
         if self
             .writer
@@ -124,7 +124,7 @@ impl Driver {
     }
 
     /// Compacts the log up to the adopted snapshots, keeping some entries for slow followers.
-    pub(super) async fn compact(&mut self) -> Result<(), End> {
+    pub(super) async fn compact(&mut self) -> Result<(), ExitReason> {
         for (index, reply) in std::mem::take(&mut self.compactions) {
             let kept = self.shared.options.limits.kept_entries;
             // Keep the entries that a responsive peer lacks, up to a limit. Beyond that limit the
@@ -132,7 +132,7 @@ impl Driver {
             let wanted = self
                 .slowest
                 .unwrap_or(u64::MAX)
-                .max(index.saturating_sub(PATIENCE * kept));
+                .max(index.saturating_sub(LAGGING_PEER_FACTOR * kept));
             let base = self.shared.view.with(|state| {
                 let index = index.saturating_sub(kept).min(wanted);
                 let term = state.term(index).filter(|_| index > state.base.index);
@@ -150,7 +150,7 @@ impl Driver {
 
     /// Persists the commit index as the last step of a stopping node.
     pub(super) async fn leave(&mut self) {
-        if let Err(End::Failed(error)) = self.keep_commit().await {
+        if let Err(ExitReason::Failed(error)) = self.persist_commit().await {
             tracing::warn!(%error, "the commit index is not kept");
         }
     }
@@ -161,10 +161,10 @@ fn write(
     writer: &mut LogWriter,
     batch: &Batch,
     snapshot: Option<&StoredSnapshot>,
-) -> Result<Vec<super::log::Place>, WriteError> {
+) -> Result<Vec<super::log::EntryLocation>, WriteError> {
     if let Some(snapshot) = snapshot {
         match install(vfs, &writer.folder, snapshot) {
-            Err(error) if crate::mutant!(M111) => {
+            Err(error) if crate::mutant!(IgnoreFailedSnapshotInstall) => {
                 tracing::warn!(%error, "the snapshot is not installed")
             }
             installed => installed?,
@@ -176,9 +176,10 @@ fn write(
 /// Stores a received snapshot durably under its final name. This must happen before the log is
 /// reset to it.
 fn install(vfs: &dyn Vfs, folder: &Path, snapshot: &StoredSnapshot) -> Result<(), WriteError> {
-    let beside = folder.join("received.new");
+    let temp_path = folder.join("received.new");
     let adopted = adopted_path(folder, snapshot.position);
-    let written = write_beside(vfs, &beside, snapshot).and_then(|()| vfs.rename(&beside, &adopted));
+    let written =
+        write_temp_file(vfs, &temp_path, snapshot).and_then(|()| vfs.rename(&temp_path, &adopted));
     let written = written.and_then(|()| sync_folder(vfs, folder));
     let removed = written.and_then(|()| remove_older(vfs, folder, snapshot.position.index));
     removed.map_err(|error| WriteError::io("install", &adopted, &error))
@@ -186,17 +187,17 @@ fn install(vfs: &dyn Vfs, folder: &Path, snapshot: &StoredSnapshot) -> Result<()
 
 /// Returns `true` if a failed write is ignored. This happens only under a mutation, never in the
 /// shipped engine.
-fn is_passed_over(batch: &Batch, own: u64) -> bool {
+fn is_failure_ignored(batch: &Batch, own: u64) -> bool {
     let vote = batch
         .hard_state
         .as_ref()
         .map_or(0, |hard_state| hard_state.vote);
     let (is_append, is_own_vote) = (!batch.entries.is_empty(), vote == own);
-    if crate::mutant!(M112) {
+    if crate::mutant!(IgnoreFailedAppend) {
         return is_append;
     }
-    if crate::mutant!(M71) {
+    if crate::mutant!(GrantUnpersistedVote) {
         return vote != 0 && !is_own_vote;
     }
-    crate::mutant!(M72) && is_own_vote
+    crate::mutant!(CampaignWithUnpersistedVote) && is_own_vote
 }

@@ -25,7 +25,7 @@ impl Machine {
     /// Withdraws the request, and so accepts entries again, once the state machine has stopped
     /// repeating it.
     pub(super) fn withdraw_request(&mut self) {
-        if self.n_ticks() - self.asked > self.request_patience() {
+        if self.n_ticks() - self.asked > self.request_timeout_ticks() {
             self.node.raft.pending_request_snapshot = 0;
         }
     }
@@ -33,7 +33,7 @@ impl Machine {
     /// Returns `true` if the message's snapshot is older than the requested one and must be
     /// refused. During a request, raft accepts any snapshot above its commit index and drops later
     /// entries that it has already acknowledged.
-    pub(super) fn is_not_what_it_asks_for(&self, message: &Message) -> bool {
+    pub(super) fn is_older_than_requested(&self, message: &Message) -> bool {
         message.get_snapshot().get_metadata().index < self.node.raft.pending_request_snapshot
     }
 
@@ -41,7 +41,7 @@ impl Machine {
     /// acknowledgement of the follower's log. The follower acknowledges nothing else meanwhile, so
     /// a leader that needs it for a quorum could never commit the entries that the snapshot must
     /// cover.
-    pub(super) fn step_noting_requests(&mut self, message: Message) -> raft::Result<()> {
+    pub(super) fn step_tracking_requests(&mut self, message: Message) -> raft::Result<()> {
         if !self.is_leader() || message.get_msg_type() != MessageType::MsgAppendResponse {
             return self.node.step(message);
         }
@@ -100,7 +100,7 @@ impl Machine {
     /// Clears the requests that were not renewed. A follower repeats its request with each
     /// heartbeat, so one that stops has found the data it needs or has restarted.
     pub(super) fn expire_requests(&mut self) {
-        let patience = self.request_patience();
+        let patience = self.request_timeout_ticks();
         let now = self.n_ticks();
         let expired = self
             .requests

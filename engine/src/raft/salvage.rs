@@ -7,7 +7,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use raft::eraftpb::EntryType;
 
-use super::log::{LogBytes, recover};
+use super::log::{LogSizeLimits, recover};
 use super::options::Limits;
 use crate::core::write_error::WriteError;
 use crate::disk::{Disk, Vfs};
@@ -44,7 +44,7 @@ pub async fn salvage(disk: &Disk, folder: &Path) -> Result<Option<Salvage>, Writ
 
 fn read(vfs: &Arc<dyn Vfs>, folder: &Path) -> Result<Salvage, WriteError> {
     let limits = Limits::default();
-    let bytes = LogBytes {
+    let bytes = LogSizeLimits {
         segment: limits.segment_bytes,
         recent: limits.recent_bytes,
     };

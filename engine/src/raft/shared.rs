@@ -59,6 +59,6 @@ impl SharedGuard<'_> {
 
     fn wake(&self) {
         // A driver that has exited does not need to be woken.
-        let _ended = self.inputs.send(Input::Look);
+        let _ended = self.inputs.send(Input::Wake);
     }
 }

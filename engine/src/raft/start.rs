@@ -17,7 +17,8 @@ use raft::eraftpb::{ConfState, Entry, EntryType, HardState};
 use super::driver::{Driver, Input};
 use super::host::Host;
 use super::log::{
-    Batch, LogBytes, Members, Position, Recovered, StoredSnapshot, is_beside, plant, recover,
+    Batch, LogSizeLimits, Members, Position, Recovered, StoredSnapshot, is_temp_file, recover,
+    write_initial_snapshot,
 };
 use super::machine::Machine;
 use super::node::Shared;
@@ -70,7 +71,9 @@ pub(super) async fn start(
     if restores {
         shared.applies.push(vec![installed(&snapshot)]);
     }
-    shared.status.send_modify(|status| machine.show(status));
+    shared
+        .status
+        .send_modify(|status| machine.write_status(status));
 
     let driver = Driver::new(shared.clone(), receiver, writer);
     let host = match host {
@@ -98,7 +101,7 @@ pub(super) async fn start(
 }
 
 async fn open(options: &GroupOptions, context: &NodeContext) -> Result<Recovered, WriteError> {
-    let limits = LogBytes {
+    let limits = LogSizeLimits {
         segment: options.limits.segment_bytes,
         recent: options.limits.recent_bytes,
     };
@@ -107,13 +110,14 @@ async fn open(options: &GroupOptions, context: &NodeContext) -> Result<Recovered
     let snapshot = options.snapshot.clone();
     let opening = context.disk.run(&options.folder, move |vfs| {
         if let Some((index, data)) = snapshot
-            && !has_begun(vfs, &folder).map_err(|error| WriteError::io("list", &folder, &error))?
+            && !has_log_or_snapshot(vfs, &folder)
+                .map_err(|error| WriteError::io("list", &folder, &error))?
         {
-            found_on(vfs, &folder, &voters, index, data)?;
+            bootstrap_from_snapshot(vfs, &folder, &voters, index, data)?;
         }
         let mut recovered = recover(&shared_vfs, &folder, limits)?;
         if recovered.is_new && !voters.is_empty() {
-            found(vfs, &mut recovered, voters, learners)?;
+            bootstrap(vfs, &mut recovered, voters, learners)?;
         }
         Ok(recovered)
     });
@@ -125,17 +129,17 @@ async fn open(options: &GroupOptions, context: &NodeContext) -> Result<Recovered
 ///
 /// # Errors
 /// Fails on a disk error.
-pub(crate) fn has_begun(vfs: &dyn Vfs, folder: &Path) -> std::io::Result<bool> {
+pub(crate) fn has_log_or_snapshot(vfs: &dyn Vfs, folder: &Path) -> std::io::Result<bool> {
     let paths = if vfs.exists(folder) {
         vfs.list(folder)?
     } else {
         Vec::new()
     };
-    Ok(paths.iter().any(|path| !is_beside(path)))
+    Ok(paths.iter().any(|path| !is_temp_file(path)))
 }
 
 /// Bootstraps a group from a state machine's existing state. The log starts after `index`.
-fn found_on(
+fn bootstrap_from_snapshot(
     vfs: &dyn Vfs,
     folder: &Path,
     voters: &[ServerId],
@@ -151,13 +155,14 @@ fn found_on(
         },
         data,
     };
-    plant(vfs, folder, &snapshot).map_err(|error| WriteError::io("found", folder, &error))
+    write_initial_snapshot(vfs, folder, &snapshot)
+        .map_err(|error| WriteError::io("found", folder, &error))
 }
 
 /// Bootstraps a group. The log of every initial member starts with the same entries, which add the
 /// initial members. A server that joins later thus learns of them as it does of any other
 /// membership change.
-fn found(
+fn bootstrap(
     vfs: &dyn Vfs,
     recovered: &mut Recovered,
     mut voters: Vec<ServerId>,

@@ -3,10 +3,10 @@
 use raft::eraftpb::{Entry, EntryType, Message};
 use raft::{ReadState, Ready};
 
-use super::appends::mend;
+use super::appends::repair_appends;
 use super::apply::Apply;
 use super::conf_change;
-use super::log::{Batch, Members, Place, Position, StoredSnapshot};
+use super::log::{Batch, EntryLocation, Members, Position, StoredSnapshot};
 use super::machine::Machine;
 use crate::core::write_error::WriteError;
 
@@ -20,7 +20,7 @@ pub(super) struct Turn {
     pub(super) batch: Batch,
     pub(super) snapshot: Option<StoredSnapshot>,
     /// The disk locations of the batch's entries.
-    pub(super) places: Vec<Place>,
+    pub(super) places: Vec<EntryLocation>,
     pub(super) messages: Vec<Message>,
     pub(super) persisted_messages: Vec<Message>,
     committed: Vec<Entry>,
@@ -73,7 +73,7 @@ impl Machine {
         batch.entries = ready.take_entries();
 
         let mut messages = ready.take_messages();
-        self.mend(&mut messages);
+        self.repair_appends(&mut messages);
         if let Some(error) = self.view.read_error() {
             return Err(error);
         }
@@ -91,9 +91,9 @@ impl Machine {
         })
     }
 
-    fn mend(&self, messages: &mut Vec<Message>) {
+    fn repair_appends(&self, messages: &mut Vec<Message>) {
         // No entry has term 0. That term is valid only for index 0, before the first entry.
-        mend(messages, |index| {
+        repair_appends(messages, |index| {
             self.node
                 .raft
                 .raft_log
@@ -155,9 +155,9 @@ impl Machine {
         match turn.ready {
             Some(ready) => {
                 let mut light = self.node.advance_append(ready);
-                if !crate::mutant!(M113) {
+                if !crate::mutant!(DropLightReady) {
                     outcome.messages.append(&mut light.take_messages());
-                    self.mend(&mut outcome.messages);
+                    self.repair_appends(&mut outcome.messages);
                     self.apply(light.take_committed_entries(), &mut outcome)?;
                 }
             }
@@ -225,7 +225,7 @@ impl Machine {
                     };
                     self.view.with(|state| state.members = members.clone());
                     self.refresh_members();
-                    outcome.messages.append(&mut self.leave_if_gone());
+                    outcome.messages.append(&mut self.step_down_if_removed());
                     outcome.members = Some(members);
                 }
                 // Every member rejects the change in the same way.

@@ -9,7 +9,7 @@ use super::streams::refusal;
 use crate::api::{Request, Response};
 use crate::core::admission::{refuse_change, refuse_config, refuse_consumer};
 use crate::core::api_error::ApiError;
-use crate::core::assignment::{Asker, ConsumerAssignment, RaftGroup, StreamAssignment};
+use crate::core::assignment::{ConsumerAssignment, RaftGroup, RequestOrigin, StreamAssignment};
 use crate::core::config::{ConsumerConfig, Retention};
 use crate::core::meta::{Identity, MetaChange};
 use crate::core::names::{ConsumerKey, refuse_name};
@@ -45,7 +45,7 @@ impl Engine {
             stream: stream.to_owned(),
             name: config.name.clone(),
         };
-        if let Some(error) = self.refuse_beside_others(stream, &config) {
+        if let Some(error) = self.check_against_siblings(stream, &config) {
             return Response::Error(error);
         }
         let assignment = match self.consumer_assignment(&key) {
@@ -68,7 +68,7 @@ impl Engine {
         }
     }
 
-    fn refuse_beside_others(&self, stream: &str, config: &ConsumerConfig) -> Option<ApiError> {
+    fn check_against_siblings(&self, stream: &str, config: &ConsumerConfig) -> Option<ApiError> {
         let assigned = self.assigned_stream(stream)?;
         refuse_consumer(
             &assigned.assignment.config,
@@ -137,7 +137,7 @@ impl Engine {
             self.new_group_name("C", &format!("{stream}-{}", config.name)),
             servers,
         );
-        let asker = Asker {
+        let asker = RequestOrigin {
             server: Some(self.me()),
             request: 0,
         };

@@ -39,7 +39,7 @@ enum Route {
     /// The leader of a consumer.
     Consumer(ConsumerKey),
     /// No server: the request fails with this error.
-    Nobody(ApiError),
+    Unroutable(ApiError),
 }
 
 impl Engine {
@@ -65,14 +65,14 @@ impl Engine {
     async fn try_once(self: &Arc<Self>, request: &Request) -> Response {
         let route = match self.route(request) {
             // A server that is behind on the assignments cannot know that the asset does not exist.
-            Route::Nobody(_) if !self.knows_assignments().await => {
+            Route::Unroutable(_) if !self.sync_assignments().await => {
                 return Response::Error(ApiError::NOT_LEADER);
             }
-            Route::Nobody(_) => self.route(request),
+            Route::Unroutable(_) => self.route(request),
             route => route,
         };
         let candidates = match route {
-            Route::Nobody(error) => return Response::Error(error),
+            Route::Unroutable(error) => return Response::Error(error),
             route => self.candidates(&route),
         };
         let mut response = Response::Error(ApiError::NOT_LEADER);
@@ -114,17 +114,17 @@ impl Engine {
             }
             Some(response) => response,
             // The request is idempotent, so it is retried with the next leader.
-            None if may_be_repeated(request) => Response::Error(ApiError::NOT_LEADER),
+            None if is_idempotent(request) => Response::Error(ApiError::NOT_LEADER),
             None => Response::Error(ApiError::OUTCOME_UNKNOWN),
         };
 
-        self.until_known_here(request, &response).await;
+        self.wait_until_applied_locally(request, &response).await;
         response
     }
 
     /// Waits until a stream or consumer that another server created is known locally, since the
     /// client may use it next. Times out, because this server may be partitioned from the others.
-    async fn until_known_here(&self, request: &Request, response: &Response) {
+    async fn wait_until_applied_locally(&self, request: &Request, response: &Response) {
         let deadline = Instant::now() + LEADER_LIMIT;
         let is_known = || match (request, response) {
             (Request::StreamCreate(_), Response::Stream(info)) => {
@@ -159,7 +159,7 @@ impl Engine {
             | Request::MetaStepDown => Route::MetaLeader,
             Request::Publish(publish) => match self.stream_of(&publish.subject) {
                 Some(stream) => Route::Stream(stream),
-                None => Route::Nobody(ApiError::STREAM_NOT_FOUND),
+                None => Route::Unroutable(ApiError::STREAM_NOT_FOUND),
             },
             Request::StreamInfo(stream)
             | Request::StreamFill { stream, .. }
@@ -168,11 +168,11 @@ impl Engine {
             | Request::MessageGet { stream, .. }
             | Request::MessageDelete { stream, .. } => match self.stream_assignment(stream) {
                 Some(_) => Route::Stream(stream.clone()),
-                None => Route::Nobody(ApiError::STREAM_NOT_FOUND),
+                None => Route::Unroutable(ApiError::STREAM_NOT_FOUND),
             },
             Request::MessageGetDirect { stream, .. } => match self.stream_assignment(stream) {
                 Some(_) => Route::Replica(stream.clone()),
-                None => Route::Nobody(ApiError::STREAM_NOT_FOUND),
+                None => Route::Unroutable(ApiError::STREAM_NOT_FOUND),
             },
             Request::ConsumerInfo { stream, consumer }
             | Request::ConsumerStepDown { stream, consumer }
@@ -190,7 +190,7 @@ impl Engine {
                 match self.consumer_assignment(&key) {
                     Some(_) => Route::Consumer(key),
                     None if runs_here => Route::Consumer(key),
-                    None => Route::Nobody(ApiError::CONSUMER_NOT_FOUND),
+                    None => Route::Unroutable(ApiError::CONSUMER_NOT_FOUND),
                 }
             }
         }
@@ -239,7 +239,7 @@ impl Engine {
                     .map(|assignment| assignment.group.peers);
                 (leader, peers.unwrap_or_default())
             }
-            Route::Replica(_) | Route::Nobody(_) => (None, vec![]),
+            Route::Replica(_) | Route::Unroutable(_) => (None, vec![]),
         };
 
         match leader {
@@ -322,11 +322,11 @@ impl Engine {
             Request::MessageGet { at, .. } => {
                 stream.until_current().await.map(|()| read(&stream, &at))
             }
-            Request::MessageGetDirect { at, .. } if stream.is_whole() => Ok(read(&stream, &at)),
+            Request::MessageGetDirect { at, .. } if stream.is_caught_up() => Ok(read(&stream, &at)),
             Request::MessageDelete { seq, .. } => stream.remove_message(seq).await,
             _ => Err(NoAnswer::NotLeader),
         };
-        answered.unwrap_or_else(|no_answer| self.without_answer(&no_answer))
+        answered.unwrap_or_else(|no_answer| self.response_for_failure(&no_answer))
     }
 
     async fn handle_for_consumer(self: &Arc<Self>, request: Request) -> Response {
@@ -372,10 +372,10 @@ impl Engine {
             Request::Ack { seq, kind, .. } => consumer.acknowledge(seq, kind).await,
             _ => Err(NoAnswer::NotLeader),
         };
-        answered.unwrap_or_else(|no_answer| self.without_answer(&no_answer))
+        answered.unwrap_or_else(|no_answer| self.response_for_failure(&no_answer))
     }
 
-    fn without_answer(&self, no_answer: &NoAnswer) -> Response {
+    fn response_for_failure(&self, no_answer: &NoAnswer) -> Response {
         match no_answer {
             NoAnswer::NotLeader => Response::Error(ApiError::NOT_LEADER),
             NoAnswer::Unknown => Response::Error(ApiError::OUTCOME_UNKNOWN),
@@ -391,7 +391,7 @@ impl Engine {
 
 /// Returns `true` if a request is idempotent, so that it can be retried when its outcome is
 /// unknown.
-fn may_be_repeated(request: &Request) -> bool {
+fn is_idempotent(request: &Request) -> bool {
     match request {
         Request::StreamInfo(_)
         | Request::StreamNames

@@ -122,7 +122,7 @@ impl Engine {
         let Some(assigned) = self.assigned_stream(stream) else {
             return;
         };
-        for moved in self.to_be_moved(&assigned) {
+        for moved in self.consumers_to_move(&assigned) {
             let key = moved.key();
             if let Err(error) = self.change(MetaChange::AssignConsumer(moved)).await {
                 tracing::warn!("consumer {key} follows its stream later: {error}");
@@ -133,16 +133,16 @@ impl Engine {
     /// Proposes to move a stream's consumers to its servers. The stream's leader calls this
     /// periodically, because the meta leader may have failed before moving them. A proposal based
     /// on an outdated assignment is rejected.
-    pub(crate) async fn have_consumers_follow(self: &Arc<Self>, stream: &str) {
+    pub(crate) async fn propose_consumer_moves(self: &Arc<Self>, stream: &str) {
         let Some(assigned) = self.assigned_stream(stream) else {
             return;
         };
-        for moved in self.to_be_moved(&assigned) {
+        for moved in self.consumers_to_move(&assigned) {
             self.propose_change(MetaChange::AssignConsumer(moved)).await;
         }
     }
 
-    fn to_be_moved(&self, assigned: &AssignedStream) -> Vec<ConsumerAssignment> {
+    fn consumers_to_move(&self, assigned: &AssignedStream) -> Vec<ConsumerAssignment> {
         let StreamAssignment { config, group, .. } = &assigned.assignment;
         let servers = group.target.as_ref().unwrap_or(&group.peers);
 

@@ -7,7 +7,7 @@ use interlock_sync::time::{Duration, Instant, sleep};
 use crate::api::{Request, Response};
 use crate::core::admission::streams_overlap;
 use crate::core::api_error::ApiError;
-use crate::core::assignment::{Asker, RaftGroup, StreamAssignment};
+use crate::core::assignment::{RaftGroup, RequestOrigin, StreamAssignment};
 use crate::core::config::StreamConfig;
 use crate::core::meta::{MetaChange, Refused};
 use crate::core::names::{ServerId, refuse_name};
@@ -68,7 +68,7 @@ impl Engine {
             group: RaftGroup::fresh(self.new_group_name("S", &name), servers),
             created_ns: self.context().clock.now_ns(),
             config,
-            asker: Asker {
+            asker: RequestOrigin {
                 server: Some(self.me()),
                 request: 0,
             },

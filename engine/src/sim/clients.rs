@@ -8,16 +8,16 @@ use interlock_sync::random::Random;
 use interlock_sync::task;
 use interlock_sync::time::{Duration, Instant, sleep, timeout};
 
+use super::consumer_clients;
 use super::history::{Attempt, Batch, History, LastSeqRead, Purge, Removal};
-use super::swarm::{Part, Swarm};
-use super::users;
+use super::swarm::{Swarm, TestStream};
 use super::world::Servers;
 use crate::api::{Expectations, Publish, Request, Response};
 use crate::core::api_error::ApiError;
 use crate::core::entry::BatchPart;
 
 /// The time that a client waits for a response.
-const PATIENCE: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 /// The number of clients that publish one message at a time.
 const N_PUBLISHERS: u64 = 3;
 /// The maximum number of attempts for a message with an id.
@@ -31,13 +31,13 @@ pub(super) struct Clients {
     pub history: Mutex<History>,
     /// The time at which the clients started.
     pub started: Instant,
-    parts: Vec<Part>,
+    parts: Vec<TestStream>,
     is_over: Mutex<bool>,
 }
 
 impl Clients {
     /// Creates the shared state for a run that starts now.
-    pub(super) fn new(servers: Servers, parts: &[Part]) -> Arc<Self> {
+    pub(super) fn new(servers: Servers, parts: &[TestStream]) -> Arc<Self> {
         Arc::new(Self {
             servers,
             history: Mutex::default(),
@@ -68,7 +68,7 @@ impl Clients {
         let Some(server) = server else {
             return Response::Silence;
         };
-        let response = timeout(PATIENCE, server.handle(request))
+        let response = timeout(TIMEOUT, server.handle(request))
             .await
             .unwrap_or(Response::Silence);
         // A response from a server that has lost power never reaches the client.
@@ -80,7 +80,7 @@ impl Clients {
     }
 
     /// Records a response that a correct engine could not have given.
-    pub(super) fn accuse(&self, what: String) {
+    pub(super) fn record_impossible(&self, what: String) {
         self.history.lock().impossible.push(what);
     }
 
@@ -104,24 +104,30 @@ impl Clients {
             .collect();
         tasks.push(task::spawn(send_batches(self.clone(), random("batches"))));
         tasks.push(task::spawn(read_for_ever(self.clone(), random("reader"))));
-        tasks.push(task::spawn(users::consume(
+        tasks.push(task::spawn(consumer_clients::consume(
             self.clone(),
             random("consumer"),
         )));
 
-        if swarm.parts.contains(&Part::W) {
-            tasks.push(task::spawn(users::work(self.clone(), random("worker"))));
+        if swarm.parts.contains(&TestStream::W) {
+            tasks.push(task::spawn(consumer_clients::work(
+                self.clone(),
+                random("worker"),
+            )));
         }
         if swarm.has_ephemerals {
-            tasks.push(task::spawn(users::come_and_go(
+            tasks.push(task::spawn(consumer_clients::churn_consumers(
                 self.clone(),
                 random("ephemerals"),
             )));
-            tasks.push(task::spawn(users::keep_alive(
+            tasks.push(task::spawn(consumer_clients::keep_alive(
                 self.clone(),
                 random("keeper"),
             )));
-            tasks.push(task::spawn(users::take_long(self.clone(), random("sloth"))));
+            tasks.push(task::spawn(consumer_clients::process_slowly(
+                self.clone(),
+                random("sloth"),
+            )));
         }
         if swarm.has_deletions {
             tasks.push(task::spawn(delete_for_ever(
@@ -134,7 +140,7 @@ impl Clients {
 }
 
 /// The mode in which a message is published.
-enum Manner {
+enum PublishMode {
     /// A single attempt.
     Plain,
     /// With a message id, retried until it is acknowledged.
@@ -150,9 +156,9 @@ async fn publish_for_ever(clients: Arc<Clients>, mut random: Random, number: u64
         count += 1;
         let stream = clients.some_stream(&mut random);
         let manner = match random.below(10) {
-            0 | 1 => Manner::WithId,
-            2 => Manner::Expecting,
-            _ => Manner::Plain,
+            0 | 1 => PublishMode::WithId,
+            2 => PublishMode::Expecting,
+            _ => PublishMode::Plain,
         };
 
         let payload = format!("{number}/{count}").into_bytes();
@@ -175,7 +181,7 @@ struct Sending {
     stream: &'static str,
     subject: String,
     payload: Vec<u8>,
-    manner: Manner,
+    manner: PublishMode,
 }
 
 async fn publish(clients: &Arc<Clients>, random: &mut Random, sending: Sending) {
@@ -193,12 +199,12 @@ async fn publish(clients: &Arc<Clients>, random: &mut Random, sending: Sending) 
     let mut tries = 1;
 
     match manner {
-        Manner::Plain => {}
-        Manner::WithId => {
+        PublishMode::Plain => {}
+        PublishMode::WithId => {
             message.msg_id = Some(String::from_utf8_lossy(&payload).into_owned());
             tries = MAX_TRIES;
         }
-        Manner::Expecting => {
+        PublishMode::Expecting => {
             let Response::Stream(info) = clients
                 .ask(random, Request::StreamInfo(stream.to_owned()))
                 .await
@@ -234,7 +240,7 @@ async fn publish(clients: &Arc<Clients>, random: &mut Random, sending: Sending) 
         if let Response::Published(ack) = &response {
             attempt.acknowledged = Some((ack.seq, clients.now()));
             if expected.is_some_and(|last_seq| ack.seq != last_seq + 1) {
-                clients.accuse(format!(
+                clients.record_impossible(format!(
                     "{} went behind {expected:?} of {stream}, and is {}",
                     attempt.text(),
                     ack.seq
@@ -266,7 +272,7 @@ async fn send_batches(clients: Arc<Clients>, mut random: Random) {
 }
 
 async fn send_batch(clients: &Arc<Clients>, random: &mut Random, id: &str, payloads: Vec<Vec<u8>>) {
-    let stream = Part::A.name();
+    let stream = TestStream::A.name();
     let sent = clients.now();
     let n_messages = payloads.len();
     let mut last_seq = None;
@@ -352,7 +358,12 @@ async fn read_for_ever(clients: Arc<Clients>, mut random: Random) {
 async fn delete_for_ever(clients: Arc<Clients>, mut random: Random) {
     while !clients.is_over() {
         sleep(Duration::from_millis(random.below(3_000))).await;
-        let stream = if random.chance(50) { Part::B } else { Part::C }.name();
+        let stream = if random.chance(50) {
+            TestStream::B
+        } else {
+            TestStream::C
+        }
+        .name();
         if random.chance(5) {
             purge(&clients, &mut random, stream).await;
             continue;

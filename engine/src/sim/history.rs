@@ -213,7 +213,7 @@ impl History {
         self.check_purges(stream, &attempts, held)?;
         self.check_subjects(stream, &attempts, held)?;
         self.check_batches(stream, held)?;
-        check_nothing_made_up(&attempts, held)?;
+        check_nothing_unsent(&attempts, held)?;
         check_order(&attempts)?;
         self.check_reads(stream, &attempts)
     }
@@ -429,7 +429,7 @@ fn by_subject<'a>(attempts: &[&'a Attempt], held: &Contents) -> BTreeMap<&'a str
     held_of
 }
 
-fn check_nothing_made_up(attempts: &[&Attempt], held: &Contents) -> Result<(), Violation> {
+fn check_nothing_unsent(attempts: &[&Attempt], held: &Contents) -> Result<(), Violation> {
     let mut seen: BTreeMap<&[u8], u64> = BTreeMap::new();
     for payload in held.values() {
         *seen.entry(payload).or_default() += 1;

@@ -1,4 +1,4 @@
-//! Checks of a simulated cluster's invariants (`docs/engine/invariants.md`).
+//! Checks of a simulated cluster's invariants (`engine/tests/tables/invariants.tsv`).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -98,7 +98,7 @@ pub(super) fn shown(contents: &Contents) -> Vec<String> {
 }
 
 /// Shuts a server down and checks that none of its tasks remains (I-L1, I-L6, I-L9).
-pub(super) async fn stop_in_order(world: &mut World, id: ServerId) -> Result<(), Violation> {
+pub(super) async fn stop_gracefully(world: &mut World, id: ServerId) -> Result<(), Violation> {
     let server = world.server(id);
     match world.stop(id).await {
         0 => Ok(()),
@@ -128,7 +128,7 @@ pub(super) async fn stop_at_rest(world: &mut World, id: ServerId) -> Result<(), 
         .into_iter()
         .filter_map(|stream| Some((stream.member().node()?, stream)))
         .collect();
-    stop_in_order(world, id).await?;
+    stop_gracefully(world, id).await?;
     let behind = |(node, stream): &(Node, Arc<Stream>)| {
         let snapshot = node.status().snapshot_index;
         (snapshot < stream.applied()).then(|| {
@@ -143,17 +143,17 @@ pub(super) async fn stop_at_rest(world: &mut World, id: ServerId) -> Result<(), 
 }
 
 /// Returns the streams and consumers on a server, each with its raft group and member state.
-fn members(engine: &Engine) -> Vec<(AssetKey, RaftGroup, Latched)> {
+fn members(engine: &Engine) -> Vec<(AssetKey, RaftGroup, MemberState)> {
     let mut members = Vec::new();
     for stream in engine.streams() {
         let (key, member) = (AssetKey::Stream(stream.name().to_owned()), stream.member());
-        members.push((key, member.group(), Latched::of(member)));
+        members.push((key, member.group(), MemberState::of(member)));
         for consumer in stream.consumers() {
             let its = consumer.member();
             members.push((
                 AssetKey::Consumer(consumer.key().clone()),
                 its.group(),
-                Latched::of(its),
+                MemberState::of(its),
             ));
         }
     }
@@ -161,7 +161,7 @@ fn members(engine: &Engine) -> Vec<(AssetKey, RaftGroup, Latched)> {
 }
 
 /// The state of a group member, including its first write error.
-struct Latched {
+struct MemberState {
     error: Option<WriteError>,
     /// `true` if the error affects the whole server. Out of space does not if it is only a single
     /// replica's own error.
@@ -170,7 +170,7 @@ struct Latched {
     n_drivers: usize,
 }
 
-impl Latched {
+impl MemberState {
     fn of(member: &Member) -> Self {
         let status = member.slot.status();
         let of_node = member.node().and_then(|node| node.write_error());
@@ -202,7 +202,7 @@ fn errors(engine: &Engine) -> Vec<(String, WriteError)> {
         };
         group.is_some_and(|group| group.has(engine.me()))
     };
-    let of_member = |(key, _, latched): (AssetKey, RaftGroup, Latched)| {
+    let of_member = |(key, _, latched): (AssetKey, RaftGroup, MemberState)| {
         let error = latched.error.filter(|_| is_assigned(&key))?;
         Some((key.to_string(), error))
     };
@@ -343,7 +343,7 @@ fn stream_of(key: &AssetKey) -> &str {
 
 /// Returns the replicated streams that must elect a leader, because in each member's view a
 /// majority of the voters runs without an error (I-L5).
-pub(super) fn able_streams(world: &World) -> Vec<String> {
+pub(super) fn streams_with_quorum(world: &World) -> Vec<String> {
     // Key by group name, because a member left behind under an earlier name does not count towards
     // the quorum.
     let mut able: BTreeMap<(String, GroupName), Vec<(ServerId, Status)>> = BTreeMap::new();
@@ -354,7 +354,8 @@ pub(super) fn able_streams(world: &World) -> Vec<String> {
         for stream in engine.streams() {
             let member = stream.member();
             let is_moving = member.group().target.is_some();
-            if let (Some(node), None, false) = (member.node(), Latched::of(member).error, is_moving)
+            if let (Some(node), None, false) =
+                (member.node(), MemberState::of(member).error, is_moving)
             {
                 able.entry((stream.name().to_owned(), node.group().clone()))
                     .or_default()

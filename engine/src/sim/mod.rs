@@ -2,14 +2,14 @@
 //! a random seed.
 
 mod clients;
+mod consumer_clients;
+mod faults;
 pub mod history;
 mod invariants;
 mod network;
 pub mod plan;
 mod rest;
-mod storm;
 mod swarm;
-mod users;
 mod world;
 
 pub use network::{Link, SimulatedNetwork};

@@ -40,7 +40,7 @@ impl Default for Link {
     }
 }
 
-struct Parcel {
+struct InFlightFrame {
     to: ServerId,
     from: ServerId,
     frame: PeerFrame,
@@ -67,7 +67,7 @@ struct State {
     leaders: BTreeMap<(String, u64), ServerId>,
     two_leaders: Option<String>,
     queue: BinaryHeap<Reverse<(Instant, u64)>>,
-    parcels: BTreeMap<u64, Parcel>,
+    parcels: BTreeMap<u64, InFlightFrame>,
 }
 
 /// The simulated network. Clones share the same network.
@@ -257,7 +257,8 @@ impl State {
             Instant::now() + self.link.delay + Duration::from_micros(self.random.below(jitter_us));
         self.n_sent += 1;
         self.queue.push(Reverse((at, self.n_sent)));
-        self.parcels.insert(self.n_sent, Parcel { to, from, frame });
+        self.parcels
+            .insert(self.n_sent, InFlightFrame { to, from, frame });
     }
 
     fn note_leader(&mut self, from: ServerId, frame: &PeerFrame) {

@@ -6,10 +6,10 @@ use std::sync::Arc;
 use interlock_sync::random::Random;
 
 use super::clients::Clients;
+use super::consumer_clients::{DURABLE, WORKER, durable};
+use super::faults::FaultInjector;
 use super::history::{History, Violation};
-use super::storm::Storm;
-use super::swarm::{KEPT, KEPT_OF_SUBJECT, Part, Swarm};
-use super::users::{DURABLE, WORKER, durable};
+use super::swarm::{KEPT, KEPT_OF_SUBJECT, Swarm, TestStream};
 use super::world::World;
 use super::{invariants, rest};
 
@@ -21,7 +21,7 @@ const BLOCK_BYTES: u64 = 2_048;
 
 /// The statistics of a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Figures {
+pub struct RunStats {
     /// The number of messages sent.
     pub n_sent: usize,
     /// The number of messages acknowledged.
@@ -32,7 +32,7 @@ pub struct Figures {
     pub n_deliveries: usize,
 }
 
-impl Figures {
+impl RunStats {
     /// Adds the statistics of another run.
     pub fn add(&mut self, other: Self) {
         self.n_sent += other.n_sent;
@@ -55,27 +55,27 @@ pub struct Failure {
 ///
 /// # Errors
 /// Returns the first violation.
-pub async fn run(seed: u64) -> Result<Figures, Failure> {
+pub async fn run(seed: u64) -> Result<RunStats, Failure> {
     let mut log = Vec::new();
     let outcome = run_logged(seed, &mut log).await;
     outcome.map_err(|violation| Failure { violation, log })
 }
 
-async fn run_logged(seed: u64, log: &mut Vec<String>) -> Result<Figures, Violation> {
+async fn run_logged(seed: u64, log: &mut Vec<String>) -> Result<RunStats, Violation> {
     let swarm = Swarm::of(seed);
     let mut world = begin(seed, &swarm).await?;
     let clients = Clients::new(world.servers(), &swarm.parts);
     let tasks = clients.begin(seed, &swarm);
 
     let random = Random::split(seed, "storm");
-    let storm = Storm {
+    let storm = FaultInjector {
         world: &mut world,
         random,
         log,
         clients: &clients,
         swarm: &swarm,
     };
-    let n_faults = storm.rage().await?;
+    let n_faults = storm.inject_all().await?;
 
     clients.end();
     for task in tasks {
@@ -121,12 +121,12 @@ async fn begin(seed: u64, swarm: &Swarm) -> Result<World, Violation> {
             .map_err(Violation::Broken)?;
     }
     world
-        .create_consumer(Part::A.name(), durable(DURABLE))
+        .create_consumer(TestStream::A.name(), durable(DURABLE))
         .await
         .map_err(Violation::Broken)?;
-    if swarm.parts.contains(&Part::W) {
+    if swarm.parts.contains(&TestStream::W) {
         world
-            .create_consumer(Part::W.name(), durable(WORKER))
+            .create_consumer(TestStream::W.name(), durable(WORKER))
             .await
             .map_err(Violation::Broken)?;
     }
@@ -138,15 +138,15 @@ async fn check(
     swarm: &Swarm,
     mut history: History,
     n_faults: usize,
-) -> Result<Figures, Violation> {
+) -> Result<RunStats, Violation> {
     if let Some(what) = history.impossible.first() {
         return Err(Violation::Broken(what.clone()));
     }
 
-    history.limits.insert(Part::P.name().to_owned(), KEPT);
+    history.limits.insert(TestStream::P.name().to_owned(), KEPT);
     history
         .limits_of_subjects
-        .insert(Part::S.name().to_owned(), KEPT_OF_SUBJECT);
+        .insert(TestStream::S.name().to_owned(), KEPT_OF_SUBJECT);
     for part in &swarm.parts {
         let held = invariants::agreed_contents(world, part.name())?;
         tracing::debug!("{} holds {:?}", part.name(), invariants::shown(&held));
@@ -166,10 +166,14 @@ async fn check(
         .iter()
         .filter(|attempt| attempt.acknowledged.is_some())
         .count();
-    Ok(Figures {
+    Ok(RunStats {
         n_sent: history.attempts.len(),
         n_acknowledged,
         n_faults,
         n_deliveries: history.deliveries.len(),
     })
 }
+
+/// The former name of [`RunStats`].
+#[deprecated(note = "renamed to `RunStats`")]
+pub type Figures = RunStats;

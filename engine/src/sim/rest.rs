@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use interlock_sync::time::{Duration, Instant, sleep};
 
+use super::consumer_clients::{DURABLE, WORKER, ack, fetch};
 use super::history::{History, Violation};
 use super::invariants;
-use super::swarm::{Part, Swarm};
-use super::users::{DURABLE, WORKER, ack, fetch};
+use super::swarm::{Swarm, TestStream};
 use super::world::World;
 use crate::api::{ConsumerInfo, Request, Response};
 use crate::core::names::ServerId;
@@ -20,9 +20,9 @@ const HEALTHY_WITHIN: Duration = Duration::from_secs(180);
 /// The time allowed for orphan cleanup and for replicas to reach the same index.
 const QUIET: Duration = Duration::from_secs(45);
 /// The timeout for any operation in a cluster without faults.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// The polling interval.
-const LOOK: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Waits until `holds` returns `true`. A timeout is a violation.
 pub(super) async fn until(
@@ -30,7 +30,7 @@ pub(super) async fn until(
     what: &str,
     holds: impl Fn(&World) -> bool,
 ) -> Result<(), Violation> {
-    if world.until(PATIENCE, holds).await {
+    if world.until(TIMEOUT, holds).await {
         return Ok(());
     }
     Err(Violation::Broken(format!("there is never {what}")))
@@ -47,7 +47,7 @@ pub(super) async fn settle(world: &World) -> Result<(), Violation> {
     sleep(SETTLED_AFTER).await;
     invariants::check_while_running(world)?;
     invariants::check_settled(world)?;
-    for name in invariants::able_streams(world) {
+    for name in invariants::streams_with_quorum(world) {
         until(world, &format!("a leader of {name}"), |world| {
             world.stream_leader(&name).is_some()
         })
@@ -59,7 +59,7 @@ pub(super) async fn settle(world: &World) -> Result<(), Violation> {
 /// Restarts all servers and waits until they are healthy.
 pub(super) async fn restart(world: &mut World) -> Result<(), Violation> {
     for id in world.ids().to_vec() {
-        invariants::stop_in_order(world, id).await?;
+        invariants::stop_gracefully(world, id).await?;
         if !world.try_boot(id).await {
             return Err(Violation::Broken(format!(
                 "{id} does not start on a healthy disk"
@@ -79,7 +79,7 @@ pub(super) async fn restart(world: &mut World) -> Result<(), Violation> {
                 unhealthy.join("; ")
             )));
         }
-        sleep(LOOK).await;
+        sleep(POLL_INTERVAL).await;
     }
 
     sleep(QUIET).await;
@@ -94,8 +94,8 @@ pub(super) async fn check_use(
     history: &History,
 ) -> Result<(), Violation> {
     check_deliveries(world, history).await?;
-    if swarm.parts.contains(&Part::W) {
-        work_off(world).await?;
+    if swarm.parts.contains(&TestStream::W) {
+        drain_work_queue(world).await?;
     }
     for part in &swarm.parts {
         for id in world.running() {
@@ -106,20 +106,20 @@ pub(super) async fn check_use(
             })?;
         }
     }
-    for part in [Part::A, Part::B] {
+    for part in [TestStream::A, TestStream::B] {
         check_consumers(world, part).await?;
     }
     Ok(())
 }
 
 /// Checks that the inactive consumers, and only those, have been removed.
-async fn check_consumers(world: &World, part: Part) -> Result<(), Violation> {
-    let kept = if part == Part::A {
+async fn check_consumers(world: &World, part: TestStream) -> Result<(), Violation> {
+    let kept = if part == TestStream::A {
         vec![DURABLE.to_owned()]
     } else {
         Vec::new()
     };
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     loop {
         let answer = world
             .ask(Request::ConsumerNames(part.name().to_owned()))
@@ -133,13 +133,13 @@ async fn check_consumers(world: &World, part: Part) -> Result<(), Violation> {
                 part.name()
             )));
         }
-        sleep(LOOK).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
 /// Checks that every stored message was acknowledged earlier or is delivered now.
 async fn check_deliveries(world: &World, history: &History) -> Result<(), Violation> {
-    let stream = Part::A.name();
+    let stream = TestStream::A.name();
     let held = invariants::agreed_contents(world, stream)?;
     let mut seen = drain(world, stream, DURABLE).await?;
     let acknowledged = history
@@ -156,8 +156,8 @@ async fn check_deliveries(world: &World, history: &History) -> Result<(), Violat
 }
 
 /// Drains the work queue and checks that it becomes empty.
-async fn work_off(world: &World) -> Result<(), Violation> {
-    let stream = Part::W.name();
+async fn drain_work_queue(world: &World) -> Result<(), Violation> {
+    let stream = TestStream::W.name();
     drain(world, stream, WORKER).await?;
     let is_empty = |seen: &World| {
         let on = |id: &ServerId| {
@@ -172,7 +172,7 @@ async fn work_off(world: &World) -> Result<(), Violation> {
 /// Fetches and acknowledges messages until none are left. Returns the sequences received.
 async fn drain(world: &World, stream: &str, consumer: &str) -> Result<BTreeSet<u64>, Violation> {
     let mut seen = BTreeSet::new();
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     loop {
         let fetched = world
             .ask(fetch(stream, consumer, 50, Duration::from_secs(1)))

@@ -10,7 +10,7 @@ use crate::raft::NodeHost;
 
 /// One of the streams that a run can have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Part {
+pub(super) enum TestStream {
     /// A stream with three replicas, atomic batches and a durable consumer.
     A,
     /// A stream that is scaled down and up, and moved.
@@ -30,7 +30,7 @@ pub(super) const KEPT: u64 = 20;
 /// The per-subject message limit of stream `S`.
 pub(super) const KEPT_OF_SUBJECT: u64 = 4;
 
-impl Part {
+impl TestStream {
     /// Returns the stream's name.
     pub(super) fn name(self) -> &'static str {
         match self {
@@ -82,7 +82,7 @@ impl Part {
 
 /// A fault or an operator request that is applied to a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Stroke {
+pub(super) enum Action {
     Crash,
     Restart,
     Isolate,
@@ -103,10 +103,10 @@ pub(super) enum Stroke {
     Lifecycle,
 }
 
-impl Stroke {
+impl Action {
     /// Returns `true` for an operator request and `false` for a fault.
     fn is_request(self) -> bool {
-        use Stroke::{
+        use Action::{
             ConsumerRemap, ConsumerStepDown, Lifecycle, MetaStepDown, Move, Remap, Scale, StepDown,
         };
         matches!(
@@ -124,25 +124,25 @@ impl Stroke {
 }
 
 /// Each action with its relative weight and the percentage of runs in which it is enabled.
-const STROKES: [(Stroke, u64, u64); 18] = [
-    (Stroke::Crash, 4, 80),
-    (Stroke::Restart, 3, 80),
-    (Stroke::Isolate, 4, 80),
-    (Stroke::Heal, 5, 100),
-    (Stroke::Lose, 2, 50),
-    (Stroke::BreakDisk, 5, 70),
-    (Stroke::BreakAndCrash, 4, 60),
-    (Stroke::BreakReads, 2, 30),
-    (Stroke::StallDisk, 2, 30),
-    (Stroke::Pace, 2, 50),
-    (Stroke::StepDown, 2, 80),
-    (Stroke::MetaStepDown, 2, 80),
-    (Stroke::Remap, 3, 80),
-    (Stroke::Move, 3, 80),
-    (Stroke::Scale, 3, 80),
-    (Stroke::ConsumerRemap, 2, 60),
-    (Stroke::ConsumerStepDown, 2, 60),
-    (Stroke::Lifecycle, 3, 50),
+const ACTIONS: [(Action, u64, u64); 18] = [
+    (Action::Crash, 4, 80),
+    (Action::Restart, 3, 80),
+    (Action::Isolate, 4, 80),
+    (Action::Heal, 5, 100),
+    (Action::Lose, 2, 50),
+    (Action::BreakDisk, 5, 70),
+    (Action::BreakAndCrash, 4, 60),
+    (Action::BreakReads, 2, 30),
+    (Action::StallDisk, 2, 30),
+    (Action::Pace, 2, 50),
+    (Action::StepDown, 2, 80),
+    (Action::MetaStepDown, 2, 80),
+    (Action::Remap, 3, 80),
+    (Action::Move, 3, 80),
+    (Action::Scale, 3, 80),
+    (Action::ConsumerRemap, 2, 60),
+    (Action::ConsumerStepDown, 2, 60),
+    (Action::Lifecycle, 3, 50),
 ];
 
 /// The features that are enabled in a run.
@@ -150,7 +150,7 @@ pub(super) struct Swarm {
     /// The ownership mode of the raft nodes.
     pub host: NodeHost,
     /// The streams of the run.
-    pub parts: Vec<Part>,
+    pub parts: Vec<TestStream>,
     /// `true` if the run has consumers that expire.
     pub has_ephemerals: bool,
     /// `true` if the run deletes single messages and occasionally purges streams.
@@ -161,15 +161,15 @@ pub(super) struct Swarm {
     pub sync_every: Option<Duration>,
     /// `true` if the disks support directory syncs.
     pub has_folder_syncs: bool,
-    strokes: Vec<(Stroke, u64)>,
+    actions: Vec<(Action, u64)>,
 }
 
 impl Swarm {
     /// Chooses the features of the run for `seed`.
     pub(super) fn of(seed: u64) -> Self {
         let mut random = Random::split(seed, "swarm");
-        let mut parts = vec![Part::A, Part::B, Part::C];
-        for part in [Part::W, Part::P, Part::S] {
+        let mut parts = vec![TestStream::A, TestStream::B, TestStream::C];
+        for part in [TestStream::W, TestStream::P, TestStream::S] {
             if random.chance(40) {
                 parts.push(part);
             }
@@ -177,12 +177,12 @@ impl Swarm {
 
         // In some runs the operator is busier, so that changes overlap.
         let haste = if random.chance(25) { 4 } else { 1 };
-        let strokes = STROKES
+        let actions = ACTIONS
             .into_iter()
             .filter(|(_, _, percent)| random.chance(*percent));
-        let pressed = |stroke: Stroke| if stroke.is_request() { haste } else { 1 };
-        let strokes = strokes
-            .map(|(stroke, weight, _)| (stroke, weight * pressed(stroke)))
+        let pressed = |action: Action| if action.is_request() { haste } else { 1 };
+        let actions = actions
+            .map(|(action, weight, _)| (action, weight * pressed(action)))
             .collect();
 
         Self {
@@ -197,21 +197,21 @@ impl Swarm {
                 .chance(60)
                 .then(|| Duration::from_millis(500 + random.below(4_000))),
             has_folder_syncs: !random.chance(10),
-            strokes,
+            actions,
         }
     }
 
     /// Picks the next action at random, by weight.
-    pub(super) fn draw(&self, random: &mut Random) -> Stroke {
-        let total: u64 = self.strokes.iter().map(|(_, weight)| weight).sum();
+    pub(super) fn draw(&self, random: &mut Random) -> Action {
+        let total: u64 = self.actions.iter().map(|(_, weight)| weight).sum();
         let mut left = random.below(total);
-        for (stroke, weight) in &self.strokes {
+        for (action, weight) in &self.actions {
             match left.checked_sub(*weight) {
                 Some(rest) => left = rest,
-                None => return *stroke,
+                None => return *action,
             }
         }
-        Stroke::Heal
+        Action::Heal
     }
 }
 

@@ -25,7 +25,7 @@ use crate::stream::Stream;
 /// The start time of a world's clock, in nanoseconds since the Unix epoch.
 const EPOCH_NS: u64 = 1_700_000_000_000_000_000;
 /// The polling interval of [`World::until`].
-const LOOK: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 thread_local! {
     /// The raft node ownership mode for worlds created on this thread, and the number of worlds
@@ -50,7 +50,7 @@ struct Machine {
 pub struct Servers {
     running: Arc<Mutex<BTreeMap<ServerId, Arc<Server>>>>,
     /// The consumer removals proposed by servers that have since stopped.
-    removals_of_the_past: Arc<Mutex<Vec<ConsumerKey>>>,
+    past_removals: Arc<Mutex<Vec<ConsumerKey>>>,
 }
 
 fn removals_of(server: &Server) -> Vec<ConsumerKey> {
@@ -87,7 +87,7 @@ impl Servers {
     /// Returns the number of times that any server has proposed removing the consumer.
     pub(super) fn n_removals(&self, key: &ConsumerKey) -> usize {
         let running: Vec<Arc<Server>> = self.running.lock().values().cloned().collect();
-        let mut all = self.removals_of_the_past.lock().clone();
+        let mut all = self.past_removals.lock().clone();
         all.extend(running.iter().flat_map(|server| removals_of(server)));
         all.iter().filter(|consumer| *consumer == key).count()
     }
@@ -95,9 +95,7 @@ impl Servers {
     fn remove(&self, id: ServerId) {
         let removed = self.running.lock().remove(&id);
         if let Some(server) = removed {
-            self.removals_of_the_past
-                .lock()
-                .extend(removals_of(&server));
+            self.past_removals.lock().extend(removals_of(&server));
         }
     }
 }
@@ -121,7 +119,7 @@ pub struct World {
 
 impl World {
     /// Sets the raft node ownership mode for the worlds that this thread creates from now on.
-    pub fn host_by(host: NodeHost) {
+    pub fn set_node_host(host: NodeHost) {
         HOST.set((host, 0));
     }
 
@@ -364,7 +362,7 @@ impl World {
             if Instant::now() >= deadline {
                 return false;
             }
-            sleep(LOOK).await;
+            sleep(POLL_INTERVAL).await;
         }
         true
     }
@@ -497,5 +495,11 @@ impl World {
             payloads.push(stored.payload.to_vec());
         }
         payloads
+    }
+
+    /// The former name of [`Self::set_node_host`].
+    #[deprecated(note = "renamed to `set_node_host`")]
+    pub fn host_by(host: NodeHost) {
+        Self::set_node_host(host)
     }
 }

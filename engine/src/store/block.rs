@@ -9,10 +9,12 @@ use bytes::Bytes;
 use interlock_sync::lock::{Mutex, MutexGuard};
 use interlock_sync::time::{Duration, Instant};
 
-use super::entries::{Entries, Place};
+use super::entries::{Entries, MessageLocation};
 use super::error::StoreError;
 use super::message::StoredMessage;
-use super::record::{HEADER_BYTES, Header, Kind, Position, Record, Records, end_of_whole};
+use super::record::{
+    HEADER_BYTES, Header, Kind, Position, Record, Records, end_of_complete_batches,
+};
 use super::subjects::{SubjectId, Subjects};
 use crate::core::write_error::{ErrorClass, WriteError};
 use crate::disk::{Open, Vfs, VfsFile};
@@ -65,7 +67,7 @@ pub(super) struct Inner {
 
 /// Converts an I/O error into a sticky write error. A missing file is sticky too, because a live
 /// block must have its file.
-pub(super) fn latching(operation: &str, path: &Path, error: &io::Error) -> WriteError {
+pub(super) fn sticky_write_error(operation: &str, path: &Path, error: &io::Error) -> WriteError {
     let error = WriteError::io(operation, path, error);
     if error.class() == ErrorClass::NotFound {
         error.reclassified(ErrorClass::Other)
@@ -78,20 +80,20 @@ pub(super) fn latching(operation: &str, path: &Path, error: &io::Error) -> Write
 /// retry proves nothing (W7).
 fn sync_file(file: &dyn VfsFile) -> io::Result<()> {
     match file.sync() {
-        Err(_) if mutant!(M66) => file.sync(),
+        Err(_) if mutant!(TrustRetriedSync) => file.sync(),
         result => result,
     }
 }
 
 /// A sync that is still to be done: the file and the number of bytes written to it.
-pub(super) struct OwedSync {
+pub(super) struct PendingSync {
     file: Arc<dyn VfsFile>,
     written: u64,
 }
 
-impl OwedSync {
+impl PendingSync {
     /// Performs the sync.
-    pub(super) fn pay(&self) -> io::Result<()> {
+    pub(super) fn perform(&self) -> io::Result<()> {
         sync_file(self.file.as_ref())
     }
 }
@@ -128,12 +130,12 @@ impl Block {
 
     /// Returns the block's write error, if any, and releases the lock on every path (W4). Locking
     /// ensures that a concurrently failing write is observed in full.
-    pub(super) fn look_for_error(&self) -> Result<(), WriteError> {
+    pub(super) fn check_write_error(&self) -> Result<(), WriteError> {
         let inner = self.lock();
         let Some(error) = self.write_error.get() else {
             return Ok(());
         };
-        if mutant!(M78) {
+        if mutant!(LeakBlockLock) {
             std::mem::forget(inner);
         }
         Err(error)
@@ -166,7 +168,7 @@ impl Block {
                 Ok(())
             }
             Err(error) => {
-                let original = latching("write", &self.path, &error);
+                let original = sticky_write_error("write", &self.path, &error);
                 self.rebuild(inner, vfs, pending.len());
                 Err(original)
             }
@@ -180,11 +182,11 @@ impl Block {
             Ok(bytes) => {
                 let begin = usize::try_from(inner.written).unwrap_or(usize::MAX);
                 let end = bytes.len().min(begin + n_pending);
-                inner.written = end_of_whole(self.number, &bytes[..end], begin) as u64;
+                inner.written = end_of_complete_batches(self.number, &bytes[..end], begin) as u64;
             }
             Err(error) => {
                 tracing::warn!(%error, path = %self.path.display(), "a failed write cannot be looked at");
-                if mutant!(M77) {
+                if mutant!(RebuildMasksWriteError) {
                     self.keep(WriteError::io("read", &self.path, &error));
                 }
             }
@@ -211,7 +213,7 @@ impl Block {
         let written = inner
             .open(&self.path, vfs, Open::Write)
             .and_then(|file| file.write_all_at(&bytes, 0));
-        written.map_err(|error| self.keep(latching("write", &self.path, &error)))?;
+        written.map_err(|error| self.keep(sticky_write_error("write", &self.path, &error)))?;
         inner.need_sync = true;
         Ok(self.sync(inner, vfs)?)
     }
@@ -219,19 +221,19 @@ impl Block {
     /// Syncs the written data with the lock held. Used where every call syncs, and before the next
     /// block is started.
     pub(super) fn sync(&self, inner: &mut Inner, vfs: &dyn Vfs) -> Result<(), WriteError> {
-        let Some(owed) = self.owe_sync(inner, vfs)? else {
+        let Some(owed) = self.begin_sync(inner, vfs)? else {
             return Ok(());
         };
-        let result = owed.pay();
-        self.settle_sync(inner, &owed, result)
+        let result = owed.perform();
+        self.record_sync_result(inner, &owed, result)
     }
 
     /// Takes over the block's pending sync, if any. Later writes need another sync (O-25).
-    pub(super) fn owe_sync(
+    pub(super) fn begin_sync(
         &self,
         inner: &mut Inner,
         vfs: &dyn Vfs,
-    ) -> Result<Option<OwedSync>, WriteError> {
+    ) -> Result<Option<PendingSync>, WriteError> {
         if let Some(error) = self.write_error.get() {
             return Err(error);
         }
@@ -239,42 +241,43 @@ impl Block {
             return Ok(None);
         }
         let opened = inner.open(&self.path, vfs, Open::Write);
-        let file = opened.map_err(|error| self.keep(latching("open", &self.path, &error)))?;
-        inner.need_sync = mutant!(M96);
-        Ok(Some(OwedSync {
+        let file =
+            opened.map_err(|error| self.keep(sticky_write_error("open", &self.path, &error)))?;
+        inner.need_sync = mutant!(ClearSyncFlagTooLate);
+        Ok(Some(PendingSync {
             file,
             written: inner.written,
         }))
     }
 
     /// Records the result of a sync that was performed without the lock.
-    pub(super) fn settle_owed(
+    pub(super) fn finish_unlocked_sync(
         &self,
-        owed: &OwedSync,
+        owed: &PendingSync,
         result: io::Result<()>,
     ) -> Result<(), WriteError> {
-        self.settle_sync(&mut self.lock(), owed, result)
+        self.record_sync_result(&mut self.lock(), owed, result)
     }
 
-    fn settle_sync(
+    fn record_sync_result(
         &self,
         inner: &mut Inner,
-        owed: &OwedSync,
+        owed: &PendingSync,
         result: io::Result<()>,
     ) -> Result<(), WriteError> {
-        result.map_err(|error| self.keep(latching("sync", &self.path, &error)))?;
+        result.map_err(|error| self.keep(sticky_write_error("sync", &self.path, &error)))?;
         // A concurrent sync of the same file may have failed, in which case this success proves
         // nothing (W7).
         if let Some(error) = self.write_error.get() {
             return Err(error);
         }
         // The sync does not cover data that was written after it started.
-        inner.synced = inner.synced.max(if mutant!(M96) {
+        inner.synced = inner.synced.max(if mutant!(ClearSyncFlagTooLate) {
             inner.written
         } else {
             owed.written
         });
-        if mutant!(M96) {
+        if mutant!(ClearSyncFlagTooLate) {
             inner.need_sync = false;
         }
         Ok(())
@@ -285,7 +288,7 @@ impl Block {
         &self,
         inner: &mut Inner,
         vfs: &dyn Vfs,
-        place: Place,
+        place: MessageLocation,
     ) -> Result<StoredMessage, StoreError> {
         let damaged =
             |what: &str| StoreError::read(&self.path, format!("offset {}: {what}", place.offset));
@@ -460,7 +463,7 @@ impl Inner {
 
     /// Discards the pending records from `offset` on, unless a failed write has already consumed
     /// them.
-    pub(super) fn take_back(&mut self, offset: u32) {
+    pub(super) fn discard_pending_from(&mut self, offset: u32) {
         if let Some(length) = u64::from(offset).checked_sub(self.written) {
             self.pending.truncate(length as usize);
         }

@@ -16,11 +16,11 @@ use std::sync::Arc;
 use interlock_sync::task;
 
 use super::Store;
-use super::block::{Block, Inner, latching};
-use super::entries::{Needed, Place};
+use super::block::{Block, Inner, sticky_write_error};
+use super::entries::{MessageLocation, Needed};
 use super::error::StoreError;
 use super::record::{HEADER_BYTES, Header, Kind, Position, RECORD_BYTES, Record, Records};
-use super::recovery::beside_path;
+use super::recovery::temp_block_path;
 use super::state::State;
 use crate::core::write_error::WriteError;
 use crate::disk::{self, Open, VfsFile};
@@ -28,7 +28,7 @@ use crate::mutant;
 
 /// The context in which a block is rewritten.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Occasion {
+enum RewriteContext {
     /// A mutating call, which holds the store's lock.
     Inline,
     /// The sync pass.
@@ -47,14 +47,14 @@ enum Keep {
 
 /// The action that compaction takes for a block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Fate {
-    Stays,
-    IsWrittenAnew,
-    IsRemoved,
+enum CompactionAction {
+    Unchanged,
+    Rewrite,
+    Delete,
 }
 
 /// A rewritten block: its new file and contents.
-struct Fresh {
+struct RewrittenBlock {
     file: Arc<dyn VfsFile>,
     image: Image,
 }
@@ -63,7 +63,7 @@ struct Fresh {
 struct Image {
     header: Header,
     bytes: Vec<u8>,
-    places: Vec<(Place, Needed)>,
+    places: Vec<(MessageLocation, Needed)>,
     n_removals: u64,
 }
 
@@ -97,7 +97,7 @@ impl Image {
         if let Some(needed) = needed {
             let Record { seq, time_ns, .. } = *record;
             self.places.push((
-                Place {
+                MessageLocation {
                     seq,
                     offset: offset as u32,
                     length,
@@ -120,7 +120,7 @@ impl Store {
         if state.sync != super::SyncPolicy::Always {
             return Ok(());
         }
-        task::give_way(|| self.reclaim_now(state, from, to))
+        task::block_in_place(|| self.reclaim_now(state, from, to))
     }
 
     fn reclaim_now(&self, state: &mut State, from: u64, to: u64) -> Result<(), StoreError> {
@@ -132,11 +132,13 @@ impl Store {
         let before = state.folder_changes;
 
         for block in blocks {
-            match self.fate(state, &block) {
-                Fate::Stays => {}
-                Fate::IsRemoved => self.remove_block(state, &block)?,
-                Fate::IsWrittenAnew => {
-                    if self.write_sparse(state, &block, Occasion::Inline)? == Fate::IsRemoved {
+            match self.compaction_action(state, &block) {
+                CompactionAction::Unchanged => {}
+                CompactionAction::Delete => self.remove_block(state, &block)?,
+                CompactionAction::Rewrite => {
+                    if self.write_sparse(state, &block, RewriteContext::Inline)?
+                        == CompactionAction::Delete
+                    {
                         self.remove_block(state, &block)?;
                     } else {
                         state.note_reclaimed();
@@ -162,7 +164,7 @@ impl Store {
     /// Rewritten blocks are synced here (O-27), and the directory at the end of the pass.
     pub(super) fn compact_in_pass(&self, blocks: &[Arc<Block>]) -> Result<(), StoreError> {
         for block in blocks {
-            if self.fate(&self.state.read(), block) == Fate::Stays {
+            if self.compaction_action(&self.state.read(), block) == CompactionAction::Unchanged {
                 continue;
             }
             crate::reach!(self, "sync_before_compact_recheck");
@@ -179,33 +181,39 @@ impl Store {
     /// Compacts a block after checking it again under the lock. It is not an error if a concurrent
     /// call has removed the block (O-26).
     fn compact_block(&self, block: &Block) -> Result<(), StoreError> {
-        let fate = {
+        let compaction_action = {
             let state = self.state.read();
-            if !state.has_block(block.number) && !mutant!(M74) {
+            if !state.has_block(block.number) && !mutant!(CompactRemovedBlock) {
                 return Ok(());
             }
             if !self.vfs().exists(&block.path) {
-                let error = latching("compact", &block.path, &std::io::ErrorKind::NotFound.into());
+                let error = sticky_write_error(
+                    "compact",
+                    &block.path,
+                    &std::io::ErrorKind::NotFound.into(),
+                );
                 return Err(block.keep(error).into());
             }
             self.sync_last(&state)?;
-            match self.fate(&state, block) {
-                Fate::IsWrittenAnew => self.write_sparse(&state, block, Occasion::Pass)?,
-                fate => fate,
+            match self.compaction_action(&state, block) {
+                CompactionAction::Rewrite => {
+                    self.write_sparse(&state, block, RewriteContext::Pass)?
+                }
+                compaction_action => compaction_action,
             }
         };
 
         let mut state = self.state.write();
-        match fate {
-            Fate::Stays => Ok(()),
-            Fate::IsWrittenAnew => {
+        match compaction_action {
+            CompactionAction::Unchanged => Ok(()),
+            CompactionAction::Rewrite => {
                 state.note_reclaimed();
                 Ok(())
             }
-            Fate::IsRemoved if state.has_block(block.number) => {
+            CompactionAction::Delete if state.has_block(block.number) => {
                 self.remove_block(&mut state, block)
             }
-            Fate::IsRemoved => Ok(()),
+            CompactionAction::Delete => Ok(()),
         }
     }
 
@@ -222,19 +230,19 @@ impl Store {
 
     /// Decides how to compact a block. The last block is still growing and is kept, as is any block
     /// with records that a replay may undo.
-    fn fate(&self, state: &State, block: &Block) -> Fate {
+    fn compaction_action(&self, state: &State, block: &Block) -> CompactionAction {
         let is_last = state
             .last_block()
             .is_none_or(|last| last.number == block.number);
         let mut inner = block.lock();
         if is_last || inner.is_removed || inner.last_index > state.reclaim_floor {
-            return Fate::Stays;
+            return CompactionAction::Unchanged;
         }
 
         let held_bytes = inner.entries.held_bytes(state.reclaim_floor);
         let has_messages = inner.entries.live() > 0 || held_bytes > 0;
         if !has_messages && inner.n_removals == 0 {
-            return Fate::IsRemoved;
+            return CompactionAction::Delete;
         }
 
         let all = inner.written - HEADER_BYTES as u64;
@@ -246,32 +254,32 @@ impl Store {
         let is_sparse =
             garbage * 2 >= all || (may_drop_removals && (garbage + removals) * 2 >= all);
         if is_sparse {
-            Fate::IsWrittenAnew
+            CompactionAction::Rewrite
         } else {
-            Fate::Stays
+            CompactionAction::Unchanged
         }
     }
 
-    /// Rewrites a sparse block, or returns `Fate::IsRemoved` if it would be empty.
+    /// Rewrites a sparse block, or returns `CompactionAction::Delete` if it would be empty.
     fn write_sparse(
         &self,
         state: &State,
         block: &Block,
-        occasion: Occasion,
-    ) -> Result<Fate, StoreError> {
+        occasion: RewriteContext,
+    ) -> Result<CompactionAction, StoreError> {
         let removals = self.needed_removals(state, block)?;
         let mut inner = block.lock();
         inner.last_attempt = Some(state.n_reclaimed);
         let image = self.image(block, &inner, &Keep::Removals(removals))?;
         if image.is_empty() {
-            return Ok(Fate::IsRemoved);
+            return Ok(CompactionAction::Delete);
         }
         if image.bytes.len() as u64 == inner.written {
-            return Ok(Fate::Stays);
+            return Ok(CompactionAction::Unchanged);
         }
-        let fresh = self.write_anew(block, image, occasion)?;
+        let fresh = self.replace_block_file(block, image, occasion)?;
         adopt(&mut inner, fresh);
-        Ok(Fate::IsWrittenAnew)
+        Ok(CompactionAction::Rewrite)
     }
 
     /// Returns the offsets of the removal records whose messages are still in earlier blocks.
@@ -363,33 +371,38 @@ impl Store {
 
     /// Writes the block to a temporary file, syncs it and renames it over the old file. The caller
     /// must sync the directory.
-    fn write_anew(
+    fn replace_block_file(
         &self,
         block: &Block,
         image: Image,
-        occasion: Occasion,
-    ) -> Result<Fresh, StoreError> {
-        let beside = beside_path(self.folder(), block.number);
+        occasion: RewriteContext,
+    ) -> Result<RewrittenBlock, StoreError> {
+        let temp_path = temp_block_path(self.folder(), block.number);
         let is_synced = match occasion {
-            Occasion::Inline => !mutant!(M83),
-            Occasion::Pass => !mutant!(M82),
+            RewriteContext::Inline => !mutant!(SkipInlineCompactionSync),
+            RewriteContext::Pass => !mutant!(SkipCompactedBlockSync),
         };
 
-        let written = self.vfs().open(&beside, Open::Truncate).and_then(|file| {
-            file.write_all_at(&image.bytes, 0)?;
-            if is_synced {
-                file.sync()?;
-            }
-            self.vfs().rename(&beside, &block.path)?;
-            Ok(file)
-        });
+        let written = self
+            .vfs()
+            .open(&temp_path, Open::Truncate)
+            .and_then(|file| {
+                file.write_all_at(&image.bytes, 0)?;
+                if is_synced {
+                    file.sync()?;
+                }
+                self.vfs().rename(&temp_path, &block.path)?;
+                Ok(file)
+            });
 
         match written {
-            Ok(file) => Ok(Fresh { file, image }),
+            Ok(file) => Ok(RewrittenBlock { file, image }),
             Err(error) => {
                 // The disk is already failing, and only the first error matters.
-                let _removed = self.vfs().remove_file(&beside);
-                Err(block.keep(latching("compact", &block.path, &error)).into())
+                let _removed = self.vfs().remove_file(&temp_path);
+                Err(block
+                    .keep(sticky_write_error("compact", &block.path, &error))
+                    .into())
             }
         }
     }
@@ -397,7 +410,7 @@ impl Store {
     fn remove_block(&self, state: &mut State, block: &Block) -> Result<(), StoreError> {
         let mut inner = block.lock();
         let removed = self.vfs().remove_file(&block.path);
-        removed.map_err(|error| block.keep(latching("remove", &block.path, &error)))?;
+        removed.map_err(|error| block.keep(sticky_write_error("remove", &block.path, &error)))?;
         inner.is_removed = true;
         inner.set_file(None);
         drop(inner);
@@ -409,7 +422,7 @@ impl Store {
     /// Removes everything after `last_seq`. The last block is rewritten first, because its header
     /// invalidates the truncated records in earlier blocks.
     pub(super) fn truncate_to(&self, state: &mut State, last_seq: u64) -> Result<(), StoreError> {
-        self.settle(state)?;
+        self.sync_recovered_state(state)?;
         if last_seq >= state.last_seq {
             return self.sync_last(state);
         }
@@ -423,8 +436,8 @@ impl Store {
             // removed and missing from the new file.
             let skip = Record::mark(Kind::Skip, last_seq, state.last_index);
             image.push(&skip, RECORD_BYTES as u32, None);
-            let fresh = self.write_anew(&block, image, Occasion::Inline)?;
-            state.forget_behind(last_seq);
+            let fresh = self.replace_block_file(&block, image, RewriteContext::Inline)?;
+            state.forget_after(last_seq);
             adopt(&mut block.lock(), fresh);
             // The truncation must be durable before earlier blocks are rewritten. Otherwise a crash
             // could drop their records but restore the old end of the stream.
@@ -434,7 +447,7 @@ impl Store {
 
         for slot in state.slots.clone().iter().rev() {
             if slot.block.lock().must_rewrite {
-                self.cut_block(&slot.block, last_seq)?;
+                self.truncate_block(&slot.block, last_seq)?;
             }
         }
 
@@ -442,17 +455,17 @@ impl Store {
         self.sync_folder_locked(state)
     }
 
-    fn cut_block(&self, block: &Block, last_seq: u64) -> Result<(), StoreError> {
+    fn truncate_block(&self, block: &Block, last_seq: u64) -> Result<(), StoreError> {
         let mut inner = block.lock();
         let image = self.image(block, &inner, &Keep::UpTo(last_seq))?;
-        let fresh = self.write_anew(block, image, Occasion::Inline)?;
+        let fresh = self.replace_block_file(block, image, RewriteContext::Inline)?;
         adopt(&mut inner, fresh);
         Ok(())
     }
 
     /// Completes a truncation that a crash interrupted, by rewriting the blocks with records beyond
     /// the end that a later block's header declares.
-    pub(super) fn rewrite_cut_blocks(&self) -> Result<(), StoreError> {
+    pub(super) fn finish_interrupted_truncation(&self) -> Result<(), StoreError> {
         let mut state = self.state.write();
         let cut: Vec<_> = state.slots.iter().map(|slot| slot.block.clone()).collect();
         let cut: Vec<_> = cut
@@ -467,7 +480,7 @@ impl Store {
         self.sync_folder_locked(&mut state)?;
         for block in &cut {
             // The index already lacks the truncated messages, and nothing else is to be dropped.
-            self.cut_block(block, u64::MAX - 1)?;
+            self.truncate_block(block, u64::MAX - 1)?;
         }
         state.note_reclaimed();
         self.sync_folder_locked(&mut state)
@@ -475,8 +488,8 @@ impl Store {
 }
 
 /// Updates a block's state to match its rewritten file.
-fn adopt(inner: &mut Inner, fresh: Fresh) {
-    let Fresh { file, image } = fresh;
+fn adopt(inner: &mut Inner, fresh: RewrittenBlock) {
+    let RewrittenBlock { file, image } = fresh;
     inner.header = image.header;
     inner.set_file(Some(file));
     inner.written = image.bytes.len() as u64;

@@ -20,14 +20,14 @@ struct Entry {
 
 /// The location of a message in its block, with its sequence and time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Place {
+pub(super) struct MessageLocation {
     pub(super) seq: u64,
     pub(super) offset: u32,
     pub(super) length: u32,
     pub(super) time_ns: u64,
 }
 
-impl Place {
+impl MessageLocation {
     /// Returns the message's size as counted in the totals.
     pub(super) fn message_bytes(&self) -> u64 {
         u64::from(self.length) - RECORD_BYTES as u64
@@ -68,9 +68,9 @@ impl Entries {
         }
     }
 
-    fn place(&self, entry: &Entry) -> Place {
+    fn place(&self, entry: &Entry) -> MessageLocation {
         let [low, high] = entry.time_ns;
-        Place {
+        MessageLocation {
             seq: self.base + u64::from(entry.delta),
             offset: entry.offset,
             length: entry.length & !REMOVED,
@@ -92,7 +92,7 @@ impl Entries {
         self.list.is_empty() || seq - self.base <= u64::from(u32::MAX)
     }
 
-    pub(super) fn push(&mut self, place: Place, subject: SubjectId) {
+    pub(super) fn push(&mut self, place: MessageLocation, subject: SubjectId) {
         if self.list.is_empty() {
             self.base = place.seq;
         }
@@ -123,7 +123,7 @@ impl Entries {
     }
 
     /// Returns the location of the live message with sequence `seq`.
-    pub(super) fn get(&self, seq: u64) -> Option<Place> {
+    pub(super) fn get(&self, seq: u64) -> Option<MessageLocation> {
         let entry = self.list.get(self.position(seq))?;
         let place = self.place(entry);
         (place.seq == seq && entry.length & REMOVED == 0).then_some(place)
@@ -131,14 +131,17 @@ impl Entries {
 
     /// Iterates over the live messages from `seq` upwards, with their subject ids if those are
     /// loaded.
-    pub(super) fn from(&self, seq: u64) -> impl Iterator<Item = (Place, Option<SubjectId>)> {
+    pub(super) fn from(
+        &self,
+        seq: u64,
+    ) -> impl Iterator<Item = (MessageLocation, Option<SubjectId>)> {
         let begin = self.position(seq).max(self.head);
         (begin..self.tail).filter_map(|at| self.live_at(at))
     }
 
     /// Returns the location of message `seq` if its record is still in the file, even if the
     /// message is removed.
-    pub(super) fn kept(&self, seq: u64) -> Option<Place> {
+    pub(super) fn kept(&self, seq: u64) -> Option<MessageLocation> {
         let place = self.place(self.list.get(self.position(seq))?);
         (place.seq == seq).then_some(place)
     }
@@ -168,7 +171,10 @@ impl Entries {
     }
 
     /// Iterates over the live messages from `seq` downwards.
-    pub(super) fn down_from(&self, seq: u64) -> impl Iterator<Item = (Place, Option<SubjectId>)> {
+    pub(super) fn down_from(
+        &self,
+        seq: u64,
+    ) -> impl Iterator<Item = (MessageLocation, Option<SubjectId>)> {
         let end = seq
             .checked_add(1)
             .map_or(self.tail, |next| self.position(next).min(self.tail));
@@ -177,7 +183,7 @@ impl Entries {
             .filter_map(|at| self.live_at(at))
     }
 
-    fn live_at(&self, at: usize) -> Option<(Place, Option<SubjectId>)> {
+    fn live_at(&self, at: usize) -> Option<(MessageLocation, Option<SubjectId>)> {
         let entry = &self.list[at];
         let is_live = entry.length & REMOVED == 0;
         is_live.then(|| {
@@ -188,13 +194,13 @@ impl Entries {
         })
     }
 
-    /// Removes the messages in a range and calls `tell` for each. Their records are retained if
+    /// Removes the messages in a range and calls `on_removed` for each. Their records are retained if
     /// `index` is above `floor`.
     pub(super) fn remove(
         &mut self,
         (from, to): (u64, u64),
         (index, floor): (u64, u64),
-        mut tell: impl FnMut(Place, Option<SubjectId>),
+        mut on_removed: impl FnMut(MessageLocation, Option<SubjectId>),
     ) {
         let begin = self.position(from).max(self.head);
         let end = to
@@ -208,7 +214,7 @@ impl Entries {
                 extends = false;
                 continue;
             };
-            tell(place, subject);
+            on_removed(place, subject);
             self.list[at].length |= REMOVED;
             self.live -= 1;
             self.live_bytes -= u64::from(place.length);
@@ -238,19 +244,19 @@ impl Entries {
         }
     }
 
-    /// Drops the entries after `last_seq`, whose records are gone from the file, and calls `tell`
+    /// Drops the entries after `last_seq`, whose records are gone from the file, and calls `on_removed`
     /// for each live one.
-    pub(super) fn forget_behind(
+    pub(super) fn forget_after(
         &mut self,
         last_seq: u64,
-        mut tell: impl FnMut(Place, Option<SubjectId>),
+        mut on_removed: impl FnMut(MessageLocation, Option<SubjectId>),
     ) -> bool {
         let end = last_seq
             .checked_add(1)
             .map_or(self.list.len(), |next| self.position(next));
         for at in end..self.list.len() {
             if let Some((place, subject)) = self.live_at(at) {
-                tell(place, subject);
+                on_removed(place, subject);
                 self.live -= 1;
                 self.live_bytes -= u64::from(place.length);
             }
@@ -319,7 +325,7 @@ impl Entries {
     }
 
     /// Builds the block's index after a rewrite, from the new locations in sequence order.
-    pub(super) fn rewritten(&self, places: &[(Place, Needed)]) -> Self {
+    pub(super) fn rewritten(&self, places: &[(MessageLocation, Needed)]) -> Self {
         let mut entries = Self {
             held: self.held.clone(),
             ..Self::default()
@@ -413,12 +419,12 @@ pub(super) enum Needed {
 
 #[cfg(test)]
 mod tests {
-    use super::{Entries, Entry, Needed, Place};
+    use super::{Entries, Entry, MessageLocation, Needed};
 
     fn filled(n: u64) -> Entries {
         let mut entries = Entries::new();
         for at in 0..n {
-            let place = Place {
+            let place = MessageLocation {
                 seq: 10 + at * 2,
                 offset: at as u32 * 100,
                 length: 100,
@@ -443,7 +449,7 @@ mod tests {
         let entries = filled(3);
         assert_eq!(
             entries.get(12),
-            Some(Place {
+            Some(MessageLocation {
                 seq: 12,
                 offset: 100,
                 length: 100,
@@ -506,7 +512,7 @@ mod tests {
         ];
         let at = |(seq, offset, needed)| {
             (
-                Place {
+                MessageLocation {
                     seq,
                     offset,
                     length: 100,

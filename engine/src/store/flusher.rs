@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use interlock_sync::select;
 use interlock_sync::time::{Duration, sleep};
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 
 use super::Store;
 
@@ -17,7 +17,7 @@ const COALESCE_MS: [u64; 3] = [1, 2, 4];
 /// sync.
 ///
 /// An error is stored in the block. The next mutating call or sync pass reports it (W5).
-pub async fn flusher(store: Arc<Store>, quit: Token) {
+pub async fn flusher(store: Arc<Store>, quit: CancellationToken) {
     loop {
         select! {
             biased;

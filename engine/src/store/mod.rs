@@ -29,12 +29,12 @@ use std::sync::Arc;
 
 use interlock_sync::channel::Notify;
 use interlock_sync::lock::{Mutex, RwLock};
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 
 pub use error::StoreError;
 pub use flusher::flusher;
 pub use message::{NewMessage, StoreOptions, StoredMessage, SubjectTotals, SyncPolicy, Totals};
-pub use read::{Described, Usage};
+pub use read::{MessageMetadata, Usage};
 
 use crate::core::write_error::WriteError;
 use crate::disk::Vfs;
@@ -62,7 +62,7 @@ pub struct Store {
     /// Notified when there are pending records to write.
     pending: Notify,
     /// Cancelled when the store is closed.
-    closed: Token,
+    closed: CancellationToken,
     /// Rate-limits warnings about read errors, since unreadable data is requested repeatedly.
     unreadable: Throttle,
     #[cfg(feature = "mutation")]
@@ -87,12 +87,12 @@ impl Store {
             write_error: Sticky::default(),
             lost: Sticky::default(),
             pending: Notify::new(),
-            closed: Token::new(),
+            closed: CancellationToken::new(),
             unreadable: Throttle::default(),
             #[cfg(feature = "mutation")]
             hook: Mutex::new(None),
         };
-        store.rewrite_cut_blocks()?;
+        store.finish_interrupted_truncation()?;
         if store.options.sync == SyncPolicy::Always {
             // After a process crash, the last block and its directory entry may exist only in the
             // page cache.
@@ -116,7 +116,7 @@ impl Store {
     ///
     /// # Errors
     /// Returns an earlier write error.
-    pub fn look_for_error(&self) -> Result<(), StoreError> {
+    pub fn check_write_error(&self) -> Result<(), StoreError> {
         self.mutate(|_| Ok(()))
     }
 
@@ -150,7 +150,7 @@ impl Store {
     /// Fails if the flush fails. The store is closed in any case.
     pub fn close(&self) -> Result<(), StoreError> {
         let _one_at_a_time = self.sync.lock();
-        let settled = match self.mutate(|state| self.settle(state)) {
+        let settled = match self.mutate(|state| self.sync_recovered_state(state)) {
             Err(StoreError::Closed) => return Ok(()),
             settled => settled,
         };
@@ -199,10 +199,11 @@ impl Store {
         &self,
         act: impl FnOnce(&mut State) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
-        let looked_early = mutant!(M80).then(|| self.look(&self.state.read()));
+        let looked_early =
+            mutant!(CheckErrorOutsideLock).then(|| self.ensure_mutable(&self.state.read()));
         crate::reach!(self, "before_lock");
         let mut state = self.state.write();
-        let looked = looked_early.unwrap_or_else(|| self.look(&state));
+        let looked = looked_early.unwrap_or_else(|| self.ensure_mutable(&state));
         let result = looked.and_then(|()| act(&mut state));
         self.keep(&mut state, result)
     }
@@ -214,13 +215,15 @@ impl Store {
         act: impl FnOnce(&mut State) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
         match self.mutate(act) {
-            Err(StoreError::Write(_)) if mutant!(M79) => Ok(T::default()),
+            Err(StoreError::Write(_)) if mutant!(MaintenanceSwallowsStickyError) => {
+                Ok(T::default())
+            }
             result => result,
         }
     }
 
     /// Fails if the store is closed or has a write error. Must be called with the lock held (O-17).
-    fn look(&self, state: &State) -> Result<(), StoreError> {
+    fn ensure_mutable(&self, state: &State) -> Result<(), StoreError> {
         if state.is_closed {
             return Err(StoreError::Closed);
         }
@@ -230,7 +233,7 @@ impl Store {
         // The flusher stores its error in the block that it wrote, which is the last block (W5).
         Ok(state
             .last_block()
-            .map_or(Ok(()), |block| block.look_for_error())?)
+            .map_or(Ok(()), |block| block.check_write_error())?)
     }
 
     /// Latches a write error in `result` and replaces it with the store's first error. Every result
@@ -238,8 +241,10 @@ impl Store {
     fn keep<T>(&self, state: &mut State, result: Result<T, StoreError>) -> Result<T, StoreError> {
         let error = match result {
             Err(StoreError::Write(error)) => error,
-            Err(error @ StoreError::Closed) if mutant!(M94) => WriteError::other(error.to_string()),
-            Err(error @ StoreError::Read { .. }) if mutant!(M75) => {
+            Err(error @ StoreError::Closed) if mutant!(LatchClosedStoreError) => {
+                WriteError::other(error.to_string())
+            }
+            Err(error @ StoreError::Read { .. }) if mutant!(LatchReadError) => {
                 WriteError::other(error.to_string())
             }
             result => return result,
@@ -247,20 +252,20 @@ impl Store {
         let (kept, is_first) = self.write_error.set(error);
         if is_first {
             tracing::error!(error = %kept, folder = %self.options.folder.display(), "the store does not write any more");
-            self.settle_lost(state);
+            self.discard_lost_messages(state);
         }
         Err(kept.into())
     }
 
     /// Removes the messages lost by a failed write from the state, so that it matches the disk
     /// (W6).
-    fn settle_lost(&self, state: &mut State) {
+    fn discard_lost_messages(&self, state: &mut State) {
         let lost = state
             .last_block()
             .and_then(|block| block.lock().lost.take());
         if let Some((first, last)) = lost {
             tracing::error!(first, last, folder = %self.options.folder.display(), "messages were lost");
-            state.forget_behind(first - 1);
+            state.forget_after(first - 1);
             self.lost.set((first, last));
         }
     }
@@ -283,4 +288,14 @@ impl Store {
     pub fn set_hook(&self, hook: Option<Hook>) {
         *self.hook.lock() = hook;
     }
+
+    /// The former name of [`Self::check_write_error`].
+    #[deprecated(note = "renamed to `check_write_error`")]
+    pub fn look_for_error(&self) -> Result<(), StoreError> {
+        self.check_write_error()
+    }
 }
+
+/// The former name of [`MessageMetadata`].
+#[deprecated(note = "renamed to `MessageMetadata`")]
+pub type Described = MessageMetadata;

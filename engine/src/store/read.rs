@@ -86,10 +86,10 @@ impl Store {
     ///
     /// # Errors
     /// Fails if the message's block cannot be read.
-    pub fn described(&self, seq: u64) -> Result<Option<Described>, StoreError> {
+    pub fn described(&self, seq: u64) -> Result<Option<MessageMetadata>, StoreError> {
         let state = self.open_state()?;
         let found = state.described(self.vfs(), seq)?;
-        Ok(found.map(|(place, subject)| Described {
+        Ok(found.map(|(place, subject)| MessageMetadata {
             seq,
             subject: subject.to_owned(),
             bytes: place.message_bytes(),
@@ -184,7 +184,7 @@ impl Store {
             return Ok(SubjectTotals::default());
         };
         let totals = state.subject_totals(self.vfs(), id)?;
-        state.keep_ends(id, totals);
+        state.cache_subject_bounds(id, totals);
         Ok(totals)
     }
 
@@ -233,7 +233,7 @@ impl Store {
 
 /// The metadata that the index has about a message.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Described {
+pub struct MessageMetadata {
     /// The message's sequence.
     pub seq: u64,
     /// The message's subject.

@@ -251,7 +251,7 @@ impl<'a> Iterator for Records<'a> {
 
 /// Returns the offset at which the last complete batch ends. A batch whose last record is missing
 /// does not count.
-pub(super) fn end_of_whole(block: u64, bytes: &[u8], from: usize) -> usize {
+pub(super) fn end_of_complete_batches(block: u64, bytes: &[u8], from: usize) -> usize {
     let mut end = from;
     for (offset, length, record) in (Records {
         block,

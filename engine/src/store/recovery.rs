@@ -3,16 +3,18 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::block::latching;
+use super::block::sticky_write_error;
 use super::error::StoreError;
 use super::message::StoreOptions;
-use super::record::{HEADER_BYTES, Header, Kind, Record, Records, Tail, end_of_whole, tail};
+use super::record::{
+    HEADER_BYTES, Header, Kind, Record, Records, Tail, end_of_complete_batches, tail,
+};
 use super::state::State;
 use crate::core::write_error::WriteError;
 use crate::disk::{self, Open, Vfs};
 
 const BLOCK_EXTENSION: &str = "blk";
-const BESIDE_EXTENSION: &str = "new";
+const TEMP_EXTENSION: &str = "new";
 
 /// Returns the path of a block's file.
 pub(super) fn block_path(folder: &Path, number: u64) -> PathBuf {
@@ -20,8 +22,8 @@ pub(super) fn block_path(folder: &Path, number: u64) -> PathBuf {
 }
 
 /// Returns the temporary path to which a block is rewritten before it replaces the block's file.
-pub(super) fn beside_path(folder: &Path, number: u64) -> PathBuf {
-    folder.join(format!("{number}.{BESIDE_EXTENSION}"))
+pub(super) fn temp_block_path(folder: &Path, number: u64) -> PathBuf {
+    folder.join(format!("{number}.{TEMP_EXTENSION}"))
 }
 
 /// The point at which recovery truncates the store. The data after it will be replayed from the
@@ -73,7 +75,7 @@ pub(super) fn recover(
     }
 
     let mut state = recovery.state;
-    state.is_settled = was_made;
+    state.is_recovery_synced = was_made;
     state.folder_changes = u64::from(!was_made);
     state.next_block = numbers.last().map_or(1, |last| last + 1);
     Ok(state)
@@ -103,7 +105,7 @@ fn prepare_folder(vfs: &dyn Vfs, folder: &Path) -> Result<Vec<u64>, StoreError> 
     {
         match path.extension().and_then(|extension| extension.to_str()) {
             Some(BLOCK_EXTENSION) => numbers.extend(number_of(&path)),
-            Some(BESIDE_EXTENSION) => remove_file(vfs, &path)?,
+            Some(TEMP_EXTENSION) => remove_file(vfs, &path)?,
             _ => {}
         }
     }
@@ -152,7 +154,7 @@ impl Recovery<'_> {
         let block = self.state.add_block(path.clone(), header);
         // A sealed block is fully durable.
         let whole = if is_last {
-            end_of_whole(number, &bytes, HEADER_BYTES)
+            end_of_complete_batches(number, &bytes, HEADER_BYTES)
         } else {
             bytes.len()
         };
@@ -174,7 +176,7 @@ impl Recovery<'_> {
 
         let end = records.offset;
         if cut.is_none() {
-            cut = self.judge_tail(&path, &bytes, end, is_last)?;
+            cut = self.check_tail(&path, &bytes, end, is_last)?;
         }
 
         let mut inner = block.lock();
@@ -213,7 +215,7 @@ impl Recovery<'_> {
 
     /// Checks the bytes after the last complete record. Returns the length to truncate to if the
     /// last block has a torn write, and fails on corruption.
-    fn judge_tail(
+    fn check_tail(
         &self,
         path: &Path,
         bytes: &[u8],
@@ -246,14 +248,15 @@ impl Recovery<'_> {
         if cut.bytes > 0 {
             let path = self.path(numbers[cut.at]);
             let cut_off = self.set_length(&path, cut.bytes);
-            cut_off.map_err(|error| latching("cut", &path, &error))?;
+            cut_off.map_err(|error| sticky_write_error("cut", &path, &error))?;
             if let Some(block) = self.state.last_block() {
                 let mut inner = block.lock();
                 (inner.synced, inner.need_sync) = (inner.written, false);
             }
         }
         let folder = &self.options.folder;
-        disk::sync_folder(self.vfs, folder).map_err(|error| latching("sync", folder, &error).into())
+        disk::sync_folder(self.vfs, folder)
+            .map_err(|error| sticky_write_error("sync", folder, &error).into())
     }
 
     fn set_length(&self, path: &Path, bytes: u64) -> io::Result<()> {

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use super::block::{Block, Inner};
-use super::entries::Place;
+use super::entries::MessageLocation;
 use super::error::StoreError;
 use super::message::{SubjectTotals, SyncPolicy, Totals};
 use super::record::{HEADER_BYTES, Header, Kind, Record};
@@ -45,7 +45,7 @@ pub(super) struct State {
     /// `true` once the state found at startup is durable. A crashed process may have left the last
     /// block, its directory entry, a truncation or a removal only in the page cache, and nothing
     /// may be written until those are synced.
-    pub(super) is_settled: bool,
+    pub(super) is_recovery_synced: bool,
     /// The number of blocks rewritten or removed so far.
     pub(super) n_reclaimed: u64,
 }
@@ -66,7 +66,7 @@ impl State {
             last_index: 0,
             folder_changes: 0,
             folder_synced: 0,
-            is_settled: true,
+            is_recovery_synced: true,
             n_reclaimed: 0,
         }
     }
@@ -120,7 +120,7 @@ impl State {
     }
 
     /// Returns the block and location of the live message `seq`.
-    pub(super) fn find(&self, seq: u64) -> Option<(Arc<Block>, Place)> {
+    pub(super) fn find(&self, seq: u64) -> Option<(Arc<Block>, MessageLocation)> {
         let slot = self.slots.get(self.slot_of(seq))?;
         let place = slot.block.lock().entries.get(seq)?;
         Some((slot.block.clone(), place))
@@ -128,7 +128,7 @@ impl State {
 
     /// Returns the block and location of message `seq` if its record is still in a file, even if
     /// the message is removed.
-    pub(super) fn find_kept(&self, seq: u64) -> Option<(Arc<Block>, Place)> {
+    pub(super) fn find_kept(&self, seq: u64) -> Option<(Arc<Block>, MessageLocation)> {
         let slot = self.slots.get(self.slot_of(seq))?;
         let place = slot.block.lock().entries.kept(seq)?;
         Some((slot.block.clone(), place))
@@ -150,7 +150,7 @@ impl State {
     }
 
     /// Returns the first message at or above `seq`.
-    pub(super) fn first_from(&self, seq: u64) -> Option<Place> {
+    pub(super) fn first_from(&self, seq: u64) -> Option<MessageLocation> {
         let mut slots = self.slots.iter().skip(self.slot_of(seq));
         slots.find_map(|slot| {
             slot.block
@@ -163,7 +163,7 @@ impl State {
     }
 
     /// Returns the last message at or below `seq`.
-    pub(super) fn last_to(&self, seq: u64) -> Option<Place> {
+    pub(super) fn last_to(&self, seq: u64) -> Option<MessageLocation> {
         let end = self.slots.partition_point(|slot| slot.first_seq <= seq);
         let mut slots = self.slots[..end].iter().rev();
         slots.find_map(|slot| {
@@ -219,7 +219,7 @@ impl State {
                 let Record { seq, time_ns, .. } = *record;
                 self.add(
                     record.subject,
-                    Place {
+                    MessageLocation {
                         seq,
                         offset,
                         length,
@@ -248,7 +248,7 @@ impl State {
         }
     }
 
-    fn add(&mut self, subject: &str, place: Place) {
+    fn add(&mut self, subject: &str, place: MessageLocation) {
         let id = self.subjects.add(subject, place.seq);
         self.messages += 1;
         self.bytes += place.message_bytes();
@@ -304,7 +304,7 @@ impl State {
     pub(super) fn begin_block(&mut self, header: &Header) {
         self.remove(0, header.first_seq.saturating_sub(1), header.index);
         if self.last_seq > header.last_seq {
-            self.forget_behind(header.last_seq);
+            self.forget_after(header.last_seq);
         }
         self.last_seq = header.last_seq;
         self.first_seq = self
@@ -315,7 +315,7 @@ impl State {
 
     /// Drops the messages after `last_seq` from the totals and the index, and marks their blocks
     /// for rewriting. Their subjects must be in memory.
-    pub(super) fn forget_behind(&mut self, last_seq: u64) {
+    pub(super) fn forget_after(&mut self, last_seq: u64) {
         for slot in &self.slots {
             let Self {
                 messages,
@@ -324,7 +324,7 @@ impl State {
                 ..
             } = self;
             let mut inner = slot.block.lock();
-            let forgets = inner.entries.forget_behind(last_seq, |place, subject| {
+            let forgets = inner.entries.forget_after(last_seq, |place, subject| {
                 *messages -= 1;
                 *bytes -= place.message_bytes();
                 if let Some(subject) = subject {
@@ -355,10 +355,11 @@ impl State {
         vfs: &dyn Vfs,
         from: u64,
         filter: Filter<'_>,
-    ) -> Result<Option<Place>, StoreError> {
+    ) -> Result<Option<MessageLocation>, StoreError> {
         let from = from.max(self.first_seq);
         let slots = self.slots.get(self.slot_of(from)..).unwrap_or_default();
-        let fits = |(_, subject): &(Place, Option<SubjectId>)| self.fits(filter, *subject);
+        let fits =
+            |(_, subject): &(MessageLocation, Option<SubjectId>)| self.fits(filter, *subject);
         for slot in slots {
             let inner = self.column(slot, vfs, filter)?;
             if let Some((place, _)) = inner.entries.from(from).find(fits) {
@@ -374,9 +375,10 @@ impl State {
         vfs: &dyn Vfs,
         to: u64,
         filter: Filter<'_>,
-    ) -> Result<Option<Place>, StoreError> {
+    ) -> Result<Option<MessageLocation>, StoreError> {
         let end = self.slots.partition_point(|slot| slot.first_seq <= to);
-        let fits = |(_, subject): &(Place, Option<SubjectId>)| self.fits(filter, *subject);
+        let fits =
+            |(_, subject): &(MessageLocation, Option<SubjectId>)| self.fits(filter, *subject);
         for slot in self.slots[..end].iter().rev() {
             let inner = self.column(slot, vfs, filter)?;
             if let Some((place, _)) = inner.entries.down_from(to).find(fits) {
@@ -412,7 +414,7 @@ impl State {
         &self,
         vfs: &dyn Vfs,
         seq: u64,
-    ) -> Result<Option<(Place, &str)>, StoreError> {
+    ) -> Result<Option<(MessageLocation, &str)>, StoreError> {
         let Some(slot) = self.slots.get(self.slot_of(seq)) else {
             return Ok(None);
         };
@@ -451,7 +453,7 @@ impl State {
     }
 
     /// Caches a subject's first and last sequence after a search.
-    pub(super) fn keep_ends(&mut self, id: SubjectId, totals: SubjectTotals) {
+    pub(super) fn cache_subject_bounds(&mut self, id: SubjectId, totals: SubjectTotals) {
         if let Some(subject) = self.subjects.get_mut(id) {
             (subject.first_seq, subject.last_seq) = (totals.first_seq, totals.last_seq);
             (subject.is_first_stale, subject.is_last_stale) = (false, false);

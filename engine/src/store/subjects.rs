@@ -164,7 +164,7 @@ impl<'a> Filter<'a> {
             Self::All => true,
             Self::One(own) => *own == id,
             Self::Nothing => false,
-            Self::Pattern(pattern) => subject::fits(pattern, subjects.name(id)),
+            Self::Pattern(pattern) => subject::matches_filter(pattern, subjects.name(id)),
         }
     }
 }

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use super::Store;
-use super::block::{Block, Inner, OwedSync, latching};
+use super::block::{Block, Inner, PendingSync, sticky_write_error};
 use super::error::StoreError;
 use crate::core::write_error::WriteError;
 use crate::disk;
@@ -18,7 +18,7 @@ impl Store {
     pub fn flush(&self) -> Result<(), StoreError> {
         let _one_at_a_time = self.sync.lock();
         let last = self.mutate(|state| {
-            self.settle(state)?;
+            self.sync_recovered_state(state)?;
             Ok(state.last_block().cloned())
         })?;
         crate::reach!(self, "store_flushes");
@@ -30,7 +30,7 @@ impl Store {
         let flushed = last
             .map_or(Ok(()), |block| self.flush_block(block))
             .and_then(|()| self.flush_folder());
-        self.keep_after_sync(flushed)
+        self.latch_sync_error(flushed)
     }
 
     /// Writes the pending records without syncing, on behalf of the flusher. An error is stored in
@@ -46,7 +46,7 @@ impl Store {
         }
         if let Err(error) = block.try_write(&mut inner, self.vfs()) {
             tracing::error!(%error, "the flusher failed");
-            if !mutant!(M76) {
+            if !mutant!(DropFlusherError) {
                 block.keep(error);
             }
         }
@@ -68,7 +68,7 @@ impl Store {
     pub fn sync_pass(&self) -> Result<(), StoreError> {
         let _one_at_a_time = self.sync.lock();
         let looked = self.mutate(|state| {
-            self.settle(state)?;
+            self.sync_recovered_state(state)?;
             Ok(state
                 .slots
                 .iter()
@@ -90,7 +90,7 @@ impl Store {
         let passed = passed
             .and_then(|()| self.compact_in_pass(&blocks))
             .and_then(|()| self.flush_folder());
-        self.keep_after_sync(passed)
+        self.latch_sync_error(passed)
     }
 
     fn sync_in_pass(&self, block: &Block, is_last: bool) -> Result<(), StoreError> {
@@ -104,48 +104,48 @@ impl Store {
             if is_idle && !is_last {
                 inner.entries.rest();
             }
-            self.write_and_owe(block, &mut inner)?
+            self.write_and_begin_sync(block, &mut inner)?
         };
         let Some(owed) = owed else { return Ok(()) };
-        self.still_there(block)?;
-        self.pay_sync(block, &owed)
+        self.ensure_file_exists(block)?;
+        self.run_pending_sync(block, &owed)
     }
 
     /// Fails if a live block's file has been deleted. Its data is then lost, although the open
     /// handle still accepts writes (G-22).
-    fn still_there(&self, block: &Block) -> Result<(), StoreError> {
+    fn ensure_file_exists(&self, block: &Block) -> Result<(), StoreError> {
         if self.vfs().exists(&block.path) || block.lock().is_removed {
             return Ok(());
         }
-        let error = latching("sync", &block.path, &std::io::ErrorKind::NotFound.into());
+        let error = sticky_write_error("sync", &block.path, &std::io::ErrorKind::NotFound.into());
         Err(block.keep(error).into())
     }
 
     /// Writes a block's pending records and takes over its sync. Needs the store's lock, so that
     /// the index has every message that a failed write loses.
-    fn write_and_owe(
+    fn write_and_begin_sync(
         &self,
         block: &Block,
         inner: &mut Inner,
-    ) -> Result<Option<OwedSync>, WriteError> {
+    ) -> Result<Option<PendingSync>, WriteError> {
         block.write(inner, self.vfs())?;
-        block.owe_sync(inner, self.vfs())
+        block.begin_sync(inner, self.vfs())
     }
 
     /// Performs a pending sync without holding the store's or the block's lock.
-    fn pay_sync(&self, block: &Block, owed: &OwedSync) -> Result<(), StoreError> {
+    fn run_pending_sync(&self, block: &Block, owed: &PendingSync) -> Result<(), StoreError> {
         crate::reach!(self, "store_owes_a_sync");
-        let result = owed.pay();
+        let result = owed.perform();
         crate::reach!(self, "store_synced_a_block");
-        Ok(block.settle_owed(owed, result)?)
+        Ok(block.finish_unlocked_sync(owed, result)?)
     }
 
     fn flush_block(&self, block: &Block) -> Result<(), StoreError> {
         let owed = {
             let _not_between_log_and_index = self.state.read();
-            self.write_and_owe(block, &mut block.lock())?
+            self.write_and_begin_sync(block, &mut block.lock())?
         };
-        owed.map_or(Ok(()), |owed| self.pay_sync(block, &owed))
+        owed.map_or(Ok(()), |owed| self.run_pending_sync(block, &owed))
     }
 
     fn flush_folder(&self) -> Result<(), StoreError> {
@@ -163,7 +163,7 @@ impl Store {
         Ok(())
     }
 
-    fn keep_after_sync(&self, result: Result<(), StoreError>) -> Result<(), StoreError> {
+    fn latch_sync_error(&self, result: Result<(), StoreError>) -> Result<(), StoreError> {
         match result {
             Ok(()) => Ok(()),
             result => self.keep(&mut self.state.write(), result),

@@ -3,7 +3,7 @@
 use interlock_sync::task;
 
 use super::Store;
-use super::block::latching;
+use super::block::sticky_write_error;
 use super::error::StoreError;
 use super::message::{NewMessage, SyncPolicy};
 use super::record::{HEADER_BYTES, Kind, Record};
@@ -93,8 +93,8 @@ impl Store {
     /// # Errors
     /// Fails if the message's block cannot be read, or on a write error.
     pub fn remove(&self, seq: u64, index: u64) -> Result<bool, StoreError> {
-        if mutant!(M60) {
-            return self.remove_in_two_holds(seq, index);
+        if mutant!(LatchConcurrentRemoval) {
+            return self.remove_non_atomically(seq, index);
         }
         self.maintain(|state| {
             crate::reach!(self, "store_locked_in_remove");
@@ -104,7 +104,7 @@ impl Store {
 
     /// A deliberate bug: another call may remove the message between the check and the removal, and
     /// "not found" then counts as a write error.
-    fn remove_in_two_holds(&self, seq: u64, index: u64) -> Result<bool, StoreError> {
+    fn remove_non_atomically(&self, seq: u64, index: u64) -> Result<bool, StoreError> {
         if self.state.read().find(seq).is_none() {
             return Ok(false);
         }
@@ -141,8 +141,8 @@ impl Store {
     /// # Errors
     /// Fails if a block cannot be read, or on a write error.
     pub fn compact(&self, first_seq: u64, index: u64) -> Result<u64, StoreError> {
-        if mutant!(M81) {
-            return self.compact_in_two_holds(first_seq, index);
+        if mutant!(UnlockBetweenCompactAndPurge) {
+            return self.compact_non_atomically(first_seq, index);
         }
         self.maintain(|state| {
             crate::reach!(self, "store_locked_in_compact");
@@ -152,7 +152,7 @@ impl Store {
 
     /// A deliberate bug: a compaction that covers all messages purges them under a second lock
     /// acquisition, along with any appended in between.
-    fn compact_in_two_holds(&self, first_seq: u64, index: u64) -> Result<u64, StoreError> {
+    fn compact_non_atomically(&self, first_seq: u64, index: u64) -> Result<u64, StoreError> {
         let covers_all = self.state.read().last_seq < first_seq;
         crate::reach!(self, "store_locked_in_compact");
         self.maintain(|state| {
@@ -201,7 +201,7 @@ impl Store {
         };
         let lengths = lengths_of(records)?;
 
-        self.settle(state)?;
+        self.sync_recovered_state(state)?;
         self.make_room(state, last, lengths.iter().copied().map(u64::from).sum())?;
         let block = state
             .last_block()
@@ -212,7 +212,7 @@ impl Store {
         let offsets: Vec<u32> = records.iter().map(|record| inner.push(record)).collect();
 
         let written = match state.sync {
-            SyncPolicy::Always => task::give_way(|| {
+            SyncPolicy::Always => task::block_in_place(|| {
                 block.write(&mut inner, self.vfs())?;
                 block.sync(&mut inner, self.vfs())
             }),
@@ -223,9 +223,9 @@ impl Store {
         };
         match written {
             // A deliberate bug: the message counts as stored although the write failed.
-            Err(_) if mutant!(M61) => {}
+            Err(_) if mutant!(AckFailedWrite) => {}
             Err(error) => {
-                inner.take_back(offsets[0]);
+                inner.discard_pending_from(offsets[0]);
                 return Err(error.into());
             }
             Ok(()) => {}
@@ -251,17 +251,17 @@ impl Store {
 
     /// Makes the state found at startup durable. This must happen before any new write and before
     /// that state is reported as durable.
-    pub(super) fn settle(&self, state: &mut State) -> Result<(), StoreError> {
-        if state.is_settled {
+    pub(super) fn sync_recovered_state(&self, state: &mut State) -> Result<(), StoreError> {
+        if state.is_recovery_synced {
             return Ok(());
         }
-        task::give_way(|| {
+        task::block_in_place(|| {
             if let Some(block) = state.last_block() {
                 block.write_again(&mut block.lock(), self.vfs())?;
             }
             self.sync_folder_locked(state)
         })?;
-        state.is_settled = true;
+        state.is_recovery_synced = true;
         Ok(())
     }
 
@@ -283,14 +283,14 @@ impl Store {
         if fits {
             Ok(())
         } else {
-            task::give_way(|| self.roll(state))
+            task::block_in_place(|| self.roll(state))
         }
     }
 
     /// Seals the last block and starts the next one. Every block except the last is durable,
     /// including its directory entry.
     pub(super) fn roll(&self, state: &mut State) -> Result<(), StoreError> {
-        self.settle(state)?;
+        self.sync_recovered_state(state)?;
         if let Some(block) = state.last_block() {
             let mut inner = block.lock();
             block.write(&mut inner, self.vfs())?;
@@ -306,7 +306,7 @@ impl Store {
             disk::sync_folder(self.vfs(), self.folder())?;
             Ok(file)
         });
-        let file = file.map_err(|error| latching("create", &path, &error))?;
+        let file = file.map_err(|error| sticky_write_error("create", &path, &error))?;
         state.add_block(path, header).lock().set_file(Some(file));
         state.folder_synced = state.folder_changes;
         Ok(())

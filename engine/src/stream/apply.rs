@@ -28,7 +28,7 @@ pub(super) enum Failure {
 impl From<StoreError> for Failure {
     fn from(error: StoreError) -> Self {
         match error {
-            StoreError::Closed if !crate::mutant!(M94) => Self::Closed,
+            StoreError::Closed if !crate::mutant!(LatchClosedStoreError) => Self::Closed,
             StoreError::Write(error) => Self::Write(error),
             StoreError::Sequence { .. } => Self::Diverged(error.to_string()),
             // A read error never latches, because nothing was written.
@@ -69,28 +69,28 @@ impl Stream {
     pub(super) fn drop_open_batch(&self) {
         let mut inner = self.inner.lock();
         let was_open = inner.state.drop_open_batch();
-        if was_open && crate::mutant!(M88) {
+        if was_open && crate::mutant!(LeakBatchLock) {
             std::mem::forget(inner);
         }
     }
 
     /// Applies entries to an unreplicated stream, at consecutive indices. Returns the last index
     /// and the resulting answers.
-    pub(super) fn apply_alone(
+    pub(super) fn apply_unreplicated(
         &self,
         entries: impl IntoIterator<Item = StreamEntry>,
     ) -> Result<(u64, Settled), Failure> {
-        self.apply_alone_as(|_| entries)
+        self.apply_unreplicated_with(|_| entries)
     }
 
-    /// Like `apply_alone`, but `choose` picks the entries from the current state under the same
+    /// Like `apply_unreplicated`, but `choose` picks the entries from the current state under the same
     /// lock.
-    pub(super) fn apply_alone_as<E: IntoIterator<Item = StreamEntry>>(
+    pub(super) fn apply_unreplicated_with<E: IntoIterator<Item = StreamEntry>>(
         &self,
         choose: impl FnOnce(&StreamState) -> E,
     ) -> Result<(u64, Settled), Failure> {
         match self.store.write_error() {
-            Some(error) if !crate::mutant!(M61) => Err(Failure::Write(error)),
+            Some(error) if !crate::mutant!(AckFailedWrite) => Err(Failure::Write(error)),
             _ => self.apply(None, choose),
         }
     }
@@ -102,7 +102,7 @@ impl Stream {
         }
         match StreamEntry::decode(data) {
             Ok(entry) => Ok(Some(entry)),
-            Err(error) if crate::mutant!(M86) => {
+            Err(error) if crate::mutant!(SkipUndecodableEntry) => {
                 tracing::warn!("stream {}: {error}", self.name);
                 Ok(None)
             }
@@ -114,15 +114,15 @@ impl Stream {
     /// uses the next indices, which is only allowed while the stream is unreplicated.
     fn apply<E: IntoIterator<Item = StreamEntry>>(
         &self,
-        of_log: Option<u64>,
+        log_index: Option<u64>,
         choose: impl FnOnce(&StreamState) -> E,
     ) -> Result<(u64, Settled), Failure> {
         let mut inner = self.inner.lock();
-        if of_log.is_none() && !inner.is_alone {
+        if log_index.is_none() && !inner.is_unreplicated {
             return Err(Failure::Closed);
         }
 
-        let first = of_log.unwrap_or(inner.state.processed() + 1);
+        let first = log_index.unwrap_or(inner.state.processed() + 1);
         let entries = choose(&inner.state);
         let (mut last, mut settled) = (first, Vec::new());
         for (index, entry) in (first..).zip(entries) {
@@ -133,7 +133,7 @@ impl Stream {
         }
 
         let last_seq = inner.state.extent().last_seq;
-        let goes_unwanted = inner.state.config().retention == Retention::Interest;
+        let has_interest_retention = inner.state.config().retention == Retention::Interest;
         drop(inner);
         let mut before = last_seq;
         self.last_seq.send_if_modified(|known| {
@@ -141,7 +141,7 @@ impl Stream {
             before != last_seq
         });
 
-        if goes_unwanted && before < last_seq {
+        if has_interest_retention && before < last_seq {
             self.note_stored(before + 1, last_seq);
         }
         Ok((last, settled))
@@ -153,7 +153,7 @@ impl Stream {
         // Append all new messages first and in one call, so that a batch reaches the disk
         // completely or not at all.
         match self.append(index, &actions) {
-            Err(StoreError::Write(_)) if crate::mutant!(M61) => {}
+            Err(StoreError::Write(_)) if crate::mutant!(AckFailedWrite) => {}
             result => result?,
         }
         let mut settled = Vec::new();
@@ -163,7 +163,7 @@ impl Stream {
                 StreamAction::Remove { seq } => drop(self.store.remove(seq, index)?),
                 StreamAction::Compact { first_seq } => drop(self.store.compact(first_seq, index)?),
                 StreamAction::BatchAbandoned { id, n_messages } => {
-                    self.tell_abandoned(id, n_messages)
+                    self.report_abandoned(id, n_messages)
                 }
                 StreamAction::Answer { origin, answer } => {
                     if origin.server == self.context.settings.id {
@@ -214,8 +214,8 @@ impl Stream {
         }
     }
 
-    fn tell_abandoned(&self, batch: String, n_messages: u32) {
-        self.context.events.tell(Event::BatchAbandoned {
+    fn report_abandoned(&self, batch: String, n_messages: u32) {
+        self.context.events.emit(Event::BatchAbandoned {
             stream: self.name.clone(),
             batch,
             reason: "incomplete",
@@ -241,7 +241,7 @@ impl Stream {
             Failure::Unreadable(reason) => {
                 // Apply nothing to the possibly diverged state until the stream's driver has
                 // handled this.
-                self.set_alone(false);
+                self.set_unreplicated(false);
                 self.unreadable.send_replace(Some(reason.clone()));
                 return;
             }
@@ -253,7 +253,8 @@ impl Stream {
         let is_replicated = self.member.group().is_replicated();
         let concerns_all = error.class() == ErrorClass::Permission || is_replicated;
         if concerns_all {
-            self.context.react(&format!("stream {}", self.name), error);
+            self.context
+                .report_fatal_error(&format!("stream {}", self.name), error);
         }
         self.fail(error).await;
     }

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use interlock_sync::lock::{AsyncMutex, Mutex};
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 
 use super::Stream;
 use super::publish::{NoAnswer, entry_of};
@@ -22,7 +22,7 @@ pub(super) struct Stage {
     /// Serializes the creation of a leadership's staging area. Held across disk I/O.
     making: AsyncMutex<()>,
     /// A leaf lock: nothing is called while it is held.
-    made: Mutex<Option<(Token, Arc<Batches>)>>,
+    made: Mutex<Option<(CancellationToken, Arc<Batches>)>>,
 }
 
 impl Stage {
@@ -52,7 +52,7 @@ impl Stream {
         self: &Arc<Self>,
         publish: Publish,
     ) -> Result<Response, NoAnswer> {
-        self.look_whether_it_writes()?;
+        self.ensure_writable()?;
         if !self.config().allow_atomic {
             return Ok(Response::Error(ApiError::BATCH_DISABLED));
         }
@@ -77,7 +77,7 @@ impl Stream {
             Outcome::Refused(error) => Ok(Response::Error(error)),
             Outcome::Complete(parts) => {
                 let answer = self
-                    .change_in_a_row(|origin| in_a_row(parts, origin))
+                    .change_batch(|origin| batch_entries(parts, origin))
                     .await?;
                 Ok(self.response(answer))
             }
@@ -97,7 +97,7 @@ impl Stream {
         let leadership = self.member.leadership().ok_or(NoAnswer::NotLeader)?;
 
         let (context, stream) = (self.context.clone(), self.name.clone());
-        let tell = Box::new(move |abandoned| context.events.tell(event(&stream, abandoned)));
+        let tell = Box::new(move |abandoned| context.events.emit(event(&stream, abandoned)));
         let disk = self.context.disk.clone();
         let opened = Batches::open(
             disk,
@@ -162,7 +162,7 @@ fn event(stream: &str, abandoned: Abandoned) -> Event {
 }
 
 /// Converts a batch into log entries. The client waits for the last one.
-fn in_a_row(mut parts: Vec<entry::Publish>, origin: Origin) -> Vec<StreamEntry> {
+fn batch_entries(mut parts: Vec<entry::Publish>, origin: Origin) -> Vec<StreamEntry> {
     if let Some(last) = parts.last_mut() {
         last.origin = origin;
     }

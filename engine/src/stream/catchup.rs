@@ -14,7 +14,7 @@ use std::sync::Arc;
 
 use bytes::{BufMut, Bytes};
 use interlock_sync::time::{Duration, Instant, sleep, timeout};
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 
 use super::Stream;
 use super::apply::Failure;
@@ -54,14 +54,14 @@ pub(super) enum CatchupEnd {
     /// All messages are present and durable.
     Complete,
     /// The monitor was asked to exit.
-    Told,
+    StopRequested,
     /// The catch-up failed, and a retry would fail too.
     Failed(Failure),
     /// The local data cannot be completed, so the store must be refilled from scratch.
-    Hopeless(String),
+    NeedsReset(String),
     /// None of the members that were asked has this snapshot's messages, so a newer snapshot is
     /// needed.
-    Gone(String),
+    NeedsNewerSnapshot(String),
 }
 
 /// The reason why one catch-up attempt failed.
@@ -132,7 +132,7 @@ impl Stream {
         self: &Arc<Self>,
         engine: &Arc<Engine>,
         node: &Node,
-        token: &Token,
+        token: &CancellationToken,
         data: &[u8],
     ) -> CatchupEnd {
         let snapshot = match decode::<StreamSnapshot>("stream snapshot", data) {
@@ -142,7 +142,7 @@ impl Stream {
             }
         };
 
-        self.inner.lock().is_whole = false;
+        self.inner.lock().is_caught_up = false;
         if let Err(failure) = self.adopt_deletes(&snapshot).await {
             return CatchupEnd::Failed(failure);
         }
@@ -157,11 +157,13 @@ impl Stream {
             end = self.fetch_missing(engine, node, &snapshot) => Some(end),
         };
         // A stream that waits for a newer snapshot still counts as catching up.
-        self.catching_up
-            .send_replace(matches!(caught_up, Some(Err(CatchupEnd::Gone(_)))));
+        self.catching_up.send_replace(matches!(
+            caught_up,
+            Some(Err(CatchupEnd::NeedsNewerSnapshot(_)))
+        ));
 
         match caught_up {
-            None => CatchupEnd::Told,
+            None => CatchupEnd::StopRequested,
             Some(Err(end)) => end,
             Some(Ok(())) => self.finish_catchup(snapshot).await,
         }
@@ -205,7 +207,7 @@ impl Stream {
             };
             let range = *first.start()..=*last.end();
             if *range.start() <= self.store.totals().last_seq {
-                return Err(CatchupEnd::Hopeless(format!(
+                return Err(CatchupEnd::NeedsReset(format!(
                     "sequence {} is lost",
                     range.start()
                 )));
@@ -232,7 +234,7 @@ impl Stream {
                         with: source,
                         reason,
                     };
-                    engine.context().events.tell(lost);
+                    engine.context().events.emit(lost);
                     // A lost connection does not count as a failure until all attempts would have
                     // timed out anyway.
                     n_failed -= u32::from(begun.elapsed() < START_LIMIT * ATTEMPTS);
@@ -243,7 +245,7 @@ impl Stream {
         if snapshot.extent.missing(self.store.as_ref()).is_empty() {
             return Ok(());
         }
-        Err(CatchupEnd::Gone(format!(
+        Err(CatchupEnd::NeedsNewerSnapshot(format!(
             "{ATTEMPTS} attempts to catch up failed: {why}"
         )))
     }
@@ -283,7 +285,7 @@ impl Stream {
                     if next_seq <= next {
                         return Err(AttemptEnd::again("none of them came"));
                     }
-                    self.look_for_gap(snapshot, next_seq.min(*range.end() + 1))?;
+                    self.check_for_gap(snapshot, next_seq.min(*range.end() + 1))?;
                     next = next_seq;
                 }
             }
@@ -323,7 +325,7 @@ impl Stream {
     ) -> Result<(), AttemptEnd> {
         for bytes in messages {
             let Some(message) = decode_message(bytes) else {
-                if crate::mutant!(M87) {
+                if crate::mutant!(RetryCorruptCatchupMessage) {
                     return Err(AttemptEnd::again("a message is damaged"));
                 }
                 // Do not retry: the leader would send the same bytes again.
@@ -338,7 +340,7 @@ impl Stream {
             {
                 continue;
             }
-            self.look_for_gap(snapshot, message.seq)?;
+            self.check_for_gap(snapshot, message.seq)?;
             let stored = self.store_caught_up(snapshot.applied, &message);
             stored.map_err(AttemptEnd::Failed)?;
         }
@@ -347,7 +349,7 @@ impl Stream {
 
     /// Fails if a live message below `seq` was skipped. The store then ends before the gap, so that
     /// another source can fill it.
-    fn look_for_gap(&self, snapshot: &StreamSnapshot, seq: u64) -> Result<(), AttemptEnd> {
+    fn check_for_gap(&self, snapshot: &StreamSnapshot, seq: u64) -> Result<(), AttemptEnd> {
         let next = snapshot.extent.next_live(self.store.totals().last_seq + 1);
         match next.filter(|live| *live < seq) {
             Some(live) => Err(AttemptEnd::Again(format!("sequence {live} is gone"))),
@@ -378,7 +380,7 @@ impl Stream {
             return CatchupEnd::Failed(error.into());
         }
         if let Err(error) = self.flush().await
-            && !crate::mutant!(M84)
+            && !crate::mutant!(IgnoreCatchupFlushError)
         {
             return CatchupEnd::Failed(error.into());
         }
@@ -387,12 +389,12 @@ impl Stream {
                 let last_seq = state.extent().last_seq;
                 let mut inner = self.inner.lock();
                 inner.state = state;
-                inner.is_whole = true;
+                inner.is_caught_up = true;
                 drop(inner);
                 self.last_seq.send_replace(last_seq);
                 CatchupEnd::Complete
             }
-            Err(lost) => CatchupEnd::Hopeless(lost.to_string()),
+            Err(lost) => CatchupEnd::NeedsReset(lost.to_string()),
         }
     }
 }

@@ -1,17 +1,17 @@
 //! One server's replica of a stream: its state, its store and its raft group membership.
 
-mod alone;
 mod apply;
 mod batch;
 pub mod catchup;
 mod envelope;
 mod monitor;
-mod newer;
+mod newer_snapshot;
 mod publish;
 mod read;
 mod retention;
 mod serve;
 mod snapshot;
+mod unreplicated;
 mod view;
 
 use std::collections::BTreeMap;
@@ -94,10 +94,10 @@ struct Inner {
     state: StreamState,
     /// `true` if the state matches the group's. It is `false` while a snapshot's messages are
     /// missing.
-    is_whole: bool,
+    is_caught_up: bool,
     /// `true` if entries may be applied without a group. That holds while the stream is
     /// unreplicated, but not while a group is being founded from its data.
-    is_alone: bool,
+    is_unreplicated: bool,
 }
 
 /// The progress of making entries durable.
@@ -163,8 +163,8 @@ impl Stream {
             store,
             inner: Mutex::new(Inner {
                 state,
-                is_whole: true,
-                is_alone: false,
+                is_caught_up: true,
+                is_unreplicated: false,
             }),
             answers,
             consumers: Mutex::default(),
@@ -303,13 +303,13 @@ impl Stream {
             .lock()
             .insert(consumer.key().name.clone(), consumer);
         drop(earlier);
-        self.look_at_all();
+        self.request_full_scan();
     }
 
     pub(crate) fn forget_consumer(&self, name: &str) {
         let removed = self.consumers.lock().remove(name);
         drop(removed);
-        self.look_at_all();
+        self.request_full_scan();
     }
 
     /// Accepts a new assignment, which needs no work here: `Member` stores the group, and
@@ -328,7 +328,7 @@ impl Stream {
     pub(crate) async fn fail(&self, error: &WriteError) {
         if self.member.fail(error.clone()).await {
             let source = format!("stream {}", self.name);
-            self.context.events.tell(Event::WriteError {
+            self.context.events.emit(Event::WriteError {
                 source,
                 error: error.to_string(),
             });
@@ -358,11 +358,11 @@ impl Stream {
     }
 
     /// Enables or disables applying entries without a group.
-    pub(crate) fn set_alone(&self, is_alone: bool) {
-        self.inner.lock().is_alone = is_alone;
+    pub(crate) fn set_unreplicated(&self, is_unreplicated: bool) {
+        self.inner.lock().is_unreplicated = is_unreplicated;
         // A replica needs no sync here: its applied entries are in its log, which is synced on
         // every append.
-        let is_synced = is_alone && self.context.settings.sync_always;
+        let is_synced = is_unreplicated && self.context.settings.sync_always;
         self.store.set_sync(if is_synced {
             SyncPolicy::Always
         } else {
@@ -393,7 +393,7 @@ impl Stream {
         // Close the slot first, so that this function stops the node and the exiting monitor does
         // not (O-7).
         self.member.slot.close();
-        if !crate::mutant!(M16) {
+        if !crate::mutant!(SkipShutdownSnapshot) {
             self.member.slot.stop().await;
         }
         if let Some(node) = self.member.node() {

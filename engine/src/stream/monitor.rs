@@ -9,24 +9,24 @@ use std::sync::Arc;
 use interlock_sync::time::Instant;
 
 use super::Stream;
-use super::alone::EXPIRY_INTERVAL;
 use super::apply::Failure;
 use super::catchup::CatchupEnd;
-use super::newer::Awaited;
-use crate::core::snapshot::Occasion;
+use super::newer_snapshot::AwaitedSnapshot;
+use super::unreplicated::EXPIRY_INTERVAL;
+use crate::core::snapshot::SnapshotTrigger;
 use crate::engine::{AssetKey, Engine};
 use crate::events::Event;
 use crate::failpoint;
-use crate::generation::{Generation, Happening};
+use crate::generation::{Generation, MonitorEvent};
 use crate::peer::PeerFrame;
 use crate::raft::{Apply, Node};
-use crate::slot::Presence;
+use crate::slot::Registration;
 
 /// The reason why the monitor exits.
 #[derive(Debug)]
-enum Leave {
+enum ExitReason {
     /// The server or the engine is shutting down, or the slot was stopped.
-    Told,
+    StopRequested,
     /// The raft node has stopped, so there is nothing left to do.
     NodeGone,
     /// An entry could not be applied, or the catch-up failed permanently (W11).
@@ -37,7 +37,7 @@ enum Leave {
     Unreadable(String),
 }
 
-impl From<Failure> for Leave {
+impl From<Failure> for ExitReason {
     fn from(failure: Failure) -> Self {
         match failure {
             Failure::Diverged(reason) => Self::Reset(reason),
@@ -48,29 +48,33 @@ impl From<Failure> for Leave {
 }
 
 /// The deadlines of a stream's periodic work, and the snapshot that it may be waiting for.
-struct Work {
+struct PeriodicWork {
     sync: Instant,
     expiry: Instant,
     /// The newer snapshot that the stream waits for. No entries are applied meanwhile.
-    awaited: Option<Awaited>,
+    awaited: Option<AwaitedSnapshot>,
 }
 
 impl Stream {
     /// Runs the stream's monitor until it is stopped or fails.
-    pub(crate) async fn monitor(self: Arc<Self>, engine: Arc<Engine>, mut presence: Presence) {
+    pub(crate) async fn monitor(
+        self: Arc<Self>,
+        engine: Arc<Engine>,
+        mut registration: Registration,
+    ) {
         let asset = AssetKey::Stream(self.name.clone());
-        let begun = Generation::begin(engine, &self.member, &asset, &mut presence).await;
+        let begun = Generation::begin(engine, &self.member, &asset, &mut registration).await;
         let Some(mut generation) = begun else { return };
         self.raise_floor(generation.node.status().snapshot_index);
         let leave = self.run(&mut generation).await;
         self.leave(&mut generation, leave).await;
         generation.end(&self.member).await;
-        drop(presence);
+        drop(registration);
     }
 
-    async fn run(self: &Arc<Self>, generation: &mut Generation) -> Leave {
+    async fn run(self: &Arc<Self>, generation: &mut Generation) -> ExitReason {
         let now = Instant::now();
-        let mut work = Work {
+        let mut work = PeriodicWork {
             sync: now + self.sync_interval(),
             expiry: now + EXPIRY_INTERVAL,
             awaited: None,
@@ -78,15 +82,17 @@ impl Stream {
 
         loop {
             let done = match generation.next(Some(work.sync.min(work.expiry))).await {
-                Happening::Told => return Leave::Told,
-                Happening::NodeGone => return Leave::NodeGone,
-                Happening::Items(items) => self.apply_items(generation, &mut work, items).await,
-                Happening::SnapshotDue => self.snapshot(generation, Occasion::Timer).await,
-                Happening::MembersDue => self.look_at_members(generation, &work).await,
-                happening => {
-                    self.follow(generation, happening, &mut work).await;
+                MonitorEvent::StopRequested => return ExitReason::StopRequested,
+                MonitorEvent::NodeGone => return ExitReason::NodeGone,
+                MonitorEvent::Items(items) => self.apply_items(generation, &mut work, items).await,
+                MonitorEvent::SnapshotDue => {
+                    self.snapshot(generation, SnapshotTrigger::Timer).await
+                }
+                MonitorEvent::MembersDue => self.check_membership(generation, &work).await,
+                event => {
+                    self.follow(generation, event, &mut work).await;
                     self.unreadable()
-                        .map_or(Ok(()), |reason| Err(Leave::Unreadable(reason)))
+                        .map_or(Ok(()), |reason| Err(ExitReason::Unreadable(reason)))
                 }
             };
             if let Err(leave) = done {
@@ -99,63 +105,65 @@ impl Stream {
     async fn follow(
         self: &Arc<Self>,
         generation: &Generation,
-        happening: Happening,
-        work: &mut Work,
+        event: MonitorEvent,
+        work: &mut PeriodicWork,
     ) {
-        match happening {
+        match event {
             // A replica that lacks messages must not act as leader.
-            Happening::Leads(true) | Happening::Updated if work.awaited.is_some() => {}
-            Happening::Leads(true) => self.begin_to_lead(generation).await,
-            Happening::Leads(false) => self.member.end_leadership(),
-            Happening::Updated => self.follow_update(generation).await,
-            Happening::Installed(Some(index)) => self.raise_floor(index),
-            Happening::Due => self.do_what_is_due(generation, work).await,
+            MonitorEvent::Leads(true) | MonitorEvent::Updated if work.awaited.is_some() => {}
+            MonitorEvent::Leads(true) => self.begin_to_lead(generation).await,
+            MonitorEvent::Leads(false) => self.member.end_leadership(),
+            MonitorEvent::Updated => self.follow_update(generation).await,
+            MonitorEvent::Installed(Some(index)) => self.raise_floor(index),
+            MonitorEvent::Due => self.run_periodic_work(generation, work).await,
             _ => {}
         }
     }
 
     async fn begin_to_lead(self: &Arc<Self>, generation: &Generation) {
         let leadership = self.member.begin_leadership();
-        self.keep_for_consumers(&generation.engine, leadership);
+        self.spawn_retention_task(&generation.engine, leadership);
         self.follow_update(generation).await;
     }
 
-    async fn look_at_members(
+    async fn check_membership(
         self: &Arc<Self>,
         generation: &mut Generation,
-        work: &Work,
-    ) -> Result<(), Leave> {
+        work: &PeriodicWork,
+    ) -> Result<(), ExitReason> {
         if let Some(awaited) = &work.awaited {
-            return Ok(self.seek_newer_snapshot(&generation.node, awaited).await?);
+            return Ok(self
+                .request_newer_snapshot(&generation.node, awaited)
+                .await?);
         }
         generation
             .engine
             .seek_leadership(&self.member, &generation.node)
             .await;
         self.follow_update(generation).await;
-        self.give_newer_snapshot(generation).await
+        self.take_requested_snapshot(generation).await
     }
 
     /// Takes the snapshot that a follower requested, once this leader has applied up to the
     /// requested index.
-    async fn give_newer_snapshot(
+    async fn take_requested_snapshot(
         self: &Arc<Self>,
         generation: &mut Generation,
-    ) -> Result<(), Leave> {
+    ) -> Result<(), ExitReason> {
         let status = generation.node.status();
         if status.wanted_snapshot <= status.snapshot_index
             || status.applied < status.wanted_snapshot
         {
             return Ok(());
         }
-        self.snapshot(generation, Occasion::Requested).await
+        self.snapshot(generation, SnapshotTrigger::Requested).await
     }
 
     async fn snapshot(
         self: &Arc<Self>,
         generation: &mut Generation,
-        occasion: Occasion,
-    ) -> Result<(), Leave> {
+        occasion: SnapshotTrigger,
+    ) -> Result<(), ExitReason> {
         let Generation { node, schedule, .. } = generation;
         Ok(self.take_snapshot(node, schedule, occasion).await?)
     }
@@ -163,15 +171,15 @@ impl Stream {
     async fn apply_items(
         self: &Arc<Self>,
         generation: &mut Generation,
-        work: &mut Work,
+        work: &mut PeriodicWork,
         items: Vec<Apply>,
-    ) -> Result<(), Leave> {
+    ) -> Result<(), ExitReason> {
         for item in items {
             failpoint!("apply_stream");
-            if generation.is_told() {
+            if generation.is_stop_requested() {
                 // The remaining items stay in the log. A final snapshot needs the applied index.
-                self.tell_applied(&generation.node);
-                return Err(Leave::Told);
+                self.report_applied(&generation.node);
+                return Err(ExitReason::StopRequested);
             }
 
             match item {
@@ -196,13 +204,13 @@ impl Stream {
         if work.awaited.is_some() {
             return Ok(());
         }
-        self.tell_applied(&generation.node);
-        self.snapshot(generation, Occasion::Drained).await
+        self.report_applied(&generation.node);
+        self.snapshot(generation, SnapshotTrigger::Drained).await
     }
 
     /// Publishes the applied index, so that the log can be compacted up to it and readers see the
     /// entries.
-    fn tell_applied(&self, node: &Node) {
+    fn report_applied(&self, node: &Node) {
         let (applied, processed) = {
             let inner = self.inner.lock();
             (inner.state.applied(), inner.state.processed())
@@ -219,10 +227,10 @@ impl Stream {
     async fn install_snapshot(
         self: &Arc<Self>,
         generation: &Generation,
-        work: &mut Work,
+        work: &mut PeriodicWork,
         index: u64,
         data: &[u8],
-    ) -> Result<(), Leave> {
+    ) -> Result<(), ExitReason> {
         match self
             .adopt_snapshot(
                 &generation.engine,
@@ -234,21 +242,21 @@ impl Stream {
         {
             CatchupEnd::Complete => {
                 self.raise_floor(index);
-                self.tell_applied(&generation.node);
+                self.report_applied(&generation.node);
                 if work.awaited.take().is_some() && generation.leads {
                     self.begin_to_lead(generation).await;
                 }
                 Ok(())
             }
-            CatchupEnd::Told => Err(Leave::Told),
+            CatchupEnd::StopRequested => Err(ExitReason::StopRequested),
             CatchupEnd::Failed(failure) => Err(failure.into()),
-            CatchupEnd::Hopeless(reason) => Err(Leave::Reset(reason)),
-            CatchupEnd::Gone(reason) => {
+            CatchupEnd::NeedsReset(reason) => Err(ExitReason::Reset(reason)),
+            CatchupEnd::NeedsNewerSnapshot(reason) => {
                 tracing::warn!(
                     "stream {}: a newer snapshot than {index} is needed: {reason}",
                     self.name
                 );
-                work.awaited = Some(Awaited::from(work.awaited.take(), reason));
+                work.awaited = Some(AwaitedSnapshot::from(work.awaited.take(), reason));
                 Ok(())
             }
         }
@@ -258,7 +266,7 @@ impl Stream {
     /// with it.
     async fn follow_update(self: &Arc<Self>, generation: &Generation) {
         if !generation.leads {
-            self.say_whether_whole(generation);
+            self.report_caught_up(generation);
             return;
         }
         if let Some(assignment) = generation.engine.stream_assignment(&self.name)
@@ -267,12 +275,12 @@ impl Stream {
             if assignment.config != self.config() {
                 self.propose_config(assignment.config.clone()).await;
             }
-            generation.engine.have_consumers_follow(&self.name).await;
+            generation.engine.propose_consumer_moves(&self.name).await;
             let group = &assignment.group;
-            let is_whole = |server, index| self.member.is_whole(server, &group.name, index);
+            let is_caught_up = |server, index| self.member.is_caught_up(server, &group.name, index);
             let is_settled = generation
                 .engine
-                .follow_members(group, &generation.node, is_whole)
+                .follow_members(group, &generation.node, is_caught_up)
                 .await;
             if is_settled && generation.engine.consumers_live_in(&assignment) {
                 generation.engine.settle_stream(&assignment).await;
@@ -282,7 +290,7 @@ impl Stream {
 
     /// Reports to the leader that this replica is caught up. During a membership change, the leader
     /// waits for this from each joining server.
-    fn say_whether_whole(&self, generation: &Generation) {
+    fn report_caught_up(&self, generation: &Generation) {
         let Generation { engine, node, .. } = generation;
         let status = node.status();
         // Also report if the assignment has no target, because a newly added member is not a voter
@@ -292,7 +300,7 @@ impl Stream {
         let leader = status.leader.filter(|leader| *leader != engine.me());
         if let Some(leader) = leader
             && is_changing
-            && self.is_whole()
+            && self.is_caught_up()
         {
             let (stream, group, applied) =
                 (self.name.clone(), node.group().clone(), self.applied());
@@ -307,11 +315,11 @@ impl Stream {
         }
     }
 
-    async fn do_what_is_due(self: &Arc<Self>, generation: &Generation, work: &mut Work) {
+    async fn run_periodic_work(self: &Arc<Self>, generation: &Generation, work: &mut PeriodicWork) {
         let now = Instant::now();
         if work.expiry <= now {
             work.expiry = now + EXPIRY_INTERVAL;
-            self.look_at_store().await;
+            self.check_store_error().await;
             self.expire().await;
         }
         if work.sync <= now {
@@ -321,7 +329,7 @@ impl Stream {
         }
     }
 
-    async fn leave(self: &Arc<Self>, generation: &mut Generation, leave: Leave) {
+    async fn leave(self: &Arc<Self>, generation: &mut Generation, leave: ExitReason) {
         tracing::debug!(
             "{}: stream {}: the monitor leaves: {leave:?}",
             generation.engine.me(),
@@ -331,23 +339,23 @@ impl Stream {
         // The next generation receives all entries of the open batch again.
         self.drop_open_batch();
         match leave {
-            Leave::Told if generation.shuts_down() => {
+            ExitReason::StopRequested if generation.shuts_down() => {
                 self.take_last_snapshot(&generation.node, &mut generation.schedule)
                     .await;
             }
-            Leave::Told | Leave::NodeGone => {}
-            Leave::Failed(failure) => self.latch(&failure).await,
-            Leave::Reset(reason) => self.reset(generation.engine.clone(), reason).await,
-            Leave::Unreadable(reason) => self.open_again(&generation.engine, reason),
+            ExitReason::StopRequested | ExitReason::NodeGone => {}
+            ExitReason::Failed(failure) => self.latch(&failure).await,
+            ExitReason::Reset(reason) => self.reset(generation.engine.clone(), reason).await,
+            ExitReason::Unreadable(reason) => self.reopen(&generation.engine, reason),
         }
     }
 
     async fn reset(self: &Arc<Self>, engine: Arc<Engine>, reason: String) {
-        engine.context().events.tell(Event::Reset {
+        engine.context().events.emit(Event::Reset {
             stream: self.name.clone(),
             reason,
         });
-        if crate::mutant!(M19) {
+        if crate::mutant!(ResetOnMonitorTask) {
             engine.clone().reset_stream(self.clone()).await;
             return;
         }

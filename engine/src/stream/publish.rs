@@ -92,7 +92,7 @@ impl Stream {
         failpoint!("restore_ends");
         let leads = self.member.leads();
         assert!(
-            leads || !crate::mutant!(M20),
+            leads || !crate::mutant!(RestorePanicsOnNonLeader),
             "a restore ended on a server that does not lead"
         );
         if leads {
@@ -134,7 +134,7 @@ impl Stream {
         match self.change(entry).await {
             Ok(answer) => Ok(self.response(answer)),
             Err(NoAnswer::NotWritten) => Ok(Response::Error(ApiError::purge_failed(
-                self.why_not_written(),
+                self.write_error_text(),
             ))),
             Err(no_answer) => Err(no_answer),
         }
@@ -148,7 +148,7 @@ impl Stream {
         {
             Err(NoAnswer::NotWritten) => {
                 return Ok(Response::Error(ApiError::delete_failed(
-                    self.why_not_written(),
+                    self.write_error_text(),
                 )));
             }
             answer => answer?,
@@ -160,7 +160,7 @@ impl Stream {
         })
     }
 
-    fn why_not_written(&self) -> String {
+    fn write_error_text(&self) -> String {
         self.member
             .write_error
             .get()
@@ -184,14 +184,14 @@ impl Stream {
                 let proposed = node.propose(None, Self::encode(&entry)).await;
                 #[cfg(feature = "mutation")]
                 if let Ok(proposed) = &proposed
-                    && crate::mutant!(M116)
+                    && crate::mutant!(AwaitProposalInApplyTask)
                 {
                     self.until_applied(proposed.index).await;
                 }
                 drop(proposed);
             }
             None => {
-                if let Err(failure) = self.apply_alone([entry]) {
+                if let Err(failure) = self.apply_unreplicated([entry]) {
                     self.latch(&failure).await;
                 }
             }
@@ -203,7 +203,7 @@ impl Stream {
         self: &Arc<Self>,
         entry: impl FnOnce(Origin) -> StreamEntry,
     ) -> Result<Answer, NoAnswer> {
-        self.look_whether_it_writes()?;
+        self.ensure_writable()?;
         let call = self.answers.begin();
         let entry = entry(Origin {
             server: self.context.settings.id,
@@ -216,17 +216,17 @@ impl Stream {
                     .await
                     .map_err(|error| not_proposed(&error))?;
             }
-            None => self.change_alone([entry]).await?,
+            None => self.change_unreplicated([entry]).await?,
         }
         call.wait(ANSWER_LIMIT).await.ok_or(NoAnswer::Unknown)
     }
 
     /// Proposes entries consecutively, and waits for the answer to the last one.
-    pub(super) async fn change_in_a_row(
+    pub(super) async fn change_batch(
         self: &Arc<Self>,
         entries: impl FnOnce(Origin) -> Vec<StreamEntry>,
     ) -> Result<Answer, NoAnswer> {
-        self.look_whether_it_writes()?;
+        self.ensure_writable()?;
         let call = self.answers.begin();
         let entries = entries(Origin {
             server: self.context.settings.id,
@@ -240,17 +240,17 @@ impl Stream {
                     .await
                     .map_err(|error| not_proposed(&error))?;
             }
-            None => self.change_alone(entries).await?,
+            None => self.change_unreplicated(entries).await?,
         }
         call.wait(ANSWER_LIMIT).await.ok_or(NoAnswer::Unknown)
     }
 
     /// Checks that this server leads the stream and has no write error.
-    pub(super) fn look_whether_it_writes(&self) -> Result<(), NoAnswer> {
+    pub(super) fn ensure_writable(&self) -> Result<(), NoAnswer> {
         // Check leadership first: a follower's write error says nothing about the leader.
         if !self.member.leads() {
             Err(NoAnswer::NotLeader)
-        } else if self.member.write_error.is_set() && !crate::mutant!(M61) {
+        } else if self.member.write_error.is_set() && !crate::mutant!(AckFailedWrite) {
             Err(NoAnswer::NotWritten)
         } else {
             Ok(())
@@ -258,11 +258,11 @@ impl Stream {
     }
 
     /// Applies entries to an unreplicated stream, and answers only once they are durable.
-    async fn change_alone(
+    async fn change_unreplicated(
         self: &Arc<Self>,
         entries: impl IntoIterator<Item = StreamEntry>,
     ) -> Result<(), NoAnswer> {
-        let (index, settled) = match self.apply_alone(entries) {
+        let (index, settled) = match self.apply_unreplicated(entries) {
             Ok(applied) => applied,
             Err(failure) => {
                 self.latch(&failure).await;

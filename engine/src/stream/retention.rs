@@ -22,7 +22,7 @@ use interlock_sync::channel::Notify;
 use interlock_sync::lock::Mutex;
 use interlock_sync::task::yield_now;
 use interlock_sync::time::{Duration, sleep};
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 
 use super::{Stream, view};
 use crate::consumer::Consumer;
@@ -35,7 +35,7 @@ const PAUSE: Duration = Duration::from_millis(5);
 /// The delay before retrying messages that could not be removed.
 const RETRY: Duration = Duration::from_secs(1);
 /// The number of messages that are checked between yields.
-const AT_ONCE: usize = 256;
+const YIELD_EVERY: usize = 256;
 
 /// The messages that the leader has to check for removal.
 #[derive(Default)]
@@ -78,7 +78,7 @@ impl Candidates {
 struct Readers {
     running: Vec<Arc<Consumer>>,
     /// `true` if `running` includes every consumer that was created before this check.
-    are_all: bool,
+    is_complete: bool,
 }
 
 impl Readers {
@@ -99,7 +99,7 @@ impl Stream {
     /// Records that a consumer has settled a message.
     pub(crate) fn note_settled(&self, seq: u64) {
         // A follower records nothing, because a new leader scans the whole stream.
-        if self.keeps_for_consumers() && self.member.leads() {
+        if self.has_consumer_retention() && self.member.leads() {
             self.candidates.note(|state| state.settled.extend([seq]));
         }
     }
@@ -113,13 +113,13 @@ impl Stream {
     }
 
     /// Requests a scan of the whole stream, because the set of consumers or their state changed.
-    pub(crate) fn look_at_all(&self) {
-        if self.keeps_for_consumers() {
+    pub(crate) fn request_full_scan(&self) {
+        if self.has_consumer_retention() {
             self.candidates.note(|state| state.all = true);
         }
     }
 
-    fn keeps_for_consumers(&self) -> bool {
+    fn has_consumer_retention(&self) -> bool {
         self.retention() != Retention::Limits
     }
 
@@ -128,25 +128,29 @@ impl Stream {
     }
 
     /// Spawns the task that removes unneeded messages for as long as this server leads.
-    pub(super) fn keep_for_consumers(self: &Arc<Self>, engine: &Arc<Engine>, leadership: Token) {
-        if !self.keeps_for_consumers() {
+    pub(super) fn spawn_retention_task(
+        self: &Arc<Self>,
+        engine: &Arc<Engine>,
+        leadership: CancellationToken,
+    ) {
+        if !self.has_consumer_retention() {
             return;
         }
-        self.look_at_all();
+        self.request_full_scan();
         let (stream, quit, engine) = (self.clone(), self.context.quit.clone(), engine.clone());
         let keeping = async move {
             interlock_sync::select! {
                 biased;
                 () = quit.cancelled() => {}
                 () = leadership.cancelled() => {}
-                () = stream.keep(&engine) => {}
+                () = stream.run_retention(&engine) => {}
             }
         };
         // The spawn is refused during shutdown, which leaves the work to the next leader.
         let _started = self.context.tasks.spawn(keeping);
     }
 
-    async fn keep(self: &Arc<Self>, engine: &Arc<Engine>) {
+    async fn run_retention(self: &Arc<Self>, engine: &Arc<Engine>) {
         loop {
             let is_idle = self.candidates.state.lock().is_empty();
             interlock_sync::select! {
@@ -155,7 +159,7 @@ impl Stream {
                 () = sleep(RETRY), if !is_idle => {}
             }
             let taken = self.candidates.take();
-            let left = self.look_at(engine, taken).await;
+            let left = self.remove_unneeded(engine, taken).await;
             let mut state = self.candidates.state.lock();
             state.all |= left.all;
             state.settled.extend(left.settled);
@@ -166,18 +170,22 @@ impl Stream {
 
     /// Proposes the removal of the unneeded candidates. Returns the candidates that must be checked
     /// again.
-    async fn look_at(self: &Arc<Self>, engine: &Arc<Engine>, mut candidates: State) -> State {
-        if !self.is_whole() {
+    async fn remove_unneeded(
+        self: &Arc<Self>,
+        engine: &Arc<Engine>,
+        mut candidates: State,
+    ) -> State {
+        if !self.is_caught_up() {
             return candidates;
         }
 
         let retention = self.retention();
         let readers = self.readers(engine, retention).await;
-        if retention == Retention::Interest && !readers.are_all {
+        if retention == Retention::Interest && !readers.is_complete {
             return candidates;
         }
         let mut left = State {
-            all: candidates.all && !readers.are_all,
+            all: candidates.all && !readers.is_complete,
             ..State::default()
         };
 
@@ -191,7 +199,7 @@ impl Stream {
         }
 
         for (n, seq) in seqs.into_iter().enumerate() {
-            if n % AT_ONCE == AT_ONCE - 1 {
+            if n % YIELD_EVERY == YIELD_EVERY - 1 {
                 yield_now().await;
             }
             let is_needed = match retention {
@@ -214,7 +222,7 @@ impl Stream {
     /// Returns the consumers that decide retention. With interest retention, first catches up with
     /// the meta layer, so that no message is removed that a new consumer wants.
     async fn readers(&self, engine: &Arc<Engine>, retention: Retention) -> Readers {
-        let is_current = retention == Retention::WorkQueue || engine.knows_assignments().await;
+        let is_current = retention == Retention::WorkQueue || engine.sync_assignments().await;
         let assigned = engine.consumers_of(&self.name, self.created_ns);
         let mut running = self.consumers();
         // Direct consumers neither retain nor release messages.
@@ -224,8 +232,12 @@ impl Stream {
                 .iter()
                 .any(|consumer| consumer.key().name == name && consumer.created_ns() == created_ns)
         };
-        let are_all = is_current && assigned.is_some_and(|assigned| assigned.into_iter().all(runs));
-        Readers { running, are_all }
+        let is_complete =
+            is_current && assigned.is_some_and(|assigned| assigned.into_iter().all(runs));
+        Readers {
+            running,
+            is_complete,
+        }
     }
 
     fn is_done(&self, seq: u64, readers: &Readers) -> bool {

@@ -34,7 +34,7 @@ impl Stream {
     /// Returns `true` if this replica has every live message up to `seq`.
     pub(crate) fn has_all_up_to(&self, seq: u64) -> bool {
         let inner = self.inner.lock();
-        inner.is_whole && inner.state.extent().last_seq >= seq
+        inner.is_caught_up && inner.state.extent().last_seq >= seq
     }
 
     /// Starts or extends the hold for a follower that is catching up to the snapshot at `index`.

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use super::Stream;
 use super::apply::Failure;
 use crate::core::meta::encode;
-use crate::core::snapshot::{Occasion, Verdict};
+use crate::core::snapshot::{SnapshotTrigger, Verdict};
 use crate::failpoint;
 use crate::raft::Node;
 use crate::snapshots::{Covered, Schedule};
@@ -25,12 +25,12 @@ impl Stream {
         self: &Arc<Self>,
         node: &Node,
         schedule: &mut Schedule,
-        occasion: Occasion,
+        occasion: SnapshotTrigger,
     ) -> Result<(), Failure> {
         let Verdict::Take { forced } = schedule.judge(occasion, node, self.covered().clfs) else {
             return Ok(());
         };
-        if !self.is_whole() {
+        if !self.is_caught_up() {
             return Ok(());
         }
 
@@ -43,7 +43,7 @@ impl Stream {
         };
 
         if let Err(error) = self.flush().await {
-            if crate::mutant!(M65) {
+            if crate::mutant!(StopNodeBeforeSettingError) {
                 node.stop().await;
             }
             // Report the error before the node stops: handling it transfers leadership, which a
@@ -66,10 +66,10 @@ impl Stream {
     /// progress.
     pub(super) async fn take_last_snapshot(&self, node: &Node, schedule: &mut Schedule) {
         let is_wanted = matches!(
-            schedule.judge(Occasion::Shutdown, node, self.covered().clfs),
+            schedule.judge(SnapshotTrigger::Shutdown, node, self.covered().clfs),
             Verdict::Take { .. }
         );
-        if !is_wanted || self.member.write_error.is_set() || !self.is_whole() {
+        if !is_wanted || self.member.write_error.is_set() || !self.is_caught_up() {
             return;
         }
         if let Err(error) = self.flush().await {
@@ -99,8 +99,8 @@ impl Stream {
         }
     }
 
-    pub(crate) fn is_whole(&self) -> bool {
-        self.inner.lock().is_whole
+    pub(crate) fn is_caught_up(&self) -> bool {
+        self.inner.lock().is_caught_up
     }
 
     /// Returns the encoded state and the position it covers, read in one critical section.

@@ -70,7 +70,7 @@ impl FrameReader {
     }
 
     /// Returns the buffer to append received bytes to. It always has spare capacity.
-    pub fn room(&mut self) -> &mut BytesMut {
+    pub fn buffer_mut(&mut self) -> &mut BytesMut {
         self.buffer.reserve(16 << 10);
         &mut self.buffer
     }
@@ -106,6 +106,12 @@ impl FrameReader {
         self.buffer.advance(4);
         whole_frame(self.buffer.split_to(n_bytes).freeze()).map(Some)
     }
+
+    /// The former name of [`Self::buffer_mut`].
+    #[deprecated(note = "renamed to `buffer_mut`")]
+    pub fn room(&mut self) -> &mut BytesMut {
+        self.buffer_mut()
+    }
 }
 
 /// Verifies and decodes the bytes that follow a frame's length field.
@@ -133,7 +139,7 @@ mod tests {
 
     fn read(bytes: &[u8]) -> Result<Option<Frame>, WireError> {
         let mut reader = FrameReader::new(Limit(100));
-        reader.room().extend_from_slice(bytes);
+        reader.buffer_mut().extend_from_slice(bytes);
         reader.next_frame()
     }
 
@@ -162,7 +168,7 @@ mod tests {
             let mut reader = FrameReader::new(Limit(100));
             let mut bodies = Vec::new();
             for part in [&bytes[..split], &bytes[split..]] {
-                reader.room().extend_from_slice(part);
+                reader.buffer_mut().extend_from_slice(part);
                 while let Some(frame) = reader.next_frame().unwrap() {
                     assert_eq!((frame.kind, frame.number), (7, 42));
                     bodies.push(frame.body);

@@ -184,7 +184,7 @@ mod tests {
         let mut bytes = Vec::new();
         put(&mut bytes);
         let mut reader = FrameReader::new(Limit::GREETING);
-        reader.room().extend_from_slice(&bytes);
+        reader.buffer_mut().extend_from_slice(&bytes);
         reader.next_frame().unwrap().unwrap()
     }
 

@@ -15,7 +15,7 @@ use thiserror::Error;
 pub use body::{Body, put_bytes, put_number, put_text};
 pub use frame::{Frame, FrameReader, HEADER_BYTES, Limit, append};
 pub use hello::{Greeting, Hello, Role, greeting_of, put_greeting, put_hello};
-pub use peers::{peer_frame_of, put_peer_frame, weight};
+pub use peers::{estimated_frame_bytes, peer_frame_of, put_peer_frame};
 pub use requests::{put_request, put_response, request_of, response_of};
 
 /// The protocol version, sent in every frame's header and in the hello.

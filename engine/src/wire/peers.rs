@@ -130,7 +130,7 @@ pub fn peer_frame_of(frame: &Frame) -> Result<PeerFrame, WireError> {
 }
 
 /// Estimates the bytes of memory that a frame uses while it waits to be sent.
-pub fn weight(frame: &PeerFrame) -> usize {
+pub fn estimated_frame_bytes(frame: &PeerFrame) -> usize {
     const FIXED: usize = 128;
     let data = match frame {
         PeerFrame::Raft { message, .. } => {
@@ -199,6 +199,12 @@ fn heartbeat_of(body: &mut Body) -> Result<PeerFrame, WireError> {
         (0..n_partitions).map(|_| Ok((body.text("topic")?, body.short_number("partition")?)));
     let partitions = partitions.collect::<Result<_, WireError>>()?;
     Ok(PeerFrame::Heartbeat { partitions })
+}
+
+/// The former name of [`estimated_frame_bytes`].
+#[deprecated(note = "renamed to `estimated_frame_bytes`")]
+pub fn weight(frame: &PeerFrame) -> usize {
+    estimated_frame_bytes(frame)
 }
 
 #[cfg(test)]

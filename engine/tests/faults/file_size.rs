@@ -5,14 +5,14 @@ use interlock_engine::client::ClientError;
 use interlock_engine::core::api_error::ApiError;
 
 use crate::publishers::check;
-use crate::servers::{Servers, Through, directly};
+use crate::servers::{Servers, Wrapper, directly};
 
 const TOO_LARGE: &str = "File too large";
 const CLASS: &str = "(class: other)";
 
 /// Returns a shell wrapper that limits files to `kib` KiB. The shell ignores `SIGXFSZ`, so
 /// exceeding the limit makes the write fail instead of killing the process.
-fn limited(kib: u32) -> Through {
+fn limited(kib: u32) -> Wrapper {
     // `ulimit -f` counts in units of 512 bytes.
     let script = format!("trap '' XFSZ; ulimit -f {}; exec \"$@\"", kib * 2);
     ["sh", "-c", &script, "sh"].map(str::to_owned).to_vec()
@@ -59,7 +59,7 @@ async fn a_leader_of_three_ends_its_node_and_the_others_go_on() {
     servers.start(1, &limited(1024));
     servers.start(2, &directly());
     servers.start(3, &directly());
-    servers.until_well();
+    servers.until_healthy();
 
     let mut publisher = servers.stream("T", 3, Some(1), 16 << 10).await;
     publisher.publish_up_to(200).await;
@@ -77,7 +77,7 @@ async fn a_leader_of_three_ends_its_node_and_the_others_go_on() {
 
     servers.kill(1);
     servers.start(1, &directly());
-    servers.until_well();
+    servers.until_healthy();
     publisher.publish_up_to(300).await;
     let compared = check(&client, &[&publisher]).await;
     servers.until_all_have("T", compared.n_kept + compared.n_unacknowledged);

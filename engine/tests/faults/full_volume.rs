@@ -81,7 +81,7 @@ async fn a_leader_of_three_goes_down_and_the_others_go_on() {
     servers.start(1, &volume.enter());
     servers.start(2, &directly());
     servers.start(3, &directly());
-    servers.until_well();
+    servers.until_healthy();
 
     let mut publisher = servers.stream("T", 3, Some(1), 16 << 10).await;
     publisher.publish_up_to(600).await;
@@ -112,7 +112,7 @@ async fn a_leader_of_three_goes_down_and_the_others_go_on() {
     volume.resize("256m");
     servers.kill(1);
     servers.start(1, &volume.enter());
-    servers.until_well();
+    servers.until_healthy();
     publisher.publish_up_to(700).await;
     let compared = check(&client, &[&publisher]).await;
     servers.until_all_have("T", compared.n_kept + compared.n_unacknowledged);

@@ -13,12 +13,12 @@ use interlock_engine::client::{Client, ClientError};
 use interlock_engine::core::api_error::ApiError;
 use interlock_engine::core::config::StreamConfig;
 use interlock_sync::random::Random;
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 use tokio::sync::Mutex;
 
 use crate::publishers::{Publisher, check};
 use crate::servers::{Servers, directly};
-use crate::{LIMIT, is_full, tell};
+use crate::{LIMIT, is_full, report};
 
 const N_ROUNDS_FULL: usize = 200;
 const N_ROUNDS: usize = 6;
@@ -30,7 +30,7 @@ const SEED: &str = "INTERLOCK_SEED";
 type Shared = Arc<Mutex<Publisher>>;
 
 /// Publishes messages until `quit` is cancelled.
-async fn publish(publisher: Shared, quit: Token) {
+async fn publish(publisher: Shared, quit: CancellationToken) {
     while !quit.is_cancelled() {
         let is_acknowledged = publisher.lock().await.publish().await.is_ok();
         // The lock is released during the sleep, so that the test can inspect the publisher.
@@ -40,7 +40,7 @@ async fn publish(publisher: Shared, quit: Token) {
 
 /// Creates, uses and deletes streams until `quit` is cancelled, retrying failed requests. Returns
 /// the number of streams.
-async fn operate(client: Client, quit: Token) -> usize {
+async fn operate(client: Client, quit: CancellationToken) -> usize {
     let mut n_streams = 0;
     while !quit.is_cancelled() {
         n_streams += 1;
@@ -186,7 +186,7 @@ async fn nothing_acknowledged_is_lost() {
         publishers(&|| servers.client(), "ONE", 2),
     );
     let all: Vec<Shared> = three.iter().chain(&one).cloned().collect();
-    let quit = Token::new();
+    let quit = CancellationToken::new();
     let publishing: Vec<_> = all
         .iter()
         .map(|own| tokio::spawn(publish(own.clone(), quit.clone())))
@@ -200,7 +200,7 @@ async fn nothing_acknowledged_is_lost() {
         for publisher in &all {
             look(publisher, number).await;
         }
-        servers.until_well();
+        servers.until_healthy();
     }
 
     quit.cancel();
@@ -214,7 +214,7 @@ async fn nothing_acknowledged_is_lost() {
     );
 
     let took = begun.elapsed().as_secs();
-    tell(&format!(
+    report(&format!(
         "killed: seed {seed}, {n_rounds} rounds, {n_kills} kills, {n_streams} streams made and removed in {took} s; comparing"
     ));
     for (stream, own) in [("THREE", three), ("ONE", one)] {
@@ -227,7 +227,7 @@ async fn nothing_acknowledged_is_lost() {
             &kept.iter().map(|guard| &**guard).collect::<Vec<_>>(),
         )
         .await;
-        tell(&format!("killed: {stream}: {compared:?}"));
+        report(&format!("killed: {stream}: {compared:?}"));
         if stream == "THREE" {
             servers.until_all_have(stream, compared.n_kept + compared.n_unacknowledged);
         }

@@ -2,7 +2,7 @@
 //! becomes read-only, and repeated kills. Every acknowledged message must survive, and the health
 //! check must report the fault for as long as it lasts.
 //!
-//! `docs/engine/faults.md` lists the outcomes. If the machine does not allow a test to set up its
+//! `docs/engine/testing.md` lists the outcomes. If the machine does not allow a test to set up its
 //! fault, the test is skipped and counted on stderr; with `INTERLOCK_SCALE=full` it fails instead.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -20,7 +20,7 @@ use std::time::{Duration, Instant};
 /// Timeout for every wait; far longer than any step takes on a slow machine.
 const LIMIT: Duration = Duration::from_secs(90);
 /// Interval between two polls of a condition.
-const LOOK: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Returns `true` in a full-scale acceptance run (`INTERLOCK_SCALE=full`).
 fn is_full() -> bool {
@@ -28,7 +28,7 @@ fn is_full() -> bool {
 }
 
 /// Prints a line to stderr, bypassing the test harness's output capture.
-fn tell(text: &str) {
+fn report(text: &str) {
     // Nothing can be done if stderr is closed.
     let _told = writeln!(std::io::stderr(), "faults: {text}");
 }
@@ -48,6 +48,6 @@ fn within<T>(limit: Duration, mut look: impl FnMut() -> Option<T>) -> Option<T> 
         if Instant::now() >= deadline {
             return None;
         }
-        std::thread::sleep(LOOK);
+        std::thread::sleep(POLL_INTERVAL);
     }
 }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use crate::{is_full, tell};
+use crate::{is_full, report};
 
 /// Shell script that mounts the tmpfs, prints `mounted`, and keeps running until its stdin is
 /// closed.
@@ -42,7 +42,7 @@ impl PrivateVolume {
             reasons.join("; ")
         );
         assert!(!is_full(), "{skipped}");
-        tell(&skipped);
+        report(&skipped);
         None
     }
 

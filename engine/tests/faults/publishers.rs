@@ -63,7 +63,7 @@ impl Publisher {
                     "{} of {n_messages}: {error}",
                     self.acknowledged.len()
                 );
-                tokio::time::sleep(crate::LOOK).await;
+                tokio::time::sleep(crate::POLL_INTERVAL).await;
             }
         }
     }
@@ -94,7 +94,7 @@ impl Publisher {
 
 /// The result of comparing a stream with the acknowledgements that its publishers received.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) struct Compared {
+pub(crate) struct Comparison {
     /// Number of acknowledged messages that are stored at the acknowledged sequence.
     pub(crate) n_kept: usize,
     /// Number of stored messages whose acknowledgement did not arrive.
@@ -104,12 +104,12 @@ pub(crate) struct Compared {
 /// Checks the payloads of a whole stream: every acknowledged message is stored exactly once, at its
 /// sequence, and each publisher's messages are in order.
 #[track_caller]
-pub(crate) fn compare(payloads: &[Vec<u8>], publishers: &[&Publisher]) -> Compared {
+pub(crate) fn compare(payloads: &[Vec<u8>], publishers: &[&Publisher]) -> Comparison {
     let mut next: BTreeMap<&str, usize> = publishers
         .iter()
         .map(|publisher| (publisher.name.as_str(), 0))
         .collect();
-    let mut compared = Compared::default();
+    let mut compared = Comparison::default();
 
     for (seq, payload) in (1..).zip(payloads) {
         let publisher = publishers.iter().find(|publisher| {
@@ -173,7 +173,7 @@ pub(crate) async fn read(client: &Client, stream: &str) -> Vec<Vec<u8>> {
 }
 
 /// Reads the publishers' stream and compares it with their acknowledgements.
-pub(crate) async fn check(client: &Client, publishers: &[&Publisher]) -> Compared {
+pub(crate) async fn check(client: &Client, publishers: &[&Publisher]) -> Comparison {
     compare(&read(client, &publishers[0].stream).await, publishers)
 }
 
@@ -181,7 +181,7 @@ pub(crate) async fn check(client: &Client, publishers: &[&Publisher]) -> Compare
 mod tests {
     use interlock_engine::client::{Client, ClientOptions};
 
-    use super::{Compared, Publisher, compare};
+    use super::{Comparison, Publisher, compare};
 
     /// Returns two publishers: `a` has acknowledgements for sequences 1 and 3, and `b` for sequence
     /// 2.
@@ -196,7 +196,7 @@ mod tests {
         [publisher("a", &[1, 3]), publisher("b", &[2])]
     }
 
-    fn compared(stream: &[&str]) -> Compared {
+    fn compared(stream: &[&str]) -> Comparison {
         let [a, b] = promised();
         let payloads: Vec<Vec<u8>> = stream
             .iter()
@@ -210,14 +210,14 @@ mod tests {
         let all = ["a 0", "b 0", "a 1", "b 1", "a 2"];
         assert_eq!(
             compared(&all[..3]),
-            Compared {
+            Comparison {
                 n_kept: 3,
                 n_unacknowledged: 0
             }
         );
         assert_eq!(
             compared(&all),
-            Compared {
+            Comparison {
                 n_kept: 3,
                 n_unacknowledged: 2
             }

@@ -61,7 +61,7 @@ async fn a_leader_of_three_goes_down_and_the_others_go_on() {
     servers.start(1, &volume.enter());
     servers.start(2, &directly());
     servers.start(3, &directly());
-    servers.until_well();
+    servers.until_healthy();
     let mut publisher = servers.stream("T", 3, Some(1), 1000).await;
     publisher.publish_up_to(50).await;
     volume.protect();
@@ -70,7 +70,7 @@ async fn a_leader_of_three_goes_down_and_the_others_go_on() {
     servers.kill(1);
     volume.unprotect();
     servers.start(1, &volume.enter());
-    servers.until_well();
+    servers.until_healthy();
     publisher.publish_up_to(300).await;
     let compared = check(&servers.client(), &[&publisher]).await;
     servers.until_all_have("T", compared.n_kept + compared.n_unacknowledged);

@@ -25,10 +25,10 @@ const PEERS_ABOVE: u16 = 100;
 const HTTP_ABOVE: u16 = 200;
 
 /// A wrapper command, such as `nsenter`, to which the server's command line is appended.
-pub(crate) type Through = Vec<String>;
+pub(crate) type Wrapper = Vec<String>;
 
 /// Returns the empty wrapper, which starts the server directly.
-pub(crate) fn directly() -> Through {
+pub(crate) fn directly() -> Wrapper {
     Vec::new()
 }
 
@@ -95,7 +95,7 @@ impl Servers {
     }
 
     /// Starts a server.
-    pub(crate) fn start(&mut self, server: usize, through: &Through) {
+    pub(crate) fn start(&mut self, server: usize, through: &Wrapper) {
         let node = &mut self.nodes[server - 1];
         let words = through
             .iter()
@@ -119,11 +119,11 @@ impl Servers {
 
     /// Starts all servers and waits until they are healthy.
     #[track_caller]
-    pub(crate) fn start_all(&mut self, through: &Through) {
+    pub(crate) fn start_all(&mut self, through: &Wrapper) {
         for server in 1..=self.nodes.len() {
             self.start(server, through);
         }
-        self.until_well();
+        self.until_healthy();
     }
 
     /// Kills a server with `SIGKILL`, which to the process is like a power failure.
@@ -252,7 +252,7 @@ impl Servers {
 
     /// Waits until all servers are healthy.
     #[track_caller]
-    pub(crate) fn until_well(&self) {
+    pub(crate) fn until_healthy(&self) {
         let all_well = || {
             (1..=self.nodes.len())
                 .all(|server| self.is_well(server))

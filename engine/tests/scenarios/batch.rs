@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use interlock_engine::batches::{Abandoned, Batches, Outcome, Places};
+use interlock_engine::batches::{Abandoned, Batches, Outcome, StagedBatchCount};
 use interlock_engine::core::api_error::ApiError;
 use interlock_engine::core::batch::AbandonReason;
 use interlock_engine::core::entry::{BatchPart, Origin, Publish};
@@ -13,7 +13,7 @@ use interlock_engine::disk::{Disk, Fault, Operation, SimulatedDisk};
 use interlock_engine::failpoint;
 use interlock_sync::task;
 use interlock_sync::time::sleep;
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 
 use crate::harness::expect;
 
@@ -21,32 +21,37 @@ use crate::harness::expect;
 struct Stage {
     batches: Arc<Batches>,
     disk: SimulatedDisk,
-    told: Arc<Mutex<Vec<Abandoned>>>,
-    quit: Token,
+    reported: Arc<Mutex<Vec<Abandoned>>>,
+    quit: CancellationToken,
 }
 
 impl Stage {
     async fn new() -> Self {
-        let (disk, told, quit) = (
+        let (disk, reported, quit) = (
             SimulatedDisk::default(),
             Arc::new(Mutex::new(Vec::new())),
-            Token::new(),
+            CancellationToken::new(),
         );
         let tell = Box::new({
-            let told = told.clone();
-            move |abandoned| told.lock().unwrap().push(abandoned)
+            let reported = reported.clone();
+            move |abandoned| reported.lock().unwrap().push(abandoned)
         });
         let place = Disk::in_place(Arc::new(disk.clone()));
-        let batches = Batches::open(place, PathBuf::from("/s/batches"), Places::default(), tell)
-            .await
-            .unwrap();
+        let batches = Batches::open(
+            place,
+            PathBuf::from("/s/batches"),
+            StagedBatchCount::default(),
+            tell,
+        )
+        .await
+        .unwrap();
         let batches = Arc::new(batches);
         let (watching, ended) = (batches.clone(), quit.clone());
         task::spawn(async move { watching.watch(ended).await });
         Self {
             batches,
             disk,
-            told,
+            reported,
             quit,
         }
     }
@@ -65,12 +70,12 @@ impl Stage {
             .await
     }
 
-    fn told(&self) -> Vec<Abandoned> {
-        self.told.lock().unwrap().clone()
+    fn reported(&self) -> Vec<Abandoned> {
+        self.reported.lock().unwrap().clone()
     }
 
     fn reasons(&self) -> Vec<AbandonReason> {
-        self.told()
+        self.reported()
             .into_iter()
             .map(|abandoned| abandoned.reason)
             .collect()
@@ -92,7 +97,7 @@ fn handed_out(outcome: Outcome) -> Result<usize, ApiError> {
     }
 }
 
-scenario!(s_81_a_failed_flush_is_a_reason_of_its_own, "S-81", [M89 => "the batch is said to have timed out"], async {
+scenario!(s_81_a_failed_flush_is_a_reason_of_its_own, "S-81", [ReportFlushErrorAsTimeout => "the batch is said to have timed out"], async {
     let stage = Stage::new().await;
     stage.message("a", 1, false).await;
     // 5 is EIO.
@@ -100,8 +105,8 @@ scenario!(s_81_a_failed_flush_is_a_reason_of_its_own, "S-81", [M89 => "the batch
     let outcome = handed_out(stage.message("a", 2, true).await);
     expect(outcome == Err(ApiError::BATCH_INCOMPLETE), format!("the client learns {outcome:?}"))?;
     expect(stage.reasons() != [AbandonReason::Timeout], "the batch is said to have timed out")?;
-    expect(stage.reasons() == [AbandonReason::FlushError], format!("told were {:?}", stage.told()))?;
-    let cause = stage.told()[0].cause.clone();
+    expect(stage.reasons() == [AbandonReason::FlushError], format!("told were {:?}", stage.reported()))?;
+    let cause = stage.reported()[0].cause.clone();
     expect(cause.as_ref().map(|error| error.class()) == Some(ErrorClass::Other), "the cause is not told")?;
     expect(stage.batches.write_error() == cause, "the error of the staged batches is not kept")?;
     expect(stage.batches.n_cleaned() == 1, format!("cleaned {} times", stage.batches.n_cleaned()))?;
@@ -112,10 +117,10 @@ scenario!(s_81_a_failed_flush_is_a_reason_of_its_own, "S-81", [M89 => "the batch
     let outcome = handed_out(stage.message("b", 2, true).await);
     expect(outcome == Ok(2), format!("the next batch ends as {outcome:?}"))?;
     sleep(Duration::from_secs(60)).await;
-    expect(stage.batches.n_cleaned() == 2 && stage.told().len() == 1, "a batch ended twice")
+    expect(stage.batches.n_cleaned() == 2 && stage.reported().len() == 1, "a batch ended twice")
 });
 
-scenario!(s_82_a_batch_is_committed_or_timed_out, "S-82", [M90 => "the batch ended twice"], async {
+scenario!(s_82_a_batch_is_committed_or_timed_out, "S-82", [IgnoreBatchTimerStopResult => "the batch ended twice"], async {
     // The timer fires before the last message, while that message is processed, or not at all.
     for last_after_s in [11, 9, 1] {
         let stage = Stage::new().await;
@@ -134,11 +139,11 @@ scenario!(s_82_a_batch_is_committed_or_timed_out, "S-82", [M90 => "the batch end
         releasing.await.unwrap();
         sleep(Duration::from_secs(60)).await;
         let is_timed_out = stage.reasons() == [AbandonReason::Timeout];
-        let n_ends = stage.told().len() + usize::from(outcome == Ok(2));
+        let n_ends = stage.reported().len() + usize::from(outcome == Ok(2));
         expect(n_ends == 1, if n_ends == 0 { "the batch never ended" } else { "the batch ended twice" })?;
         let expected = if last_after_s == 1 { Ok(2) } else { Err(ApiError::BATCH_INCOMPLETE) };
         expect(outcome == expected, format!("after {last_after_s} s the client learns {outcome:?}"))?;
-        expect(is_timed_out == expected.is_err(), format!("after {last_after_s} s told were {:?}", stage.told()))?;
+        expect(is_timed_out == expected.is_err(), format!("after {last_after_s} s told were {:?}", stage.reported()))?;
         let n_cleaned = stage.batches.n_cleaned();
         expect(n_cleaned == 1 && stage.batches.n_open() == 0, format!("cleaned {n_cleaned} times"))?;
     }

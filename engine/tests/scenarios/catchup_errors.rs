@@ -13,7 +13,7 @@ use interlock_engine::sim::World;
 use crate::harness::{Outcome, expect};
 use crate::write_errors::{
     EIO, MINUTE, SOON, error_on, filled, health, is_red, leader, node, other_than, publish_refused,
-    replicated, step_down, stream, told,
+    replicated, reported, step_down, stream,
 };
 
 /// Bytes with which no valid log entry begins.
@@ -50,7 +50,7 @@ fn applied_on(world: &World, id: ServerId) -> u64 {
         .unwrap_or_default()
 }
 
-scenario!(s_74_the_last_flush_of_a_catchup_fails, "S-74", [M84 => "it claims what it lacks"], async {
+scenario!(s_74_the_last_flush_of_a_catchup_fails, "S-74", [IgnoreCatchupFlushError => "it claims what it lacks"], async {
     let world = filled(World::start(3, 74).await, 1).await?;
     let broken = other_than(&world, &[leader(&world)?])?;
     fail_the_flush(&world, broken);
@@ -159,7 +159,7 @@ scenario!(what_was_deleted_meanwhile_is_not_read, "S-75", [], async {
     expect(n_messages == 1209, format!("{n_messages} of 1209 messages"))
 });
 
-scenario!(s_76_an_undecodable_meta_entry, "S-76", [M85 => "the meta layer is gone without an error"], async {
+scenario!(s_76_an_undecodable_meta_entry, "S-76", [PanicOnUndecodableEntry => "the meta layer is gone without an error"], async {
     let world = replicated(76).await?;
     let via = world.meta_leader().ok_or("no meta leader")?;
     let meta = world.engine(via).and_then(|engine| engine.meta()).ok_or("no meta node")?;
@@ -175,7 +175,7 @@ scenario!(s_76_an_undecodable_meta_entry, "S-76", [M85 => "the meta layer is gon
     expect(world.until(SOON, everywhere).await, "streams do not go on")
 });
 
-scenario!(s_77_an_undecodable_stream_entry, "S-77", [M86 => "applied over the entry"], async {
+scenario!(s_77_an_undecodable_stream_entry, "S-77", [SkipUndecodableEntry => "applied over the entry"], async {
     let world = replicated(77).await?;
     let one = leader(&world)?;
     let mut before = Vec::new();
@@ -239,7 +239,7 @@ scenario!(s_78_an_undecodable_consumer_entry, "S-78", [], async {
     )?;
     let of_consumer = |event: &Event| matches!(event, Event::WriteError { source, .. } if source.starts_with("consumer"));
     expect(
-        told(&world, one, of_consumer).len() == 1,
+        reported(&world, one, of_consumer).len() == 1,
         "told more than once",
     )?;
     // The stream and its other consumer keep working.
@@ -274,7 +274,7 @@ async fn damaged_catchup(world: &World) -> Outcome {
             format!("{id}: {:?}", health(world, id)?),
         )?;
         expect(
-            told(world, id, |event| matches!(event, Event::Reset { .. })).is_empty(),
+            reported(world, id, |event| matches!(event, Event::Reset { .. })).is_empty(),
             "it was reset",
         )?;
     }
@@ -285,7 +285,7 @@ async fn damaged_catchup(world: &World) -> Outcome {
     )
 }
 
-scenario!(s_79_a_damaged_catchup_message, "S-79", [M87 => "a damaged message was asked for"], async {
+scenario!(s_79_a_damaged_catchup_message, "S-79", [RetryCorruptCatchupMessage => "a damaged message was asked for"], async {
     damaged_catchup(&filled(World::start(3, 79).await, 1).await?).await
 });
 

@@ -13,7 +13,7 @@ use interlock_engine::sim::{Link, World};
 use crate::harness::{Outcome, expect};
 use crate::write_errors::{
     MINUTE, SOON, error_on, filled, health, leader, node, other_than, publish_refused, replicated,
-    stream, told,
+    reported, stream,
 };
 
 /// Starts three servers with an unreplicated stream of ten messages, stored three to a block.
@@ -121,7 +121,7 @@ fn n_served(world: &World, away: ServerId, index: u64) -> usize {
 }
 
 fn n_resets(world: &World, id: ServerId) -> usize {
-    told(world, id, |event| matches!(event, Event::Reset { .. })).len()
+    reported(world, id, |event| matches!(event, Event::Reset { .. })).len()
 }
 
 /// Waits until a server is healthy and has exactly the messages with these `numbers` (counted from
@@ -333,9 +333,7 @@ scenario!(
 /// Sets up a follower that has received a snapshot and has requested its messages from the leader,
 /// whose disk is stalled. Returns the world, the leader and the follower as soon as the request is
 /// sent.
-pub(crate) async fn asked_and_not_answered(
-    seed: u64,
-) -> Result<(World, ServerId, ServerId), String> {
+pub(crate) async fn stalled_catchup(seed: u64) -> Result<(World, ServerId, ServerId), String> {
     let mut world = replicated(seed).await?;
     let one = leader(&world)?;
     let away = other_than(&world, &[one])?;
@@ -368,7 +366,7 @@ pub(crate) async fn asked_and_not_answered(
 }
 
 fn ended(world: &World, id: ServerId, other: ServerId) -> Vec<Event> {
-    told(
+    reported(
         world,
         id,
         |event| matches!(event, Event::CatchupEnded { with, .. } if *with == other),
@@ -376,15 +374,15 @@ fn ended(world: &World, id: ServerId, other: ServerId) -> Vec<Event> {
 }
 
 scenario!(a_catchup_ends_with_its_connection, "S-00", [], async {
-    let (world, one, away) = asked_and_not_answered(744).await?;
+    let (world, one, away) = stalled_catchup(744).await?;
     let (asked, asking) = (
         world.server(one).ok_or("no server")?,
         world.server(away).ok_or("no server")?,
     );
     tokio::time::sleep(Duration::from_millis(100)).await;
     let before = asked.context().tasks.n_running();
-    asked.lose(away);
-    asking.lose(one);
+    asked.on_disconnect(away);
+    asking.on_disconnect(one);
     tokio::time::sleep(Duration::from_millis(100)).await;
     let after = asked.context().tasks.n_running();
     expect(
@@ -423,7 +421,7 @@ scenario!(
     "S-00",
     [],
     async {
-        let (world, one, away) = asked_and_not_answered(745).await?;
+        let (world, one, away) = stalled_catchup(745).await?;
         let asked = world.server(one).ok_or("no server")?;
         let stopping = asked.stop_engine();
         let meanwhile = async {
@@ -442,7 +440,7 @@ scenario!(
 );
 
 scenario!(lost_connections_make_nothing_anew, "S-00", [], async {
-    let (world, one, away) = asked_and_not_answered(746).await?;
+    let (world, one, away) = stalled_catchup(746).await?;
     let third = other_than(&world, &[one, away])?;
     let asking = world.server(away).ok_or("no server")?;
     world.disk(third).stall("streams/T");
@@ -452,7 +450,7 @@ scenario!(lost_connections_make_nothing_anew, "S-00", [], async {
     for _ in 0..120 {
         tokio::time::sleep(Duration::from_millis(100)).await;
         for other in world.ids() {
-            asking.lose(*other);
+            asking.on_disconnect(*other);
         }
     }
     expect(

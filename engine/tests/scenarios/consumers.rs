@@ -169,7 +169,7 @@ pub(crate) fn reasons(world: &World, id: ServerId) -> Vec<&'static str> {
     let Some(server) = world.server(id) else {
         return Vec::new();
     };
-    let told = server
+    let reported = server
         .context()
         .events
         .matching(|event| matches!(event, Event::RemovalWaits { .. }));
@@ -180,7 +180,7 @@ pub(crate) fn reasons(world: &World, id: ServerId) -> Vec<&'static str> {
             ""
         }
     };
-    told.into_iter().map(reason).collect()
+    reported.into_iter().map(reason).collect()
 }
 
 pub(crate) async fn answers(world: &World, via: ServerId) -> bool {
@@ -263,7 +263,7 @@ pub(crate) async fn fill_meta(world: &World, via: ServerId) -> Outcome {
     )
 }
 
-scenario!(s_28_removed_by_one_proposal, "S-28", [M30 => "gone before its removal was committed"], async {
+scenario!(s_28_removed_by_one_proposal, "S-28", [DeleteInactiveConsumerLocally => "gone before its removal was committed"], async {
     let world = with_consumer(ephemeral(3)).await?;
     let leader = world.consumer_leader("T", "C").ok_or("no leader")?;
     let begun = Instant::now();
@@ -287,7 +287,7 @@ scenario!(s_28_removed_by_one_proposal, "S-28", [M30 => "gone before its removal
     Ok(())
 });
 
-scenario!(s_29_a_lost_proposal_is_repeated, "S-29", [M30 => "the consumer is a ghost"], async {
+scenario!(s_29_a_lost_proposal_is_repeated, "S-29", [DeleteInactiveConsumerLocally => "the consumer is a ghost"], async {
     let world = with_consumer(ephemeral(1)).await?;
     let here = away_from_meta(&world).await?;
     world.network.lose_proposals(1);
@@ -303,8 +303,8 @@ scenario!(s_29_a_lost_proposal_is_repeated, "S-29", [M30 => "the consumer is a g
 });
 
 scenario!(s_30_without_quorum_it_stays, "S-30", [
-    M30 => "deleted without the meta layer",
-    M31 => "never deleted",
+    DeleteInactiveConsumerLocally => "deleted without the meta layer",
+    NoDeleteProposalRetry => "never deleted",
 ], async {
     let mut world = with_consumer(ephemeral(1)).await?;
     let here = away_from_meta(&world).await?;
@@ -337,7 +337,7 @@ pub(crate) fn ack(seq: u64) -> Request {
     }
 }
 
-scenario!(s_31_a_raised_threshold_is_respected, "S-31", [M32 => "deleted by its own server"], async {
+scenario!(s_31_a_raised_threshold_is_respected, "S-31", [DeleteOnAssignmentMismatch => "deleted by its own server"], async {
     let world = with_consumer(ephemeral(1)).await?;
     let here = away_from_meta(&world).await?;
     world.network.isolate(here, world.ids());
@@ -360,8 +360,8 @@ scenario!(s_31_a_raised_threshold_is_respected, "S-31", [M32 => "deleted by its 
 });
 
 scenario!(s_32_another_consumer_of_the_name, "S-32", [
-    M32 => "deleted by its own server",
-    M33 => "a removal of the old consumer is proposed",
+    DeleteOnAssignmentMismatch => "deleted by its own server",
+    CompareConsumersByName => "a removal of the old consumer is proposed",
 ], async {
     let world = with_consumer(ephemeral(1)).await?;
     let here = away_from_meta(&world).await?;
@@ -388,7 +388,7 @@ scenario!(s_32_another_consumer_of_the_name, "S-32", [
     expect(runs(&world) && answers(&world, here).await, "the new consumer was touched")
 });
 
-scenario!(s_33_made_anew_before_the_proposal, "S-33", [M34 => "the new consumer was deleted"], async {
+scenario!(s_33_made_anew_before_the_proposal, "S-33", [LookUpAssignmentByName => "the new consumer was deleted"], async {
     let world = with_consumer(ephemeral(1)).await?;
     let here = world.consumer_leader("T", "C").ok_or("no leader")?;
     let via = world.meta_leader().ok_or("no meta leader")?;
@@ -406,7 +406,7 @@ scenario!(s_33_made_anew_before_the_proposal, "S-33", [M34 => "the new consumer 
     expect(answers(&world, via).await, "the new consumer does not answer")
 });
 
-scenario!(s_34_an_update_keeps_the_identity, "S-34", [M35 => "the loop ends, and the consumer is a ghost"], async {
+scenario!(s_34_an_update_keeps_the_identity, "S-34", [CompareAssignmentRoutingFields => "the loop ends, and the consumer is a ghost"], async {
     let world = with_consumer(ephemeral(1)).await?;
     let here = away_from_meta(&world).await?;
     world.network.lose_proposals(1);
@@ -417,7 +417,7 @@ scenario!(s_34_an_update_keeps_the_identity, "S-34", [M35 => "the loop ends, and
     expect(proposals(&world, here) == [0, 1], format!("{:?}", proposals(&world, here)))
 });
 
-scenario!(s_35_an_equal_assignment_is_the_same, "S-35", [M36 => "the consumer is a ghost"], async {
+scenario!(s_35_an_equal_assignment_is_the_same, "S-35", [CompareAssignmentsByAddress => "the consumer is a ghost"], async {
     let world = with_consumer(ephemeral(1)).await?;
     let here = away_from_meta(&world).await?;
     let meta = world.engine(here).and_then(|engine| engine.meta()).ok_or("no meta layer")?;
@@ -433,7 +433,7 @@ scenario!(s_35_an_equal_assignment_is_the_same, "S-35", [M36 => "the consumer is
     expect(proposals(&world, here).len() > n_before, "another one deleted it")
 });
 
-scenario!(s_36_a_remapped_consumer, "S-36", [M37 => "the timer of a living consumer has ended"], async {
+scenario!(s_36_a_remapped_consumer, "S-36", [GiveUpOnGroupChange => "the timer of a living consumer has ended"], async {
     let world = with_consumer(ephemeral(3)).await?;
     let leader = world.consumer_leader("T", "C").ok_or("no leader")?;
     let via = world.meta_leader().ok_or("no meta leader")?;
@@ -486,8 +486,8 @@ async fn hand_over(world: &World, to: ServerId) -> Outcome {
 }
 
 scenario!(s_37_leadership_ends_the_loop, "S-37", [
-    M38 => "two loops",
-    M39 => "the consumer is a ghost",
+    RetryIgnoresLeadershipLoss => "two loops",
+    NewLeaderArmsNoTimer => "the consumer is a ghost",
 ], async {
     let world = with_consumer(ephemeral(3)).await?;
     let first = away_from_meta(&world).await?;
@@ -512,14 +512,14 @@ scenario!(s_37_leadership_ends_the_loop, "S-37", [
     Ok(())
 });
 
-scenario!(s_38_a_followers_timer, "S-38", [M40 => "an active consumer was deleted"], async {
+scenario!(s_38_a_followers_timer, "S-38", [TimerSkipsLeaderCheck => "an active consumer was deleted"], async {
     // No acknowledgements are pending, so fetches are the only activity, and the follower does not
     // see them.
     let world = with_consumer(ConsumerConfig { ack: AckPolicy::None, ..ephemeral(3) }).await?;
     let leader = world.consumer_leader("T", "C").ok_or("no leader")?;
     let follower = others(&world, leader)[0];
     let consumer = world.consumer(follower, "T", "C").ok_or("no consumer")?;
-    consumer.watch_until(&world.engine(follower).ok_or("no engine")?, interlock_sync::token::Token::new());
+    consumer.watch_until(&world.engine(follower).ok_or("no engine")?, interlock_sync::token::CancellationToken::new());
     for _ in 0..20 {
         let fetched = world.fetch(leader, "T", "C", NO_WAIT).await;
         expect(fetched.is_ok(), "an active consumer was deleted")?;
@@ -581,7 +581,7 @@ scenario!(s_39_the_meta_leader_changes_meanwhile, "S-39", [], async {
     Ok(())
 });
 
-scenario!(s_40_closed_and_assigned, "S-40", [M41 => "a closed consumer is proposed for ever"], async {
+scenario!(s_40_closed_and_assigned, "S-40", [ProposeClosedConsumerForever => "a closed consumer is proposed for ever"], async {
     let world = with_consumer(ConsumerConfig { ack: AckPolicy::None, ..ephemeral(1) }).await?;
     let here = away_from_meta(&world).await?;
     world.network.lose_proposals(u64::MAX);
@@ -593,11 +593,11 @@ scenario!(s_40_closed_and_assigned, "S-40", [M41 => "a closed consumer is propos
     world.consumer(here, "T", "C").ok_or("no consumer")?.member().slot.close();
     sleep(Duration::from_secs(900)).await;
     expect(proposals(&world, here) == [0], "a closed consumer is proposed for ever")?;
-    let told = reasons(&world, here);
-    expect(told == ["it is closed and still assigned"], format!("{told:?}"))
+    let reported = reasons(&world, here);
+    expect(reported == ["it is closed and still assigned"], format!("{reported:?}"))
 });
 
-scenario!(s_41_a_loop_without_a_leadership, "S-41", [M41 => "a closed consumer is proposed for ever"], async {
+scenario!(s_41_a_loop_without_a_leadership, "S-41", [ProposeClosedConsumerForever => "a closed consumer is proposed for ever"], async {
     let world = with_consumer(ephemeral(1)).await?;
     let here = away_from_meta(&world).await?;
     let (engine, consumer) =
@@ -605,7 +605,7 @@ scenario!(s_41_a_loop_without_a_leadership, "S-41", [M41 => "a closed consumer i
     world.network.lose_proposals(u64::MAX);
     // Nothing cancels this cancellation token: the loop must end because of the state that it
     // observes.
-    consumer.watch_until(&engine, interlock_sync::token::Token::new());
+    consumer.watch_until(&engine, interlock_sync::token::CancellationToken::new());
     until_proposed(&world, here, 2).await?;
     consumer.member().slot.close();
     consumer.member().end_leadership();
@@ -615,27 +615,27 @@ scenario!(s_41_a_loop_without_a_leadership, "S-41", [M41 => "a closed consumer i
     expect(reasons(&world, here).len() == 1, format!("{:?}", reasons(&world, here)))
 });
 
-scenario!(s_42_no_handle_of_the_meta_layer, "S-42", [M42 => "the timer has ended silently"], async {
+scenario!(s_42_no_handle_of_the_meta_layer, "S-42", [MissingHandleEndsTimer => "the timer has ended silently"], async {
     let world = with_consumer(ephemeral(1)).await?;
     let here = away_from_meta(&world).await?;
     let engine = world.engine(here).ok_or("no engine")?;
     let meta = engine.swap_meta(None);
     sleep(Duration::from_secs(100)).await;
     expect(is_here(&world, here), "deleted without the meta layer")?;
-    let told = reasons(&world, here);
-    expect(told.len() >= 3, format!("the timer has ended silently: {told:?}"))?;
+    let reported = reasons(&world, here);
+    expect(reported.len() >= 3, format!("the timer has ended silently: {reported:?}"))?;
     engine.swap_meta(meta);
     expect(world.until(Duration::from_secs(40), is_gone).await, "the consumer is a ghost")
 });
 
-scenario!(s_42_no_assignment_of_its_own, "S-42", [M42 => "the timer has ended silently"], async {
+scenario!(s_42_no_assignment_of_its_own, "S-42", [MissingHandleEndsTimer => "the timer has ended silently"], async {
     let world = with_consumer(ephemeral(1)).await?;
     let here = away_from_meta(&world).await?;
     world.consumer(here, "T", "C").ok_or("no consumer")?.forget_assignment();
     sleep(Duration::from_secs(100)).await;
     expect(is_here(&world, here) && n_proposals(&world) == 0, "deleted without an assignment")?;
-    let told = reasons(&world, here);
-    expect(told.len() >= 3, format!("the timer has ended silently: {told:?}"))?;
+    let reported = reasons(&world, here);
+    expect(reported.len() >= 3, format!("the timer has ended silently: {reported:?}"))?;
     world.create_consumer("T", ConsumerConfig { max_ack_pending: 7, ..ephemeral(1) }).await?;
     expect(world.until(Duration::from_secs(40), is_gone).await, "the consumer is a ghost")
 });

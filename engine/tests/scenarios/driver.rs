@@ -20,7 +20,7 @@ const SECOND: Duration = Duration::from_secs(1);
 
 /// Builds a message to server 1 from a peer that is not running. The peer claims the log of a newly
 /// founded group of three voters.
-fn puppet(kind: MessageType, from: u64, term: u64) -> Message {
+fn fake_peer_message(kind: MessageType, from: u64, term: u64) -> Message {
     let mut message = Message {
         from,
         to: 1,
@@ -44,7 +44,7 @@ fn adding(server: u64) -> ConfChangeV2 {
     change
 }
 
-scenario!(s_88_a_member_joins_under_load, "S-88", [M100 => "frozen at the change of members"], async {
+scenario!(s_88_a_member_joins_under_load, "S-88", [ConfChangeRelocksNode => "frozen at the change of members"], async {
     with_both_hosts(|host| async move {
         let mut world = World::started(3, host, 88).await;
         let leader = world.elect().await;
@@ -100,7 +100,7 @@ async fn with_a_laggard(host: NodeHost) -> (World, u64) {
     (world, leader)
 }
 
-scenario!(s_98_a_snapshot_is_installed_once, "S-98", [M110 => "follows the log after the snapshot: false"], async {
+scenario!(s_98_a_snapshot_is_installed_once, "S-98", [SnapshotReadyNeverAdvanced => "follows the log after the snapshot: false"], async {
     with_both_hosts(|host| async move {
         let (world, _) = with_a_laggard(host).await;
         world.wire.heal();
@@ -116,7 +116,7 @@ scenario!(s_98_a_snapshot_is_installed_once, "S-98", [M110 => "follows the log a
     .await
 });
 
-scenario!(s_99_a_failed_installation_ends_the_node, "S-99", [M111 => "goes on after a failed installation"], async {
+scenario!(s_99_a_failed_installation_ends_the_node, "S-99", [IgnoreFailedSnapshotInstall => "goes on after a failed installation"], async {
     with_both_hosts(|host| async move {
         let (world, _) = with_a_laggard(host).await;
         world.servers[&3].disk.fail(Fault::always(Operation::Rename, "snapshot", 5));
@@ -130,7 +130,7 @@ scenario!(s_99_a_failed_installation_ends_the_node, "S-99", [M111 => "goes on af
     .await
 });
 
-scenario!(s_100_an_append_that_failed_is_not_acknowledged, "S-100", [M112 => "lost an acknowledged entry"], async {
+scenario!(s_100_an_append_that_failed_is_not_acknowledged, "S-100", [IgnoreFailedAppend => "lost an acknowledged entry"], async {
     with_both_hosts(|host| async move {
         let mut world = World::started(3, host, 100).await;
         let leader = world.elect().await;
@@ -156,7 +156,7 @@ scenario!(s_100_an_append_that_failed_is_not_acknowledged, "S-100", [M112 => "lo
     .await
 });
 
-scenario!(s_101_single_voter, "S-101", [M113 => "of 10 proposals"], async {
+scenario!(s_101_single_voter, "S-101", [DropLightReady => "of 10 proposals"], async {
     with_both_hosts(|host| async move {
         let world = World::started(1, host, 1).await;
         world.elect().await;
@@ -170,7 +170,7 @@ scenario!(s_101_single_voter, "S-101", [M113 => "of 10 proposals"], async {
     .await
 });
 
-scenario!(s_102_a_leader_with_the_slowest_disk, "S-102", [M113 => "the leader did not apply"], async {
+scenario!(s_102_a_leader_with_the_slowest_disk, "S-102", [DropLightReady => "the leader did not apply"], async {
     with_both_hosts(|host| async move {
         let mut world = World::new(3, host, 102);
         world.limits.committed_bytes_per_turn = 160;
@@ -196,14 +196,14 @@ scenario!(s_102_a_leader_with_the_slowest_disk, "S-102", [M113 => "the leader di
     .await
 });
 
-scenario!(s_103_nobody_comes_between_ready_and_advance, "S-103", [M114 => "ended by a panic"], async {
+scenario!(s_103_nobody_comes_between_ready_and_advance, "S-103", [UnlockBetweenReadyAndAdvance => "ended by a panic"], async {
     let mut world = World::new(3, NodeHost::SharedLock, 103);
     world.start(1).await.map_err(|error| error.to_string())?;
     let shared = world.node(1).shared().ok_or("not behind a lock")?;
     pause(100).await;
     world.servers[&1].disk.stall("/raft");
     // The driver has taken a `Ready` and is blocked writing the vote to disk.
-    world.node(1).step(puppet(MessageType::MsgRequestVote, 2, 5));
+    world.node(1).step(fake_peer_message(MessageType::MsgRequestVote, 2, 5));
     pause(50).await;
     let guard = timeout(SECOND, shared.lock()).await;
     guard.map_err(|_| "the lock is held over the disk")?.campaign();
@@ -215,7 +215,7 @@ scenario!(s_103_nobody_comes_between_ready_and_advance, "S-103", [M114 => "ended
     expect(granted.len() == 1 && !granted[0].reject, "the vote is lost")
 });
 
-scenario!(s_104_a_stalled_disk_stalls_nobody_else, "S-104", [M115 => "the lock is held over the disk"], async {
+scenario!(s_104_a_stalled_disk_stalls_nobody_else, "S-104", [HoldNodeLockDuringIo => "the lock is held over the disk"], async {
     with_both_hosts(|host| async move {
         let world = World::started(3, host, 104).await;
         let leader = world.elect().await;
@@ -258,7 +258,7 @@ scenario!(
                 ..Entry::default()
             };
             entry.set_entry_type(EntryType::EntryConfChangeV2);
-            let mut append = puppet(MessageType::MsgAppend, 2, 2);
+            let mut append = fake_peer_message(MessageType::MsgAppend, 2, 2);
             append.mut_entries().push(entry);
             append.commit = 4;
             world.node(1).step(append);
@@ -287,7 +287,7 @@ scenario!(
         with_both_hosts(|host| async move {
             let mut world = World::new(3, host, 108);
             world.start(1).await.map_err(|error| error.to_string())?;
-            let mut append = puppet(MessageType::MsgAppend, 2, 2);
+            let mut append = fake_peer_message(MessageType::MsgAppend, 2, 2);
             append.mut_entries().push(Entry {
                 index: 4,
                 term: 2,
@@ -298,7 +298,7 @@ scenario!(
             pause(100).await;
             // In a single turn of the driver, the node learns of a new leader and of an entry that
             // this leader has committed.
-            let mut append = puppet(MessageType::MsgAppend, 3, 3);
+            let mut append = fake_peer_message(MessageType::MsgAppend, 3, 3);
             (append.index, append.log_term, append.commit) = (4, 2, 4);
             world.node(1).step(append);
             pause(100).await;
@@ -365,7 +365,7 @@ scenario!(
         with_both_hosts(|host| async move {
             let mut world = World::new(3, host, 90);
             world.start(1).await.map_err(|error| error.to_string())?;
-            let mut append = puppet(MessageType::MsgAppend, 2, 2);
+            let mut append = fake_peer_message(MessageType::MsgAppend, 2, 2);
             append.mut_entries().push(Entry {
                 term: 2,
                 index: 5,
@@ -405,7 +405,7 @@ fn has_granted(world: &World, to: u64) -> bool {
         .any(|answer| answer.to == to && !answer.reject)
 }
 
-scenario!(s_58_the_class_handler_runs_first, "S-58", [M70 => "the class handler was not told"], async {
+scenario!(s_58_the_class_handler_runs_first, "S-58", [AssertBeforeErrorHandler => "the class handler was not told"], async {
     with_both_hosts(|host| async move {
         let world = World::started(3, host, 58).await;
         let leader = world.elect().await;
@@ -413,10 +413,10 @@ scenario!(s_58_the_class_handler_runs_first, "S-58", [M70 => "the class handler 
         server.disk.fail(Fault::always(Operation::Write, ".log", 13));
         let _may_be_lost = server.node.propose(None, "x".into()).await;
         pause(1000).await;
-        let told = server.told.errors();
-        expect(told.len() == 1, format!("the class handler was not told once but {} times", told.len()))
-            .map_err(|symptom| if told.is_empty() { "the class handler was not told".to_owned() } else { symptom })?;
-        expect(!told[0].1, "the node was closed before the handler was told")?;
+        let reported = server.reported.errors();
+        expect(reported.len() == 1, format!("the class handler was not told once but {} times", reported.len()))
+            .map_err(|symptom| if reported.is_empty() { "the class handler was not told".to_owned() } else { symptom })?;
+        expect(!reported[0].1, "the node was closed before the handler was told")?;
         expect(server.node.status().role == Role::Closed, "goes on with a write error")?;
         let n_sent = world.wire.all_sent().iter().filter(|message| message.from == leader).count();
         pause(20_000).await;
@@ -426,18 +426,18 @@ scenario!(s_58_the_class_handler_runs_first, "S-58", [M70 => "the class handler 
     .await
 });
 
-scenario!(s_59_no_vote_that_is_not_durable, "S-59", [M71 => "two votes in one term"], async {
+scenario!(s_59_no_vote_that_is_not_durable, "S-59", [GrantUnpersistedVote => "two votes in one term"], async {
     with_both_hosts(|host| async move {
         let mut world = World::new(3, host, 59);
         world.start(1).await.map_err(|error| error.to_string())?;
         world.servers[&1].disk.fail(Fault::always(Operation::Sync, ".log", 5));
-        world.node(1).step(puppet(MessageType::MsgRequestVote, 2, 5));
+        world.node(1).step(fake_peer_message(MessageType::MsgRequestVote, 2, 5));
         pause(100).await;
         world.crash(1, &mut Random::from_seed(59)).await;
         world.start(1).await.map_err(|error| error.to_string())?;
-        world.node(1).step(puppet(MessageType::MsgRequestVote, 3, 5));
+        world.node(1).step(fake_peer_message(MessageType::MsgRequestVote, 3, 5));
         pause(100).await;
-        world.node(1).step(puppet(MessageType::MsgRequestVote, 2, 5));
+        world.node(1).step(fake_peer_message(MessageType::MsgRequestVote, 2, 5));
         pause(100).await;
         expect(!(has_granted(&world, 2) && has_granted(&world, 3)), "two votes in one term")?;
         expect(has_granted(&world, 3), "no vote at all after the restart")
@@ -445,7 +445,7 @@ scenario!(s_59_no_vote_that_is_not_durable, "S-59", [M71 => "two votes in one te
     .await
 });
 
-scenario!(s_60_no_candidacy_that_is_not_durable, "S-60", [M72 => "asked for votes"], async {
+scenario!(s_60_no_candidacy_that_is_not_durable, "S-60", [CampaignWithUnpersistedVote => "asked for votes"], async {
     with_both_hosts(|host| async move {
         let world = World::started(3, host, 60).await;
         pause(100).await;
@@ -489,7 +489,7 @@ fn files_with(world: &World, part: &str) -> Vec<String> {
     paths.filter(|path| path.contains(part)).collect()
 }
 
-scenario!(s_61_the_log_is_cut_behind_a_durable_snapshot_only, "S-61", [M73 => "unrecoverable"], async {
+scenario!(s_61_the_log_is_cut_behind_a_durable_snapshot_only, "S-61", [CompactAfterFailedRename => "unrecoverable"], async {
     with_both_hosts(|host| async move {
         let mut world = founded(20, host).await;
         snapshot(&world).await?;
@@ -514,7 +514,7 @@ scenario!(s_61_the_log_is_cut_behind_a_durable_snapshot_only, "S-61", [M73 => "u
     .await
 });
 
-scenario!(s_84_a_snapshot_of_a_closed_node_is_no_error, "S-84", [M93 => "false write error"], async {
+scenario!(s_84_a_snapshot_of_a_closed_node_is_no_error, "S-84", [LatchSnapshotErrorAfterClose => "false write error"], async {
     with_both_hosts(|host| async move {
         let world = founded(20, host).await;
         let checkpoint = world.node(1).checkpoint(false).map_err(|refused| refused.to_string())?;
@@ -589,6 +589,6 @@ async fn forced_over_async(host: NodeHost) -> Outcome {
     )
 }
 
-scenario!(s_21_a_forced_snapshot_wins, "S-21", [M17 => "stale snapshot"], async {
+scenario!(s_21_a_forced_snapshot_wins, "S-21", [InstallAbortedCheckpoint => "stale snapshot"], async {
     with_both_hosts(forced_over_async).await
 });

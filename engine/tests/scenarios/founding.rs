@@ -13,7 +13,7 @@ use interlock_engine::sim::World;
 
 use crate::harness::{Outcome, expect};
 use crate::write_errors::{
-    EIO, MINUTE, SOON, error_on, filled, health, is_red, leader, other_than, stream, told,
+    EIO, MINUTE, SOON, error_on, filled, health, is_red, leader, other_than, reported, stream,
 };
 
 /// Returns the configuration of a durable consumer that has as many replicas as its stream.
@@ -268,7 +268,7 @@ scenario!(
 
 /// Returns the events for the owner's failed attempts to found the group of `asset`.
 fn failures(world: &World, owner: ServerId, asset: &str) -> Vec<Event> {
-    told(
+    reported(
         world,
         owner,
         |event| matches!(event, Event::FoundingFailed { asset: of, .. } if of == asset),

@@ -94,7 +94,7 @@ async fn is_served(world: &World, name: &str) -> Outcome {
         .map(|_| ())
 }
 
-scenario!(s_01_remap, "S-01", [M01 => "unmonitored"], async {
+scenario!(s_01_remap, "S-01", [RemapSkipsMonitorWait => "unmonitored"], async {
     let world = with_stream().await?;
     let old = group_of(&world, "T");
     // Keep every monitor running when the remap arrives.
@@ -114,7 +114,7 @@ scenario!(s_01_remap, "S-01", [M01 => "unmonitored"], async {
     expect(world.payloads(ServerId(1), "T").len() == 11, "messages are lost")
 });
 
-scenario!(s_02_remap_while_applying, "S-02", [M01 => "unmonitored"], async {
+scenario!(s_02_remap_while_applying, "S-02", [RemapSkipsMonitorWait => "unmonitored"], async {
     let world = with_stream().await?;
     failpoint::hold("apply_stream");
     let seen = failpoint::arrivals("apply_stream");
@@ -136,7 +136,7 @@ scenario!(s_02_remap_while_applying, "S-02", [M01 => "unmonitored"], async {
     expect(copies.len() <= 1, "applied twice")
 });
 
-scenario!(s_03_the_count_and_not_the_flag, "S-03", [M02 => "the new group exists before the release"], async {
+scenario!(s_03_the_count_and_not_the_flag, "S-03", [StopWaitsOnRunningFlag => "the new group exists before the release"], async {
     let world = with_stream().await?;
     let stream = world.stream(ServerId(1), "T").ok_or("no stream")?;
     let held = stream.member().slot.hold();
@@ -214,7 +214,7 @@ fn copies(world: &World, name: &str) -> Vec<ServerId> {
         .collect()
 }
 
-scenario!(s_06_collapsed_updates_are_a_remap, "S-06", [M04 => "unmonitored"], async {
+scenario!(s_06_collapsed_updates_are_a_remap, "S-06", [ReuseNodeAfterGroupRename => "unmonitored"], async {
     let world = with_stream().await?;
     let late = world.ids().iter().copied().find(|id| Some(*id) != world.meta_leader()).ok_or("no follower")?;
     world.network.isolate(late, world.ids());
@@ -339,7 +339,7 @@ async fn remap_without(world: &World, late: ServerId) {
     tokio::time::sleep(Duration::from_secs(2)).await;
 }
 
-scenario!(s_07_remap_of_a_consumer, "S-07", [M05 => "the consumer is unmonitored"], async {
+scenario!(s_07_remap_of_a_consumer, "S-07", [ConsumerSkipsMonitorWait => "the consumer is unmonitored"], async {
     let world = with_stream().await?;
     let config = ConsumerConfig { name: "C".to_owned(), durable: true, replicas: 3, ..ConsumerConfig::default() };
     world.create_consumer("T", config).await?;
@@ -398,7 +398,7 @@ scenario!(s_11_delete_behind_a_remap, "S-11", [], async {
     Ok(())
 });
 
-scenario!(s_12_shutdown_while_a_remap_waits, "S-12", [M09 => "a registration is left"], async {
+scenario!(s_12_shutdown_while_a_remap_waits, "S-12", [IgnoreRefusedSpawn => "a registration is left"], async {
     let mut world = with_stream().await?;
     let id = other_than(&world, world.meta_leader().ok_or("no meta leader")?);
     failpoint::hold("before_slot_stop");
@@ -475,7 +475,7 @@ fn at_rest(world: &World, round: u16, n_tasks: &mut Option<Vec<usize>>) -> Outco
     )
 }
 
-scenario!(s_14_the_node_handle_is_lost, "S-14", [M10 => "the monitor stays"], async {
+scenario!(s_14_the_node_handle_is_lost, "S-14", [MonitorWatchesNodeQuitOnly => "the monitor stays"], async {
     let world = with_stream().await?;
     let stream = world.stream(ServerId(1), "T").ok_or("no stream")?;
     let node = stream.member().take_node().ok_or("no node")?;
@@ -487,7 +487,7 @@ scenario!(s_14_the_node_handle_is_lost, "S-14", [M10 => "the monitor stays"], as
     expect(world.until(SOON, |_| node.is_closed()).await, "the old node stays")
 });
 
-scenario!(s_15_stopped_before_it_looks, "S-15", [M11 => "the stop hangs"], async {
+scenario!(s_15_stopped_before_it_looks, "S-15", [GetterCreatesCancellationToken => "the stop hangs"], async {
     let world = with_stream().await?;
     failpoint::hold("monitor_before_token_read");
     let seen = failpoint::arrivals("monitor_before_token_read");
@@ -509,18 +509,18 @@ scenario!(s_15_stopped_before_it_looks, "S-15", [M11 => "the stop hangs"], async
     tokio::join!(remapping, frozen).1
 });
 
-scenario!(s_18_a_second_monitor, "S-18", [M14 => "the running monitor lost its node"], async {
+scenario!(s_18_a_second_monitor, "S-18", [ExitGuardArmedEarly => "the running monitor lost its node"], async {
     let world = with_stream().await?;
     let (engine, stream) =
         (world.engine(ServerId(1)).ok_or("no engine")?, world.stream(ServerId(1), "T").ok_or("no stream")?);
     engine.spawn_second_monitor(&stream).await;
     tokio::time::sleep(Duration::from_secs(1)).await;
     expect(is_monitored(&world, ServerId(1), "T"), "the running monitor lost its node")?;
-    let told = engine.context().events.matching(|event| matches!(event, Event::DriverTurnedAway { .. }));
-    expect(told.len() == 1, "the second monitor was let in")
+    let reported = engine.context().events.matching(|event| matches!(event, Event::DriverTurnedAway { .. }));
+    expect(reported.len() == 1, "the second monitor was let in")
 });
 
-scenario!(s_05_downgrade_while_applying, "S-05", [M03 => "the downgrade did not wait"], async {
+scenario!(s_05_downgrade_while_applying, "S-05", [DowngradeSkipsMonitorWait => "the downgrade did not wait"], async {
     let world = with_stream().await?;
     let leader = world.stream_leader("T").ok_or("no leader")?;
     let stream = world.stream(leader, "T").ok_or("no stream")?;
@@ -543,7 +543,7 @@ scenario!(s_05_downgrade_while_applying, "S-05", [M03 => "the downgrade did not 
     expect(world.payloads(kept, "T").len() == 11, "messages are lost")
 });
 
-scenario!(s_10_removed_and_remapped, "S-10", [M08 => "an orphan node is left"], async {
+scenario!(s_10_removed_and_remapped, "S-10", [RemovalLeaksNewNode => "an orphan node is left"], async {
     let world = World::start(5, 3).await;
     world.create_stream("T", 3).await?;
     for n in 0..10_u8 {
@@ -592,7 +592,7 @@ scenario!(s_10_removed_and_remapped, "S-10", [M08 => "an orphan node is left"], 
     expect(world.payloads(joining, "T").len() >= 10, "the server that joined has not caught up")
 });
 
-scenario!(s_16_a_closed_stream, "S-16", [M12 => "a monitor runs on a closed stream"], async {
+scenario!(s_16_a_closed_stream, "S-16", [RegisterRevivesClosedEntity => "a monitor runs on a closed stream"], async {
     let world = with_stream().await?;
     let (engine, stream) =
         (world.engine(ServerId(1)).ok_or("no engine")?, world.stream(ServerId(1), "T").ok_or("no stream")?);
@@ -606,15 +606,15 @@ scenario!(s_16_a_closed_stream, "S-16", [M12 => "a monitor runs on a closed stre
     expect(status.count == 0, "a registration is left")
 });
 
-scenario!(s_19_each_generation_has_its_signal, "S-19", [M15 => "the stop of the second generation hangs"], async {
+scenario!(s_19_each_generation_has_its_signal, "S-19", [GenerationsShareCancellationToken => "the stop of the second generation hangs"], async {
     let slot = interlock_engine::slot::Slot::default();
     for generation in ["first", "second", "third"] {
-        let mut presence = slot.register().await;
+        let mut registration = slot.register().await;
         let token = slot.token();
         let driver = tokio::spawn(async move {
-            let entered = presence.enter();
+            let entered = registration.enter();
             token.cancelled().await;
-            drop(presence);
+            drop(registration);
             entered
         });
         tokio::task::yield_now().await;
@@ -625,7 +625,7 @@ scenario!(s_19_each_generation_has_its_signal, "S-19", [M15 => "the stop of the 
     Ok(())
 });
 
-scenario!(s_20_the_snapshot_of_a_shutdown, "S-20", [M16 => "the snapshot is behind"], async {
+scenario!(s_20_the_snapshot_of_a_shutdown, "S-20", [SkipShutdownSnapshot => "the snapshot is behind"], async {
     let mut world = with_stream().await?;
     for n in 0..200_u8 {
         world.publish(ServerId(1), "T.a", &[n]).await?;
@@ -657,7 +657,7 @@ scenario!(s_20_the_snapshot_of_a_shutdown, "S-20", [M16 => "the snapshot is behi
     Ok(())
 });
 
-scenario!(s_22_only_the_engine_goes_down, "S-22", [M18 => "no snapshot was taken"], async {
+scenario!(s_22_only_the_engine_goes_down, "S-22", [MonitorMissesEngineShutdown => "no snapshot was taken"], async {
     let world = with_stream().await?;
     let id = other_than(&world, world.stream_leader("T").ok_or("no leader")?);
     let (server, stream) = (world.server(id).ok_or("no server")?, world.stream(id, "T").ok_or("no stream")?);
@@ -764,7 +764,7 @@ async fn with_consumer(world: &World, name: &str) -> Result<ServerId, String> {
     here.ok_or_else(|| "the consumer runs nowhere".to_owned())
 }
 
-scenario!(s_08_slow_leadership_of_a_consumer, "S-08", [M06 => "the meta layer waited for a consumer's disk"], async {
+scenario!(s_08_slow_leadership_of_a_consumer, "S-08", [LeadershipWorkRunsInline => "the meta layer waited for a consumer's disk"], async {
     let world = with_stream().await?;
     for id in world.ids() {
         world.disk(*id).stall("consumers/");
@@ -790,7 +790,7 @@ scenario!(s_08_slow_leadership_of_a_consumer, "S-08", [M06 => "the meta layer wa
     tokio::join!(creating, meanwhile).1
 });
 
-scenario!(s_09_a_stalled_driver_is_waited_for, "S-09", [M07 => "two drivers"], async {
+scenario!(s_09_a_stalled_driver_is_waited_for, "S-09", [UnregisteredLeadershipTask => "two drivers"], async {
     let world = with_stream().await?;
     let id = with_consumer(&world, "C").await?;
     let consumer = world.consumer(id, "T", "C").ok_or("no consumer")?;
@@ -820,20 +820,20 @@ scenario!(s_09_a_stalled_driver_is_waited_for, "S-09", [M07 => "two drivers"], a
     expect(monitored.await, "the consumer is unmonitored")
 });
 
-scenario!(s_17_starts_and_stops, "S-17", [M13 => "somebody had registered"], async {
+scenario!(s_17_starts_and_stops, "S-17", [RegisterRacesWithStop => "somebody had registered"], async {
     let slot = interlock_engine::slot::Slot::default();
     let starter = tokio::spawn({
         let slot = slot.clone();
         async move {
             for _ in 0..20_000 {
-                let mut presence = slot.register().await;
+                let mut registration = slot.register().await;
                 let token = slot.token();
-                let entered = presence.enter();
+                let entered = registration.enter();
                 tokio::task::yield_now().await;
                 if entered && token.is_cancelled() {
                     tokio::task::yield_now().await;
                 }
-                drop(presence);
+                drop(registration);
             }
         }
     });
@@ -858,7 +858,7 @@ scenario!(s_17_starts_and_stops, "S-17", [M13 => "somebody had registered"], asy
     expect(early == 0, format!("stopped, and {early} times somebody had registered meanwhile"))
 });
 
-scenario!(s_23_a_reset_from_inside, "S-23", [M19 => "the reset hangs"], async {
+scenario!(s_23_a_reset_from_inside, "S-23", [ResetOnMonitorTask => "the reset hangs"], async {
     let world = with_stream().await?;
     let id = other_than(&world, world.stream_leader("T").ok_or("no leader")?);
     let old = world.stream(id, "T").ok_or("no stream")?;

@@ -22,7 +22,7 @@ pub(crate) type Body = fn() -> Pin<Box<dyn Future<Output = Outcome>>>;
 /// Virtual time after which a scenario counts as hanging.
 const VIRTUAL_LIMIT: Duration = Duration::from_secs(3 * 3600);
 /// Interval at which the harness polls a scenario's thread.
-const LOOK: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Number of consecutive polls (five seconds) after which a thread counts as blocked if it has
 /// neither parked its runtime nor used any CPU time.
 const MAX_IDLE: u32 = 50;
@@ -107,28 +107,28 @@ fn print_logs() {
 }
 
 /// The result of one run of a scenario.
-struct Ran {
+struct RunResult {
     outcome: Outcome,
     /// Number of clusters that the scenario created.
     n_worlds: u64,
 }
 
-fn run(bug: Option<Mutation>, host: NodeHost, body: Body) -> Ran {
+fn run(bug: Option<Mutation>, host: NodeHost, body: Body) -> RunResult {
     print_logs();
     let (sender, receiver) = mpsc::channel();
-    let signs = Arc::new(Signs::default());
+    let signs = Arc::new(ThreadProgress::default());
     let signs_of_thread = signs.clone();
 
     let work = move || {
         signs_of_thread.note_thread();
         mutation::set(bug);
-        World::host_by(host);
+        World::set_node_host(host);
         let outcome =
             std::panic::catch_unwind(AssertUnwindSafe(|| in_virtual_time(body, signs_of_thread)));
         let outcome =
             outcome.unwrap_or_else(|panic| Err(format!("panic: {}", text_of(panic.as_ref()))));
         // The receiver is gone if the harness has abandoned this thread as blocked.
-        let _late = sender.send(Ran {
+        let _late = sender.send(RunResult {
             outcome,
             n_worlds: World::n_made(),
         });
@@ -145,14 +145,14 @@ fn run(bug: Option<Mutation>, host: NodeHost, body: Body) -> Ran {
 ///
 /// Machine load does not affect the verdict: a thread that only waits to be scheduled gets some CPU
 /// time within the limit, while a thread that waits for a lock gets none.
-fn wait_for(receiver: &Receiver<Ran>, signs: &Signs) -> Ran {
-    let blocked = || Ran {
+fn wait_for(receiver: &Receiver<RunResult>, signs: &ThreadProgress) -> RunResult {
+    let blocked = || RunResult {
         outcome: Err("the thread is blocked".to_owned()),
         n_worlds: 0,
     };
     let (mut seen, mut n_idle, mut n_busy) = (signs.look(), 0, 0);
     loop {
-        match receiver.recv_timeout(LOOK) {
+        match receiver.recv_timeout(POLL_INTERVAL) {
             Ok(ran) => return ran,
             Err(RecvTimeoutError::Disconnected) => panic!("the thread ended without an outcome"),
             Err(RecvTimeoutError::Timeout) => {}
@@ -169,14 +169,14 @@ fn wait_for(receiver: &Receiver<Ran>, signs: &Signs) -> Ran {
 
 /// Progress indicators of a scenario's thread.
 #[derive(Default)]
-struct Signs {
+struct ThreadProgress {
     /// Number of times that the runtime parked because all of its tasks were waiting.
-    n_rests: AtomicU64,
+    n_parks: AtomicU64,
     /// The thread's OS id, or 0 if the system does not provide it.
     thread: AtomicU64,
 }
 
-impl Signs {
+impl ThreadProgress {
     /// Records the id of the calling thread, which must be the scenario's thread.
     fn note_thread(&self) {
         let own = std::fs::read_link("/proc/thread-self").ok();
@@ -199,17 +199,17 @@ impl Signs {
             .take(2)
             .filter_map(|field| field.parse::<u64>().ok())
             .sum();
-        (self.n_rests.load(Ordering::Relaxed), ticks)
+        (self.n_parks.load(Ordering::Relaxed), ticks)
     }
 }
 
-fn in_virtual_time(body: Body, signs: Arc<Signs>) -> Outcome {
+fn in_virtual_time(body: Body, signs: Arc<ThreadProgress>) -> Outcome {
     let mut runtime = tokio::runtime::Builder::new_current_thread();
     runtime
         .enable_time()
         .start_paused(true)
         .on_thread_park(move || {
-            signs.n_rests.fetch_add(1, Ordering::Relaxed);
+            signs.n_parks.fetch_add(1, Ordering::Relaxed);
         });
     runtime.build().unwrap().block_on(async {
         let ended = tokio::time::timeout(VIRTUAL_LIMIT, body()).await;
@@ -232,10 +232,15 @@ mod tests {
     use std::sync::Mutex;
 
     fn claims_to_write() -> std::pin::Pin<Box<dyn Future<Output = super::Outcome>>> {
-        Box::pin(async { expect(!mutation::is(Mutation::M61), "acknowledged a lost message") })
+        Box::pin(async {
+            expect(
+                !mutation::is(Mutation::AckFailedWrite),
+                "acknowledged a lost message",
+            )
+        })
     }
 
-    scenario!(a_declared_scenario_runs_with_its_bug_and_without, "S-47", [M61 => "lost message"], claims_to_write());
+    scenario!(a_declared_scenario_runs_with_its_bug_and_without, "S-47", [AckFailedWrite => "lost message"], claims_to_write());
 
     static HOSTS: Mutex<Vec<NodeHost>> = Mutex::new(Vec::new());
 
@@ -256,13 +261,18 @@ mod tests {
     #[test]
     #[should_panic(expected = "S-47 does not catch M-62")]
     fn a_bug_that_shows_no_symptom_is_reported() {
-        is_caught("S-47", Mutation::M62, "lost message", claims_to_write);
+        is_caught(
+            "S-47",
+            Mutation::HealthHidesSingleReplicaError,
+            "lost message",
+            claims_to_write,
+        );
     }
 
     #[test]
     #[should_panic(expected = "fails under M-61 for another reason")]
     fn another_symptom_than_the_named_one_is_reported() {
-        is_caught("S-47", Mutation::M61, "hangs", claims_to_write);
+        is_caught("S-47", Mutation::AckFailedWrite, "hangs", claims_to_write);
     }
 
     #[test]
@@ -280,7 +290,7 @@ mod tests {
 
     #[test]
     fn a_thread_that_works_is_not_blocked() {
-        let signs = super::Signs::default();
+        let signs = super::ThreadProgress::default();
         signs.note_thread();
         let before = signs.look();
         let until = std::time::Instant::now() + std::time::Duration::from_secs(2);

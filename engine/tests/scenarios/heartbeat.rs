@@ -15,10 +15,10 @@ use interlock_sync::lock::Mutex;
 use interlock_sync::map::ConcurrentMap;
 use interlock_sync::task;
 use interlock_sync::time::{Instant, sleep};
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 
 use crate::harness::expect;
-use crate::raft_world::{FAIR, Weather, World};
+use crate::raft_world::{GOOD_LINK, LinkQuality, World};
 
 type Election<'a> = Pin<Box<dyn Future<Output = Result<(), ElectionFailed>> + Send + 'a>>;
 
@@ -107,7 +107,7 @@ impl Elector for ByGroup {
 
 /// Writes to the group continuously until `quit` is cancelled, and returns the longest write
 /// latency.
-async fn write_on(node: Node, quit: Token) -> Duration {
+async fn write_on(node: Node, quit: CancellationToken) -> Duration {
     let mut longest = Duration::ZERO;
     while !quit.is_cancelled() {
         let start = Instant::now();
@@ -124,18 +124,18 @@ async fn stall_under_load() -> (usize, u64, Duration) {
     let world = World::started(3, NodeHost::SharedLock, 89).await;
     let leader = world.elect().await;
     // Make an election take longer than the interval between two frames.
-    world.wire.set_weather(Weather {
+    world.wire.set_link_quality(LinkQuality {
         delay_ms: (20, 30),
-        ..FAIR
+        ..GOOD_LINK
     });
 
     let node = world.node(leader).clone();
     let receiver = Receiver::start(
         Arc::new(ByGroup { node: node.clone() }),
         Timing::default(),
-        &Token::new(),
+        &CancellationToken::new(),
     );
-    let quit = Token::new();
+    let quit = CancellationToken::new();
     let writer = task::spawn(write_on(node, quit.clone()));
     let (mut busy, mut link) = (receiver.connect(), receiver.connect());
     let (many, one) = (partitions("busy", 64), Partition::new("stalled", 0));
@@ -163,7 +163,7 @@ async fn stall_under_load() -> (usize, u64, Duration) {
     (n_elections, n_queued, longest)
 }
 
-scenario!(s_89_a_stalled_link_leads_to_one_election_beside_the_driver, "S-89", [M101 => "the thread is blocked"], async {
+scenario!(s_89_a_stalled_link_leads_to_one_election_beside_the_driver, "S-89", [MonitorCallsElectorInline => "the thread is blocked"], async {
     let (n_elections, n_queued, longest) = stall_under_load().await;
     expect((n_elections, n_queued) == (1, 1), format!("{n_elections} elections of {n_queued} triggers"))?;
     expect(longest <= Duration::from_millis(200), format!("the driver was delayed: a write took {longest:?}"))
@@ -204,14 +204,14 @@ async fn scan_beside_inserts() -> (bool, usize) {
 }
 
 scenario!(s_90_silent_partitions_of_one_shard_are_removed_after_the_scan, "S-90", [
-    M102 => "the thread is blocked",
+    RemoveKeysWhileIterating => "the thread is blocked",
 ], async {
     let (are_removed, n_watched) = scan_beside_inserts().await;
     expect(are_removed, "a silent partition is still watched")?;
     expect(n_watched == 62 + 10_000, format!("{n_watched} partitions are watched"))
 });
 
-scenario!(s_91_no_guard_lives_while_the_table_is_counted, "S-91", [M103 => "the thread is blocked"], async {
+scenario!(s_91_no_guard_lives_while_the_table_is_counted, "S-91", [HoldTableGuardAcrossLen => "the thread is blocked"], async {
     let (now, table) = (Instant::now(), Table::default());
     let counts: Vec<_> = partitions("t", 64).iter().filter_map(|partition| table.refresh(partition, now)).collect();
     expect(counts == (1..=64).collect::<Vec<_>>(), format!("counted {counts:?}"))
@@ -220,7 +220,7 @@ scenario!(s_91_no_guard_lives_while_the_table_is_counted, "S-91", [M103 => "the 
 // ---- S-92, S-93 ----
 
 scenario!(s_92_a_heartbeat_between_scan_and_removal_keeps_the_partition, "S-92", [
-    M104 => "the partition is never watched again",
+    ExpireRefreshedKey => "the partition is never watched again",
 ], async {
     let (table, partition) = (Arc::new(Table::default()), Partition::new("t", 0));
     let (sender, mut queue) = triggers(8);
@@ -243,7 +243,7 @@ scenario!(s_92_a_heartbeat_between_scan_and_removal_keeps_the_partition, "S-92",
     expect(monitor.status().n_queued == 2, "the second silence led to no trigger")
 });
 
-scenario!(s_93_a_trigger_that_finds_no_place_comes_later, "S-93", [M105 => "a failure is lost"], async {
+scenario!(s_93_a_trigger_that_finds_no_place_comes_later, "S-93", [IgnoreTriggerSendError => "a failure is lost"], async {
     let table = Arc::new(Table::default());
     let (sender, mut queue) = triggers(1);
     let monitor = TimeoutMonitor::new(table.clone(), sender, Timing::default());
@@ -271,10 +271,10 @@ scenario!(s_93_a_trigger_that_finds_no_place_comes_later, "S-93", [M105 => "a fa
 // ---- S-94, S-95 ----
 
 scenario!(s_94_an_idle_partition_lives_by_its_connections_heartbeats, "S-94", [
-    M106 => "elected although its leader is alive",
+    HeartbeatSkipsRefresh => "elected although its leader is alive",
 ], async {
     let elector = Arc::new(Counting::default());
-    let receiver = Receiver::start(elector.clone(), Timing::default(), &Token::new());
+    let receiver = Receiver::start(elector.clone(), Timing::default(), &CancellationToken::new());
     let mut connection = receiver.connect();
     partitions("idle", 3).iter().for_each(|partition| connection.data_frame(partition, Instant::now()));
     for _ in 0..30 {
@@ -287,9 +287,9 @@ scenario!(s_94_an_idle_partition_lives_by_its_connections_heartbeats, "S-94", [
     expect(elector.n_elections() == 3, format!("{} of 3 silent partitions were elected", elector.n_elections()))
 });
 
-scenario!(s_95_connections_share_one_monitor, "S-95", [M107 => "1001 monitors run"], async {
+scenario!(s_95_connections_share_one_monitor, "S-95", [MonitorPerConnection => "1001 monitors run"], async {
     let elector = Arc::new(Counting::default());
-    let receiver = Receiver::start(elector.clone(), Timing::default(), &Token::new());
+    let receiver = Receiver::start(elector.clone(), Timing::default(), &CancellationToken::new());
     let partition = Partition::new("t", 0);
     for _ in 0..1000 {
         let mut connection = receiver.connect();
@@ -309,9 +309,9 @@ scenario!(s_95_connections_share_one_monitor, "S-95", [M107 => "1001 monitors ru
 // ---- S-96, S-97 ----
 
 /// Starts an election worker. Returns the sender of its trigger queue and its cancellation token.
-fn worker(elector: &Arc<Counting>, table: &Arc<Table>) -> (TriggerSender, Token) {
+fn worker(elector: &Arc<Counting>, table: &Arc<Table>) -> (TriggerSender, CancellationToken) {
     let (sender, queue) = triggers(64);
-    let quit = Token::new();
+    let quit = CancellationToken::new();
     let running = ElectionWorker::new(elector.clone(), table.clone(), Timing::default());
     task::spawn(running.run(queue, quit.clone()));
     (sender, quit)
@@ -319,7 +319,7 @@ fn worker(elector: &Arc<Counting>, table: &Arc<Table>) -> (TriggerSender, Token)
 
 /// Triggers an election while `n_stuck` others are stuck. Returns whether that election happens
 /// within `limit`, and the number of watched partitions.
-async fn elects_beside(n_stuck: u32, limit: Duration) -> (bool, usize) {
+async fn elects_despite_stuck(n_stuck: u32, limit: Duration) -> (bool, usize) {
     let (elector, table) = (Arc::new(Counting::default()), Arc::new(Table::default()));
     let (sender, quit) = worker(&elector, &table);
     let other = Partition::new("fine", 0);
@@ -334,17 +334,17 @@ async fn elects_beside(n_stuck: u32, limit: Duration) -> (bool, usize) {
     (is_elected, table.n_watched())
 }
 
-scenario!(s_96_a_stuck_election_holds_up_no_other, "S-96", [M108 => "stuck elections hold up another for ever"], async {
-    let (is_elected, _) = elects_beside(1, Duration::from_millis(1)).await;
+scenario!(s_96_a_stuck_election_holds_up_no_other, "S-96", [ElectionWithoutTimeout => "stuck elections hold up another for ever"], async {
+    let (is_elected, _) = elects_despite_stuck(1, Duration::from_millis(1)).await;
     expect(is_elected, "one stuck election holds up another")?;
     let places = Timing::default().max_elections;
     let limit = Timing::default().election + Duration::from_millis(1);
-    let (is_elected, n_watched) = elects_beside(u32::try_from(places).unwrap(), limit).await;
+    let (is_elected, n_watched) = elects_despite_stuck(u32::try_from(places).unwrap(), limit).await;
     expect(is_elected, "stuck elections hold up another for ever")?;
     expect(n_watched == places, format!("of {places} that timed out, {n_watched} are tried again"))
 });
 
-scenario!(s_97_two_triggers_at_once_are_one_election, "S-97", [M109 => "2 elections of one partition"], async {
+scenario!(s_97_two_triggers_at_once_are_one_election, "S-97", [NonAtomicCheckAndInsert => "2 elections of one partition"], async {
     let (elector, table) = (Arc::new(Counting::default()), Arc::new(Table::default()));
     let mut worker = ElectionWorker::new(elector.clone(), table, Timing::default());
     let partition = Partition::new("stuck", 0);

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use interlock_engine::core::assignment::{Asker, ConsumerAssignment, RaftGroup};
+use interlock_engine::core::assignment::{ConsumerAssignment, RaftGroup, RequestOrigin};
 use interlock_engine::core::config::{ConsumerConfig, DeliverMode};
 use interlock_engine::core::consumer::ConsumerState;
 use interlock_engine::core::entry::{ConsumerEntry, Origin};
@@ -33,7 +33,7 @@ fn assignment() -> ConsumerAssignment {
             GroupName::new("C-R3F-1"),
             vec![ServerId(1), ServerId(2), ServerId(3)],
         ),
-        asker: Asker {
+        asker: RequestOrigin {
             server: Some(ServerId(2)),
             request: 7,
         },
@@ -153,16 +153,16 @@ impl World {
 
 const HOUR: Duration = Duration::from_secs(3600);
 
-scenario!(s_34_routing_fields_are_no_part_of_the_identity, "S-34", [M35 => "the loop ends, and the consumer is a ghost"], async {
+scenario!(s_34_routing_fields_are_no_part_of_the_identity, "S-34", [CompareAssignmentRoutingFields => "the loop ends, and the consumer is a ghost"], async {
     let mut world = World::inactive();
     // The proposer's copy of the assignment has a different `asker` than the copy that came through
     // the log.
-    world.assigned = Some(ConsumerAssignment { asker: Asker::default(), ..assignment() });
+    world.assigned = Some(ConsumerAssignment { asker: RequestOrigin::default(), ..assignment() });
     let end = world.fire(Duration::ZERO, HOUR, |_| {});
     expect(end == End::StillWaiting && world.proposals_ns.len() > 3, "the loop ends, and the consumer is a ghost")
 });
 
-scenario!(s_38_a_stale_timer_on_a_follower_does_nothing, "S-38", [M40 => "a follower proposes to delete an active consumer"], async {
+scenario!(s_38_a_stale_timer_on_a_follower_does_nothing, "S-38", [TimerSkipsLeaderCheck => "a follower proposes to delete an active consumer"], async {
     let mut world = World::inactive();
     // Pull requests go to the leader, so a follower's own activity timestamp is stale.
     world.consumer.is_leader = false;
@@ -171,7 +171,7 @@ scenario!(s_38_a_stale_timer_on_a_follower_does_nothing, "S-38", [M40 => "a foll
     expect(end == End::Left(None) && world.deletions == 0, format!("a follower's timer ends as {end:?}"))
 });
 
-scenario!(s_40_a_closed_consumer_is_not_proposed_for_ever, "S-40", [M41 => "a closed consumer is proposed again and again"], async {
+scenario!(s_40_a_closed_consumer_is_not_proposed_for_ever, "S-40", [ProposeClosedConsumerForever => "a closed consumer is proposed again and again"], async {
     let mut world = World::inactive();
     let end = world.fire(Duration::ZERO, 10 * HOUR, |world| world.consumer.is_closed = true);
     expect(world.proposals_ns.len() == 1, "a closed consumer is proposed again and again")?;
@@ -179,7 +179,7 @@ scenario!(s_40_a_closed_consumer_is_not_proposed_for_ever, "S-40", [M41 => "a cl
 });
 
 // No cancellation token ends the loop here, only the state that the loop observes.
-scenario!(s_41_a_loop_without_a_token_ends_by_what_it_sees, "S-41", [M41 => "a half-made consumer is proposed again and again"], async {
+scenario!(s_41_a_loop_without_a_token_ends_by_what_it_sees, "S-41", [ProposeClosedConsumerForever => "a half-made consumer is proposed again and again"], async {
     let mut closed = World::inactive();
     closed.fire(Duration::ZERO, 10 * HOUR, |world| world.consumer.is_closed = true);
     expect(closed.proposals_ns.len() == 1, "a half-made consumer is proposed again and again")?;
@@ -188,7 +188,7 @@ scenario!(s_41_a_loop_without_a_token_ends_by_what_it_sees, "S-41", [M41 => "a h
     expect(end == End::Left(Some(LeaveReason::Removed)), format!("the loop ends as {end:?}"))
 });
 
-scenario!(s_43_a_direct_consumer_is_deleted_where_it_is, "S-43", [M43 => "a direct consumer leaks"], async {
+scenario!(s_43_a_direct_consumer_is_deleted_where_it_is, "S-43", [DirectConsumerUsesMeta => "a direct consumer leaks"], async {
     let mut world = World::inactive();
     (world.consumer.is_direct, world.consumer.assignment, world.assigned) = (true, None, None);
     // A direct consumer has a locally created assignment, which the meta layer has never seen.
@@ -219,9 +219,9 @@ scenario!(
 );
 
 scenario!(s_45b_waits_double_up_to_five_minutes, "S-45b", [
-    M45 => "the interval does not double",
-    M46 => "a wait is longer than five minutes",
-    M47 => "a thundering herd",
+    NoRetryBackoff => "the interval does not double",
+    UnboundedRetryInterval => "a wait is longer than five minutes",
+    NoRetryJitter => "a thundering herd",
 ], async {
     let jitter_ns = u64::try_from(RETRY_START.as_nanos()).unwrap();
     let mut per_decile = [0_u32; 10];
@@ -243,7 +243,7 @@ scenario!(s_45b_waits_double_up_to_five_minutes, "S-45b", [
     expect(is_uniform, format!("a thundering herd: {per_decile:?} of 1000 first waits by tenths of the range"))
 });
 
-scenario!(s_45d_pending_messages_hold_the_consumer, "S-45d", [M49 => "deleted while a client may be at work"], async {
+scenario!(s_45d_pending_messages_hold_the_consumer, "S-45d", [LookUpByConsumerSeq => "deleted while a client may be at work"], async {
     let backoff = [1, 30].map(Duration::from_secs).to_vec();
     let config = ConsumerConfig { backoff, filter: Some("orders.eu".to_owned()), ..ConsumerConfig::default() };
     let mut state = ConsumerState::new(config);
@@ -262,7 +262,7 @@ scenario!(s_45d_pending_messages_hold_the_consumer, "S-45d", [M49 => "deleted wh
     expect(end == End::Rearmed(last_due_and_threshold), format!("the timer ends as {end:?}"))
 });
 
-scenario!(s_45f_pulls_that_do_not_wait_are_activity, "S-45f", [M51 => "deleted although it is polled"], async {
+scenario!(s_45f_pulls_that_do_not_wait_are_activity, "S-45f", [IgnoreNoWaitPullActivity => "deleted although it is polled"], async {
     let mut world = World::inactive();
     world.consumer.activity = Activity::starting_at(0);
     let mut fires_at_ns = 5 * SECOND_NS;

@@ -38,7 +38,7 @@ fn n_led(world: &World, id: ServerId) -> usize {
     seen_from(world, id).iter().map(|peer| peer.n_led).sum()
 }
 
-scenario!(s_94_an_idle_cluster_is_heard_to_live, "S-94", [M106 => "an idle group counts as silent"], async {
+scenario!(s_94_an_idle_cluster_is_heard_to_live, "S-94", [HeartbeatSkipsRefresh => "an idle group counts as silent"], async {
     let world = World::start(3, 94).await;
     world.create_stream("T", 3).await?;
     let leader = world.stream_leader("T").ok_or("no leader")?;

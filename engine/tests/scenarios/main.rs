@@ -1,4 +1,4 @@
-//! The scenarios of `docs/engine/scenarios.md`, by id. Each passes on the shipped code, and fails
+//! The scenarios of `engine/tests/tables/scenarios.tsv`, by id. Each passes on the shipped code, and fails
 //! with a named symptom under each mutation that it must catch.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -7,31 +7,31 @@ mod harness;
 mod batch;
 mod catchup_errors;
 mod catchups;
-mod consumer_ends;
+mod consumer_deletion;
 mod consumers;
 mod delivery;
 mod downgrades;
 mod driver;
-mod edges;
-mod ends_with_errors;
+mod edge_cases;
 mod founding;
 mod handoff;
 mod heartbeat;
 mod inactivity;
+mod lifecycle_errors;
 mod liveness;
-mod lives;
 mod moves;
-mod orders;
+mod operator_events;
+mod ordering;
 mod proposals;
 mod raft_node;
 mod raft_random;
 mod raft_requests;
 mod raft_world;
 mod requests;
+mod restarts;
 mod retention;
 mod smoke;
 mod store;
 mod store_races;
 mod stream_batches;
-mod told;
 mod write_errors;

@@ -516,8 +516,11 @@ scenario!(
             server.disk.fail(Fault::always(Operation::Write, ".log", 5));
             let _may_be_lost = server.node.propose(None, "x".into()).await;
             pause(1000).await;
-            let (n_told, n_in_progress) = (server.told.errors().len(), server.told.n_in_progress());
-            expect(n_told == 1, format!("told {n_told} times"))?;
+            let (n_reported, n_in_progress) = (
+                server.reported.errors().len(),
+                server.reported.n_in_progress(),
+            );
+            expect(n_reported == 1, format!("told {n_reported} times"))?;
             expect(
                 n_in_progress == 0,
                 "the snapshot is in progress when the handler begins",

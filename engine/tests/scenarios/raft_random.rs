@@ -17,7 +17,7 @@ use interlock_engine::raft::{Apply, NodeHost, Role};
 use interlock_sync::random::Random;
 
 use crate::harness::{Outcome, expect};
-use crate::raft_world::{FAIR, Weather, World, pause};
+use crate::raft_world::{GOOD_LINK, LinkQuality, World, pause};
 
 /// Number of servers. The first three found the group; the fourth joins and leaves.
 const N_SERVERS: u64 = 4;
@@ -116,7 +116,7 @@ impl Run {
             55..63 => self.restart(server).await?,
             63..70 => self.world.wire.isolate(server),
             70..78 => self.world.wire.heal(),
-            78..83 => self.change_weather(),
+            78..83 => self.randomize_link_quality(),
             83..88 => self.break_disk(server),
             88..93 => self.snapshot(server),
             93..96 => self.change_members(server),
@@ -160,10 +160,10 @@ impl Run {
             .map_err(|error| format!("server {server} does not start again: {error}"))
     }
 
-    fn change_weather(&mut self) {
+    fn randomize_link_quality(&mut self) {
         let (lost, doubled) = (self.random.below(30), self.random.below(20));
         let delay_ms = (1, 1 + self.random.below(300));
-        self.world.wire.set_weather(Weather {
+        self.world.wire.set_link_quality(LinkQuality {
             delay_ms,
             lost,
             doubled,
@@ -293,7 +293,7 @@ impl Run {
     /// invariants.
     async fn quiesce(&mut self) -> Outcome {
         self.world.wire.heal();
-        self.world.wire.set_weather(FAIR);
+        self.world.wire.set_link_quality(GOOD_LINK);
         for server in 1..=N_SERVERS {
             self.world.servers[&server].disk.heal();
             if self.world.node(server).status().role == Role::Closed {

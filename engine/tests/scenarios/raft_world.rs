@@ -23,13 +23,13 @@ use crate::harness::Outcome;
 /// Conditions of the simulated network: the range of delays, and the percentages of lost and
 /// duplicated messages.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Weather {
+pub(crate) struct LinkQuality {
     pub(crate) delay_ms: (u64, u64),
     pub(crate) lost: u64,
     pub(crate) doubled: u64,
 }
 
-pub(crate) const FAIR: Weather = Weather {
+pub(crate) const GOOD_LINK: LinkQuality = LinkQuality {
     delay_ms: (1, 3),
     lost: 0,
     doubled: 0,
@@ -37,7 +37,7 @@ pub(crate) const FAIR: Weather = Weather {
 
 struct Wires {
     random: Random,
-    weather: Weather,
+    weather: LinkQuality,
     cut: BTreeSet<(u64, u64)>,
     nodes: BTreeMap<u64, Node>,
     sent: Vec<Message>,
@@ -114,7 +114,7 @@ impl Wire {
         self.0.lock().unwrap().cut.clear();
     }
 
-    pub(crate) fn set_weather(&self, weather: Weather) {
+    pub(crate) fn set_link_quality(&self, weather: LinkQuality) {
         self.0.lock().unwrap().weather = weather;
     }
 }
@@ -122,13 +122,13 @@ impl Wire {
 /// Records the write errors that a node reports to its engine, whether the node was already closed
 /// at each report, and how many reports came while a snapshot was in progress.
 #[derive(Clone, Default)]
-pub(crate) struct Told(
+pub(crate) struct WriteErrorRecorder(
     Arc<Mutex<Vec<(WriteError, bool)>>>,
     Arc<Mutex<Option<Node>>>,
     Arc<Mutex<usize>>,
 );
 
-impl Reactions for Told {
+impl Reactions for WriteErrorRecorder {
     fn on_write_error(&self, _group: &GroupName, error: &WriteError) {
         let is_closed = self.1.lock().unwrap().as_ref().is_some_and(Node::is_closed);
         self.0.lock().unwrap().push((error.clone(), is_closed));
@@ -142,7 +142,7 @@ impl Reactions for Told {
     }
 }
 
-impl Told {
+impl WriteErrorRecorder {
     pub(crate) fn errors(&self) -> Vec<(WriteError, bool)> {
         self.0.lock().unwrap().clone()
     }
@@ -211,7 +211,7 @@ fn decode_state(bytes: &Bytes) -> Vec<(u64, Bytes)> {
 pub(crate) struct Server {
     pub(crate) node: Node,
     pub(crate) disk: SimulatedDisk,
-    pub(crate) told: Told,
+    pub(crate) reported: WriteErrorRecorder,
     pub(crate) applied: Arc<Mutex<Applied>>,
 }
 
@@ -253,7 +253,7 @@ impl World {
     pub(crate) fn new(n_voters: u64, host: NodeHost, seed: u64) -> Self {
         let wires = Wires {
             random: Random::from_seed(seed),
-            weather: FAIR,
+            weather: GOOD_LINK,
             cut: BTreeSet::new(),
             nodes: BTreeMap::new(),
             sent: Vec::new(),
@@ -300,15 +300,15 @@ impl World {
     /// Starts or restarts a server with an empty state machine.
     pub(crate) async fn start(&mut self, server: u64) -> Result<(), WriteError> {
         let disk = self.disk(server);
-        let told = Told::default();
+        let reported = WriteErrorRecorder::default();
         let context = NodeContext {
             disk: Disk::in_place(Arc::new(disk.clone())),
             network: Arc::new(self.wire.clone()),
-            reactions: Arc::new(told.clone()),
+            reactions: Arc::new(reported.clone()),
         };
         let (node, queue) = Node::start(self.options(server), context).await?;
 
-        *told.1.lock().unwrap() = Some(node.clone());
+        *reported.1.lock().unwrap() = Some(node.clone());
         self.wire
             .0
             .lock()
@@ -323,7 +323,7 @@ impl World {
             Server {
                 node,
                 disk,
-                told,
+                reported,
                 applied,
             },
         );

@@ -138,7 +138,10 @@ scenario!(
 
 /// Sends a request to a leader that cannot respond, and then crashes that leader. Returns the
 /// world, the response, and the time from the crash to the response.
-async fn ask_who_goes(seed: u64, request: Request) -> Result<(World, Response, Duration), String> {
+async fn request_then_crash_leader(
+    seed: u64,
+    request: Request,
+) -> Result<(World, Response, Duration), String> {
     let mut world = replicated(seed).await?;
     let old = leader(&world)?;
     let via = other_than(&world, &[old])?;
@@ -153,7 +156,7 @@ async fn ask_who_goes(seed: u64, request: Request) -> Result<(World, Response, D
     world.crash(old);
     let gone = Instant::now();
     // Report the broken connection, as the transport would.
-    server.lose(old);
+    server.on_disconnect(old);
     let response = asking.await.map_err(|error| error.to_string())?;
     Ok((world, response, gone.elapsed()))
 }
@@ -163,7 +166,7 @@ scenario!(
     "S-00",
     [],
     async {
-        let (world, response, after) = ask_who_goes(3, message(100)).await?;
+        let (world, response, after) = request_then_crash_leader(3, message(100)).await?;
         expect(
             response == Response::Error(ApiError::OUTCOME_UNKNOWN),
             format!("{response:?}"),
@@ -224,7 +227,7 @@ scenario!(
             .await;
         expect(led, "leadership does not move")?;
         world.crash(old);
-        server.lose(old);
+        server.on_disconnect(old);
         let read = reading.await.map_err(|error| error.to_string())?;
         expect(matches!(read, Response::Message(_)), format!("{read:?}"))?;
         drop(publishing);

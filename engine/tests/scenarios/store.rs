@@ -11,7 +11,7 @@ use interlock_engine::store::{
     NewMessage, Store, StoreError, StoreOptions, SyncPolicy, Totals, flusher,
 };
 use interlock_sync::random::Random;
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 
 use crate::harness::{Outcome, expect};
 
@@ -117,10 +117,10 @@ fn mutating_calls(store: &Store) -> Vec<(&'static str, Result<(), StoreError>)> 
 /// and still serves reads.
 fn stays_broken(store: &Store, first: &WriteError, before: Totals) -> Outcome {
     for (call, result) in mutating_calls(store) {
-        let told = result.err().and_then(|error| error.write_error().cloned());
+        let reported = result.err().and_then(|error| error.write_error().cloned());
         expect(
-            told.as_ref() == Some(first),
-            format!("{call} reported success, or another error: {told:?}"),
+            reported.as_ref() == Some(first),
+            format!("{call} reported success, or another error: {reported:?}"),
         )?;
         expect(
             store.totals() == before,
@@ -137,7 +137,7 @@ fn stays_broken(store: &Store, first: &WriteError, before: Totals) -> Outcome {
     )
 }
 
-scenario!(s_47_failed_write, "S-47", [M61 => "acknowledged a message that is not stored"], async {
+scenario!(s_47_failed_write, "S-47", [AckFailedWrite => "acknowledged a message that is not stored"], async {
     let world = World::with_messages(SyncPolicy::Always, 4);
     world.fail(Operation::Write, EIO);
     let before = world.store.totals();
@@ -155,7 +155,7 @@ scenario!(s_47_failed_write, "S-47", [M61 => "acknowledged a message that is not
     expect(holds(&world.restarted(), 1..=4), "a restart lost messages")
 });
 
-scenario!(s_54_failed_sync_in_the_pass, "S-54", [M66 => "a failed sync was repeated"], async {
+scenario!(s_54_failed_sync_in_the_pass, "S-54", [TrustRetriedSync => "a failed sync was repeated"], async {
     let world = World::with_messages(SyncPolicy::OnFlush, 3);
     append(&world.store, 4).unwrap();
     let before = world.disk.n_syncs();
@@ -173,7 +173,7 @@ scenario!(s_54_failed_sync_in_the_pass, "S-54", [M66 => "a failed sync was repea
     expect(restarted.totals().last_seq == 3, "a message came back that never was durable")
 });
 
-scenario!(s_55_failed_sync_of_a_call, "S-55", [M61 => "acknowledged a message that is not durable"], async {
+scenario!(s_55_failed_sync_of_a_call, "S-55", [AckFailedWrite => "acknowledged a message that is not durable"], async {
     let world = World::with_messages(SyncPolicy::Always, 4);
     world.fail(Operation::Sync, EIO);
     let before = world.store.totals();
@@ -219,7 +219,7 @@ scenario!(s_62_failed_removal, "S-62", [], async {
     Ok(())
 });
 
-scenario!(s_63_block_removed_during_the_pass, "S-63", [M74 => "a block that was removed latches"], async {
+scenario!(s_63_block_removed_during_the_pass, "S-63", [CompactRemovedBlock => "a block that was removed latches"], async {
     // On a replica, messages removed above the reclaim floor stay in their block until a sync pass.
     let world = World::new(SyncPolicy::Always, Some(0));
     for seq in 1..=7 {
@@ -267,7 +267,7 @@ scenario!(s_64_block_vanished, "S-64", [], async {
     )
 });
 
-scenario!(s_65_read_errors, "S-65", [M75 => "a read error stays"], async {
+scenario!(s_65_read_errors, "S-65", [LatchReadError => "a read error stays"], async {
     let world = World::with_messages(SyncPolicy::OnFlush, 7);
     // An idle block drops its subject index, and reads it again when a call needs it.
     interlock_sync::time::sleep(Duration::from_secs(31)).await;
@@ -291,10 +291,10 @@ scenario!(s_65_read_errors, "S-65", [M75 => "a read error stays"], async {
     world.store.flush().map_err(|error| format!("a read error stays: {error}"))
 });
 
-scenario!(s_66_failed_flusher, "S-66", [M76 => "the flusher's error was dropped"], async {
+scenario!(s_66_failed_flusher, "S-66", [DropFlusherError => "the flusher's error was dropped"], async {
     for by_pass in [false, true] {
         let world = World::with_messages(SyncPolicy::OnFlush, 3);
-        let quit = Token::new();
+        let quit = CancellationToken::new();
         let task = interlock_sync::task::spawn(flusher(world.store.clone(), quit.clone()));
         append(&world.store, 4).unwrap();
         interlock_sync::time::sleep(Duration::from_millis(10)).await;
@@ -315,7 +315,7 @@ scenario!(s_66_failed_flusher, "S-66", [M76 => "the flusher's error was dropped"
     Ok(())
 });
 
-scenario!(s_67_short_write, "S-67", [M77 => "the original error was replaced"], async {
+scenario!(s_67_short_write, "S-67", [RebuildMasksWriteError => "the original error was replaced"], async {
     let world = World::with_messages(SyncPolicy::OnFlush, 3);
     for seq in 4..=6 {
         append(&world.store, seq).unwrap();
@@ -339,7 +339,7 @@ scenario!(s_67_short_write, "S-67", [M77 => "the original error was replaced"], 
     expect(class == Some(ErrorClass::Space), "the original error was replaced")
 });
 
-scenario!(s_69_calls_on_a_broken_store, "S-69", [M79 => "reported success"], async {
+scenario!(s_69_calls_on_a_broken_store, "S-69", [MaintenanceSwallowsStickyError => "reported success"], async {
     for errno in [EIO, ENOSPC, EACCES] {
         let world = World::with_messages(SyncPolicy::OnFlush, 5);
         world.fail(Operation::Sync, errno);
@@ -353,7 +353,7 @@ scenario!(s_69_calls_on_a_broken_store, "S-69", [M79 => "reported success"], asy
     Ok(())
 });
 
-scenario!(s_72_compaction_in_the_pass, "S-72", [M82 => "durable messages are gone"], async {
+scenario!(s_72_compaction_in_the_pass, "S-72", [SkipCompactedBlockSync => "durable messages are gone"], async {
     for seed in 0..20 {
         let world = World::with_messages(SyncPolicy::OnFlush, 7);
         world.store.remove(2, 900).unwrap();
@@ -369,7 +369,7 @@ scenario!(s_72_compaction_in_the_pass, "S-72", [M82 => "durable messages are gon
     Ok(())
 });
 
-scenario!(s_73_inline_compaction, "S-73", [M83 => "acknowledged messages are gone"], async {
+scenario!(s_73_inline_compaction, "S-73", [SkipInlineCompactionSync => "acknowledged messages are gone"], async {
     for seed in 0..20 {
         let world = World::with_messages(SyncPolicy::Always, 7);
         world.store.remove(2, 900).unwrap();
@@ -384,7 +384,7 @@ scenario!(s_73_inline_compaction, "S-73", [M83 => "acknowledged messages are gon
     Ok(())
 });
 
-scenario!(s_85_closed_store, "S-85", [M94 => "a closed store latches"], async {
+scenario!(s_85_closed_store, "S-85", [LatchClosedStoreError => "a closed store latches"], async {
     let world = World::with_messages(SyncPolicy::OnFlush, 5);
     world.store.close().map_err(|error| error.to_string())?;
     world.fail(Operation::AnyWrite, EIO);
@@ -399,7 +399,7 @@ scenario!(s_85_closed_store, "S-85", [M94 => "a closed store latches"], async {
     expect(holds(&world.restarted(), 1..=5), "a close lost messages")
 });
 
-scenario!(s_86_no_sync_of_folders, "S-86", [M95 => "a platform without folder sync latches"], async {
+scenario!(s_86_no_sync_of_folders, "S-86", [LatchUnsupportedDirectorySync => "a platform without folder sync latches"], async {
     for sync in [SyncPolicy::OnFlush, SyncPolicy::Always] {
         let world = World::new(sync, None);
         world.fail(Operation::SyncFolder, EOPNOTSUPP);

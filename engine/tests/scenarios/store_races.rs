@@ -10,7 +10,7 @@ use interlock_engine::disk::{Fault, Operation};
 use interlock_engine::mutation;
 use interlock_engine::store::{NewMessage, Store, StoreError, SyncPolicy, flusher};
 use interlock_sync::random::Random;
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 
 use crate::harness::expect;
 use crate::store::{World, append};
@@ -125,7 +125,7 @@ fn contend(store: &Store, role: u64) -> Result<(), StoreError> {
     Ok(())
 }
 
-scenario!(s_46_limits_and_removals, "S-46", [M60 => "a race latched a write error"], async {
+scenario!(s_46_limits_and_removals, "S-46", [LatchConcurrentRemoval => "a race latched a write error"], async {
     let world = World::with_messages(SyncPolicy::OnFlush, 3);
     // Another thread removes the oldest message of "odd" just after the limit has looked it up.
     let between = meanwhile(&world.store, "store_locked_in_remove", |store| drop(store.remove(1, 0)));
@@ -152,7 +152,7 @@ scenario!(s_46_limits_and_removals, "S-46", [M60 => "a race latched a write erro
     world.store.flush().map_err(|error| error.to_string())
 });
 
-scenario!(s_54_written_during_a_sync, "S-54", [M96 => "a flushed message was lost"], async {
+scenario!(s_54_written_during_a_sync, "S-54", [ClearSyncFlagTooLate => "a flushed message was lost"], async {
     // Unsynced data may survive a power loss, so try several seeds until one loses it.
     for seed in 0..8 {
         let world = World::with_messages(SyncPolicy::OnFlush, 1);
@@ -201,16 +201,16 @@ scenario!(s_54_another_sync_fails_meanwhile, "S-54", [], async {
         .store
         .write_error()
         .ok_or("the publisher's sync did not fail")?;
-    let told = flushed.err().map(|error| error.to_string());
+    let reported = flushed.err().map(|error| error.to_string());
     expect(
-        told == Some(StoreError::Write(error).to_string()),
-        format!("a failed sync was believed: {told:?}"),
+        reported == Some(StoreError::Write(error).to_string()),
+        format!("a failed sync was believed: {reported:?}"),
     )
 });
 
-scenario!(s_68_new_block_behind_a_broken_one, "S-68", [M78 => "a reader of the block hangs"], async {
+scenario!(s_68_new_block_behind_a_broken_one, "S-68", [LeakBlockLock => "a reader of the block hangs"], async {
     let world = World::with_messages(SyncPolicy::OnFlush, 2);
-    let quit = Token::new();
+    let quit = CancellationToken::new();
     let task = interlock_sync::task::spawn(flusher(world.store.clone(), quit.clone()));
     world.disk.fail(Fault::always(Operation::Write, "/stream", 5));
     append(&world.store, 3).unwrap();
@@ -232,7 +232,7 @@ scenario!(s_68_new_block_behind_a_broken_one, "S-68", [M78 => "a reader of the b
     expect(world.store.usage().n_blocks == 1, "a new block began behind a broken one")
 });
 
-scenario!(s_70_error_before_the_lock, "S-70", [M80 => "the store changed after its error"], async {
+scenario!(s_70_error_before_the_lock, "S-70", [CheckErrorOutsideLock => "the store changed after its error"], async {
     for call in 0..4 {
         let world = World::with_messages(SyncPolicy::OnFlush, 4);
         append(&world.store, 5).unwrap();
@@ -265,7 +265,7 @@ scenario!(s_70_error_before_the_lock, "S-70", [M80 => "the store changed after i
     Ok(())
 });
 
-scenario!(s_71_compact_and_store, "S-71", [M81 => "a stored message was purged"], async {
+scenario!(s_71_compact_and_store, "S-71", [UnlockBetweenCompactAndPurge => "a stored message was purged"], async {
     let world = World::with_messages(SyncPolicy::OnFlush, 10);
     let between = meanwhile(&world.store, "store_locked_in_compact", |store| append(store, 11).unwrap());
     let removed = world.store.compact(11, 0);

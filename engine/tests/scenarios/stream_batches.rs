@@ -15,7 +15,7 @@ use interlock_engine::sim::World;
 
 use crate::harness::expect;
 use crate::write_errors::{
-    EIO, SOON, error_on, has_files, health, leader, other_than, step_down, stream, told,
+    EIO, SOON, error_on, has_files, health, leader, other_than, reported, step_down, stream,
 };
 
 /// Creates a stream with `replicas` replicas that accepts batches. Returns the world and the
@@ -73,7 +73,7 @@ async fn part_of(
 }
 
 fn abandoned(world: &World, id: ServerId) -> Vec<(&'static str, String)> {
-    let events = told(world, id, |event| {
+    let events = reported(world, id, |event| {
         matches!(event, Event::BatchAbandoned { .. })
     });
     let reason = |event: Event| match event {
@@ -201,7 +201,7 @@ scenario!(a_batch_is_stored_as_a_whole, "S-82", [], async {
     Ok(())
 });
 
-scenario!(s_80_an_undecodable_entry_in_a_batch, "S-80", [M88 => "the thread is blocked"], async {
+scenario!(s_80_an_undecodable_entry_in_a_batch, "S-80", [LeakBatchLock => "the thread is blocked"], async {
     let (world, leader) = with_batches(3, 3, 80).await?;
     let node = stream(&world, leader)?.member().node().ok_or("no node")?;
     let mut first = None;
@@ -237,15 +237,15 @@ scenario!(s_80_an_undecodable_entry_in_a_batch, "S-80", [M88 => "the thread is b
     Ok(())
 });
 
-scenario!(s_81_a_failing_flush_at_the_commit, "S-81", [M89 => "the reason is timeout"], async {
+scenario!(s_81_a_failing_flush_at_the_commit, "S-81", [ReportFlushErrorAsTimeout => "the reason is timeout"], async {
     for (n_servers, replicas) in [(1, 1), (3, 3)] {
         let (world, leader) = with_batches(n_servers, replicas, 81).await?;
         part(&world, leader, 1, false).await;
         part(&world, leader, 2, false).await;
         world.disk(leader).fail(Fault::always(Operation::Sync, "/batches/", EIO));
         let response = part(&world, leader, 3, true).await;
-        let told = abandoned(&world, leader);
-        let [(reason, cause)] = told.as_slice() else { return Err(format!("told {told:?}, answered {response:?}")) };
+        let reported = abandoned(&world, leader);
+        let [(reason, cause)] = reported.as_slice() else { return Err(format!("told {reported:?}, answered {response:?}")) };
         expect(*reason == "flush_error", format!("the reason is {reason}"))?;
         expect(cause.contains("flush") && cause.contains("os error 5"), format!("the cause is {cause}"))?;
         expect(response == Response::Error(ApiError::BATCH_INCOMPLETE), format!("{response:?}"))?;
@@ -263,7 +263,7 @@ scenario!(s_81_a_failing_flush_at_the_commit, "S-81", [M89 => "the reason is tim
     Ok(())
 });
 
-scenario!(s_82_the_commit_comes_behind_the_timer, "S-82", [M90 => "ended twice"], async {
+scenario!(s_82_the_commit_comes_behind_the_timer, "S-82", [IgnoreBatchTimerStopResult => "ended twice"], async {
     for replicas in [1, 3] {
         let (world, leader) = with_batches(3, replicas, 82).await?;
         part(&world, leader, 1, false).await;
@@ -281,9 +281,9 @@ scenario!(s_82_the_commit_comes_behind_the_timer, "S-82", [M90 => "ended twice"]
         };
         let (second, last) = tokio::join!(part(&world, leader, 2, false), last);
         tokio::time::sleep(Duration::from_secs(1)).await;
-        let told = abandoned(&world, leader);
-        expect(told.len() == 1, format!("ended twice: {told:?}"))?;
-        expect(told[0].0 == "timeout", format!("told {told:?}"))?;
+        let reported = abandoned(&world, leader);
+        expect(reported.len() == 1, format!("ended twice: {reported:?}"))?;
+        expect(reported[0].0 == "timeout", format!("told {reported:?}"))?;
         is_cleaned(&world, leader)?;
         expect(second == Response::Done, format!("{second:?}"))?;
         expect(last == Response::Error(ApiError::BATCH_INCOMPLETE), format!("{last:?}"))?;
@@ -319,11 +319,11 @@ scenario!(a_batch_ends_with_its_leadership, "S-82", [], async {
     let (world, old) = with_batches(3, 3, 823).await?;
     part(&world, old, 1, false).await;
     step_down(&world, other_than(&world, &[old])?).await?;
-    let told = world
+    let reported = world
         .until(SOON, |world| abandoned(world, old).len() == 1)
         .await;
     expect(
-        told && abandoned(&world, old)[0].0 == "incomplete",
+        reported && abandoned(&world, old)[0].0 == "incomplete",
         format!("{:?}", abandoned(&world, old)),
     )?;
     is_cleaned(&world, old)?;

@@ -93,7 +93,7 @@ pub(crate) fn is_red(world: &World, id: ServerId, text: &str) -> bool {
     })
 }
 
-pub(crate) fn told(world: &World, id: ServerId, fits: impl Fn(&Event) -> bool) -> Vec<Event> {
+pub(crate) fn reported(world: &World, id: ServerId, fits: impl Fn(&Event) -> bool) -> Vec<Event> {
     world
         .server(id)
         .map(|server| server.context().events.matching(fits))
@@ -147,7 +147,7 @@ pub(crate) async fn step_down(world: &World, to: ServerId) -> Outcome {
     expect(moved, format!("{to} does not lead"))
 }
 
-scenario!(s_47_a_failed_write_is_not_acknowledged, "S-47", [M61 => "acknowledged a lost message"], async {
+scenario!(s_47_a_failed_write_is_not_acknowledged, "S-47", [AckFailedWrite => "acknowledged a lost message"], async {
     let world = alone(47).await?;
     let one = ServerId(1);
     break_store(&world, one, Operation::Write);
@@ -198,7 +198,7 @@ scenario!(s_48_health_without_a_cluster, "S-48", [], async {
     )
 });
 
-scenario!(s_49_health_of_one_replica_in_a_cluster, "S-49", [M62 => "healthy with a write error"], async {
+scenario!(s_49_health_of_one_replica_in_a_cluster, "S-49", [HealthHidesSingleReplicaError => "healthy with a write error"], async {
     let world = filled(World::start(3, 49).await, 1).await?;
     let leader = leader(&world)?;
     break_store(&world, leader, Operation::Write);
@@ -209,7 +209,7 @@ scenario!(s_49_health_of_one_replica_in_a_cluster, "S-49", [M62 => "healthy with
     expect(health(&world, other)?.http_status == 200, format!("{:?}", health(&world, other)?))
 });
 
-scenario!(s_50_a_leader_with_a_write_error, "S-50", [M63 => "leadership was not handed over"], async {
+scenario!(s_50_a_leader_with_a_write_error, "S-50", [FailedLeaderKeepsLeading => "leadership was not handed over"], async {
     let world = replicated(50).await?;
     let broken = leader(&world)?;
     let via = other_than(&world, &[broken])?;
@@ -296,7 +296,7 @@ async fn broken_follower(seed: u64) -> Result<bool, String> {
     Ok(bad_node.status().observer)
 }
 
-scenario!(s_51_a_follower_with_a_write_error, "S-51", [M64 => "the broken follower asks for votes"], async {
+scenario!(s_51_a_follower_with_a_write_error, "S-51", [FailedReplicaSkipsObserverMode => "the broken follower asks for votes"], async {
     let mut all_observe = true;
     // Election timeouts are random, so try several seeds: with some, the broken follower's timeout
     // expires first.
@@ -351,7 +351,7 @@ scenario!(s_52_two_of_three_with_write_errors, "S-52", [], async {
     )
 });
 
-scenario!(s_53_a_failing_flush_before_a_snapshot, "S-53", [M65 => "leadership was not handed over"], async {
+scenario!(s_53_a_failing_flush_before_a_snapshot, "S-53", [StopNodeBeforeSettingError => "leadership was not handed over"], async {
     let world = replicated(53).await?;
     let broken = leader(&world)?;
     let bad_node = node(&world, broken)?;
@@ -369,8 +369,8 @@ scenario!(s_53_a_failing_flush_before_a_snapshot, "S-53", [M65 => "leadership wa
 });
 
 scenario!(s_56_a_full_disk, "S-56", [
-    M67 => "the handler did not run",
-    M68 => "the handler ran more than once",
+    SpaceHandlerUnreachable => "the handler did not run",
+    SpaceHandlerRunsRepeatedly => "the handler ran more than once",
 ], async {
     let mut world = replicated(56).await?;
     world.create_stream("U", 3).await?;
@@ -381,15 +381,15 @@ scenario!(s_56_a_full_disk, "S-56", [
     failpoint::hold("monitor_exit_guard");
     tokio::try_join!(world.publish(via, "T.a", b"one"), world.publish(via, "U.a", b"one"))?;
     let writes_error = |event: &Event| matches!(event, Event::WriteError { source, .. } if source.starts_with("stream"));
-    let latched = world.until(SOON, |world| told(world, full, writes_error).len() == 2).await;
+    let latched = world.until(SOON, |world| reported(world, full, writes_error).len() == 2).await;
     expect(latched, "the streams have no errors")?;
     failpoint::release("monitor_exit_guard");
     let down = world.until(MINUTE, |world| world.engine(full).is_none()).await;
-    let n_told = told(&world, full, |event| matches!(event, Event::OutOfSpace { .. })).len();
-    expect(down && n_told > 0, format!("the handler did not run: {n_told}"))?;
+    let n_reported = reported(&world, full, |event| matches!(event, Event::OutOfSpace { .. })).len();
+    expect(down && n_reported > 0, format!("the handler did not run: {n_reported}"))?;
     tokio::time::sleep(SOON).await;
-    let n_told = told(&world, full, |event| matches!(event, Event::OutOfSpace { .. })).len();
-    expect(n_told == 1, format!("the handler ran more than once: {n_told}"))?;
+    let n_reported = reported(&world, full, |event| matches!(event, Event::OutOfSpace { .. })).len();
+    expect(n_reported == 1, format!("the handler ran more than once: {n_reported}"))?;
     expect(is_red(&world, full, "not enabled"), "a server without an engine is healthy")?;
     world.publish(via, "T.a", b"two").await?;
     for part in ["/meta/", "/groups/S-T", "/streams/T"] {
@@ -402,7 +402,7 @@ scenario!(s_56_a_full_disk, "S-56", [
     expect(complete, format!("{} of 12 messages", world.payloads(full, "T").len()))
 });
 
-scenario!(s_57_a_disk_that_may_not_be_written, "S-57", [M69 => "the state is gone"], async {
+scenario!(s_57_a_disk_that_may_not_be_written, "S-57", [PermissionHandlerWipesState => "the state is gone"], async {
     for (errno, seed) in [(13, 571), (30, 572)] {
         let mut world = replicated(seed).await?;
         let barred = other_than(&world, &[leader(&world)?])?;
@@ -410,8 +410,8 @@ scenario!(s_57_a_disk_that_may_not_be_written, "S-57", [M69 => "the state is gon
         world.disk(barred).fail(Fault::always(Operation::Write, "streams/T", errno));
         world.publish(via, "T.a", b"one").await?;
         let down = world.until(MINUTE, |world| world.engine(barred).is_none()).await;
-        let n_told = told(&world, barred, |event| matches!(event, Event::PermissionDenied { .. })).len();
-        expect(down && n_told == 1, format!("errno {errno}: the handler ran {n_told} times"))?;
+        let n_reported = reported(&world, barred, |event| matches!(event, Event::PermissionDenied { .. })).len();
+        expect(down && n_reported == 1, format!("errno {errno}: the handler ran {n_reported} times"))?;
         tokio::time::sleep(SOON).await;
         for part in ["/meta/", "/groups/S-T", "/streams/T"] {
             expect(has_files(&world, barred, part), format!("errno {errno}: the state is gone: {part}"))?;
@@ -426,7 +426,7 @@ scenario!(s_57_a_disk_that_may_not_be_written, "S-57", [M69 => "the state is gon
     Ok(())
 });
 
-scenario!(s_61_a_snapshot_that_cannot_be_renamed, "S-61", [M73 => "adopted though it was not renamed"], async {
+scenario!(s_61_a_snapshot_that_cannot_be_renamed, "S-61", [CompactAfterFailedRename => "adopted though it was not renamed"], async {
     let world = replicated(61).await?;
     let id = other_than(&world, &[leader(&world)?])?;
     let (node, stream) = (node(&world, id)?, stream(&world, id)?);
@@ -514,7 +514,7 @@ async fn with_small_blocks(replicas: u8, seed: u64) -> Result<World, String> {
     filled(world, replicas).await
 }
 
-scenario!(s_69_a_change_that_fails_on_its_way, "S-69", [M79 => "is told to be done"], async {
+scenario!(s_69_a_change_that_fails_on_its_way, "S-69", [MaintenanceSwallowsStickyError => "is told to be done"], async {
     let name = || "T".to_owned();
     let changes = [
         Request::StreamPurge { stream: name(), filter: None, keep: 0 },
@@ -585,7 +585,7 @@ scenario!(s_87_a_restart_with_a_healthy_disk, "S-87", [], async {
     world.publish(via, "T.a", b"three").await.map(|_| ())
 });
 
-scenario!(s_55_a_server_that_syncs_each_call, "S-55", [M61 => "acknowledged a message that is not durable"], async {
+scenario!(s_55_a_server_that_syncs_each_call, "S-55", [AckFailedWrite => "acknowledged a message that is not durable"], async {
     let mut world = World::machines(1, 55);
     world.adjust = Arc::new(|settings| settings.sync_always = true);
     let one = ServerId(1);
@@ -601,7 +601,7 @@ scenario!(s_55_a_server_that_syncs_each_call, "S-55", [M61 => "acknowledged a me
     expect(world.payloads(one, "T").len() == 11, "messages are gone, or one is there that is not durable")
 });
 
-scenario!(s_66_the_flusher_of_a_replica, "S-66", [M76 => "the flusher's error was dropped"], async {
+scenario!(s_66_the_flusher_of_a_replica, "S-66", [DropFlusherError => "the flusher's error was dropped"], async {
     let world = replicated(66).await?;
     let via = leader(&world)?;
     let broken = other_than(&world, &[via])?;

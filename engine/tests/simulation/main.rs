@@ -3,7 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use interlock_engine::mutation::Mutation;
-use interlock_engine::sim::plan::Figures;
+use interlock_engine::sim::plan::RunStats;
 use interlock_sync::lock::Mutex;
 
 mod runner;
@@ -58,7 +58,7 @@ fn side_by_side<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync) ->
 fn no_seed_breaks_a_promise() {
     print_logs();
     let seeds: Vec<u64> = replayed().map_or_else(|| (0..n_seeds()).collect(), |seed| vec![seed]);
-    let mut total = Figures::default();
+    let mut total = RunStats::default();
     let mut runs = side_by_side(&seeds, |seed| (*seed, run(*seed, None)));
     runs.sort_by_key(|(seed, _)| *seed);
     for (seed, result) in runs {

@@ -7,7 +7,7 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 
 use interlock_engine::mutation::{self, Mutation};
-use interlock_engine::sim::plan::{self, Failure, Figures};
+use interlock_engine::sim::plan::{self, Failure, RunStats};
 
 /// Time after which a thread counts as hung if its runtime has not parked. A working run parks
 /// thousands of times per second.
@@ -17,12 +17,12 @@ const LIMIT: Duration = Duration::from_secs(5);
 ///
 /// # Errors
 /// Returns the violation and the log that led to it. A panic or a hung thread is also an error.
-pub(crate) fn run(seed: u64, bug: Option<Mutation>) -> Result<Figures, (String, Vec<String>)> {
+pub(crate) fn run(seed: u64, bug: Option<Mutation>) -> Result<RunStats, (String, Vec<String>)> {
     let (sender, receiver) = mpsc::channel();
     // Send the run's logs to the calling thread's subscriber.
     let listener = tracing::dispatcher::get_default(Clone::clone);
-    let n_rests = Arc::new(AtomicU64::new(0));
-    let counted = n_rests.clone();
+    let n_parks = Arc::new(AtomicU64::new(0));
+    let counted = n_parks.clone();
 
     let running = move || {
         let _listening = tracing::dispatcher::set_default(&listener);
@@ -49,7 +49,7 @@ pub(crate) fn run(seed: u64, bug: Option<Mutation>) -> Result<Figures, (String, 
             Ok(Ok(figures)) => return Ok(figures),
             Ok(Err(Failure { violation, log })) => return Err((violation.to_string(), log)),
             Err(RecvTimeoutError::Timeout) => {
-                let n_now = n_rests.load(Ordering::Relaxed);
+                let n_now = n_parks.load(Ordering::Relaxed);
                 if n_now == std::mem::replace(&mut n_seen, n_now) {
                     return Err(("a thread hangs".to_owned(), Vec::new()));
                 }

@@ -10,24 +10,28 @@ use interlock_engine::core::api_error::ApiError;
 use interlock_engine::core::names::ServerId;
 use interlock_engine::net::Counters;
 use interlock_engine::net::clients::{ClientLimits, Clients};
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 
-use crate::proxy::{Line, Proxy};
-use crate::stand_in::StandIn;
+use crate::proxy::{Proxy, ProxyMode};
+use crate::stub_host::StubHost;
 use crate::{listener, until};
 
 struct Server {
-    host: Arc<StandIn>,
+    host: Arc<StubHost>,
     counters: Counters,
     clients: Clients,
-    quit: Token,
+    quit: CancellationToken,
     address: String,
 }
 
 impl Server {
     async fn with(limits: ClientLimits) -> Self {
         let (listener, address) = listener().await;
-        let (host, counters, quit) = (StandIn::new(), Counters::default(), Token::new());
+        let (host, counters, quit) = (
+            StubHost::new(),
+            Counters::default(),
+            CancellationToken::new(),
+        );
         let clients = Clients::new(
             "c".to_owned(),
             ServerId(1),
@@ -174,9 +178,9 @@ async fn what_was_on_a_broken_connection_is_lost_and_the_next_goes_through() {
         server.counters.client_requests.get() == 2
     })
     .await;
-    line.set(Line::Cut);
+    line.set(ProxyMode::Cut);
     assert!(matches!(answer.wait().await, Err(ClientError::Lost(_))));
-    line.set(Line::Good);
+    line.set(ProxyMode::Good);
     assert_eq!(client.stream_names().await.unwrap().len(), 2);
     until("nobody waits for messages of a client that is gone", || {
         server.host.n_cancelled.load(Ordering::Relaxed) == 1

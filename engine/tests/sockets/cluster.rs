@@ -10,7 +10,7 @@ use interlock_engine::core::config::StreamConfig;
 use interlock_engine::net::config::Config;
 use interlock_engine::net::serve::ServeError;
 use interlock_engine::net::server::serve;
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 use serde_json::Value;
 use tokio::task::JoinHandle;
 
@@ -23,7 +23,7 @@ const TIMING: &str = "[timing]\ntick_ms = 25\nheartbeat_ms = 100\nelection_min_m
 
 struct Running {
     config: Config,
-    quit: Token,
+    quit: CancellationToken,
     task: JoinHandle<Result<(), ServeError>>,
 }
 
@@ -43,7 +43,7 @@ async fn three(folder: &Path) -> Vec<Running> {
             number = n + 1,
         );
         let config = Config::parse(&text, &folder.join("engine.toml")).unwrap();
-        let (quit, served) = (Token::new(), Arc::new(config.clone()));
+        let (quit, served) = (CancellationToken::new(), Arc::new(config.clone()));
         let task = tokio::spawn({
             let quit = quit.clone();
             async move { serve(&served, quit).await }

@@ -7,8 +7,8 @@ mod cluster;
 mod pages;
 mod peers;
 mod proxy;
-mod stand_in;
 mod start;
+mod stub_host;
 
 use std::time::Duration;
 

@@ -1,28 +1,28 @@
 //! Tests of the HTTP monitoring pages.
 
 use interlock_engine::net::{Counters, http};
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::listener;
-use crate::stand_in::StandIn;
+use crate::stub_host::StubHost;
 
 /// The HTTP server of one test.
 struct Pages {
     address: String,
-    quit: Token,
+    quit: CancellationToken,
     task: tokio::task::JoinHandle<std::io::Result<()>>,
 }
 
 impl Pages {
     async fn new() -> Self {
         let (listener, address) = listener().await;
-        let quit = Token::new();
+        let quit = CancellationToken::new();
         let counters = Counters::default();
         counters.client_requests.inc_by(7);
         let task = tokio::spawn(http::serve(
             listener,
-            StandIn::new(),
+            StubHost::new(),
             counters,
             quit.clone(),
         ));

@@ -10,11 +10,11 @@ use interlock_engine::net::Counters;
 use interlock_engine::net::peers::{PeerLimits, PeerOptions, Peers};
 use interlock_engine::peer::{PeerFrame, PeerNetwork};
 use interlock_engine::wire::Limit;
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use crate::proxy::{Line, Proxy};
-use crate::stand_in::StandIn;
+use crate::proxy::{Proxy, ProxyMode};
+use crate::stub_host::StubHost;
 use crate::{listener, until};
 
 const ONE: ServerId = ServerId(1);
@@ -54,7 +54,7 @@ fn frame(number: u64) -> PeerFrame {
     }
 }
 
-fn numbers(host: &StandIn) -> Vec<u64> {
+fn numbers(host: &StubHost) -> Vec<u64> {
     let delivered = host.delivered.lock().unwrap();
     let number = |(_, frame): &(ServerId, PeerFrame)| match frame {
         PeerFrame::CatchupRequest { id, .. } => Some(*id),
@@ -67,21 +67,21 @@ fn numbers(host: &StandIn) -> Vec<u64> {
 struct Pair {
     one: Arc<Peers>,
     counters: Counters,
-    at_one: Arc<StandIn>,
-    at_two: Arc<StandIn>,
+    at_one: Arc<StubHost>,
+    at_two: Arc<StubHost>,
     line: Arc<Proxy>,
-    quit: Token,
+    quit: CancellationToken,
 }
 
 impl Pair {
     async fn new() -> Self {
-        let quit = Token::new();
+        let quit = CancellationToken::new();
         let (listener_one, address_one) = listener().await;
         let (listener_two, address_two) = listener().await;
         let line = Proxy::to(address_two).await;
         let (one, counters) = transport("c", ONE, (TWO, &line.address));
         let (two, _) = transport("c", TWO, (ONE, &address_one));
-        let (at_one, at_two) = (StandIn::new(), StandIn::new());
+        let (at_one, at_two) = (StubHost::new(), StubHost::new());
         one.start(listener_one, &at_one, &quit);
         two.start(listener_two, &at_two, &quit);
         until("a connection", || one.is_reachable(TWO)).await;
@@ -164,10 +164,10 @@ async fn what_no_server_takes_is_not_sent_and_ends_no_connection() {
 async fn a_cut_connection_is_made_again() {
     let pair = Pair::new().await;
     for round in 1..=3 {
-        pair.line.set(Line::Cut);
+        pair.line.set(ProxyMode::Cut);
         until("the cut is noticed", || !pair.one.is_reachable(TWO)).await;
         assert!(!pair.one.try_send(TWO, frame(1000)));
-        pair.line.set(Line::Good);
+        pair.line.set(ProxyMode::Good);
         until("a new connection", || pair.one.is_reachable(TWO)).await;
         pair.one.send(TWO, frame(round));
         until("the frame", || {
@@ -191,9 +191,9 @@ async fn a_cut_connection_is_made_again() {
 #[tokio::test]
 async fn a_half_open_connection_is_given_up() {
     let pair = Pair::new().await;
-    pair.line.set(Line::Swallows);
+    pair.line.set(ProxyMode::Swallows);
     until("the silence is noticed", || !pair.one.is_reachable(TWO)).await;
-    pair.line.set(Line::Good);
+    pair.line.set(ProxyMode::Good);
     until("a new connection", || pair.one.is_reachable(TWO)).await;
     pair.one.send(TWO, frame(5));
     until("the frame", || numbers(&pair.at_two) == [5]).await;
@@ -209,13 +209,13 @@ async fn a_quiet_connection_stays() {
 
 #[tokio::test]
 async fn a_server_that_cannot_answer_is_not_reachable() {
-    let quit = Token::new();
+    let quit = CancellationToken::new();
     let (listener_one, _) = listener().await;
     let (listener_two, address_two) = listener().await;
     let (one, counters) = transport("c", ONE, (TWO, &address_two));
     let (two, _) = transport("c", TWO, (ONE, "127.0.0.1:1"));
-    let at_two = StandIn::new();
-    one.start(listener_one, &StandIn::new(), &quit);
+    let at_two = StubHost::new();
+    one.start(listener_one, &StubHost::new(), &quit);
     two.start(listener_two, &at_two, &quit);
     until("a connection", || counters.peer_connects.get() == 1).await;
     one.send(TWO, frame(7));
@@ -225,7 +225,7 @@ async fn a_server_that_cannot_answer_is_not_reachable() {
 
 #[tokio::test]
 async fn a_server_that_comes_back_is_connected_to_at_once() {
-    let quit = Token::new();
+    let quit = CancellationToken::new();
     let (listener_one, address_one) = listener().await;
     drop(listener_one);
     let (listener_two, address_two) = listener().await;
@@ -242,14 +242,14 @@ async fn a_server_that_comes_back_is_connected_to_at_once() {
         limits: patient,
     };
     let two = Peers::new(options, Counters::default());
-    two.start(listener_two, &StandIn::new(), &quit);
+    two.start(listener_two, &StubHost::new(), &quit);
 
     // After this sleep, server two's reconnect backoff is longer than a second and a half.
     tokio::time::sleep(Duration::from_millis(1700)).await;
     let (one, _) = transport("c", ONE, (TWO, &address_two));
     one.start(
         tokio::net::TcpListener::bind(&address_one).await.unwrap(),
-        &StandIn::new(),
+        &StubHost::new(),
         &quit,
     );
     let both = until("connections both ways", || {
@@ -262,12 +262,12 @@ async fn a_server_that_comes_back_is_connected_to_at_once() {
 
 #[tokio::test]
 async fn a_server_of_another_cluster_does_not_get_in() {
-    let quit = Token::new();
+    let quit = CancellationToken::new();
     let (listener_one, address_one) = listener().await;
     let (listener_two, address_two) = listener().await;
     let (one, _) = transport("c", ONE, (TWO, &address_two));
     let (two, counters_two) = transport("d", TWO, (ONE, &address_one));
-    let (at_one, at_two) = (StandIn::new(), StandIn::new());
+    let (at_one, at_two) = (StubHost::new(), StubHost::new());
     one.start(listener_one, &at_one, &quit);
     two.start(listener_two, &at_two, &quit);
     until("refusals", || counters_two.peer_refusals.get() >= 2).await;
@@ -278,10 +278,10 @@ async fn a_server_of_another_cluster_does_not_get_in() {
 
 #[tokio::test]
 async fn garbage_and_silence_end_a_connection_and_nothing_else() {
-    let quit = Token::new();
+    let quit = CancellationToken::new();
     let (listener_two, address) = listener().await;
     let (two, counters) = transport("c", TWO, (ONE, "127.0.0.1:1"));
-    two.start(listener_two, &StandIn::new(), &quit);
+    two.start(listener_two, &StubHost::new(), &quit);
     for said in [&b"GET / HTTP/1.1\r\n\r\n"[..], &[0; 64], &[0xff; 64], b""] {
         let mut stream = tokio::net::TcpStream::connect(&address).await.unwrap();
         stream.write_all(said).await.unwrap();

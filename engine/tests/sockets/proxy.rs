@@ -9,7 +9,7 @@ use tokio::sync::watch;
 
 /// The proxy's behaviour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Line {
+pub(crate) enum ProxyMode {
     /// Forwards all data.
     Good,
     /// Reads all data and forwards none, like a half-open connection.
@@ -21,7 +21,7 @@ pub(crate) enum Line {
 /// A running proxy.
 pub(crate) struct Proxy {
     pub(crate) address: String,
-    line: watch::Sender<Line>,
+    line: watch::Sender<ProxyMode>,
 }
 
 impl Proxy {
@@ -30,20 +30,20 @@ impl Proxy {
         let (listener, address) = crate::listener().await;
         let proxy = Arc::new(Self {
             address,
-            line: watch::Sender::new(Line::Good),
+            line: watch::Sender::new(ProxyMode::Good),
         });
         tokio::spawn(accept(listener, target, proxy.line.clone()));
         proxy
     }
 
-    pub(crate) fn set(&self, line: Line) {
+    pub(crate) fn set(&self, line: ProxyMode) {
         self.line.send_replace(line);
     }
 }
 
-async fn accept(listener: TcpListener, target: String, line: watch::Sender<Line>) {
+async fn accept(listener: TcpListener, target: String, line: watch::Sender<ProxyMode>) {
     while let Ok((inner, _)) = listener.accept().await {
-        if *line.borrow() == Line::Cut {
+        if *line.borrow() == ProxyMode::Cut {
             continue;
         }
         let Ok(outer) = TcpStream::connect(&target).await else {
@@ -56,15 +56,19 @@ async fn accept(listener: TcpListener, target: String, line: watch::Sender<Line>
     }
 }
 
-async fn carry(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, mut line: watch::Receiver<Line>) {
+async fn carry(
+    mut from: OwnedReadHalf,
+    mut to: OwnedWriteHalf,
+    mut line: watch::Receiver<ProxyMode>,
+) {
     let mut buffer = vec![0; 4096];
     loop {
         let n_bytes = tokio::select! {
             biased;
-            _cut = line.wait_for(|line| *line == Line::Cut) => return,
+            _cut = line.wait_for(|line| *line == ProxyMode::Cut) => return,
             read = from.read(&mut buffer) => read.unwrap_or(0),
         };
-        let passes = *line.borrow() == Line::Good;
+        let passes = *line.borrow() == ProxyMode::Good;
         if n_bytes == 0 || (passes && to.write_all(&buffer[..n_bytes]).await.is_err()) {
             return;
         }

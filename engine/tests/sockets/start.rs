@@ -9,9 +9,9 @@ use interlock_engine::mutation::{self, Mutation};
 use interlock_engine::net::config::Config;
 use interlock_engine::net::serve::{ServeError, serve};
 use interlock_engine::peer::{PeerFrame, PeerNetwork};
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 
-use crate::stand_in::StandIn;
+use crate::stub_host::StubHost;
 use crate::{listener, until};
 
 pub(crate) async fn free_port() -> u16 {
@@ -38,7 +38,11 @@ async fn pair() -> [Config; 2] {
 }
 
 /// Runs a server that keeps sending heartbeats to the other server.
-async fn run(config: Config, host: Arc<StandIn>, quit: Token) -> Result<(), ServeError> {
+async fn run(
+    config: Config,
+    host: Arc<StubHost>,
+    quit: CancellationToken,
+) -> Result<(), ServeError> {
     let other = ServerId(3 - config.server);
     let making = |peers: Arc<interlock_engine::net::peers::Peers>| {
         let quit = quit.clone();
@@ -61,8 +65,8 @@ async fn run(config: Config, host: Arc<StandIn>, quit: Token) -> Result<(), Serv
 /// S-106 at the socket level: returns `true` if both servers get a leader within a second and a
 /// half.
 async fn both_are_led() -> bool {
-    let quit = Token::new();
-    let hosts = [StandIn::new(), StandIn::new()];
+    let quit = CancellationToken::new();
+    let hosts = [StubHost::new(), StubHost::new()];
     let [one, two] = pair().await;
     let first = tokio::spawn(run(one, hosts[0].clone(), quit.clone()));
     // The second server starts later.
@@ -90,7 +94,7 @@ async fn s_106_listeners_are_bound_before_a_leader_is_waited_for() {
 
 #[tokio::test]
 async fn s_106_is_missed_when_a_leader_is_waited_for_first() {
-    mutation::set(Some(Mutation::M117));
+    mutation::set(Some(Mutation::AwaitLeaderBeforeListening));
     assert!(!both_are_led().await, "M-117 shows no symptom");
 }
 
@@ -99,7 +103,7 @@ async fn a_taken_address_is_named_with_its_key() {
     let (taken, address) = listener().await;
     let [mut config, _] = pair().await;
     config.listen.http = address.clone();
-    let error = run(config, StandIn::new(), Token::new())
+    let error = run(config, StubHost::new(), CancellationToken::new())
         .await
         .unwrap_err()
         .to_string();

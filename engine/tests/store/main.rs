@@ -4,8 +4,8 @@
 mod crashes;
 mod damage;
 mod faults;
-mod held;
 mod model;
+mod retained;
 
 use std::sync::Arc;
 

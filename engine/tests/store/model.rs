@@ -278,7 +278,7 @@ impl Model {
         let middle = self.first_seq().midpoint(self.last_seq);
         for filter in FILTERS {
             let fits = |message: &Message| {
-                filter.is_none_or(|filter| subject::fits(filter, message.subject))
+                filter.is_none_or(|filter| subject::matches_filter(filter, message.subject))
             };
             let mut fitting = self
                 .messages

@@ -1,7 +1,7 @@
 //! `dropped-task-handle`: a spawned task is detached, so it cannot be joined or aborted and its
 //! failure goes unnoticed.
 
-use interlock_source::{Body, PointKind, Span, Unheard};
+use interlock_source::{Body, PointKind, Span, UnnoticedProblem};
 
 use crate::finding::place;
 use crate::{Certainty, Finding, Level, LintContext, Place, declare_lint};
@@ -72,16 +72,16 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
         let PointKind::HandleDropped { spawn, spawned, variable } = &point.kind else { continue };
         // With one task per connection, an error usually just means that the peer has disconnected.
         let is_of_peer = point.in_loop && spawn.loops;
-        let unheard = context.workspace.unheard(body, spawn);
-        let unheard = unheard.filter(|unheard| *unheard != Unheard::Error || !is_of_peer);
+        let unnoticed_problem = context.workspace.unnoticed_problem(body, spawn);
+        let unnoticed_problem = unnoticed_problem.filter(|unnoticed_problem| *unnoticed_problem != UnnoticedProblem::Error || !is_of_peer);
         let primary = place(*spawned, &body.item);
-        let message = format!("the handle of this task is dropped: it runs detached{}", consequence(unheard));
+        let message = format!("the handle of this task is dropped: it runs detached{}", consequence(unnoticed_problem));
         let help = match variable {
             Some(variable) => format!("`{variable}` is dropped at the end of its scope: keep it, and join or abort it"),
             None => "keep the handle, and join or abort the task when its owner stops".to_owned(),
         };
         let finding = Finding::new(&LINT, Certainty::Derived, primary, message).with_help(help);
-        findings.push(finding.at_most(if unheard.is_some() { Level::Warn } else { Level::Note }));
+        findings.push(finding.at_most(if unnoticed_problem.is_some() { Level::Warn } else { Level::Note }));
     }
 }
 
@@ -98,13 +98,13 @@ fn kept(owner: &str, primary: Place) -> Finding {
         .at_most(Level::Warn)
 }
 
-fn consequence(unheard: Option<Unheard>) -> &'static str {
-    match unheard {
-        Some(Unheard::Error) => ", and its error is lost",
-        Some(Unheard::Writes) => ", and what it has not yet written is lost when the process ends",
-        Some(Unheard::Endless) => ", and it never ends",
-        Some(Unheard::Panic) => ", and nobody hears of it when it panics",
-        Some(Unheard::OwnChannel) => ", and it keeps the channel open that it reads until that is closed",
+fn consequence(unnoticed_problem: Option<UnnoticedProblem>) -> &'static str {
+    match unnoticed_problem {
+        Some(UnnoticedProblem::Error) => ", and its error is lost",
+        Some(UnnoticedProblem::Writes) => ", and what it has not yet written is lost when the process ends",
+        Some(UnnoticedProblem::Endless) => ", and it never ends",
+        Some(UnnoticedProblem::Panic) => ", and nobody hears of it when it panics",
+        Some(UnnoticedProblem::OwnChannel) => ", and it keeps the channel open that it reads until that is closed",
         None => "",
     }
 }

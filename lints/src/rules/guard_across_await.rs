@@ -115,13 +115,13 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
         for held in point.held.iter().filter(|held| held.acquisition.blocking_guard) {
             let (opponent, harm) = waiting(&opponents, context.workspace, (body, point), held);
             // A reentrant lock does not block its own thread, so only other threads wait.
-            let is_doubtful = matches!(opponent, Opponent::Perhaps(_) | Opponent::Elsewhere(_)) || held.acquisition.reentrant;
+            let is_doubtful = matches!(opponent, Opponent::Perhaps(_) | Opponent::OtherObject(_)) || held.acquisition.reentrant;
             if !held.must && is_doubtful {
                 // With both the guard and the opponent uncertain, the finding is too speculative.
                 continue;
             }
 
-            let is_rare = !held.must || (parked.is_seldom && harm != Harm::Needed);
+            let is_rare = !held.must || (parked.parks_rarely && harm != Harm::Needed);
             let level = match harm {
                 Harm::Needed | Harm::Hang if !is_rare => Level::Deny,
                 Harm::Needed | Harm::Hang => Level::Warn,
@@ -130,18 +130,18 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
                 _ => Level::Warn,
             };
 
-            let told = match harm {
+            let step_message = match harm {
                 Harm::Delay => "waits meanwhile, on a thread that the holder does not need",
                 _ => "waits meanwhile, and blocks the thread that the holder may need to go on",
             };
-            findings.extend(finding(body, held, &parked).at_most(level).against(opponent, told));
+            findings.extend(finding(body, held, &parked).at_most(level).against(opponent, step_message));
         }
     }
 }
 
 /// Returns `true` if the await point only sends on channels, directly or through calls, and so
 /// suspends only while a channel is full.
-fn waits_only_for_room(workspace: &Workspace, body: &Body, point: &Point, depth: u32) -> bool {
+fn only_awaits_channel_send(workspace: &Workspace, body: &Body, point: &Point, depth: u32) -> bool {
     let PointKind::Await { at } = point.kind else { return false };
     let is_operand = |call: &&Point| {
         matches!(call.kind, PointKind::Call(_) | PointKind::Acquire(_))
@@ -155,7 +155,7 @@ fn waits_only_for_room(workspace: &Workspace, body: &Body, point: &Point, depth:
         [target] if depth < MAX_CALLS => {
             let callee = workspace.body(target);
             let mut awaits = callee.points.iter().filter(|point| matches!(point.kind, PointKind::Await { .. }));
-            suspends(callee) && awaits.all(|point| waits_only_for_room(workspace, callee, point, depth + 1))
+            suspends(callee) && awaits.all(|point| only_awaits_channel_send(workspace, callee, point, depth + 1))
         }
         _ => false,
     }
@@ -206,7 +206,7 @@ fn waiting(
 
     // The holder may depend on tasks that it spawns and on the receiver of its messages. Branches
     // of one `join!` share a thread.
-    let sends = waits_only_for_room(workspace, body, point, 0);
+    let sends = only_awaits_channel_send(workspace, body, point, 0);
     let is_needed = |other: &Body| {
         let start = workspace.started_in(other.id);
         start.is_some_and(|start| started.contains(&start)) || workspace.are_joined(body.id, other.id) || (sends && receives(other))
@@ -236,19 +236,19 @@ struct Parked {
     place: Place,
     chain: Vec<ChainStep>,
     /// `true` if parking needs a full channel or a particular trait implementation.
-    is_seldom: bool,
+    parks_rarely: bool,
 }
 
 fn parked(workspace: &Workspace, body: &Body, point: &Point) -> Option<Parked> {
     match &point.kind {
         PointKind::Await { at } => {
-            let is_seldom = waits_only_for_room(workspace, body, point, 0);
-            Some(Parked { place: place(*at, &body.item), chain: Vec::new(), is_seldom })
+            let parks_rarely = only_awaits_channel_send(workspace, body, point, 0);
+            Some(Parked { place: place(*at, &body.item), chain: Vec::new(), parks_rarely })
         }
         PointKind::Call(call) if is_async(body) => {
             let parked = |target: &BodyId| blocked_on(workspace, (body, point.span), *target, 0);
-            let is_seldom = call.dispatch == Dispatch::Trait && !call.targets.iter().all(|one| parked(one).is_some());
-            call.targets.iter().find_map(parked).map(|parked| Parked { is_seldom, ..parked })
+            let parks_rarely = call.dispatch == Dispatch::Trait && !call.targets.iter().all(|one| parked(one).is_some());
+            call.targets.iter().find_map(parked).map(|parked| Parked { parks_rarely, ..parked })
         }
         _ => None,
     }
@@ -282,7 +282,7 @@ fn blocked_on(workspace: &Workspace, (from, at): (&Body, Span), target: BodyId, 
             is_async(body) && suspends(body)
         };
         let mut found = if call.targets.iter().any(runs_future) {
-            Parked { place: place(point.span, &callee.item), chain: Vec::new(), is_seldom: false }
+            Parked { place: place(point.span, &callee.item), chain: Vec::new(), parks_rarely: false }
         } else {
             let direct = call.targets.iter().filter(|_| call.dispatch == Dispatch::Direct);
             direct.map(|target| blocked_on(workspace, (callee, point.span), *target, depth + 1)).next()??
@@ -299,7 +299,7 @@ fn finding(body: &Body, held: &Held, parked: &Parked) -> Finding {
         Certainty::Assumed("the guard is held on some of the paths to here".to_owned())
     };
     let class = &held.acquisition.lock.class;
-    let (message, told) = if parked.chain.is_empty() {
+    let (message, step_message) = if parked.chain.is_empty() {
         (format!("guard of `{class}` is live across this await point"), "the task may be parked here with the lock")
     } else {
         (format!("guard of `{class}` is live while this thread waits for a future"), "the thread is parked here with the lock")
@@ -308,7 +308,7 @@ fn finding(body: &Body, held: &Held, parked: &Parked) -> Finding {
         .because(place(held.acquisition.span, &body.item), "guard acquired here")
         .through_held(held)
         .through(&parked.chain)
-        .because(parked.place.clone(), told)
+        .because(parked.place.clone(), step_message)
         .about([class]);
     match &held.variable {
         Some(variable) => found.with_help(format!("drop `{variable}` before the await, or end its block")),

@@ -135,12 +135,12 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
         let PointKind::GuardDiscarded(guard) = &point.kind else { continue };
         if protects(&guard.acquisition)
             && !context.workspace.ends_block(point.span)
-            && !does_its_work(context.workspace, body, guard)
+            && !writes_under_lock(context.workspace, body, guard)
         {
             let found = finding(guard, body, place(point.span, &body.item));
             let is_permit = guard.acquisition.family == LockFamily::Semaphore;
             findings.push(match is_permit {
-                true if limits_nobody(context, guard) => found.at_most(Level::Warn),
+                true if all_permits_discarded(context, guard) => found.at_most(Level::Warn),
                 true => found.at_most(Level::Note),
                 false if body.is_test || is_contended(&opponents, body, point, guard) => found,
                 false => found.at_most(Level::Warn),
@@ -163,7 +163,7 @@ fn protects(acquisition: &Acquisition) -> bool {
 
 /// Returns `true` if every permit of the semaphore is dropped at once. A semaphore that gets
 /// `add_permits` calls is a signal and is exempt, because waiting is its purpose.
-fn limits_nobody(context: &LintContext<'_>, permit: &Held) -> bool {
+fn all_permits_discarded(context: &LintContext<'_>, permit: &Held) -> bool {
     let class = &permit.acquisition.lock.class;
     let (mut n_taken, mut n_discarded) = (0, 0);
     for (_, point) in context.points() {
@@ -181,7 +181,7 @@ fn limits_nobody(context: &LintContext<'_>, permit: &Held) -> bool {
 
 /// Returns `true` if the call that returns the guard also writes under that lock, and so may be
 /// made for its side effect. Mutexes are excluded, because locking one does not imply a write.
-fn does_its_work(workspace: &Workspace, body: &Body, guard: &Held) -> bool {
+fn writes_under_lock(workspace: &Workspace, body: &Body, guard: &Held) -> bool {
     let Some(call) = guard.chain.first().filter(|_| guard.acquisition.family == LockFamily::RwLock) else { return false };
     let is_write = |effect: &Effect| {
         effect.acquisition.mode == Mode::Exclusive

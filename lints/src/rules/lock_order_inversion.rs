@@ -6,9 +6,9 @@ use interlock_lockgraph::Witness;
 use interlock_source::{LockClass, Name, Span};
 
 use crate::finding::{from_guard, place};
-use crate::rings::{Link, Ring, rings};
+use crate::deadlock_cycles::{Link, DeadlockCycle, rings};
 use crate::suppressions::is_allowed;
-use crate::{Finding, Level, LintContext, Place, callers_order, declare_lint, given_order};
+use crate::{Finding, Level, LintContext, Place, key_order, declare_lint, argument_order};
 
 /// The maximum number of additional locations listed per finding. The rest are only counted.
 const MAX_FURTHER: usize = 24;
@@ -96,30 +96,30 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     loop {
         let found: Vec<Finding> = causes(rings(context, &suppressed)).iter().map(|rings| finding(rings)).collect();
         let is_allowed = |found: &Finding| is_allowed(context.workspace, &LINT, found.primary.span);
-        let (allowed, told): (Vec<Finding>, Vec<Finding>) = found.into_iter().partition(is_allowed);
+        let (allowed, reported): (Vec<Finding>, Vec<Finding>) = found.into_iter().partition(is_allowed);
         let places: BTreeSet<Span> = allowed.iter().map(|found| found.primary.span).collect();
         findings.extend(allowed);
         if places.is_subset(&suppressed) {
-            findings.extend(told);
+            findings.extend(reported);
             break;
         }
         suppressed.extend(places);
     }
-    findings.extend(callers_order::findings(context));
-    findings.extend(given_order::findings(context));
+    findings.extend(key_order::findings(context));
+    findings.extend(argument_order::findings(context));
 }
 
 /// Returns the witnesses of every lock-order edge that this lint reports.
-pub(crate) fn edges_told(context: &LintContext<'_>) -> impl Iterator<Item = Witness> {
+pub(crate) fn reported_edges(context: &LintContext<'_>) -> impl Iterator<Item = Witness> {
     let links = rings(context, &BTreeSet::new()).into_iter().flat_map(|ring| ring.links);
     links.flat_map(|link| std::iter::once(link.witness).chain(link.others))
 }
 
 /// Groups cycles by cause. Cycles among the locks of one type that share a lock form one group,
 /// with the most certain and shortest cycle first.
-fn causes(rings: Vec<Ring>) -> Vec<Vec<Ring>> {
+fn causes(rings: Vec<DeadlockCycle>) -> Vec<Vec<DeadlockCycle>> {
     let mut causes = Vec::new();
-    let mut of_owners: Vec<(BTreeSet<LockClass>, Vec<Ring>)> = Vec::new();
+    let mut of_owners: Vec<(BTreeSet<LockClass>, Vec<DeadlockCycle>)> = Vec::new();
 
     for ring in rings {
         if owner(&ring).is_none() {
@@ -139,19 +139,19 @@ fn causes(rings: Vec<Ring>) -> Vec<Vec<Ring>> {
     causes.extend(of_owners.into_iter().map(|(_, rings)| rings));
 
     for rings in &mut causes {
-        let order = |ring: &Ring| (needs_writer(ring), ring.certainty.clone(), ring.links.len());
+        let order = |ring: &DeadlockCycle| (needs_writer(ring), ring.certainty.clone(), ring.links.len());
         rings.sort_by(|a, b| (order(a), classes(a).collect::<Vec<_>>()).cmp(&(order(b), classes(b).collect())));
     }
     causes
 }
 
 /// Returns the lock classes of a cycle in order.
-fn classes(ring: &Ring) -> impl Iterator<Item = &LockClass> {
+fn classes(ring: &DeadlockCycle) -> impl Iterator<Item = &LockClass> {
     ring.links.iter().map(|link| &link.witness.held.acquisition.lock.class)
 }
 
 /// Returns the type that declares all locks of the cycle, if there is one.
-fn owner(ring: &Ring) -> Option<Name> {
+fn owner(ring: &DeadlockCycle) -> Option<Name> {
     let mut owners = ring.links.iter().map(|link| match &link.witness.held.acquisition.lock.class {
         LockClass::Field { owner, .. } => Some(*owner),
         _ => None,
@@ -160,17 +160,17 @@ fn owner(ring: &Ring) -> Option<Name> {
     owners.all(|owner| owner == Some(first)).then_some(first)
 }
 
-fn needs_writer(ring: &Ring) -> bool {
+fn needs_writer(ring: &DeadlockCycle) -> bool {
     ring.links.iter().any(|link| link.writer.is_some())
 }
 
-fn finding(rings: &[Ring]) -> Finding {
+fn finding(rings: &[DeadlockCycle]) -> Finding {
     let ring = &rings[0];
     let first = &ring.links[0].witness.acquired;
     let primary = place(first.acquisition.span, &first.item);
     let mut found = Finding::new(&LINT, ring.certainty.clone(), primary, message(ring));
     for (at, link) in ring.links.iter().enumerate() {
-        found = argued(found, link, &ring.links[(at + 1) % ring.links.len()]);
+        found = with_thread_steps(found, link, &ring.links[(at + 1) % ring.links.len()]);
     }
     if rings.len() > 1 {
         // The fingerprint lists the cycles, because the same locks and functions can gain or lose
@@ -190,7 +190,7 @@ fn finding(rings: &[Ring]) -> Finding {
     }
 }
 
-fn message(ring: &Ring) -> String {
+fn message(ring: &DeadlockCycle) -> String {
     let links = ring.links.iter().map(|link| &link.witness);
     let classes: Vec<String> = links.clone().map(|link| format!("`{}`", link.held.acquisition.lock.class)).collect();
     let parties: BTreeSet<&str> = links.map(|link| short(&link.item)).collect();
@@ -211,7 +211,7 @@ fn short(item: &str) -> &str {
 
 /// Appends the steps of one thread: it holds a lock and waits for the lock that the next thread
 /// holds.
-fn argued(found: Finding, link: &Link, next: &Link) -> Finding {
+fn with_thread_steps(found: Finding, link: &Link, next: &Link) -> Finding {
     let Witness { item, held, acquired, .. } = &link.witness;
     let (held_at, calls) = from_guard(held, item, &acquired.chain);
     let found = found
@@ -231,7 +231,7 @@ fn argued(found: Finding, link: &Link, next: &Link) -> Finding {
 }
 
 /// Appends every other location that closes one of the cycles, without duplicates.
-fn further(mut found: Finding, rings: &[Ring]) -> Finding {
+fn further(mut found: Finding, rings: &[DeadlockCycle]) -> Finding {
     let links = rings.iter().flat_map(|ring| &ring.links);
     let mut n_more: usize = links.clone().map(|link| link.n_more).sum();
     let mut known: BTreeSet<Span> = found.steps.iter().map(|step| step.place.span).collect();
@@ -239,7 +239,7 @@ fn further(mut found: Finding, rings: &[Ring]) -> Finding {
 
     for witness in links.flat_map(|link| std::iter::once(&link.witness).chain(&link.others)) {
         let steps: Vec<(Place, String)> =
-            shown(witness).into_iter().filter(|(place, _)| !known.contains(&place.span)).collect();
+            further_steps(witness).into_iter().filter(|(place, _)| !known.contains(&place.span)).collect();
         if steps.is_empty() {
             continue;
         }
@@ -261,7 +261,7 @@ fn further(mut found: Finding, rings: &[Ring]) -> Finding {
 
 /// Returns the steps for an additional location: the guard's acquisition, the call made under it,
 /// and the acquisition that waits.
-fn shown(witness: &Witness) -> Vec<(Place, String)> {
+fn further_steps(witness: &Witness) -> Vec<(Place, String)> {
     let Witness { item, held, acquired, .. } = witness;
     let (from, to) = (&held.acquisition.lock.class, &acquired.acquisition.lock.class);
     let got = held.chain.first().map_or(held.acquisition.span, |step| step.span);

@@ -141,8 +141,8 @@ fn finding(workspace: &Workspace, reentry: &Reentry<'_>, opponents: &Opponents<'
     // A writer on the reader's own call path needs a second, concurrent run of that path. This
     // counts as one assumption, as does an uncertain writer. Two assumptions make a note.
     let needs_two_runs = !is_named && opponent.is_named();
-    let n_doubts = reentry.n_doubts + usize::from(needs_two_runs);
-    let is_doubtful = (n_doubts > 0 && matches!(opponent, Opponent::Perhaps(_))) || n_doubts > 1;
+    let n_assumptions = reentry.n_assumptions + usize::from(needs_two_runs);
+    let is_doubtful = (n_assumptions > 0 && matches!(opponent, Opponent::Perhaps(_))) || n_assumptions > 1;
     let found = if needs_two_runs { found.at_most(Level::Warn) } else { found };
 
     // The caller that passes a lock in may write it, and so may the other end of a channel.

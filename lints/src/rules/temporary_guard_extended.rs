@@ -145,14 +145,14 @@ declare_lint! {
 }
 
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
-    let told = told_elsewhere(context);
+    let reported = reported_by_other_lints(context);
     let slow = slow_locks(context);
     let mut guards: BTreeMap<GuardKey, Extended<'_>> = BTreeMap::new();
 
     for (body, point) in context.points() {
         for held in point.held.iter().filter(|held| protects(held)) {
             let Some(construct) = held.extended_by else { continue };
-            if told.contains(&guard_key(&body.item, held)) {
+            if reported.contains(&guard_key(&body.item, held)) {
                 continue;
             }
 
@@ -166,15 +166,15 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
             let effects = context.workspace.effects(body, point).into_iter();
             let long = |effect: &Effect| {
                 let is_slow = slow.contains(&effect.acquisition.lock.class);
-                if is_seen { is_slow && effect.chain.is_empty() } else { is_slow || effect.chain.len() >= LONG }
+                if is_seen { is_slow && effect.chain.is_empty() } else { is_slow || effect.chain.len() >= LONG_CALL_CHAIN }
             };
-            let waits = effects.filter(|effect| waits_beside(held, effect) && effect.is_under(held) && long(effect));
+            let waits = effects.filter(|effect| waits_for_other_lock(held, effect) && effect.is_under(held) && long(effect));
             waits.for_each(|effect| note(Reason::Acquired(effect)));
         }
     }
 
     let opponents = Opponents::of(context.workspace);
-    findings.extend(guards.into_values().filter_map(|extended| extended.told(&opponents)));
+    findings.extend(guards.into_values().filter_map(|extended| extended.reported(&opponents)));
 }
 
 /// Returns the locks that some code holds across an await point or while acquiring another lock.
@@ -186,7 +186,7 @@ fn slow_locks<'a>(context: &'a LintContext<'_>) -> BTreeSet<&'a LockClass> {
 }
 
 /// The length from which a call chain to an acquisition counts as long-running work.
-const LONG: usize = 3;
+const LONG_CALL_CHAIN: usize = 3;
 
 /// Identifies a guard by its function and the span where that function obtains it.
 type GuardKey = (String, Span);
@@ -208,7 +208,7 @@ fn protects(held: &Held) -> bool {
 
 /// Returns `true` if `effect` waits for a different lock than `held`. Other lints cover the same
 /// lock.
-fn waits_beside(held: &Held, effect: &Effect) -> bool {
+fn waits_for_other_lock(held: &Held, effect: &Effect) -> bool {
     let wanted = &effect.acquisition;
     wanted.wait != Wait::Never
         && wanted.family != LockFamily::Cell
@@ -217,7 +217,7 @@ fn waits_beside(held: &Held, effect: &Effect) -> bool {
 
 /// Returns the guards that a more serious lint already reports, since one fix resolves both
 /// findings.
-fn told_elsewhere(context: &LintContext<'_>) -> BTreeSet<GuardKey> {
+fn reported_by_other_lints(context: &LintContext<'_>) -> BTreeSet<GuardKey> {
     let is_on = |lint| context.config.level(lint) > Level::Allow;
     let again = |held: &Acquisition, wanted: &Acquisition| {
         (is_on(&reentrant_lock::LINT) && reentrant_lock::deadlocks(held, wanted))
@@ -226,18 +226,18 @@ fn told_elsewhere(context: &LintContext<'_>) -> BTreeSet<GuardKey> {
             || (is_on(&dashmap_mutation_in_iteration::LINT) && dashmap_mutation_in_iteration::mutates(held, wanted))
     };
     let again = context.reentries(again);
-    let mut told: BTreeSet<GuardKey> =
+    let mut reported: BTreeSet<GuardKey> =
         again.iter().map(|reentry| guard_key(&reentry.body.item, reentry.held)).collect();
     if is_on(&guard_across_await::LINT) {
         for (body, point) in context.points().filter(|(_, point)| matches!(point.kind, PointKind::Await { .. })) {
             let blocking = point.held.iter().filter(|held| held.acquisition.blocking_guard);
-            told.extend(blocking.map(|held| guard_key(&body.item, held)));
+            reported.extend(blocking.map(|held| guard_key(&body.item, held)));
         }
     }
     if is_on(&lock_order_inversion::LINT) {
-        told.extend(lock_order_inversion::edges_told(context).map(|edge| guard_key(&edge.item, &edge.held)));
+        reported.extend(lock_order_inversion::reported_edges(context).map(|edge| guard_key(&edge.item, &edge.held)));
     }
-    told
+    reported
 }
 
 /// A guard that is held too long, with the reason why that matters.
@@ -290,17 +290,17 @@ impl Extended<'_> {
 
     /// Returns the finding if other code waits for the guard, unless both the opponent and the
     /// finding are uncertain.
-    fn told(self, opponents: &Opponents<'_>) -> Option<Finding> {
+    fn reported(self, opponents: &Opponents<'_>) -> Option<Finding> {
         let held = &self.held.acquisition;
         let at = match &self.reason {
             Reason::Suspended(at) => *at,
             Reason::Acquired(effect) => effect.begins_at(),
         };
         let opponent = opponents.of_guard((self.body, at, &[]), held, |wanted| exclusive_on_either_side(held, wanted));
-        if matches!(opponent, Opponent::Perhaps(_) | Opponent::Elsewhere(_)) && self.certainty() != Certainty::Derived {
+        if matches!(opponent, Opponent::Perhaps(_) | Opponent::OtherObject(_)) && self.certainty() != Certainty::Derived {
             return None;
         }
-        let level = if held.blocking_guard && stops_others(&opponent) { Level::Warn } else { Level::Note };
+        let level = if held.blocking_guard && blocks_worker_thread(&opponent) { Level::Warn } else { Level::Note };
         let found = self.finding().against(opponent, "waits for it meanwhile")?;
         Some(found.at_most(level))
     }
@@ -327,13 +327,13 @@ impl Extended<'_> {
 }
 
 /// Returns `true` if the opponent is a separate task, which blocks a worker thread while it waits.
-fn stops_others(opponent: &Opponent) -> bool {
+fn blocks_worker_thread(opponent: &Opponent) -> bool {
     match opponent {
-        Opponent::Surely(Some(party)) | Opponent::Perhaps(Some(party)) | Opponent::Elsewhere(party) => {
+        Opponent::Surely(Some(party)) | Opponent::Perhaps(Some(party)) | Opponent::OtherObject(party) => {
             party.is_task && party.is_apart
         }
         Opponent::Surely(None) => true,
-        Opponent::Perhaps(None) | Opponent::Nobody | Opponent::InTurn | Opponent::InTest => false,
+        Opponent::Perhaps(None) | Opponent::Nobody | Opponent::ExclusiveBorrowers | Opponent::InTest => false,
     }
 }
 

@@ -5,7 +5,7 @@ use interlock_lockgraph::LockGraph;
 use interlock_source::{Edition, Sources, Workspace};
 
 /// Counts the `unawaited-future` findings in a method with the given body.
-fn lost(body: &str) -> usize {
+fn count_unawaited(body: &str) -> usize {
     let text = format!(
         "use std::{{future::Future, pin::Pin}};
         type Job = Pin<Box<dyn Future<Output = ()> + Send>>;
@@ -29,12 +29,12 @@ fn lost(body: &str) -> usize {
 
 #[test]
 fn a_future_in_a_place_of_somebody_else_is_his_to_poll() {
-    assert_eq!(lost("self.job.replace(Box::pin(one()));"), 0);
-    assert_eq!(lost("self.job.insert(Box::pin(one()));"), 0);
+    assert_eq!(count_unawaited("self.job.replace(Box::pin(one()));"), 0);
+    assert_eq!(count_unawaited("self.job.insert(Box::pin(one()));"), 0);
     assert_eq!(
-        lost("std::mem::replace(&mut self.now, Box::pin(one()));"),
+        count_unawaited("std::mem::replace(&mut self.now, Box::pin(one()));"),
         0
     );
-    assert_eq!(lost("one();"), 1);
-    assert_eq!(lost("Some(one());"), 1);
+    assert_eq!(count_unawaited("one();"), 1);
+    assert_eq!(count_unawaited("Some(one());"), 1);
 }

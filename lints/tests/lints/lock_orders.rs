@@ -408,7 +408,7 @@ fn a_lock_of_the_ring_keeps_out_who_holds_it_already() {
 
 /// Returns the finding levels for methods of `S` that call a trait whose two implementations lock
 /// `a` and `b`.
-fn told(methods: &str) -> Vec<Level> {
+fn dispatch_levels(methods: &str) -> Vec<Level> {
     let lock = |field: &str| format!("fn tell(&self) {{ let g = self.0.{field}.lock(); }}");
     let found = findings(&format!(
         "pub trait Tell {{ fn tell(&self); }}
@@ -425,8 +425,8 @@ fn told(methods: &str) -> Vec<Level> {
 fn a_ring_rests_on_one_choice_among_implementations_at_most() {
     let a_tells = "pub fn at(&self, t: &dyn Tell) { let a = self.a.lock(); t.tell(); }";
     let b_tells = "pub fn bt(&self, t: &dyn Tell) { let b = self.b.lock(); t.tell(); }";
-    assert_eq!(told(&format!("{a_tells} {BA}")), [Level::Note]);
-    assert_eq!(told(&format!("{a_tells} {b_tells}")), []);
+    assert_eq!(dispatch_levels(&format!("{a_tells} {BA}")), [Level::Note]);
+    assert_eq!(dispatch_levels(&format!("{a_tells} {b_tells}")), []);
 }
 
 #[test]

@@ -2,31 +2,31 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-mod alone;
 mod await_harm;
 mod causes;
+mod construction;
 mod dominators;
 mod drops_under_guard;
 mod elements;
 mod examples;
+mod formatting_under_guard;
 mod futures;
 mod gates;
-mod given_away;
-mod given_locks;
-mod handed_back;
-mod handed_out;
 mod holders;
 mod levels;
+mod lock_arguments;
 mod lock_orders;
 mod look_alikes;
-mod making;
+mod moved_and_returned;
 mod nested_callbacks;
 mod objects;
 mod opponents;
 mod own_locks;
+mod passed_to_libraries;
 mod paths;
-mod shown_under_guard;
+mod reported_once;
+mod return_values;
 mod tasks;
-mod told_once;
+mod unshared_objects;
 mod unused_code;
 mod wrappers;

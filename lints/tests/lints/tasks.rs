@@ -41,12 +41,12 @@ fn dropped(text: &str) -> Vec<(Level, String)> {
 }
 
 #[track_caller]
-fn is_worth_reading(text: &str, why: &str) {
+fn assert_warns(text: &str, why: &str) {
     assert_eq!(dropped(text), [(Level::Warn, why.to_owned())], "{text}");
 }
 
 #[track_caller]
-fn is_a_note(text: &str) {
+fn assert_note(text: &str) {
     assert_eq!(dropped(text), [(Level::Note, String::new())], "{text}");
 }
 
@@ -66,26 +66,26 @@ fn nobody_hears_of_the_panic_of_an_endless_task() {
             "impl Store {{ fn start(self: Arc<Self>) {{ tokio::spawn(async move {{ loop {{ self.flush().await{end}; }} }}); }} }}"
         )
     };
-    is_worth_reading(&of_caller(".unwrap()"), PANIC);
-    is_worth_reading(&of_self(".unwrap()"), PANIC);
-    is_worth_reading(
+    assert_warns(&of_caller(".unwrap()"), PANIC);
+    assert_warns(&of_self(".unwrap()"), PANIC);
+    assert_warns(
         &format!(
             "{} fn main() {{ Arc::new(Store).start(); }}",
             of_self(".unwrap()")
         ),
         PANIC,
     );
-    is_a_note(&of_caller(""));
-    is_a_note(&of_self(""));
+    assert_note(&of_caller(""));
+    assert_note(&of_self(""));
 }
 
 #[test]
 fn a_daemon_of_the_process_has_no_owner() {
-    is_a_note("fn watch() { std::thread::spawn(|| loop { std::thread::park(); }); }");
-    is_a_note(
+    assert_note("fn watch() { std::thread::spawn(|| loop { std::thread::park(); }); }");
+    assert_note(
         "static ALL: Store = Store; impl Store { fn all() { std::thread::spawn(|| loop { ALL.write(); }); } }",
     );
-    is_a_note(
+    assert_note(
         "fn main() { let store = Store; std::thread::spawn(move || loop { store.write(); }); }",
     );
 }
@@ -104,7 +104,7 @@ fn a_loop_with_an_exit_ends() {
     ] {
         let given =
             "store: Arc<Store>, mut inbox: mpsc::Receiver<u32>, mut stop: watch::Receiver<bool>";
-        is_a_note(&format!(
+        assert_note(&format!(
             "fn start({given}) {{ tokio::spawn(async move {{ {exit} }}); }}"
         ));
     }
@@ -124,10 +124,10 @@ fn an_error_that_nobody_hears_of_is_lost() {
         "{ store.write()?; Ok(()) }",
         "-> Result<()> { let n = read(&store)?; Ok(()) }",
     ] {
-        is_worth_reading(&start(lost), ERROR);
+        assert_warns(&start(lost), ERROR);
     }
 
-    for told in [
+    for reported in [
         "tx.send(1)",
         "{ let sent = tx.send(1); sent }",
         "-> Result<()> { match store.write() { Ok(()) => Ok(()), Err(e) => { eprintln!(\"{e}\"); Err(e) } } }",
@@ -136,7 +136,7 @@ fn an_error_that_nobody_hears_of_is_lost() {
         "-> Result<()> { if let Err(e) = store.write() { eprintln!(\"{e}\"); return Err(e); } Ok(()) }",
         "{ store.write(); Ok::<(), ()>(()) }",
     ] {
-        is_a_note(&start(told));
+        assert_note(&start(reported));
     }
 }
 
@@ -145,11 +145,11 @@ fn what_is_queued_for_a_file_is_lost_at_the_end_of_the_process() {
     let saves = "fn start(inbox: std::sync::mpsc::Receiver<String>) {
         std::thread::spawn(move || { while let Ok(text) = inbox.recv() { save(&text); } }); }
         fn save(text: &str) { let _ = std::fs::write(\"state\", text); }";
-    is_worth_reading(
+    assert_warns(
         saves,
         ", and what it has not yet written is lost when the process ends",
     );
-    is_a_note(&saves.replace("std::fs::write(\"state\", text)", "std::fs::read(text)"));
+    assert_note(&saves.replace("std::fs::write(\"state\", text)", "std::fs::read(text)"));
 }
 
 #[test]
@@ -204,14 +204,14 @@ fn a_channel_that_its_reader_keeps_open_never_ends_it() {
             fn start(line: Line) {{ tokio::spawn(line.run()); }}"
         )
     };
-    is_worth_reading(
+    assert_warns(
         &line("tx, rx", "drop(n);"),
         ", and it keeps the channel open that it reads until that is closed",
     );
-    is_a_note(&line("tx: peer, rx", "drop(n);"));
+    assert_note(&line("tx: peer, rx", "drop(n);"));
     // The owner sends a message that stops the task.
-    is_a_note(&line("tx, rx", "if n == 0 { return; }"));
-    is_a_note(&line("tx, rx", "match n { 0 => break, _ => {} }"));
+    assert_note(&line("tx, rx", "if n == 0 { return; }"));
+    assert_note(&line("tx, rx", "match n { 0 => break, _ => {} }"));
 }
 
 #[test]
@@ -222,8 +222,8 @@ fn an_endless_task_whose_owner_keeps_other_handles_is_forgotten() {
             "struct D {{ {fields} }} impl D {{ fn start(&mut self) {{ {task} }} }} async fn tick() {{}}"
         )
     };
-    is_worth_reading(&probes("tasks: Vec<tokio::task::JoinHandle<()>>"), ENDLESS);
-    is_a_note(&probes("tasks: Vec<u8>"));
+    assert_warns(&probes("tasks: Vec<tokio::task::JoinHandle<()>>"), ENDLESS);
+    assert_note(&probes("tasks: Vec<u8>"));
 }
 
 #[test]
@@ -242,16 +242,16 @@ fn a_command_ends_with_its_terminal() {
         )
     };
     let command = plays("fn command() { Play.run(open(), tx()); } fn main() { command(); }");
-    is_a_note(&command);
-    is_worth_reading(
+    assert_note(&command);
+    assert_warns(
         &command.replace("input.read(&mut buffer)?", "parse(&input)?"),
         ERROR,
     );
-    is_worth_reading(
+    assert_warns(
         &plays("pub fn command() { Play.run(open(), tx()); }"),
         ERROR,
     );
-    is_worth_reading(
+    assert_warns(
         &plays("fn main() { loop { Play.run(open(), tx()); } }"),
         ERROR,
     );

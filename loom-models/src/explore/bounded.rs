@@ -33,7 +33,7 @@
 //! extends up to and including the first delay. Each shard runs the executions without delays, and
 //! learns from them all possible first delays, its own and those of other shards.
 
-use super::ask::Ask;
+use super::pick_request::PickRequest;
 use super::policy::{Next, Policy};
 use super::record::{Record, Stop};
 use crate::outcome::Bound;
@@ -96,7 +96,7 @@ pub(crate) struct Bounded {
     prefix: u64,
     is_foreign: bool,
     /// `true` if any execution was abandoned at the end of its prefix.
-    has_left: bool,
+    has_abandoned: bool,
     /// For each task, the number of times that yields have skipped it since it last ran.
     passed_over: Vec<u32>,
     /// A reusable buffer for the current options. `spare` holds the buffers of removed points.
@@ -119,7 +119,7 @@ impl Bounded {
             begun: false,
             prefix: 0,
             is_foreign: false,
-            has_left: false,
+            has_abandoned: false,
             passed_over: Vec::new(),
             options: Vec::new(),
             spare: Vec::new(),
@@ -131,7 +131,7 @@ impl Bounded {
     /// Returns `true` if the requested number of prefixes was found, or if no longer prefixes
     /// exist.
     pub(crate) fn is_split_enough(&self) -> bool {
-        !self.has_left
+        !self.has_abandoned
             || self
                 .split
                 .prefixes_only
@@ -141,7 +141,7 @@ impl Bounded {
     /// Returns `true` if the rest of this execution belongs to another shard and can be abandoned.
     /// With [`Prefix::FirstDelay`] it cannot: an execution without delays reveals the possible
     /// first delays.
-    fn is_left(&self) -> bool {
+    fn is_abandoned(&self) -> bool {
         match self.split.prefix {
             Prefix::Points(n) => self.is_foreign && self.depth >= n,
             Prefix::FirstDelay => false,
@@ -201,7 +201,7 @@ impl Bounded {
     }
 
     /// Fills `self.options` with the tasks that the bound allows next, in turn order.
-    fn list_options(&mut self, ask: &Ask<'_>, record: &Record) {
+    fn list_options(&mut self, ask: &PickRequest<'_>, record: &Record) {
         record.turns.order(ask, &mut self.options);
         match self.bound {
             Bound::Preemptions(bound) => {
@@ -216,18 +216,18 @@ impl Bounded {
 
     /// Removes the options that cost a preemption unless `may_preempt` is set, and applies the
     /// fairness limit.
-    fn keep_within_preemptions(&mut self, ask: &Ask<'_>, may_preempt: bool) {
-        let n_free = if ask.goes_on().is_some() {
+    fn keep_within_preemptions(&mut self, ask: &PickRequest<'_>, may_preempt: bool) {
+        let n_free = if ask.continuing_task().is_some() {
             1
         } else {
-            self.options.len() - ask.sleepers().count()
+            self.options.len() - ask.spuriously_wakeable().count()
         };
         if !may_preempt {
             self.keep(n_free);
         }
-        if ask.gives_way() {
+        if ask.is_yielding() {
             let costly = self.options.split_off(n_free.min(self.options.len()));
-            self.keep_the_overdue();
+            self.keep_starved_tasks();
             self.options.extend(costly);
         }
     }
@@ -239,7 +239,7 @@ impl Bounded {
     }
 
     /// Keeps only the tasks that have been skipped the maximum number of times, if there are any.
-    fn keep_the_overdue(&mut self) {
+    fn keep_starved_tasks(&mut self) {
         let (passed_over, max) = (&self.passed_over, self.passed_over_max);
         let is_overdue = |task: &u32| {
             passed_over
@@ -254,14 +254,14 @@ impl Bounded {
     }
 
     /// Updates the count of how often each task has been skipped.
-    fn count(&mut self, ask: &Ask<'_>, picked: u32) {
+    fn count(&mut self, ask: &PickRequest<'_>, picked: u32) {
         let n_tasks = ask.all().max().map_or(0, |task| task as usize + 1);
         if self.passed_over.len() < n_tasks {
             self.passed_over.resize(n_tasks, 0);
         }
         self.passed_over[picked as usize] = 0;
-        if ask.gives_way() {
-            let current = ask.current.map(super::ask::number);
+        if ask.is_yielding() {
+            let current = ask.current.map(super::pick_request::number);
             for task in ask
                 .ready()
                 .filter(|task| *task != picked && Some(*task) != current)
@@ -308,9 +308,9 @@ impl Policy for Bounded {
         })
     }
 
-    fn pick(&mut self, ask: &Ask<'_>, record: &mut Record) -> Option<u32> {
-        if self.is_left() {
-            self.has_left = true;
+    fn pick(&mut self, ask: &PickRequest<'_>, record: &mut Record) -> Option<u32> {
+        if self.is_abandoned() {
+            self.has_abandoned = true;
             return None;
         }
         self.list_options(ask, record);
@@ -323,7 +323,7 @@ impl Policy for Bounded {
     }
 
     fn choose(&mut self, n: u32, record: &mut Record) -> u32 {
-        if self.is_left() {
+        if self.is_abandoned() {
             return 0;
         }
         self.options.clear();

@@ -1,21 +1,21 @@
 //! Searches on shuttle: bounded search, sampling, the determinism check, and replay.
 
-mod ask;
 mod bounded;
+mod determinism;
+mod pick_request;
 mod policy;
 mod record;
 mod replay;
 mod sampled;
-mod simpler;
+mod schedule;
+mod simplify;
 #[cfg(feature = "model-overlay")]
 pub(crate) mod stack;
 #[cfg(feature = "model-overlay")]
-pub(crate) mod told;
+pub(crate) mod trace;
 mod turns;
-mod twice;
 #[cfg(feature = "model-overlay")]
 mod watch;
-mod way;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -25,17 +25,17 @@ use interlock_sync::model::recorder;
 use shuttle::{Config, FailurePersistence, MaxSteps, Runner};
 
 use bounded::{Bounded, Prefix, Split};
-use policy::{Asking, Policy};
-use record::{Allowance, Record, Shared, Stop, shared};
+use determinism::{DeterminismCheck, LIKELY_CAUSES};
+use policy::{Policy, PolicyScheduler};
+use record::{Record, SearchBudget, Shared, Stop, shared};
 use replay::Replay;
 use sampled::{Sampled, Sampler, UNIT};
-use twice::{LIKELY_CAUSES, Twice};
-use way::Route;
+use schedule::ParsedSchedule;
 
 use crate::model::{Limits, Search};
 use crate::outcome::{Bound, Cut, Failure, Outcome, Verdict};
-use crate::plan::{Again, Body, Plan};
-use crate::{quiet, session};
+use crate::plan::{Body, Plan, ReplayResult};
+use crate::{session, unexplored};
 
 /// The minimum number of prefixes per shard, if that many exist. With fewer, one shard could get
 /// most of the work.
@@ -52,7 +52,7 @@ struct Run<'a> {
 
 /// Runs a search.
 pub(crate) fn run(plan: &Plan, body: &Body) -> Outcome {
-    quiet::forget();
+    unexplored::forget();
     let started = Instant::now();
     let until = started + plan.budget;
     let record = shared(new_record(plan, until));
@@ -64,7 +64,7 @@ pub(crate) fn run(plan: &Plan, body: &Body) -> Outcome {
         outcome: Outcome::of(Verdict::NothingExplored),
     };
 
-    let early = run.check_twice();
+    let early = run.check_determinism();
     match early {
         Err(cause) => run.outcome.verdict = Verdict::NotDeterministic { cause },
         Ok(early) => {
@@ -73,7 +73,7 @@ pub(crate) fn run(plan: &Plan, body: &Body) -> Outcome {
             if matches!(plan.search, Search::Portfolio { .. }) {
                 run.simplify();
             }
-            run.follow_the_failure();
+            run.record_failure_steps();
         }
     }
 
@@ -82,7 +82,7 @@ pub(crate) fn run(plan: &Plan, body: &Body) -> Outcome {
 }
 
 fn new_record(plan: &Plan, until: Instant) -> Record {
-    let allowance = Allowance {
+    let allowance = SearchBudget {
         steps: plan.limits.steps,
         executions: plan.limits.executions,
         until,
@@ -110,7 +110,7 @@ impl Run<'_> {
             let note = "time went on only where nobody else could: what a slow task meets was not explored";
             self.outcome.notes.push(note.to_owned());
         }
-        self.outcome.notes.extend(quiet::note());
+        self.outcome.notes.extend(unexplored::note());
 
         let is_clean = self.outcome.failure.is_none() && record.stop.is_none();
         self.outcome.verdict = if is_clean && !record.ever_chose {
@@ -133,7 +133,7 @@ impl Run<'_> {
         let mut done = None;
         let (mut is_limited, mut is_all) = (false, false);
 
-        for bound in (0..=last.number()).map(|number| last.of_same(number)) {
+        for bound in (0..=last.number()).map(|number| last.with_number(number)) {
             let before = self.record.borrow().own;
             let searched = self
                 .split(bound, done)
@@ -157,7 +157,7 @@ impl Run<'_> {
             }
         }
 
-        let is_whole = !is_limited && !self.record.borrow().is_narrowed() && !quiet::was_on();
+        let is_whole = !is_limited && !self.record.borrow().is_narrowed() && !unexplored::was_on();
         match is_all {
             true if is_whole => Verdict::Complete,
             // The bound excluded nothing, but something else narrowed the search.
@@ -286,7 +286,7 @@ impl Run<'_> {
 
     /// Checks determinism by running some schedules twice. A failure found here is returned for
     /// later use, because the search may find it with fewer preemptions.
-    fn check_twice(&mut self) -> Result<Option<Failure>, String> {
+    fn check_determinism(&mut self) -> Result<Option<Failure>, String> {
         let Plan { limits, .. } = self.plan;
         let record = shared(new_record(self.plan, self.until));
         let bound = match self.plan.search {
@@ -294,7 +294,7 @@ impl Run<'_> {
             Search::Delays { delays } => Bound::Delays(delays),
             Search::Portfolio { .. } | Search::Loom { .. } => Bound::Preemptions(u32::MAX),
         };
-        let policy = shared(Twice::new(limits.checked_twice, bound));
+        let policy = shared(DeterminismCheck::new(limits.checked_twice, bound));
         let failure = run_policy(&policy, &record, "random", limits, self.body);
         if let Some(Stop::Diverged(text)) = &record.borrow().stop {
             return Err(format!("{text}; {LIKELY_CAUSES}"));
@@ -304,7 +304,7 @@ impl Run<'_> {
     }
 
     /// Replays the failing execution to record its steps.
-    fn follow_the_failure(&mut self) {
+    fn record_failure_steps(&mut self) {
         let Some(failure) = &mut self.outcome.failure else {
             return;
         };
@@ -338,9 +338,9 @@ impl Run<'_> {
 }
 
 /// Replays an encoded schedule.
-pub(crate) fn replay(way: &str, scheduler: &str, plan: &Plan, body: &Body) -> Again {
-    let Some(route) = Route::read(way) else {
-        return Again {
+pub(crate) fn replay(way: &str, scheduler: &str, plan: &Plan, body: &Body) -> ReplayResult {
+    let Some(route) = ParsedSchedule::read(way) else {
+        return ReplayResult {
             failure: None,
             other: Some("the token's way cannot be read".to_owned()),
             cut: None,
@@ -373,12 +373,13 @@ pub(crate) fn replay(way: &str, scheduler: &str, plan: &Plan, body: &Body) -> Ag
         (Some(Stop::Cut(reason)), None) => Some(format!("cut off ({})", reason.word())),
         (_, None) => Some(format!(
             "the execution did not fail; it took {} choices of {}",
-            record.way.picks.len(),
+            record.schedule.picks.len(),
             route.n_picks
         )),
         (_, Some(failure)) => {
-            let same = |seen: Route| (seen.n_picks, seen.digest) == (route.n_picks, route.digest);
-            let is_same = Route::read(&failure.way).is_some_and(same);
+            let same =
+                |seen: ParsedSchedule| (seen.n_picks, seen.digest) == (route.n_picks, route.digest);
+            let is_same = ParsedSchedule::read(&failure.way).is_some_and(same);
             (!is_same).then(|| {
                 "the execution failed, and had other choices on its way than the token says"
                     .to_owned()
@@ -386,7 +387,7 @@ pub(crate) fn replay(way: &str, scheduler: &str, plan: &Plan, body: &Body) -> Ag
         }
     };
 
-    Again {
+    ReplayResult {
         failure,
         other,
         cut,
@@ -397,7 +398,13 @@ pub(crate) fn replay(way: &str, scheduler: &str, plan: &Plan, body: &Body) -> Ag
 /// execution's length is known by now, so the costly stack traces are captured only for its last
 /// steps.
 #[cfg(feature = "model-overlay")]
-fn watched(failure: Failure, route: &Route, n_steps: u32, plan: &Plan, body: &Body) -> Failure {
+fn watched(
+    failure: Failure,
+    route: &ParsedSchedule,
+    n_steps: u32,
+    plan: &Plan,
+    body: &Body,
+) -> Failure {
     if !watch::start(n_steps) {
         return failure;
     }
@@ -424,7 +431,7 @@ fn run_policy<P: Policy + 'static>(
     limits: &Limits,
     body: &Body,
 ) -> Option<Failure> {
-    let asking = Asking {
+    let asking = PolicyScheduler {
         policy: policy.clone(),
         record: record.clone(),
     };
@@ -434,12 +441,12 @@ fn run_policy<P: Policy + 'static>(
     let describe = move |message| Some(failure(&seen, message, &scheduler));
     let again = describe.clone();
 
-    let (result, first) = session::listen(describe, || {
+    let (result, first) = session::capture_first_panic(describe, || {
         catch_unwind(AssertUnwindSafe(|| runner.run(move || body())))
     });
     let Err(payload) = result else {
         if first.is_some() {
-            session::take_back();
+            session::retract_failure();
         }
         return None;
     };
@@ -468,7 +475,9 @@ fn failure(record: &Shared<Record>, message: String, scheduler: &str) -> Failure
         preemptions: record.map(|record| record.preemptions),
         delays: record.and_then(|record| record.delays),
         scheduler: scheduler.to_owned(),
-        way: record.map(|record| record.way.text()).unwrap_or_default(),
+        way: record
+            .map(|record| record.schedule.text())
+            .unwrap_or_default(),
         steps: table.steps,
         n_steps: table.n_steps,
         n_quiet: table.n_quiet,

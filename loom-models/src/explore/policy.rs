@@ -4,9 +4,9 @@
 use interlock_sync::model::n_choices;
 use shuttle::scheduler::{Schedule, Scheduler, Task, TaskId};
 
-use super::ask::Ask;
+use super::pick_request::PickRequest;
 use super::record::{Record, Shared, Stop};
-use crate::{quiet, session};
+use crate::{session, unexplored};
 
 /// The parameters of the next execution.
 #[derive(Clone, Copy, Debug)]
@@ -23,7 +23,7 @@ pub(crate) trait Policy {
     fn next_execution(&mut self, record: &mut Record) -> Option<Next>;
 
     /// Picks the next task to run. Returns `None` to abandon this execution.
-    fn pick(&mut self, ask: &Ask<'_>, record: &mut Record) -> Option<u32>;
+    fn pick(&mut self, ask: &PickRequest<'_>, record: &mut Record) -> Option<u32>;
 
     /// Chooses a value below `n`, which is at least 2.
     fn choose(&mut self, n: u32, record: &mut Record) -> u32;
@@ -36,26 +36,26 @@ pub(crate) trait Policy {
 
 /// A shuttle scheduler that delegates to a policy. The policy and the record are shared, so that
 /// the caller can read them after the search.
-pub(crate) struct Asking<P> {
+pub(crate) struct PolicyScheduler<P> {
     pub(crate) policy: Shared<P>,
     pub(crate) record: Shared<Record>,
 }
 
-impl<P: Policy> Scheduler for Asking<P> {
+impl<P: Policy> Scheduler for PolicyScheduler<P> {
     fn new_execution(&mut self) -> Option<Schedule> {
         let (mut policy, mut record) = (self.policy.borrow_mut(), self.record.borrow_mut());
         if record.stop.is_some() {
             return None;
         }
-        session::begins();
+        session::start_execution();
         let next = policy.next_execution(&mut record)?;
         if !record.begin(next) {
             return None;
         }
-        if record.is_time_to_tell() {
+        if record.is_progress_due() {
             session::progress(policy.bound(), record.own);
         }
-        quiet::restart();
+        unexplored::restart();
         Some(Schedule::new(0))
     }
 
@@ -70,7 +70,7 @@ impl<P: Policy> Scheduler for Asking<P> {
             return None;
         }
         // The single execution of a replay may take long, so report progress during it.
-        if record.switches.is_some() && record.is_time_to_tell() {
+        if record.switches.is_some() && record.is_progress_due() {
             session::progress(None, record.own);
         }
 
@@ -84,13 +84,13 @@ impl<P: Policy> Scheduler for Asking<P> {
         }
         #[cfg(feature = "model-overlay")]
         let tasks = others.as_deref().unwrap_or(tasks);
-        let whole = Ask {
+        let whole = PickRequest {
             tasks,
             current,
             yields,
         };
-        let ask = if quiet::is_on() {
-            whole.only_the_usual()
+        let ask = if unexplored::is_on() {
+            whole.restrict_to_default()
         } else {
             whole
         };
@@ -101,7 +101,7 @@ impl<P: Policy> Scheduler for Asking<P> {
         }
         let Some(task) = tasks
             .iter()
-            .find(|task| super::ask::number(task.id()) == picked)
+            .find(|task| super::pick_request::number(task.id()) == picked)
         else {
             record.stop = Some(Stop::Diverged(format!(
                 "task {picked} was to run at step {}, and cannot",
@@ -112,7 +112,7 @@ impl<P: Policy> Scheduler for Asking<P> {
 
         record.picked(&ask, picked);
         #[cfg(feature = "model-overlay")]
-        super::watch::goes_on(task.id(), tasks);
+        super::watch::task_picked(task.id(), tasks);
         Some(task.id())
     }
 

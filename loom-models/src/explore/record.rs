@@ -4,10 +4,10 @@ use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
-use super::ask::Ask;
+use super::pick_request::PickRequest;
 use super::policy::Next;
+use super::schedule::{Schedule, draw};
 use super::turns::Turns;
-use super::way::{Way, draw};
 use crate::outcome::Cut;
 use crate::table::Switch;
 
@@ -29,7 +29,7 @@ pub(crate) enum Stop {
 
 /// The resource limits of a search, across all its bounds.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Allowance {
+pub(crate) struct SearchBudget {
     pub(crate) steps: u32,
     pub(crate) executions: u64,
     pub(crate) until: Instant,
@@ -54,7 +54,7 @@ pub(crate) struct Record {
     /// counts the choices that were decided at random.
     pub(crate) n_draws: u64,
     pub(crate) n_drawn_choices: u64,
-    pub(crate) way: Way,
+    pub(crate) schedule: Schedule,
     /// `true` if two tasks were ever runnable at once, or a value was ever chosen.
     pub(crate) ever_chose: bool,
     /// `true` if any execution requested a random number without a stated range.
@@ -62,14 +62,14 @@ pub(crate) struct Record {
     /// `true` if a timer was ever kept from firing because another task was runnable.
     pub(crate) ever_held_time_back: bool,
     pub(crate) stop: Option<Stop>,
-    pub(crate) allowance: Allowance,
+    pub(crate) allowance: SearchBudget,
     /// The context switches of this execution, if they are being collected.
     pub(crate) switches: Option<Vec<Switch>>,
     pub(crate) last_progress: Instant,
 }
 
 impl Record {
-    pub(crate) fn new(allowance: Allowance, counts_delays: bool) -> Record {
+    pub(crate) fn new(allowance: SearchBudget, counts_delays: bool) -> Record {
         Record {
             own: 0,
             prefixes: 0,
@@ -79,7 +79,7 @@ impl Record {
             turns: Turns::default(),
             n_draws: 0,
             n_drawn_choices: 0,
-            way: Way::default(),
+            schedule: Schedule::default(),
             ever_chose: false,
             ever_drew: false,
             ever_held_time_back: false,
@@ -104,7 +104,7 @@ impl Record {
         if self.stop.is_none() && self.own + self.prefixes >= self.allowance.executions {
             self.stop = Some(Stop::Cut(Cut::Executions));
         }
-        self.look_at_the_clock();
+        self.check_deadline();
         if self.stop.is_some() {
             return false;
         }
@@ -121,7 +121,7 @@ impl Record {
         self.turns.restart();
         self.n_draws = 0;
         self.n_drawn_choices = 0;
-        self.way.restart(next.seed);
+        self.schedule.restart(next.seed);
         if let Some(switches) = &mut self.switches {
             switches.clear();
         }
@@ -129,7 +129,7 @@ impl Record {
         true
     }
 
-    fn look_at_the_clock(&mut self) {
+    fn check_deadline(&mut self) {
         if self.stop.is_none() && Instant::now() >= self.allowance.until {
             self.stop = Some(Stop::Cut(Cut::Budget));
         }
@@ -144,13 +144,13 @@ impl Record {
         // Enforce the time budget within a long execution too, without reading the clock at every
         // step.
         if self.steps.is_multiple_of(1024) {
-            self.look_at_the_clock();
+            self.check_deadline();
         }
         self.stop.is_none()
     }
 
     /// Records the task that was picked.
-    pub(crate) fn picked(&mut self, ask: &Ask<'_>, picked: u32) {
+    pub(crate) fn picked(&mut self, ask: &PickRequest<'_>, picked: u32) {
         let cost = ask.cost(picked);
         self.preemptions += cost;
         match &mut self.delays {
@@ -159,7 +159,7 @@ impl Record {
         }
         if ask.tasks.len() > 1 {
             self.ever_chose |= ask.ready().nth(1).is_some();
-            self.way.push(ask.all(), picked, ask.usual());
+            self.schedule.push(ask.all(), picked, ask.default_pick());
         }
         if let Some(switches) = &mut self.switches {
             switches.push(Switch {
@@ -172,26 +172,26 @@ impl Record {
     /// Records a value that was chosen among `n`.
     pub(crate) fn chose(&mut self, n: u32, chosen: u32) {
         self.ever_chose = true;
-        self.way.push([n].into_iter(), chosen, 0);
+        self.schedule.push([n].into_iter(), chosen, 0);
     }
 
     /// Returns the next random number without a stated range.
     pub(crate) fn draw(&mut self) -> u64 {
         self.ever_drew = true;
         self.n_draws += 1;
-        draw(self.way.seed, self.n_draws)
+        draw(self.schedule.seed, self.n_draws)
     }
 
     /// Returns the next random number for a choice. It comes from a separate stream, because a
     /// replay reads the choices from the schedule and regenerates only the other numbers.
     pub(crate) fn draw_choice(&mut self) -> u64 {
         self.n_drawn_choices += 1;
-        draw(!self.way.seed, self.n_drawn_choices)
+        draw(!self.schedule.seed, self.n_drawn_choices)
     }
 
     /// Returns `true`, and restarts the interval, if a second has passed since the last progress
     /// report.
-    pub(crate) fn is_time_to_tell(&mut self) -> bool {
+    pub(crate) fn is_progress_due(&mut self) -> bool {
         let is_time = self.last_progress.elapsed() >= Duration::from_secs(1);
         if is_time {
             self.last_progress = Instant::now();

@@ -1,36 +1,36 @@
 //! Replays one execution from its schedule.
 
-use super::ask::Ask;
+use super::pick_request::PickRequest;
 use super::policy::{Next, Policy};
 use super::record::Record;
-use super::way::Route;
+use super::schedule::ParsedSchedule;
 
 /// A policy that follows a recorded schedule once.
 #[derive(Debug)]
 pub(crate) struct Replay {
-    route: Route,
-    /// The number of picks so far. `at_unusual` is the index of the next non-default pick.
+    route: ParsedSchedule,
+    /// The number of picks so far. `next_non_default` is the index of the next non-default pick.
     n_picks: usize,
-    at_unusual: usize,
+    next_non_default: usize,
     begun: bool,
 }
 
 impl Replay {
-    pub(crate) fn new(route: Route) -> Replay {
+    pub(crate) fn new(route: ParsedSchedule) -> Replay {
         Replay {
             route,
             n_picks: 0,
-            at_unusual: 0,
+            next_non_default: 0,
             begun: false,
         }
     }
 
     /// Returns the pick at this position if it is not the default. Past the end of the schedule,
     /// while a failure unwinds, all picks are the default.
-    fn unusual(&mut self) -> Option<u32> {
-        let (at, pick) = *self.route.unusual.get(self.at_unusual)?;
+    fn non_default(&mut self) -> Option<u32> {
+        let (at, pick) = *self.route.non_default.get(self.next_non_default)?;
         let is_here = at == self.n_picks;
-        self.at_unusual += usize::from(is_here);
+        self.next_non_default += usize::from(is_here);
         is_here.then_some(pick)
     }
 }
@@ -44,18 +44,18 @@ impl Policy for Replay {
         })
     }
 
-    fn pick(&mut self, ask: &Ask<'_>, _: &mut Record) -> Option<u32> {
+    fn pick(&mut self, ask: &PickRequest<'_>, _: &mut Record) -> Option<u32> {
         let picked = if ask.tasks.len() > 1 {
-            self.unusual()
+            self.non_default()
         } else {
             None
         };
         self.n_picks += usize::from(ask.tasks.len() > 1);
-        Some(picked.unwrap_or_else(|| ask.usual()))
+        Some(picked.unwrap_or_else(|| ask.default_pick()))
     }
 
     fn choose(&mut self, n: u32, _: &mut Record) -> u32 {
-        let chosen = self.unusual().unwrap_or(0);
+        let chosen = self.non_default().unwrap_or(0);
         self.n_picks += 1;
         chosen.min(n - 1)
     }

@@ -9,10 +9,10 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use shuttle::scheduler::{PctScheduler, RandomScheduler, Scheduler, UrwRandomScheduler};
 
-use super::ask::{Ask, number};
+use super::pick_request::{PickRequest, number};
 use super::policy::{Next, Policy};
 use super::record::Record;
-use super::way::draw;
+use super::schedule::draw;
 use crate::session;
 
 /// The number of schedules in a unit.
@@ -94,7 +94,7 @@ impl Sampled {
         ask: impl FnOnce(&mut Box<dyn Scheduler>) -> Option<T>,
     ) -> Option<T> {
         let inner = &mut self.inner;
-        session::unheard(|| catch_unwind(AssertUnwindSafe(|| ask(inner))))
+        session::ignoring_panics(|| catch_unwind(AssertUnwindSafe(|| ask(inner))))
             .ok()
             .flatten()
     }
@@ -114,7 +114,7 @@ impl Policy for Sampled {
         })
     }
 
-    fn pick(&mut self, ask: &Ask<'_>, _: &mut Record) -> Option<u32> {
+    fn pick(&mut self, ask: &PickRequest<'_>, _: &mut Record) -> Option<u32> {
         self.chose |= ask.tasks.len() > 1;
         self.ask_inner(|inner| inner.next_task(ask.tasks, ask.current, ask.yields))
             .map(number)

@@ -7,7 +7,7 @@
 //! of ways to place k marks among the steps, regardless of how many tasks are runnable at each
 //! step.
 
-use super::ask::Ask;
+use super::pick_request::PickRequest;
 
 /// The round-robin state: the time of each task's last turn.
 #[derive(Debug, Default)]
@@ -36,17 +36,17 @@ impl Turns {
     /// Fills `order` with the tasks that may be picked, in turn order. Picking the i-th instead of
     /// the first costs i delays. Spurious wake-ups come last. A yielding task is left out if
     /// another task can run.
-    pub(crate) fn order(&self, ask: &Ask<'_>, order: &mut Vec<u32>) {
+    pub(crate) fn order(&self, ask: &PickRequest<'_>, order: &mut Vec<u32>) {
         order.clear();
-        let goes_on = ask.goes_on();
-        let current = ask.current.map(super::ask::number);
-        order.extend(goes_on);
+        let continuing_task = ask.continuing_task();
+        let current = ask.current.map(super::pick_request::number);
+        order.extend(continuing_task);
         order.extend(ask.ready().filter(|task| Some(*task) != current));
         if order.is_empty() {
             order.extend(ask.ready());
         }
-        self.sort(&mut order[usize::from(goes_on.is_some())..]);
-        order.extend(ask.sleepers());
+        self.sort(&mut order[usize::from(continuing_task.is_some())..]);
+        order.extend(ask.spuriously_wakeable());
     }
 
     /// Records that `task` ran. Skipped tasks do not lose their turn.
@@ -61,7 +61,7 @@ impl Turns {
 
     /// Records that `picked` ran and that the tasks before it in the order were delayed. Returns
     /// the number of delays.
-    pub(crate) fn ran_in_order(&mut self, ask: &Ask<'_>, picked: u32) -> u32 {
+    pub(crate) fn ran_in_order(&mut self, ask: &PickRequest<'_>, picked: u32) -> u32 {
         if ask.tasks.len() == 1 {
             self.ran(picked);
             return 0;

@@ -13,15 +13,15 @@ use std::path::PathBuf;
 use shuttle::annotations;
 use shuttle::scheduler::{Task, TaskId};
 
-use super::ask::number;
+use super::pick_request::number;
 use super::stack::{Call, caller};
-use super::told;
+use super::trace;
 use crate::outcome::{Failure, Step};
 use crate::table::Table;
-use crate::watched::{Stretch, steps};
+use crate::watched::{TimeSlice, steps};
 
 /// The environment variable that names shuttle's trace file. If it is unset, nothing is observed.
-const TOLD: &str = "SHUTTLE_ANNOTATION_FILE";
+const TRACE_FILE_VAR: &str = "SHUTTLE_ANNOTATION_FILE";
 
 thread_local! {
     static WATCH: RefCell<Option<Watch>> = const { RefCell::new(None) };
@@ -31,8 +31,8 @@ struct Watch {
     /// The first time slice for which stack traces are captured.
     from: usize,
     /// Each task's position at its last scheduling point.
-    stood: Vec<Option<Call>>,
-    stretches: Vec<Stretch>,
+    positions: Vec<Option<Call>>,
+    time_slices: Vec<TimeSlice>,
     /// The names of the tasks that have one.
     names: BTreeMap<u32, String>,
 }
@@ -43,15 +43,15 @@ const WATCHED_STEPS: u32 = 2_000;
 /// Starts observing the next execution, which has `n_steps` steps. Returns `false` if observation
 /// is not enabled.
 pub(crate) fn start(n_steps: u32) -> bool {
-    if std::env::var_os(TOLD).is_none() {
+    if std::env::var_os(TRACE_FILE_VAR).is_none() {
         return false;
     }
     annotations::start_annotations();
     let from = n_steps.saturating_sub(WATCHED_STEPS) as usize;
     WATCH.set(Some(Watch {
         from,
-        stood: Vec::new(),
-        stretches: Vec::new(),
+        positions: Vec::new(),
+        time_slices: Vec::new(),
         names: BTreeMap::new(),
     }));
     true
@@ -61,7 +61,7 @@ pub(crate) fn start(n_steps: u32) -> bool {
 pub(crate) fn switches(current: Option<TaskId>) {
     WATCH.with_borrow_mut(|watch| {
         if let (Some(watch), Some(task)) = (watch, current) {
-            watch.stands(number(task));
+            watch.record_position(number(task));
         }
     });
 }
@@ -75,34 +75,34 @@ pub(crate) fn fails() {
             return;
         };
         let Some(watch) = watch.as_mut() else { return };
-        if let Some(last) = watch.stretches.last() {
-            watch.stands(last.task);
+        if let Some(last) = watch.time_slices.last() {
+            watch.record_position(last.task);
         }
     });
 }
 
 impl Watch {
     /// Records the position of `task`, which must be the running task.
-    fn stands(&mut self, task: u32) {
+    fn record_position(&mut self, task: u32) {
         let at = task as usize;
-        if self.stood.len() <= at {
-            self.stood.resize(at + 1, None);
+        if self.positions.len() <= at {
+            self.positions.resize(at + 1, None);
         }
-        if self.stretches.len() < self.from {
+        if self.time_slices.len() < self.from {
             return;
         }
         let Some(call) = caller() else { return };
-        let tells_less = self.stood[at]
+        let tells_less = self.positions[at]
             .as_ref()
             .is_some_and(|before| call.is_outer_part_of(before));
         if !tells_less {
-            self.stood[at] = Some(call);
+            self.positions[at] = Some(call);
         }
     }
 }
 
 /// Records that `task` was picked, which starts a new time slice.
-pub(crate) fn goes_on(task: TaskId, tasks: &[&Task]) {
+pub(crate) fn task_picked(task: TaskId, tasks: &[&Task]) {
     WATCH.with_borrow_mut(|watch| {
         let Some(watch) = watch else { return };
         annotations::record_schedule(task, tasks);
@@ -114,8 +114,8 @@ pub(crate) fn goes_on(task: TaskId, tasks: &[&Task]) {
         watch
             .names
             .extend(name.filter(|_| task > 0).map(|name| (task, name)));
-        let call = watch.stood.get(task as usize).cloned().flatten();
-        watch.stretches.push(Stretch { task, call });
+        let call = watch.positions.get(task as usize).cloned().flatten();
+        watch.time_slices.push(TimeSlice { task, call });
     });
 }
 
@@ -127,15 +127,15 @@ pub(crate) fn end(mut failure: Failure, has_failed: bool) -> Failure {
         return failure;
     };
     annotations::stop_annotations();
-    let path = PathBuf::from(std::env::var_os(TOLD).unwrap_or_default());
-    let told = told::read(&path);
+    let path = PathBuf::from(std::env::var_os(TRACE_FILE_VAR).unwrap_or_default());
+    let told = trace::read(&path);
     let _ = std::fs::remove_file(path);
     // Without the trace, the table would show only part of what happened. Keep the table of context
     // switches, which is complete.
     let Ok(told) = told else { return failure };
     let seen: Vec<Step> = steps(
-        &watch.stretches,
-        &watch.stood,
+        &watch.time_slices,
+        &watch.positions,
         &watch.names,
         &told,
         &failure.message,

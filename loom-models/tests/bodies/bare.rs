@@ -5,7 +5,9 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, OnceLock, Weak};
 
 use interlock_engine::api::{Publish, Request, Response};
-use interlock_engine::core::assignment::{Asker, ConsumerAssignment, RaftGroup, StreamAssignment};
+use interlock_engine::core::assignment::{
+    ConsumerAssignment, RaftGroup, RequestOrigin, StreamAssignment,
+};
 use interlock_engine::core::config::{ConsumerConfig, StreamConfig};
 use interlock_engine::core::meta::{Identity, MetaChange, MetaEntry, decode};
 use interlock_engine::core::names::{ConsumerKey, GroupName, ServerId};
@@ -25,7 +27,7 @@ pub(crate) const OTHER: ServerId = ServerId(2);
 
 /// The simulated peer. It acts as a fully caught-up member of every group and replies immediately.
 /// It also receives the proposals to the meta layer.
-struct Other {
+struct SimulatedPeer {
     engine: OnceLock<Weak<Engine>>,
     proposed: mpsc::UnboundedSender<Identity>,
     /// The types of the raft messages that the peer received. This is outside the model: accessing
@@ -33,7 +35,7 @@ struct Other {
     told: Mutex<Vec<MessageType>>,
 }
 
-impl PeerNetwork for Other {
+impl PeerNetwork for SimulatedPeer {
     fn try_send(&self, _to: ServerId, frame: PeerFrame) -> bool {
         match frame {
             PeerFrame::Proposal { data, .. } => {
@@ -86,7 +88,7 @@ pub(crate) struct Bare {
     pub(crate) engine: Arc<Engine>,
     pub(crate) disk: SimulatedDisk,
     pub(crate) proposed: mpsc::UnboundedReceiver<Identity>,
-    other: Arc<Other>,
+    other: Arc<SimulatedPeer>,
 }
 
 /// Returns a timing whose raft tick is so long that only the timers under test fire.
@@ -112,7 +114,7 @@ impl Bare {
         adjust(&mut settings);
 
         let (sender, proposed) = mpsc::unbounded_channel();
-        let other = Arc::new(Other {
+        let other = Arc::new(SimulatedPeer {
             engine: OnceLock::new(),
             proposed: sender,
             told: Mutex::default(),
@@ -137,7 +139,7 @@ impl Bare {
     }
 
     /// Returns `true` if a raft group sent the peer a message of this type.
-    pub(crate) fn was_told(&self, kind: MessageType) -> bool {
+    pub(crate) fn peer_received(&self, kind: MessageType) -> bool {
         self.other
             .told
             .lock()
@@ -236,7 +238,7 @@ pub(crate) fn stream(group: RaftGroup) -> StreamAssignment {
         config,
         created_ns: 1,
         group,
-        asker: Asker::default(),
+        asker: RequestOrigin::default(),
         revision: 0,
     }
 }
@@ -255,7 +257,7 @@ pub(crate) fn consumer(
         config,
         created_ns,
         group,
-        asker: Asker::default(),
+        asker: RequestOrigin::default(),
         revision: 0,
     }
 }

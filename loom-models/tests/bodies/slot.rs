@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use interlock_engine::mutation;
-use interlock_engine::slot::{Presence, Slot};
+use interlock_engine::slot::{Registration, Slot};
 use interlock_sync::model::{block_on, name_task};
 use interlock_sync::task::{JoinHandle, spawn};
 
-pub(crate) fn put_back(bug: &str) {
+pub(crate) fn enable_bug(bug: &str) {
     mutation::set(Some(
         bug.parse().expect("the bug is in the engine's catalogue"),
     ));
@@ -25,9 +25,9 @@ struct Seen {
 
 /// A monitor like those of streams and consumers. It enters the slot, takes its cancellation token,
 /// runs until cancelled, and leaves.
-async fn monitor(slot: Slot, mut presence: Presence, seen: Arc<Seen>) {
+async fn monitor(slot: Slot, mut registration: Registration, seen: Arc<Seen>) {
     name_task("monitor");
-    if !presence.enter() {
+    if !registration.enter() {
         seen.was_turned_away.store(true, Ordering::SeqCst);
         return;
     }
@@ -36,14 +36,14 @@ async fn monitor(slot: Slot, mut presence: Presence, seen: Arc<Seen>) {
     seen.n_entered.fetch_add(1, Ordering::SeqCst);
     slot.token().cancelled().await;
     seen.n_running.fetch_sub(1, Ordering::SeqCst);
-    drop(presence);
+    drop(registration);
 }
 
 /// Simulates an assignment change: stops the running monitor and spawns its successor.
 async fn replace(slot: &Slot, seen: &Arc<Seen>) -> JoinHandle<()> {
     slot.stop().await;
-    let presence = slot.register().await;
-    spawn(monitor(slot.clone(), presence, seen.clone()))
+    let registration = slot.register().await;
+    spawn(monitor(slot.clone(), registration, seen.clone()))
 }
 
 /// Stops the slot, waits for all monitors, and checks the results.
@@ -108,8 +108,8 @@ pub(crate) fn start_races_stop() {
                 );
             }
         });
-        let presence = slot.register().await;
-        let second = spawn(monitor(slot.clone(), presence, seen.clone()));
+        let registration = slot.register().await;
+        let second = spawn(monitor(slot.clone(), registration, seen.clone()));
         stopper.await.expect("a stopper does not panic");
         slot.stop().await;
         for monitor in [first, second] {
@@ -125,8 +125,8 @@ pub(crate) fn start_races_close() {
             let (slot, seen) = (slot.clone(), seen.clone());
             async move {
                 name_task("starter");
-                let presence = slot.register().await;
-                monitor(slot, presence, seen).await;
+                let registration = slot.register().await;
+                monitor(slot, registration, seen).await;
             }
         });
         slot.close();

@@ -84,20 +84,20 @@ impl Overlaid<'_> {
                 .rename
                 .clone()
                 .unwrap_or_else(|| dependency.name.clone());
-            let said = self.dependency(dependency, package, notes);
-            table(place, section).insert(key, Value::Table(said));
+            let spec = self.dependency(dependency, package, notes);
+            table(place, section).insert(key, Value::Table(spec));
         }
 
         if self.with_std {
-            let said = [
+            let spec = [
                 ("package", STD.to_owned()),
                 ("path", format!("../../{SHIMS}/std")),
             ];
-            let said = said
+            let spec = spec
                 .into_iter()
                 .map(|(key, value)| (key.to_owned(), Value::from(value)))
                 .collect();
-            table(manifest, "dependencies").insert("std".to_owned(), Value::Table(said));
+            table(manifest, "dependencies").insert("std".to_owned(), Value::Table(spec));
         }
     }
 
@@ -113,8 +113,8 @@ impl Overlaid<'_> {
         } else {
             swap::stand_in(dependency)
         };
-        let mut said = match swapped {
-            Some((said, unknown)) => {
+        let mut spec = match swapped {
+            Some((spec, unknown)) => {
                 let unknown = unknown.iter().map(|feature| {
                     format!(
                         "{}: {} under the checker has no feature `{feature}`",
@@ -122,69 +122,69 @@ impl Overlaid<'_> {
                     )
                 });
                 notes.extend(unknown);
-                said
+                spec
             }
             None => self.real(dependency),
         };
 
         if dependency.optional {
-            said.insert("optional".to_owned(), true.into());
+            spec.insert("optional".to_owned(), true.into());
         }
         if !dependency.uses_default_features {
-            said.insert("default-features".to_owned(), false.into());
+            spec.insert("default-features".to_owned(), false.into());
         }
-        said
+        spec
     }
 
     /// Returns the manifest entry of a dependency that is not replaced. A path dependency points to
     /// its overlaid package, if there is one.
     fn real(&self, dependency: &Dependency) -> Table {
-        let mut said = Table::new();
+        let mut spec = Table::new();
         if dependency.rename.is_some() {
-            said.insert("package".to_owned(), dependency.name.as_str().into());
+            spec.insert("package".to_owned(), dependency.name.as_str().into());
         }
         if let Some(path) = &dependency.path {
             let folder = self.folders.get(path.as_std_path());
             let path = folder.map_or_else(|| path.to_string(), |folder| format!("../{folder}"));
-            said.insert("path".to_owned(), path.into());
+            spec.insert("path".to_owned(), path.into());
         } else {
             let source = dependency
                 .source
                 .as_ref()
                 .map(|source| source.repr.clone())
                 .unwrap_or_default();
-            said.extend(from_git(&source));
-            if !said.contains_key("git") {
-                said.insert("version".to_owned(), dependency.req.to_string().into());
+            spec.extend(from_git(&source));
+            if !spec.contains_key("git") {
+                spec.insert("version".to_owned(), dependency.req.to_string().into());
             }
             if let Some(registry) = &dependency.registry {
-                said.insert("registry-index".to_owned(), registry.as_str().into());
+                spec.insert("registry-index".to_owned(), registry.as_str().into());
             }
         }
 
         if !dependency.features.is_empty() {
-            said.insert(
+            spec.insert(
                 "features".to_owned(),
                 Value::from(dependency.features.clone()),
             );
         }
-        said
+        spec
     }
 }
 
 /// Converts a git source `git+URL?branch=NAME` to manifest keys.
 fn from_git(source: &str) -> Table {
-    let mut said = Table::new();
+    let mut spec = Table::new();
     let Some(source) = source.strip_prefix("git+") else {
-        return said;
+        return spec;
     };
     let source = source.split_once('#').map_or(source, |(source, _)| source);
     let (url, query) = source.split_once('?').unwrap_or((source, ""));
-    said.insert("git".to_owned(), url.into());
+    spec.insert("git".to_owned(), url.into());
     for (key, value) in query.split('&').filter_map(|part| part.split_once('=')) {
-        said.insert(key.to_owned(), value.into());
+        spec.insert(key.to_owned(), value.into());
     }
-    said
+    spec
 }
 
 fn head(package: &Package) -> Table {
@@ -300,9 +300,9 @@ mod tests {
 
     #[test]
     fn a_git_source_is_said_as_cargo_reads_it() {
-        let said = from_git("git+https://example.com/a/b?branch=next#0123abc");
-        assert_eq!(said["git"].as_str(), Some("https://example.com/a/b"));
-        assert_eq!(said["branch"].as_str(), Some("next"));
+        let spec = from_git("git+https://example.com/a/b?branch=next#0123abc");
+        assert_eq!(spec["git"].as_str(), Some("https://example.com/a/b"));
+        assert_eq!(spec["branch"].as_str(), Some("next"));
         assert!(from_git("registry+https://example.com/index").is_empty());
     }
 }

@@ -43,17 +43,17 @@ pub(super) fn patches(
 
 /// Returns the patch entry for an overlaid registry package, under a unique key.
 fn own(folder: &str, name: &str) -> (String, Value) {
-    let said = [
+    let spec = [
         ("package", name.to_owned()),
         ("path", format!("crates/{folder}")),
     ];
-    let said = said
+    let spec = spec
         .into_iter()
         .map(|(key, value)| (key.to_owned(), Value::from(value)))
         .collect();
     (
         folder.replace(|char: char| !char.is_ascii_alphanumeric(), "-"),
-        Value::Table(said),
+        Value::Table(spec),
     )
 }
 

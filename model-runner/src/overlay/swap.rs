@@ -12,13 +12,13 @@ struct Swap {
     majors: &'static [(u64, u64)],
     /// The name of the replacement package.
     package: &'static str,
-    from: From,
+    from: PackageSource,
     /// The features that the replacement supports.
     features: &'static [&'static str],
 }
 
 /// The source of a replacement package.
-enum From {
+enum PackageSource {
     /// This version from the registry, with its `shuttle` feature enabled.
     Registry(&'static str),
     /// A directory of the overlay library.
@@ -32,7 +32,7 @@ const SWAPS: [Swap; 6] = [
         name: "tokio",
         majors: &[(1, 0)],
         package: "shuttle-tokio",
-        from: From::Shim("tokio"),
+        from: PackageSource::Shim("tokio"),
         features: &[
             "bytes",
             "fs",
@@ -63,14 +63,14 @@ const SWAPS: [Swap; 6] = [
         name: "tokio-stream",
         majors: &[(0, 1)],
         package: "shuttle-tokio-stream",
-        from: From::Registry("0.1"),
+        from: PackageSource::Registry("0.1"),
         features: &["fs", "full", "io-util", "net", "signal", "sync", "time"],
     },
     Swap {
         name: "tokio-util",
         majors: &[(0, 7)],
         package: "shuttle-tokio-util",
-        from: From::Registry("0.7"),
+        from: PackageSource::Registry("0.7"),
         features: &[
             "codec", "compat", "full", "io", "io-util", "net", "rt", "time",
         ],
@@ -79,14 +79,14 @@ const SWAPS: [Swap; 6] = [
         name: "parking_lot",
         majors: &[(0, 13), (0, 12), (0, 11), (0, 10)],
         package: "interlock-overlay-parking-lot",
-        from: From::Shim("parking_lot"),
+        from: PackageSource::Shim("parking_lot"),
         features: &["arc_lock", "owning_ref", "send_guard", "serde"],
     },
     Swap {
         name: "dashmap",
         majors: &[(6, 0), (5, 0), (4, 0)],
         package: "shuttle-dashmap",
-        from: From::Registry("6"),
+        from: PackageSource::Registry("6"),
         features: &[
             "arbitrary",
             "inline",
@@ -100,7 +100,7 @@ const SWAPS: [Swap; 6] = [
         name: "rand",
         majors: &[(0, 8)],
         package: "shuttle-rand",
-        from: From::Registry("0.8"),
+        from: PackageSource::Registry("0.8"),
         features: &[
             "alloc",
             "getrandom",
@@ -147,11 +147,11 @@ pub(super) fn stand_in(dependency: &Dependency) -> Option<(Table, Vec<String>)> 
     let mut table = Table::from_iter([("package".to_owned(), Value::from(swap.package))]);
     let mut features = known;
     match swap.from {
-        From::Registry(version) => {
+        PackageSource::Registry(version) => {
             table.insert("version".to_owned(), version.into());
             features.push("shuttle".to_owned());
         }
-        From::Shim(folder) => {
+        PackageSource::Shim(folder) => {
             table.insert("path".to_owned(), format!("../../{SHIMS}/{folder}").into());
         }
     }

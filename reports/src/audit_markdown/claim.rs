@@ -6,8 +6,8 @@ use interlock_lints::Certainty;
 
 use super::control::push_controls;
 use super::evidence::{N_LISTED_MAX, push_evidence, push_sites};
-use super::flat;
 use super::link::Links;
+use super::one_line;
 use super::symbol::{push_digests, push_symbols};
 use crate::coverage_text::counted;
 use crate::markdown_text::code;
@@ -22,7 +22,7 @@ pub(crate) fn push_claim(
     let claim = &result.claim;
     text.push_str(&format!(
         "\n## Claim {position}: {}\n\n",
-        flat(&claim.title)
+        one_line(&claim.title)
     ));
     text.push_str(&format!("**{}**{}\n\n", result.verdict, because(result)));
 
@@ -51,7 +51,7 @@ pub(crate) fn because(result: &ClaimResult) -> String {
     match &result.verdict {
         Verdict::Verified => format!(": {}{}", verified(result), on_assumptions(result)),
         Verdict::Refuted => format!(": {}", refuted(&result.checks)),
-        Verdict::Inconclusive(why) | Verdict::NotRun(why) => format!(": {}", flat(why)),
+        Verdict::Inconclusive(why) | Verdict::NotRun(why) => format!(": {}", one_line(why)),
         Verdict::Stale => {
             ": a function that the recorded verdict rests on has changed since".to_owned()
         }
@@ -94,13 +94,13 @@ fn refuted(checks: &[CheckResult]) -> String {
 fn failure(position: usize, check: &CheckResult) -> String {
     let first = check.outcome.evidence.first();
     let message = first.map_or(String::new(), |evidence| {
-        format!(": {}", flat(&evidence.message))
+        format!(": {}", one_line(&evidence.message))
     });
     format!("check {position} fails{message}")
 }
 
 fn stated(field: Option<&str>) -> String {
-    field.map_or_else(|| "not stated".to_owned(), flat)
+    field.map_or_else(|| "not stated".to_owned(), one_line)
 }
 
 fn method(result: &ClaimResult) -> String {
@@ -144,7 +144,7 @@ fn push_issue(text: &mut String, result: &ClaimResult) {
         stated(claim.root_cause.as_deref())
     ));
     if let Some(notes) = &claim.notes {
-        text.push_str(&format!("\n**Notes**: {}\n", flat(notes)));
+        text.push_str(&format!("\n**Notes**: {}\n", one_line(notes)));
     }
 }
 
@@ -155,7 +155,7 @@ fn push_check(text: &mut String, links: &Links, position: usize, result: &CheckR
         outcome.status.word()
     ));
     let (statement, kind, line) = (
-        flat(&check.kind.to_string()),
+        one_line(&check.kind.to_string()),
         code(check.kind.word()),
         check.line,
     );
@@ -164,7 +164,7 @@ fn push_check(text: &mut String, links: &Links, position: usize, result: &CheckR
     ));
 
     if let Some(why) = outcome.status.reason() {
-        text.push_str(&format!("\nReason: {}\n", flat(why)));
+        text.push_str(&format!("\nReason: {}\n", one_line(why)));
     }
     push_sites(text, links, &outcome.sites);
     push_evidence(
@@ -189,7 +189,7 @@ fn push_status(text: &mut String, result: &ClaimResult, command: &str) {
     text.push_str(&format!("- confidence: {}\n", confidence(result)));
     text.push_str(&format!("- assumptions: {}\n", assumptions(result)));
     for assume in &result.assumed {
-        let (about, reason) = (code(&assume.about.to_string()), flat(&assume.reason));
+        let (about, reason) = (code(&assume.about.to_string()), one_line(&assume.reason));
         text.push_str(&format!(
             "- vouched for on line {}: {about}: {reason}\n",
             assume.line
@@ -198,11 +198,11 @@ fn push_status(text: &mut String, result: &ClaimResult, command: &str) {
     result
         .unread
         .iter()
-        .for_each(|unread| text.push_str(&format!("- not read: {}\n", flat(unread))));
+        .for_each(|unread| text.push_str(&format!("- not read: {}\n", one_line(unread))));
     result
         .remarks
         .iter()
-        .for_each(|remark| text.push_str(&format!("- remark: {}\n", flat(remark))));
+        .for_each(|remark| text.push_str(&format!("- remark: {}\n", one_line(remark))));
     text.push_str(&format!("- re-check: {}\n", code(command)));
 }
 
@@ -231,7 +231,7 @@ fn assumptions(result: &ClaimResult) -> String {
         .checks
         .iter()
         .flat_map(|check| &check.outcome.evidence);
-    let mut assumed = each_once(evidence.filter_map(assumption).map(flat));
+    let mut assumed = each_once(evidence.filter_map(assumption).map(one_line));
     assumed.push("no blind spot listed below hides a case".to_owned());
     assumed.join("; ")
 }

@@ -6,8 +6,8 @@ use interlock_claims::{
 };
 
 use super::evidence::push_evidence;
-use super::flat;
 use super::link::Links;
+use super::one_line;
 use crate::coverage_text::counted;
 use crate::markdown_text::{code, fenced};
 
@@ -49,7 +49,7 @@ fn push_control(
         outcome(&result.verdict)
     ));
     if let Some(title) = &result.title {
-        text.push_str(&format!("{}\n\n", flat(title)));
+        text.push_str(&format!("{}\n\n", one_line(title)));
     }
 
     for edit in &result.edits {
@@ -96,11 +96,13 @@ fn expected(wanted: Option<&Control>) -> String {
 fn observed(result: &ControlResult) -> String {
     match &result.verdict {
         ControlVerdict::MadeFail => failing(&result.failed_checks),
-        ControlVerdict::DidNotFail(why) => flat(why),
+        ControlVerdict::DidNotFail(why) => one_line(why),
         ControlVerdict::CouldNotApply(why) => {
-            format!("nothing: the edit could not be made: {}", flat(why))
+            format!("nothing: the edit could not be made: {}", one_line(why))
         }
-        ControlVerdict::NotRun(why) => format!("nothing: the control was not run: {}", flat(why)),
+        ControlVerdict::NotRun(why) => {
+            format!("nothing: the control was not run: {}", one_line(why))
+        }
     }
 }
 

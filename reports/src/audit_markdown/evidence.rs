@@ -3,8 +3,8 @@
 use interlock_claims::{Evidence, Place, Site};
 use interlock_lints::Certainty;
 
-use super::flat;
 use super::link::Links;
+use super::one_line;
 use crate::coverage_text::counted;
 use crate::markdown_text::code;
 
@@ -25,7 +25,7 @@ pub(crate) fn push_sites(text: &mut String, links: &Links, sites: &[Site]) {
         text.push_str(&format!(
             "- {}: {}{}\n",
             links.place(&site.place),
-            flat(&site.what),
+            one_line(&site.what),
             line_of(&site.place)
         ));
     }
@@ -62,7 +62,7 @@ pub(crate) fn push_evidence(
 }
 
 fn push_one(text: &mut String, links: &Links, label: &str, evidence: &Evidence) {
-    let (message, place) = (flat(&evidence.message), links.place(&evidence.primary));
+    let (message, place) = (one_line(&evidence.message), links.place(&evidence.primary));
     let is_a_step = evidence
         .steps
         .iter()
@@ -81,7 +81,7 @@ fn push_one(text: &mut String, links: &Links, label: &str, evidence: &Evidence) 
         text.push('\n');
     }
     for (position, step) in (1..).zip(&evidence.steps) {
-        let (place, message) = (links.place(&step.place), flat(&step.message));
+        let (place, message) = (links.place(&step.place), one_line(&step.message));
         text.push_str(&format!(
             "{position}. {place}: {message}{}\n",
             line_of(&step.place)
@@ -101,6 +101,6 @@ fn line_of(place: &Place) -> String {
 fn certainty(certainty: &Certainty) -> String {
     match certainty {
         Certainty::Proven | Certainty::Derived => certainty.word().to_owned(),
-        Certainty::Assumed(what) => format!("assumed: {}", flat(what)),
+        Certainty::Assumed(what) => format!("assumed: {}", one_line(what)),
     }
 }

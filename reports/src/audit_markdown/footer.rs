@@ -3,7 +3,7 @@
 
 use interlock_claims::{Audit, Confidence, ControlMode};
 
-use super::{Provenance, flat};
+use super::{Provenance, one_line};
 use crate::coverage_text::coverage_lines;
 use crate::markdown_text::{code, fenced};
 
@@ -67,7 +67,7 @@ pub(crate) fn push_not_analysed(text: &mut String, audit: &Audit) {
 
 fn push_list<'a>(text: &mut String, lines: impl Iterator<Item = &'a String>) {
     for line in lines {
-        text.push_str(&format!("- {}\n", flat(line)));
+        text.push_str(&format!("- {}\n", one_line(line)));
     }
 }
 

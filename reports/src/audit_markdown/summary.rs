@@ -5,8 +5,8 @@ use interlock_claims::{
 };
 
 use super::claim::{because, on_assumptions};
-use super::flat;
 use super::link::Links;
+use super::one_line;
 use crate::coverage_text::counted;
 use crate::markdown_text::cell;
 
@@ -83,7 +83,7 @@ pub(crate) fn push_summary(text: &mut String, audit: &Audit) {
     }
     text.push('\n');
     for (position, result) in (1..).zip(&audit.claims) {
-        let (verdict, title) = (&result.verdict, flat(&result.claim.title));
+        let (verdict, title) = (&result.verdict, one_line(&result.claim.title));
         text.push_str(&format!(
             "{position}. {title}: **{verdict}**{}\n",
             because(result)

@@ -21,11 +21,11 @@ pub(crate) fn push_symbols(text: &mut String, links: &Links, result: &ClaimResul
     if result.symbols.is_empty() {
         text.push_str("\nNo function of the target has a name that this claim gives.\n");
     }
-    let looked_at = looked_at(result);
+    let examined_places = examined_places(result);
     for (idx, record) in result.symbols.iter().take(N_LISTED_MAX).enumerate() {
         push_symbol(text, links, record);
         if idx < N_EXCERPTS_MAX {
-            push_excerpt(text, record, &looked_at);
+            push_excerpt(text, record, &examined_places);
         }
     }
     if result.symbols.len() > N_LISTED_MAX {
@@ -46,7 +46,7 @@ fn push_symbol(text: &mut String, links: &Links, record: &SymbolRecord) {
 }
 
 /// Returns the locations of the sites that the checks examined, and of their evidence.
-fn looked_at(result: &ClaimResult) -> Vec<&Place> {
+fn examined_places(result: &ClaimResult) -> Vec<&Place> {
     let outcomes = || result.checks.iter().map(|check| &check.outcome);
     let sites = outcomes()
         .flat_map(|outcome| &outcome.sites)
@@ -61,11 +61,11 @@ fn looked_at(result: &ClaimResult) -> Vec<&Place> {
     sites.chain(argued).collect()
 }
 
-fn push_excerpt(text: &mut String, record: &SymbolRecord, looked_at: &[&Place]) {
+fn push_excerpt(text: &mut String, record: &SymbolRecord, examined_places: &[&Place]) {
     let numbered: Vec<(u32, &str)> = (record.excerpt.first_line..)
         .zip(record.excerpt.text.lines())
         .collect();
-    let shown = shown_lines(&numbered, &lines_of(record, looked_at));
+    let shown = shown_lines(&numbered, &lines_of(record, examined_places));
     text.push_str(&format!("\n{}", listing(&shown, 0)));
     if shown.len() < numbered.len() {
         text.push_str(&format!(
@@ -76,8 +76,8 @@ fn push_excerpt(text: &mut String, record: &SymbolRecord, looked_at: &[&Place]) 
     }
 }
 
-fn lines_of(record: &SymbolRecord, looked_at: &[&Place]) -> BTreeSet<u32> {
-    let in_file = looked_at
+fn lines_of(record: &SymbolRecord, examined_places: &[&Place]) -> BTreeSet<u32> {
+    let in_file = examined_places
         .iter()
         .filter(|place| place.file == record.place.file);
     in_file.map(|place| place.range.start.line).collect()

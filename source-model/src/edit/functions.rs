@@ -58,7 +58,7 @@ impl Workspace {
         let (before, after) = (&file.text()[..bytes.start], &file.text()[bytes.end..]);
         let whole = format!("{before}{text}{after}");
 
-        let end = crate::tokens::place_of(&whole, bytes.start + text.len());
+        let end = crate::tokens::position_of(&whole, bytes.start + text.len());
         let to_end = |range| crate::span::TextRange { end, ..range };
         let (edited, n_matches) = apply(
             &whole,

@@ -1,20 +1,20 @@
 //! Lowers calls that a library model marks as a lock acquisition or a task spawn.
 
-use crate::chosen::is_open;
 use crate::facts::{BodyKind, Spawn, TaskOutput};
 use crate::flow::build::{Builder, Pending, Value};
-use crate::flow::calls::Site;
-use crate::flow::graph::{Op, Place, RawCall, Runnable, SlotId, Token};
+use crate::flow::calls::CallSite;
+use crate::flow::graph::{Op, Place, RawCall, Resource, Runnable, SlotId};
 use crate::infer::TypeScope;
+use crate::library_models::{AcquireModel, GuardModel, TypeModel};
 use crate::locks::{Acquisition, BodyId, Extent, LockClass, LockFamily, LockRef, Mode, Root, Wait};
-use crate::models::{AcquireModel, GuardModel, TypeModel};
 use crate::span::{Span, TextRange};
+use crate::type_args::is_open;
 use crate::types::{FnId, Ty, TypeId};
 
 impl Builder<'_> {
     pub(super) fn run_acquire(
         &mut self,
-        site: &Site<'_>,
+        site: &CallSite<'_>,
         model: AcquireModel,
         values: &[Value],
         ty: Ty,
@@ -53,11 +53,11 @@ impl Builder<'_> {
             let owner = (!site.awaiting).then(|| {
                 let slot = self.new_temporary();
                 let span = self.span(site.range);
-                let token = self.new_token(Token::Future {
+                let resource = self.new_resource(Resource::Future {
                     callee: data.path.clone(),
                     made: span,
                 });
-                self.op(Op::Make { token, slot });
+                self.op(Op::Make { resource, slot });
                 slot
             });
             return Value {
@@ -120,16 +120,16 @@ impl Builder<'_> {
         fallible: bool,
         slot: Option<SlotId>,
     ) {
-        let token = self.new_token(Token::Guard {
+        let resource = self.new_resource(Resource::Guard {
             acquisition: acquisition.into(),
             fallible,
         });
-        self.op(Op::Acquire { token, slot });
+        self.op(Op::Acquire { resource, slot });
     }
 
     fn acquisition(
         &self,
-        site: &Site<'_>,
+        site: &CallSite<'_>,
         model: AcquireModel,
         values: &[Value],
         ty: &Ty,
@@ -212,13 +212,13 @@ impl Builder<'_> {
         place
             .class
             .clone()
-            .unwrap_or_else(|| self.unplaced(lock.peeled()))
+            .unwrap_or_else(|| self.synthetic_class(lock.peeled()))
     }
 
     /// Returns a synthetic class for a lock with no known declaration, named after its type and the
     /// current function. If callers choose the type, the lock is treated like a parameter, so it
     /// differs per caller.
-    fn unplaced(&self, lock: &Ty) -> LockClass {
+    fn synthetic_class(&self, lock: &Ty) -> LockClass {
         let inner = lock
             .args()
             .first()
@@ -235,14 +235,14 @@ impl Builder<'_> {
 
     /// Lowers an upgrade or downgrade of a guard to `mode`, and returns the new guard's slot. The
     /// old guard is released, and an upgrade waits for the other readers.
-    pub(super) fn changed_guard(
+    pub(super) fn convert_guard(
         &mut self,
         given: &Value,
         mode: Mode,
         span: Span,
     ) -> Option<SlotId> {
         let from = given.owner?;
-        let Token::Guard {
+        let Resource::Guard {
             acquisition,
             fallible,
         } = self.only_guard_in(from)?
@@ -264,21 +264,26 @@ impl Builder<'_> {
 
         self.op(Op::Consume { slot: from });
         let to = self.new_temporary();
-        let token = self.new_token(Token::Guard {
+        let resource = self.new_resource(Resource::Guard {
             acquisition: changed.into(),
             fallible,
         });
         self.op(match mode {
-            Mode::Shared => Op::Make { token, slot: to },
+            Mode::Shared => Op::Make { resource, slot: to },
             Mode::Exclusive => Op::Acquire {
-                token,
+                resource,
                 slot: Some(to),
             },
         });
         Some(to)
     }
 
-    pub(super) fn spawn(&mut self, site: &Site<'_>, values: &[Value], scope: &TypeScope) -> Value {
+    pub(super) fn spawn(
+        &mut self,
+        site: &CallSite<'_>,
+        values: &[Value],
+        scope: &TypeScope,
+    ) -> Value {
         let data = self.index.fn_data(site.function);
         let task = values
             .iter()
@@ -314,11 +319,11 @@ impl Builder<'_> {
 
         self.extend_to = site.extend_to;
         let slot = self.new_temporary();
-        let token = self.new_token(Token::Handle {
+        let resource = self.new_resource(Resource::Handle {
             spawn,
             spawned: span,
         });
-        self.op(Op::Make { token, slot });
+        self.op(Op::Make { resource, slot });
         Value {
             owner: Some(slot),
             ..Value::of(ty)

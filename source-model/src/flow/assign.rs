@@ -22,7 +22,7 @@ impl Builder<'_> {
     /// Assigns `value` to `left`. A destructuring assignment such as `(a, b.c) = value` is lowered
     /// part by part.
     fn assign_value(&mut self, left: &Expr, value: Value, from: &Expr) {
-        let value = self.guards_apart(value);
+        let value = self.split_guard_tuple(value);
         let name = match &left.kind {
             ExprKind::Path(path) if path.segments.len() == 1 => Some(path.segments[0].name),
             ExprKind::Tuple(parts) | ExprKind::Array(parts) => {

@@ -35,7 +35,7 @@ impl Builder<'_> {
         let chosen = last.and_then(conditional_value);
         for stmt in &block.stmts {
             if !is_on(&stmt) {
-                self.note_off(stmt.range, stmt.cfg.as_ref());
+                self.note_cfg_disabled(stmt.range, stmt.cfg.as_ref());
             } else if chosen.is_none() || !last.is_some_and(|last| std::ptr::eq(last, stmt)) {
                 self.statement(stmt);
             }

@@ -12,11 +12,11 @@ use crate::facts::BodyKind;
 use crate::flow::captures::MovedIn;
 use crate::flow::extensions::Extension;
 use crate::flow::flags::Candidate;
-use crate::flow::given::Fact;
-use crate::flow::graph::{BasicBlock, Op, Place, RawBody, RawCall, SlotId, Token};
-use crate::flow::objects::Building;
+use crate::flow::graph::{BasicBlock, Op, Place, RawBody, RawCall, Resource, SlotId};
+use crate::flow::objects::CyclicObject;
 use crate::flow::tally::Tally;
 use crate::flow::trace::Trace;
+use crate::flow::value_facts::Fact;
 use crate::index::{FnData, Index, position};
 use crate::infer::TypeScope;
 use crate::ir::Name;
@@ -161,7 +161,7 @@ pub(crate) struct State {
     pub(crate) current: u32,
     pub(crate) exit: u32,
     pub(crate) slot_names: Vec<Option<Name>>,
-    pub(crate) tokens: Vec<Token>,
+    pub(crate) resources: Vec<Resource>,
     pub(crate) extensions: Vec<Extension<TextRange>>,
     pub(crate) scopes: Vec<Scope>,
     pub(crate) loops: Vec<LoopFrame>,
@@ -211,7 +211,7 @@ pub(crate) struct Builder<'a> {
     /// Guards that were moved into closures and async blocks.
     pub(crate) moved_in: Vec<MovedIn>,
     /// The object that the current closure both constructs and receives, as in `Arc::new_cyclic`.
-    pub(crate) building: Option<Building>,
+    pub(crate) building: Option<CyclicObject>,
     /// The place that each closure returns.
     pub(crate) yielded: HashMap<BodyId, Place>,
     /// The facts implied by each variable that stores a condition, keyed by binding:
@@ -272,7 +272,7 @@ impl<'a> Builder<'a> {
             current: 0,
             exit: 1,
             slot_names: vec![None],
-            tokens: Vec::new(),
+            resources: Vec::new(),
             extensions: Vec::new(),
             scopes: vec![
                 Scope {
@@ -325,8 +325,8 @@ impl<'a> Builder<'a> {
             is_to_panic: self.is_to_panic,
             blocks: state.blocks,
             slot_names: state.slot_names,
-            tokens: state.tokens,
-            extensions: self.placed(state.extensions),
+            resources: state.resources,
+            extensions: self.resolve_extension_spans(state.extensions),
             has_loop: state.has_loop,
             runs_forever: state.runs_forever,
             yields: None,
@@ -472,10 +472,10 @@ impl<'a> Builder<'a> {
         slot
     }
 
-    pub(crate) fn new_token(&mut self, token: Token) -> u32 {
+    pub(crate) fn new_resource(&mut self, resource: Resource) -> u32 {
         let state = self.state_mut();
-        state.tokens.push(token);
-        position(state.tokens.len() - 1)
+        state.resources.push(resource);
+        position(state.resources.len() - 1)
     }
 
     // ---- variables ----

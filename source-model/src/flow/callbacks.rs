@@ -7,10 +7,10 @@
 
 use crate::facts::{Call, ChainStep, Dispatch, Held, Point, PointKind};
 use crate::flow::closures::run_of;
-use crate::flow::graph::{Place, RawBody, RawCall, Runnable, Through};
+use crate::flow::graph::{ParamCall, Place, RawBody, RawCall, Runnable};
 use crate::flow::solve::Solved;
 use crate::locks::BodyId;
-use crate::substitution::{place_through, substitute};
+use crate::substitution::{substitute, substitute_place};
 use crate::summaries::Summaries;
 
 /// The maximum number of callbacks stored per body. Only generated code has more.
@@ -21,7 +21,7 @@ const MAX_CHAIN: usize = 8;
 /// A call or poll of a parameter, with the guards held at that point.
 #[derive(Clone, Debug)]
 pub(crate) struct Callback {
-    through: Through,
+    through: ParamCall,
     args: Vec<Place>,
     held: Vec<Held>,
     n_calls: usize,
@@ -85,7 +85,7 @@ pub(super) fn run(
 
     for target in &call.targets {
         for callback in summaries.callbacks(*target) {
-            let inner = seen_by_caller(body, summaries, call, *target, callback, held());
+            let inner = callback_in_caller(body, summaries, call, *target, callback, held());
             let param = callback.through.param;
             // The callee is a closure that calls a parameter of its enclosing function.
             if param.body != *target {
@@ -94,7 +94,7 @@ pub(super) fn run(
             }
             // One argument may have several runnables, as an iterator chain does.
             for (_, runnable) in call.passed.iter().filter(|(at, _)| *at == param.index) {
-                hand_in((body, summaries), solved, runnable, &inner, call, in_loop);
+                apply_callback((body, summaries), solved, runnable, &inner, call, in_loop);
             }
         }
     }
@@ -102,7 +102,7 @@ pub(super) fn run(
 
 /// Applies a callee's callback to the argument `runnable`. A forwarded parameter becomes a callback
 /// of the caller, and anything else becomes a call point.
-fn hand_in(
+fn apply_callback(
     (body, summaries): (&RawBody, &Summaries),
     solved: &mut Solved,
     runnable: &Runnable,
@@ -111,7 +111,7 @@ fn hand_in(
     in_loop: bool,
 ) {
     if let Runnable::Param(param) = runnable {
-        let through = Through {
+        let through = ParamCall {
             param: *param,
             ..callback.through
         };
@@ -135,8 +135,14 @@ fn hand_in(
                 .iter()
                 .filter(|inner| inner.through.param.body != *target)
             {
-                let inner =
-                    seen_by_caller(body, summaries, &run, *target, inner, callback.held.clone());
+                let inner = callback_in_caller(
+                    body,
+                    summaries,
+                    &run,
+                    *target,
+                    inner,
+                    callback.held.clone(),
+                );
                 let (n_calls, is_bounded) = (
                     inner.n_calls + callback.n_calls,
                     inner.is_bounded || run.is_bounded,
@@ -156,7 +162,7 @@ fn hand_in(
 
 /// Translates a callee's callback to the caller: substitutes the caller's places and adds the
 /// caller's guards.
-fn seen_by_caller(
+fn callback_in_caller(
     body: &RawBody,
     summaries: &Summaries,
     call: &RawCall,
@@ -190,7 +196,7 @@ fn seen_by_caller(
     let args = callback
         .args
         .iter()
-        .map(|place| place_through(place, &call.args, target))
+        .map(|place| substitute_place(place, &call.args, target))
         .collect();
     Callback {
         through: callback.through,

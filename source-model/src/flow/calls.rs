@@ -8,10 +8,10 @@ use crate::flow::build::{Builder, Pending, Value};
 use crate::flow::callee::Callee;
 use crate::flow::closures::{run_of, run_through};
 use crate::flow::exprs::position_name;
-use crate::flow::given::Given;
 use crate::flow::graph::{Op, Place, RawCall, Runnable};
 use crate::flow::implicit::DISPLAY;
 use crate::flow::trace::Called;
+use crate::flow::value_facts::Given;
 use crate::index::Shape;
 use crate::ir::{Expr, ExprKind, Name, TypeRef};
 use crate::locks::LockClass;
@@ -47,10 +47,10 @@ const LOCK_LIKE: &[&str] = &[
 ];
 
 /// The cause reported for an unresolved call of a closure or function pointer that was passed in.
-const HANDED_IN: &str = "closure or function pointer handed in";
+const CAUSE_PASSED_IN: &str = "closure or function pointer handed in";
 
 /// A call site that is being lowered.
-pub(super) struct Site<'a> {
+pub(super) struct CallSite<'a> {
     pub(super) function: FnId,
     pub(super) through_trait: Option<TraitId>,
     pub(super) name: Name,
@@ -114,7 +114,7 @@ impl Builder<'_> {
             }
         };
 
-        self.run(Site {
+        self.run(CallSite {
             function: found.function,
             through_trait: found.through_trait,
             name: method.clone(),
@@ -219,16 +219,16 @@ impl Builder<'_> {
     ) -> Value {
         let values: Vec<Value> = args
             .iter()
-            .map(|arg| self.given_outside(arg, range))
+            .map(|arg| self.external_argument(arg, range))
             .collect();
         let places = std::iter::once(&receiver)
             .chain(&values)
             .map(|value| value.place.clone())
             .collect();
-        let chain = self.driven_by_name(&receiver, method, range);
+        let chain = self.drive_if_consuming(&receiver, method, range);
         let path = self.outside_path(&receiver.ty, method);
-        let handed = self.handed(method, &values);
-        self.note_call(range, *method, path, places, handed);
+        let escaping_args = self.escaping_args(method, &values);
+        self.note_call(range, *method, path, places, escaping_args);
         if method == "to_string" {
             self.show(DISPLAY, &receiver, range);
         }
@@ -262,7 +262,7 @@ impl Builder<'_> {
     }
 
     /// Lowers an argument of an unknown function, which is assumed to consume it.
-    fn given_outside(&mut self, arg: &Expr, range: TextRange) -> Value {
+    fn external_argument(&mut self, arg: &Expr, range: TextRange) -> Value {
         let value = self.operand(arg, Construct::Argument, range);
         self.consume(&value);
         value
@@ -334,7 +334,7 @@ impl Builder<'_> {
         name: Name,
         path: Result<Name, &'static str>,
         args: Vec<Place>,
-        handed: Vec<(u32, Runnable)>,
+        escaping_args: Vec<(u32, Runnable)>,
     ) {
         let span = self.span(range);
         self.note_traced(|call| {
@@ -360,7 +360,7 @@ impl Builder<'_> {
             is_open: true,
             branch: None,
             args,
-            passed: handed,
+            passed: escaping_args,
             through: None,
             given: Given::default(),
         };
@@ -411,7 +411,7 @@ impl Builder<'_> {
             .map(|last| last.name.clone())
             .unwrap_or_default();
         let name_range = callee.range.to(range);
-        let site = |function, self_ty| Site {
+        let site = |function, self_ty| CallSite {
             function,
             through_trait: None,
             name: name.clone(),
@@ -426,7 +426,7 @@ impl Builder<'_> {
 
         match self.callee(path) {
             Callee::Function(function, self_ty) => self.run(site(function, self_ty)),
-            Callee::TraitMethod(function, of_trait, self_ty) => self.run(Site {
+            Callee::TraitMethod(function, of_trait, self_ty) => self.run(CallSite {
                 through_trait: Some(of_trait),
                 ..site(function, self_ty)
             }),
@@ -491,7 +491,7 @@ impl Builder<'_> {
                 self.note_call(
                     range,
                     name.copied().unwrap_or_default(),
-                    Err(HANDED_IN),
+                    Err(CAUSE_PASSED_IN),
                     places,
                     Vec::new(),
                 );
@@ -500,14 +500,14 @@ impl Builder<'_> {
         };
         call.name = name.cloned().unwrap_or_else(|| "closure".into());
         call.passed = self.passed(&values);
-        self.count(call.dispatch, span, HANDED_IN);
+        self.count(call.dispatch, span, CAUSE_PASSED_IN);
 
         let polled = Pending::Call(RawCall {
             through: self.through(callee, true),
             ..call.clone()
         });
         let is_future = call.through.is_some() && matches!(callable.ret, Ty::Future(_));
-        self.hand_over(callee);
+        self.consume_if_once(callee);
         let owner = (!is_future && self.owns(&callable.ret)).then(|| self.new_temporary());
         self.op(Op::Call {
             call: Box::new(call),
@@ -538,16 +538,16 @@ impl Builder<'_> {
     ) -> Value {
         let values: Vec<Value> = args
             .iter()
-            .map(|arg| self.given_outside(arg, range))
+            .map(|arg| self.external_argument(arg, range))
             .collect();
         let cause = path.err().unwrap_or("result of an outside function");
-        let handed = self.handed(&name, &values);
+        let escaping_args = self.escaping_args(&name, &values);
         self.note_call(
             range,
             name,
             path,
             values.iter().map(|value| value.place.clone()).collect(),
-            handed,
+            escaping_args,
         );
 
         let within = self.combined(&name, None, &values);
@@ -622,7 +622,7 @@ impl Builder<'_> {
                 .index
                 .method(&peeled, &self.index.well_known.names.iter)
         {
-            let iterator = self.run(Site {
+            let iterator = self.run(CallSite {
                 function: found.function,
                 through_trait: None,
                 name: "iter".into(),

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use crate::flow::build::{Builder, Capture, Pending, Value};
-use crate::flow::graph::{Op, SlotId, Token};
+use crate::flow::graph::{Op, Resource, SlotId};
 use crate::index::position;
 use crate::locks::BodyId;
 use crate::types::Ty;
@@ -15,7 +15,7 @@ pub(crate) struct MovedIn {
     into: BodyId,
     /// The guard's slot inside the closure or async block.
     slot: SlotId,
-    guard: Token,
+    guard: Resource,
 }
 
 impl Builder<'_> {
@@ -58,7 +58,7 @@ impl Builder<'_> {
 
     /// Returns the guard in `slot`, if exactly one resource has flowed into the slot so far and it
     /// is a guard.
-    pub(super) fn only_guard_in(&self, slot: SlotId) -> Option<Token> {
+    pub(super) fn only_guard_in(&self, slot: SlotId) -> Option<Resource> {
         let ops = || {
             self.state()
                 .blocks
@@ -82,19 +82,19 @@ impl Builder<'_> {
 
         let mut acquired = ops().filter_map(|op| match op {
             Op::Acquire {
-                token,
+                resource,
                 slot: Some(slot),
             }
-            | Op::Make { token, slot }
+            | Op::Make { resource, slot }
                 if slots.contains(slot) =>
             {
-                Some(*token)
+                Some(*resource)
             }
             _ => None,
         });
         let only = acquired.next().filter(|_| acquired.next().is_none())?;
-        let token = &self.state().tokens[only as usize];
-        matches!(token, Token::Guard { .. }).then(|| token.clone())
+        let resource = &self.state().resources[only as usize];
+        matches!(resource, Resource::Guard { .. }).then(|| resource.clone())
     }
 
     /// Marks the guards that moved into the body `into` as held from its entry. Used for bodies
@@ -109,17 +109,17 @@ impl Builder<'_> {
         };
         let here: Vec<MovedIn> = here;
         for MovedIn { slot, guard, .. } in here {
-            body.tokens.push(guard);
-            let token = position(body.tokens.len() - 1);
+            body.resources.push(guard);
+            let resource = position(body.resources.len() - 1);
             body.blocks[0]
                 .ops
-                .insert(0, (Op::Make { token, slot }, false));
+                .insert(0, (Op::Make { resource, slot }, false));
         }
     }
 
     /// Consumes `value` at the point where it runs, if it is a closure or async block that moves
     /// out of its captures.
-    pub(super) fn hand_over(&mut self, value: &Value) {
+    pub(super) fn consume_if_once(&mut self, value: &Value) {
         let of_call = match value.pending.as_deref() {
             Some(Pending::Call(call)) if call.targets.len() == 1 => Some(call.targets[0]),
             _ => None,

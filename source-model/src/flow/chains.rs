@@ -15,7 +15,7 @@ use crate::types::{Bound, Ty};
 impl Builder<'_> {
     /// Handles the closures and iterators passed to a library-model function. Runs those that the
     /// function runs immediately, and returns the calls that its result defers.
-    pub(super) fn run_given(
+    pub(super) fn run_closure_args(
         &mut self,
         data: &FnData,
         values: &[Value],
@@ -46,9 +46,9 @@ impl Builder<'_> {
                         ..call
                     }));
                 } else {
-                    self.hand_over(value);
+                    self.consume_if_once(value);
                     let branch = branches.get(at).copied().or(parallel);
-                    self.run_where_asked(data, &values[0], (&runnable, branch), span);
+                    self.run_conditionally(data, &values[0], (&runnable, branch), span);
                 }
             }
         }
@@ -161,7 +161,7 @@ impl Builder<'_> {
 
     /// Handles an unresolved method on an iterator chain. Drives the chain if the name is that of a
     /// consuming `Iterator` method, and otherwise returns the chain unchanged.
-    pub(super) fn driven_by_name(
+    pub(super) fn drive_if_consuming(
         &mut self,
         receiver: &Value,
         method: &Name,

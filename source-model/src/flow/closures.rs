@@ -2,9 +2,9 @@
 
 use crate::facts::{BodyKind, Branch, Dispatch};
 use crate::flow::build::{Builder, Pending, Value};
-use crate::flow::combined::polled_by;
-use crate::flow::given::Given;
-use crate::flow::graph::{Op, ParamRef, Place, RESULT, RawCall, Runnable, Through, Token};
+use crate::flow::combinators::polled_by;
+use crate::flow::graph::{Op, ParamCall, ParamRef, Place, RESULT, RawCall, Resource, Runnable};
+use crate::flow::value_facts::Given;
 use crate::index::position;
 use crate::ir::{Block, ClosureDef};
 use crate::locks::{BodyId, Root};
@@ -113,11 +113,11 @@ impl Builder<'_> {
         let captures = self.leave();
         let owner = self.capture_into(id, &captures, is_move);
         let slot = owner.unwrap_or_else(|| self.new_temporary());
-        let token = self.new_token(Token::Future {
+        let resource = self.new_resource(Resource::Future {
             callee: "async block".into(),
             made: span,
         });
-        self.op(Op::Make { token, slot });
+        self.op(Op::Make { resource, slot });
 
         let pending = Some(Box::new(Pending::Call(run_of(id, span, Vec::new()))));
         let ty = Ty::Future(Arc::new(FutureTy {
@@ -200,8 +200,8 @@ impl Builder<'_> {
     }
 
     /// Describes a call or poll of `value`, if the value is a parameter.
-    pub(crate) fn through(&self, value: &Value, polls: bool) -> Option<Through> {
-        param_of(&value.place).map(|param| Through { param, polls })
+    pub(crate) fn through(&self, value: &Value, polls: bool) -> Option<ParamCall> {
+        param_of(&value.place).map(|param| ParamCall { param, polls })
     }
 }
 
@@ -234,7 +234,7 @@ pub(super) fn call_of(runnable: &Runnable, span: Span) -> Option<RawCall> {
             call: Some(call), ..
         } => Some(run_of(*call, span, Vec::new())),
         Runnable::Param(param) => Some(run_through(
-            Through {
+            ParamCall {
                 param: *param,
                 polls: false,
             },
@@ -264,7 +264,7 @@ pub(crate) fn run_of(body: BodyId, span: Span, args: Vec<Place>) -> RawCall {
 }
 
 /// Builds a call or poll of a parameter.
-pub(crate) fn run_through(through: Through, span: Span, args: Vec<Place>) -> RawCall {
+pub(crate) fn run_through(through: ParamCall, span: Span, args: Vec<Place>) -> RawCall {
     RawCall {
         span,
         name: "callback".into(),

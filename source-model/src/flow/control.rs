@@ -13,7 +13,7 @@ use crate::types::Ty;
 
 /// The merged value of several branches. The first known value is used, and the resources of all
 /// branches move to one slot.
-pub(crate) struct Joined {
+pub(crate) struct BranchMerge {
     value: Option<Value>,
     slot: Option<SlotId>,
 }
@@ -52,15 +52,15 @@ impl Builder<'_> {
         }
     }
 
-    pub(crate) fn start_join(&mut self) -> Joined {
-        Joined {
+    pub(crate) fn start_join(&mut self) -> BranchMerge {
+        BranchMerge {
             value: None,
             slot: None,
         }
     }
 
     /// Merges the value of one branch into `joined`.
-    pub(crate) fn join(&mut self, joined: &mut Joined, value: Value) {
+    pub(crate) fn join(&mut self, joined: &mut BranchMerge, value: Value) {
         if value.may_own() {
             let slot = *joined.slot.get_or_insert_with(|| self.new_temporary());
             self.move_to(&value, slot);
@@ -82,7 +82,7 @@ impl Builder<'_> {
         });
     }
 
-    pub(crate) fn finish_join(joined: Joined) -> Value {
+    pub(crate) fn finish_join(joined: BranchMerge) -> Value {
         let mut value = joined.value.unwrap_or_else(Value::unit);
         if let Some(Pending::Call(call)) = value.pending.as_deref_mut() {
             // Another branch may have created a different future.
@@ -239,7 +239,7 @@ impl Builder<'_> {
         for (at, arm) in arms.iter().enumerate() {
             self.switch_to(entry);
             if !self.index.predicate_holds(module, arm.cfg.as_ref()) {
-                self.note_off(arm.body.range, arm.cfg.as_ref());
+                self.note_cfg_disabled(arm.body.range, arm.cfg.as_ref());
                 continue;
             }
             self.continue_in_new();
@@ -366,7 +366,7 @@ impl Builder<'_> {
             self.move_to(&head_value, head);
         }
 
-        let iterator = self.looped(&head_value, iter.range);
+        let iterator = self.workspace_iterator(&head_value, iter.range);
         let chain = self.chain_of(&head_value);
         let iterated = self.iterate(head_value, iter);
 
@@ -384,7 +384,7 @@ impl Builder<'_> {
 
         self.push_scope(true);
         self.env.push(HashMap::default());
-        self.learn_filled(iter);
+        self.learn_non_empty(iter);
         self.bind(pat, iterated);
         self.in_scope(|builder| builder.block(body));
         self.env.pop();

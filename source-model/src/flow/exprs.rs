@@ -6,7 +6,7 @@ use crate::flow::build::{Builder, Pending, Value};
 use crate::flow::callee::Callee;
 use crate::flow::graph::{Op, Place, RESULT};
 use crate::flow::implicit::{binary_methods, unary_method};
-use crate::flow::polling::polled_alone;
+use crate::flow::polling::exact_poll_targets;
 use crate::index::{Def, Shape};
 use crate::ir::{BinaryOp, Expr, ExprKind, Literal, Name, PathRef, TypeRef, UnaryOp};
 
@@ -193,7 +193,7 @@ impl Builder<'_> {
         };
         let left = self.expr(left);
         let right = self.expr(right);
-        self.operated(method, &left, &right, range)
+        self.binary_op_call(method, &left, &right, range)
     }
 
     fn array(&mut self, elems: &[Expr], extendable: Option<usize>) -> Value {
@@ -514,12 +514,12 @@ impl Builder<'_> {
     ) -> Value {
         let ty = self.index.awaited(&value.ty);
         self.lend(&value);
-        self.hand_over(&value);
+        self.consume_if_once(&value);
         let span = self.span(range);
         self.op(Op::Await {
             span,
             at: self.span(at),
-            polls: polled_alone(&value, range),
+            polls: exact_poll_targets(&value, range),
         });
 
         let owner = self.owns(&ty).then(|| self.new_temporary());

@@ -52,7 +52,7 @@ const MAX_DEPTH: u32 = 3;
 
 /// Methods whose result may refer to their receiver, even if no library model declares their return
 /// type.
-const LEADS_ON: [&str; 8] = [
+const BORROWING_METHODS: [&str; 8] = [
     "as_ref",
     "as_mut",
     "borrow",
@@ -82,7 +82,7 @@ impl Builder<'_> {
     /// operand's temporaries alive over the range `over` without needing them.
     pub(super) fn operand(&mut self, expr: &Expr, construct: Construct, over: TextRange) -> Value {
         let (value, has_temporaries) = self.with_temporaries(expr);
-        if has_temporaries && self.hands_on(expr, &value.ty, construct) {
+        if has_temporaries && self.is_independent_of_temporaries(expr, &value.ty, construct) {
             self.extension(construct, expr, over);
         }
         value
@@ -95,14 +95,14 @@ impl Builder<'_> {
         if !has_temporaries {
             return value;
         }
-        if self.hands_on(expr, &value.ty, Construct::Match) {
+        if self.is_independent_of_temporaries(expr, &value.ty, Construct::Match) {
             let first = arms.first().map_or(expr.range, |arm| arm.body.range);
             self.extension(Construct::Match, expr, kept_over(expr.range, first, end));
         } else if !self.may_be_guard(&value.ty) {
             let first = arms.first().map_or(expr.range, |arm| arm.body.range);
             self.needed_extension(Construct::Match, expr, kept_over(expr.range, first, end));
             for arm in arms {
-                if self.needs_nothing(expr, &arm.pat) {
+                if self.binds_independently(expr, &arm.pat) {
                     self.extension(Construct::Arm, expr, arm.body.range);
                 }
             }
@@ -117,10 +117,10 @@ impl Builder<'_> {
         if !has_temporaries {
             return value;
         }
-        if self.hands_on(expr, &value.ty, Construct::IfLet) {
+        if self.is_independent_of_temporaries(expr, &value.ty, Construct::IfLet) {
             self.extension(Construct::IfLet, expr, TextRange::default());
         } else if !self.may_be_guard(&value.ty) {
-            let construct = if self.needs_nothing(expr, pat) {
+            let construct = if self.binds_independently(expr, pat) {
                 Construct::IfLet
             } else {
                 Construct::Else
@@ -191,14 +191,17 @@ impl Builder<'_> {
 
     /// Converts the ranges of extensions to spans. An extension that starts in a macro definition
     /// and ends in its caller has no span and is omitted.
-    pub(super) fn placed(&self, extensions: Vec<Extension<TextRange>>) -> Vec<Extension> {
+    pub(super) fn resolve_extension_spans(
+        &self,
+        extensions: Vec<Extension<TextRange>>,
+    ) -> Vec<Extension> {
         let place = |Extension {
                          construct,
                          of,
                          over,
                          is_needed,
                      }: Extension<TextRange>| {
-            over.is_of_one_text().then(|| Extension {
+            over.has_one_origin().then(|| Extension {
                 construct,
                 of: self.span(of),
                 over: self.span(over),
@@ -210,7 +213,7 @@ impl Builder<'_> {
 
     /// Returns `true` if the pattern's bindings do not borrow from the expression. Without `ref`,
     /// bindings from a place expression can only be copies.
-    fn needs_nothing(&self, expr: &Expr, pat: &Pat) -> bool {
+    fn binds_independently(&self, expr: &Expr, pat: &Pat) -> bool {
         (is_place(expr) && !binds_by_ref(pat)) || self.binds_no_borrow(pat)
     }
 
@@ -232,11 +235,12 @@ impl Builder<'_> {
     }
 
     /// Returns `true` if the value does not borrow from any temporary of its expression.
-    fn hands_on(&self, expr: &Expr, ty: &Ty, construct: Construct) -> bool {
+    fn is_independent_of_temporaries(&self, expr: &Expr, ty: &Ty, construct: Construct) -> bool {
         // A place expression is borrowed in place, except that an argument is copied or moved out
         // of it.
         let is_borrowed = is_place(expr) && construct != Construct::Argument;
-        matches!(ty, Ty::Scalar) || (!is_borrowed && !leads_on(expr) && self.is_detached(ty, 0))
+        matches!(ty, Ty::Scalar)
+            || (!is_borrowed && !may_borrow_receiver(expr) && self.is_detached(ty, 0))
     }
 
     fn is_detached(&self, ty: &Ty, depth: u32) -> bool {
@@ -297,7 +301,7 @@ impl Builder<'_> {
 pub(super) fn kept_over(of: TextRange, body: TextRange, end: LineCol) -> TextRange {
     let whole = TextRange { start: of.end, end };
     // The expression may be a macro argument while the construct is in the macro's definition.
-    if whole.is_of_one_text() {
+    if whole.has_one_origin() {
         whole
     } else {
         TextRange {
@@ -315,14 +319,14 @@ fn is_place(expr: &Expr) -> bool {
     )
 }
 
-/// Returns `true` if the method chain contains a call from `LEADS_ON`, so that its result may
+/// Returns `true` if the method chain contains a call from `BORROWING_METHODS`, so that its result may
 /// borrow from the receiver.
-fn leads_on(expr: &Expr) -> bool {
+fn may_borrow_receiver(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::MethodCall {
             receiver, method, ..
-        } => LEADS_ON.contains(&method.as_str()) || leads_on(receiver),
-        ExprKind::Try(base) | ExprKind::Await(base) => leads_on(base),
+        } => BORROWING_METHODS.contains(&method.as_str()) || may_borrow_receiver(receiver),
+        ExprKind::Try(base) | ExprKind::Await(base) => may_borrow_receiver(base),
         _ => false,
     }
 }

@@ -23,7 +23,7 @@ pub(crate) struct Flags {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Candidate {
     is_mutable: bool,
-    is_asked: bool,
+    is_branched_on: bool,
     /// `true` if a reference or a closure may change the variable.
     has_escaped: bool,
 }
@@ -60,7 +60,7 @@ impl Builder<'_> {
             local.flag = Some(flag);
             self.flags.push(Candidate {
                 is_mutable,
-                is_asked: false,
+                is_branched_on: false,
                 has_escaped: false,
             });
             self.op(Op::SetFlag { flag, value: None });
@@ -90,18 +90,18 @@ impl Builder<'_> {
     }
 
     /// Returns the flag values implied by `cond` evaluating to `holds`.
-    pub(super) fn flags_shown(&self, cond: &Expr, holds: bool) -> Vec<(u32, bool)> {
+    pub(super) fn implied_flags(&self, cond: &Expr, holds: bool) -> Vec<(u32, bool)> {
         match &cond.kind {
             ExprKind::Unary {
                 op: UnaryOp::Not,
                 base,
-            } => self.flags_shown(base, !holds),
+            } => self.implied_flags(base, !holds),
             ExprKind::Binary { op, left, right }
                 if *op == if holds { BinaryOp::And } else { BinaryOp::Or } =>
             {
                 [
-                    self.flags_shown(left, holds),
-                    self.flags_shown(right, holds),
+                    self.implied_flags(left, holds),
+                    self.implied_flags(right, holds),
                 ]
                 .concat()
             }
@@ -114,7 +114,7 @@ impl Builder<'_> {
 
     pub(super) fn learn_flags(&mut self, shown: &[(u32, bool)]) {
         for (flag, value) in shown.iter().copied() {
-            self.flags[flag as usize].is_asked = true;
+            self.flags[flag as usize].is_branched_on = true;
             self.op(Op::LearnFlag { flag, value });
         }
     }
@@ -129,11 +129,12 @@ impl Builder<'_> {
                     return true;
                 };
                 let Candidate {
-                    is_asked,
+                    is_branched_on,
                     has_escaped,
                     ..
                 } = self.flags[*flag as usize];
-                if is_asked && !has_escaped && kept.len() < MAX_FLAGS && !kept.contains(flag) {
+                if is_branched_on && !has_escaped && kept.len() < MAX_FLAGS && !kept.contains(flag)
+                {
                     kept.push(*flag);
                 }
                 kept.iter()

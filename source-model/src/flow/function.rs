@@ -2,9 +2,9 @@
 
 use crate::facts::BodyKind;
 use crate::flow::build::{Builder, Value};
-use crate::flow::given::FIRST_CONST;
-use crate::flow::graph::{Op, RawBody, Token};
+use crate::flow::graph::{Op, RawBody, Resource};
 use crate::flow::tally::Tally;
+use crate::flow::value_facts::FIRST_CONST;
 use crate::index::{FnData, Index, Owner, position};
 use crate::types::{FnId, Ty};
 
@@ -38,7 +38,7 @@ impl Builder<'_> {
         self.enter(kind, data.span);
         self.parameters(data);
         let block = code.decode();
-        self.note_unseen(data, &block);
+        self.note_if_may_suspend(data, &block);
         let value = self.block(&block);
         self.yields_object(&value.place);
         let chain = if data.def.is_async {
@@ -85,8 +85,8 @@ impl Builder<'_> {
             if let Some(slot) = slot {
                 self.make_value(&ty, slot, data.span);
                 if self.is_bare_guard(&ty) {
-                    let token = self.new_token(Token::Given { param: index });
-                    self.op(Op::Make { token, slot });
+                    let resource = self.new_resource(Resource::Given { param: index });
+                    self.op(Op::Make { resource, slot });
                 }
             }
             let value = Value {

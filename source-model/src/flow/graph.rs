@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 use crate::drops::Glue;
 use crate::facts::{BodyKind, Branch, Dispatch, Spawn};
 use crate::flow::extensions::Extension;
-use crate::flow::given::{Claim, Fact, Given};
 use crate::flow::tuples::Position;
+use crate::flow::value_facts::{Claim, Fact, Given};
 use crate::ir::Name;
 use crate::locks::{AccessPath, Acquisition, BodyId, LockClass};
 use crate::objects::Construction;
@@ -31,7 +31,7 @@ pub(crate) struct Place {
 
 /// A resource: a tracked value whose drop matters.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) enum Token {
+pub(crate) enum Resource {
     /// A guard. If `fallible`, it may be absent (`Option<Guard>`) until a pattern or `unwrap` shows
     /// that it is present.
     Guard {
@@ -53,11 +53,11 @@ pub(crate) enum Token {
     },
 }
 
-impl Token {
+impl Resource {
     /// Returns the `Drop` implementations that run when the resource is dropped.
     pub(crate) fn glue(&self) -> &[Glue] {
         match self {
-            Token::Value { glue, .. } => glue,
+            Resource::Value { glue, .. } => glue,
             _ => &[],
         }
     }
@@ -84,7 +84,7 @@ pub(crate) struct RawCall {
     pub(crate) passed: Vec<(u32, Runnable)>,
     /// Set if the callee is a parameter, in which case the caller of this function decides what
     /// runs.
-    pub(crate) through: Option<Through>,
+    pub(crate) through: Option<ParamCall>,
     /// The known facts about the arguments.
     pub(crate) given: Given,
 }
@@ -112,7 +112,7 @@ pub(crate) struct ParamRef {
 
 /// A call or poll of a parameter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub(crate) struct Through {
+pub(crate) struct ParamCall {
     pub(crate) param: ParamRef,
     /// `true` if the parameter is polled as a future, `false` if it is called.
     pub(crate) polls: bool,
@@ -122,7 +122,7 @@ pub(crate) struct Through {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Op {
     /// A lock is acquired. Without a slot it is released when the call returns.
-    Acquire { token: u32, slot: Option<SlotId> },
+    Acquire { resource: u32, slot: Option<SlotId> },
     /// A call. Guards that it returns move to `result`.
     Call {
         call: Box<RawCall>,
@@ -146,7 +146,7 @@ pub(crate) enum Op {
     /// A task starts.
     Spawn { spawn: Box<Spawn>, span: Span },
     /// A resource is created in a slot, without acquiring a lock.
-    Make { token: u32, slot: SlotId },
+    Make { resource: u32, slot: SlotId },
     /// The content of `from` moves to `to`.
     Move { from: SlotId, to: SlotId },
     /// One unknown element of the content of `from` moves to `to`.
@@ -194,7 +194,7 @@ pub(crate) enum Op {
     /// The old content of an overwritten place or cleared container is dropped, unless the place is
     /// known to be empty. The content was stored by other code.
     DropOld {
-        token: u32,
+        resource: u32,
         place: Option<Box<AccessPath>>,
     },
     /// The slot's content is bound to `_`, so it is dropped unused at the end of the statement.
@@ -238,7 +238,7 @@ pub(crate) struct RawBody {
     pub(crate) blocks: Vec<BasicBlock>,
     /// The variable name of each slot, or `None` for a temporary.
     pub(crate) slot_names: Vec<Option<Name>>,
-    pub(crate) tokens: Vec<Token>,
+    pub(crate) resources: Vec<Resource>,
     /// Expressions whose temporaries an enclosing construct keeps alive.
     pub(crate) extensions: Vec<Extension>,
     pub(crate) has_loop: bool,

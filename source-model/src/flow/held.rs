@@ -13,7 +13,7 @@ const MAX_PARAMS: u32 = 32;
 
 /// The state of a function's guard parameters at one point.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct GivenGuards {
+pub(crate) struct GuardParams {
     /// One bit for each parameter whose guard has been released on every path to the point.
     pub(crate) ended: u32,
     /// The parameters whose guard moves into the call at the point, each with its argument
@@ -21,7 +21,7 @@ pub(crate) struct GivenGuards {
     moved: Vec<(u32, u32)>,
 }
 
-impl GivenGuards {
+impl GuardParams {
     /// Returns the bit set of parameters that are released at an acquisition inside the call, given
     /// the arguments that the callee has released by then.
     pub(crate) fn within(&self, ended_arguments: u32) -> u32 {
@@ -47,27 +47,28 @@ fn moved_in(op: &Op) -> &[(u32, SlotId)] {
 }
 
 /// Returns the state of the function's guard parameters before `op`, or `None` if it has none.
-pub(super) fn given(known: &[Known], state: &Owned, op: &Op) -> Option<GivenGuards> {
+pub(super) fn given(known: &[Known], state: &Owned, op: &Op) -> Option<GuardParams> {
     let params = || {
         known
             .iter()
             .enumerate()
-            .filter_map(|(token, known)| match known {
-                Known::Given { param } => Some((crate::index::position(token), *param)),
+            .filter_map(|(resource, known)| match known {
+                Known::Given { param } => Some((crate::index::position(resource), *param)),
                 _ => None,
             })
     };
     params().next()?;
-    let is_there = |token: u32| state.iter().any(|(_, other, _)| other == token);
+    let is_there = |resource: u32| state.iter().any(|(_, other, _)| other == resource);
     let ended = params()
-        .filter(|(token, _)| !is_there(*token))
+        .filter(|(resource, _)| !is_there(*resource))
         .fold(0, |ended, (_, param)| ended | bit(param));
     let mut moved = Vec::new();
     for (argument, slot) in moved_in(op) {
-        let own = params().filter(|(token, _)| state.by(*slot).any(|(other, _)| other == *token));
+        let own =
+            params().filter(|(resource, _)| state.by(*slot).any(|(other, _)| other == *resource));
         moved.extend(own.map(|(_, param)| (param, *argument)));
     }
-    Some(GivenGuards { ended, moved })
+    Some(GuardParams { ended, moved })
 }
 
 /// Returns the guards held at the location `at`. `next` is the operation that is about to run.
@@ -81,15 +82,15 @@ pub(super) fn held(
     let moved = next.map(moved_in).unwrap_or_default();
     let mut held: BTreeMap<u32, Held> = BTreeMap::new();
 
-    for (slot, token, must) in state.iter() {
+    for (slot, resource, must) in state.iter() {
         let Known::Guard {
             acquisition, chain, ..
-        } = &known[token as usize]
+        } = &known[resource as usize]
         else {
             continue;
         };
         let variable = body.slot_names[slot.0 as usize].clone();
-        let entry = held.entry(token).or_insert_with(|| Held {
+        let entry = held.entry(resource).or_insert_with(|| Held {
             acquisition: acquisition.clone(),
             must,
             variable: variable.clone(),

@@ -5,8 +5,8 @@
 use crate::accessors::dereferenced;
 use crate::facts::Dispatch;
 use crate::flow::build::{Builder, Value};
-use crate::flow::given::Given;
 use crate::flow::graph::{Op, RawCall};
+use crate::flow::value_facts::Given;
 use crate::ir::{BinaryOp, UnaryOp};
 use crate::locks::BodyId;
 use crate::span::TextRange;
@@ -86,7 +86,7 @@ impl Builder<'_> {
 
     /// Returns the iterator of a `for` loop, after `into_iter`, if the workspace implements its
     /// `next`.
-    pub(super) fn looped(&mut self, head: &Value, range: TextRange) -> Option<Value> {
+    pub(super) fn workspace_iterator(&mut self, head: &Value, range: TextRange) -> Option<Value> {
         let own = Value {
             owner: None,
             parts: Vec::new(),
@@ -103,7 +103,7 @@ impl Builder<'_> {
     }
 
     /// Lowers the trait call of `left op right` and returns the result.
-    pub(super) fn operated(
+    pub(super) fn binary_op_call(
         &mut self,
         method: TraitMethod,
         left: &Value,

@@ -1,21 +1,21 @@
 //! Lowers calls of functions in the index: their arguments, closures and effects, and the resources
 //! of their results.
 
-use crate::chosen::Chosen;
 use crate::facts::Construct;
 use crate::flow::build::{Builder, Pending, Value};
-use crate::flow::calls::Site;
-use crate::flow::combined::{bounded, may_run};
+use crate::flow::calls::CallSite;
+use crate::flow::combinators::{bounded, may_run};
 use crate::flow::exprs::merged;
-use crate::flow::graph::{Op, Place, RawCall, SlotId, Token};
+use crate::flow::graph::{Op, Place, RawCall, Resource, SlotId};
 use crate::flow::trace::{Called, Form};
 use crate::index::{FnData, Owner};
 use crate::infer::TypeScope;
 use crate::ir::{ExprKind, Generics};
+use crate::library_models::FnModel;
 use crate::locks::BodyId;
-use crate::models::FnModel;
 use crate::places::{element_of, guarded};
 use crate::span::Span;
+use crate::type_args::TypeArgs;
 use crate::types::{FnId, Ty};
 
 /// Methods that store a value in a cell.
@@ -23,10 +23,10 @@ const SETTERS: [&str; 5] = ["set", "replace", "insert", "store", "swap"];
 
 impl Builder<'_> {
     /// Lowers a call of a known function.
-    pub(super) fn run(&mut self, site: Site<'_>) -> Value {
+    pub(super) fn run(&mut self, site: CallSite<'_>) -> Value {
         let index = self.index;
         let data = index.fn_data(site.function);
-        let Site {
+        let CallSite {
             function,
             through_trait,
             ..
@@ -132,7 +132,7 @@ impl Builder<'_> {
     /// Lowers the arguments in order, passing the expected parameter types down to closures.
     fn arguments(
         &mut self,
-        site: &Site<'_>,
+        site: &CallSite<'_>,
         scope: &mut TypeScope,
         generics: &Generics,
     ) -> Vec<Value> {
@@ -186,7 +186,7 @@ impl Builder<'_> {
     }
 
     /// Returns the place that the first parameter of a closure argument refers to.
-    fn closure_place(&self, site: &Site<'_>, model: FnModel) -> Place {
+    fn closure_place(&self, site: &CallSite<'_>, model: FnModel) -> Place {
         let Some(receiver) = &site.receiver else {
             return Place::default();
         };
@@ -204,7 +204,7 @@ impl Builder<'_> {
     /// body or from the call itself.
     fn result_place(
         &self,
-        site: &Site<'_>,
+        site: &CallSite<'_>,
         scope: &TypeScope,
         values: &[Value],
         ty: &Ty,
@@ -263,7 +263,7 @@ impl Builder<'_> {
         }
 
         let caller = self.index.fn_data(FnId(self.function));
-        let chosen = Chosen {
+        let chosen = TypeArgs {
             caller,
             scope: Some(scope),
             written: site.turbofish,
@@ -276,7 +276,7 @@ impl Builder<'_> {
 
     fn run_plain(
         &mut self,
-        site: &Site<'_>,
+        site: &CallSite<'_>,
         scope: &TypeScope,
         mut values: Vec<Value>,
         ty: Ty,
@@ -287,20 +287,20 @@ impl Builder<'_> {
         let span = self.span(site.range);
         let kept = match data.is_model {
             true if self.run_alternative(&site.name, &values, span) => Vec::new(),
-            true => self.run_given(data, &values, span),
+            true => self.run_closure_args(data, &values, span),
             false => Vec::new(),
         };
         let mut call = self.raw_call(site, scope, &values);
         let is_same = model.same && !model.yields;
-        let made = (!is_same || self.takes_unseen(model, &values))
-            .then(|| self.handed_out(site, &call, &values, &ty));
+        let made = (!is_same || self.yields_untracked(model, &values))
+            .then(|| self.result_glue(site, &call, &values, &ty));
         self.note_clone(site, &values);
 
         let is_future = data.is_async;
         if is_future {
             self.tally.n_calls_resolved += 1;
             let within = if data.is_model {
-                self.combined_of(data, &values, &ty)
+                self.futures_in_result(data, &values, &ty)
             } else {
                 Vec::new()
             };
@@ -311,7 +311,7 @@ impl Builder<'_> {
             };
         }
 
-        let (pending, within) = self.polled_later(data, &values, &ty);
+        let (pending, within) = self.deferred_polls(data, &values, &ty);
         self.note_content(data, &values);
         if !model.same {
             // The callee becomes responsible for polling or joining a future or handle passed to
@@ -321,11 +321,11 @@ impl Builder<'_> {
         let is_lazy = self.index.is_future(&ty)
             || (pending.is_none() && (within.is_empty() || !model.in_place));
         self.note_yielding(data, &values, &ty, &mut call.given);
-        let apart = self.hold_apart(data, &mut values, &ty);
+        let apart = self.split_guard_args(data, &mut values, &ty);
 
         self.extend_to = site.extend_to;
-        self.let_go(site, &values, span);
-        let mut owner = self.handed_on(data, values, &ty, span);
+        self.emit_model_drops(site, &values, span);
+        let mut owner = self.move_args_to_result(data, values, &ty, span);
         owner
             .into_iter()
             .for_each(|slot| self.rearrange(data, slot, &ty));
@@ -356,8 +356,8 @@ impl Builder<'_> {
         call.targets
             .retain(|target| !is_later || !self.is_async(*target));
         self.call_with(call, owner, &apart);
-        if let (Some(token), Some(slot)) = (made, owner) {
-            self.make_token(token, slot);
+        if let (Some(resource), Some(slot)) = (made, owner) {
+            self.make_resource(resource, slot);
         }
 
         let pending = pending.or(returned);
@@ -382,7 +382,7 @@ impl Builder<'_> {
     }
 
     /// Emits the drops for values that a library-model function drops, clears or takes out.
-    fn let_go(&mut self, site: &Site<'_>, values: &[Value], span: Span) {
+    fn emit_model_drops(&mut self, site: &CallSite<'_>, values: &[Value], span: Span) {
         let model = self.index.fn_data(site.function).model;
         if model.drops {
             values
@@ -400,7 +400,7 @@ impl Builder<'_> {
 
     /// Returns the slot for the resources that move from a call's arguments to its result. The
     /// other resources are consumed.
-    fn handed_on(
+    fn move_args_to_result(
         &mut self,
         data: &FnData,
         values: Vec<Value>,
@@ -410,7 +410,7 @@ impl Builder<'_> {
         let changed = data
             .model
             .becomes
-            .and_then(|mode| self.changed_guard(values.first()?, mode, span));
+            .and_then(|mode| self.convert_guard(values.first()?, mode, span));
         if changed.is_some() {
             return changed;
         }
@@ -435,7 +435,7 @@ impl Builder<'_> {
         let stays = data.model.put && !data.model.take && !data.model.same;
         let (kept, given): (Vec<Value>, Vec<Value>) = values
             .into_iter()
-            .partition(|value| !stays && self.may_come_out(value, result));
+            .partition(|value| !stays && self.may_flow_to_result(value, result));
         self.consume_all(&given);
         self.gather(&kept, ty)
     }
@@ -481,7 +481,7 @@ impl Builder<'_> {
 
     /// Returns the effects that a library-model function defers: the future that it polls in place,
     /// and the other futures that awaiting its result runs.
-    fn polled_later(
+    fn deferred_polls(
         &mut self,
         data: &FnData,
         values: &[Value],
@@ -499,7 +499,7 @@ impl Builder<'_> {
                     .iter()
                     .flat_map(|value| value.within.clone())
                     .collect(),
-                true => self.combined_of(data, values, ty),
+                true => self.futures_in_result(data, values, ty),
                 false => Vec::new(),
             };
 
@@ -529,7 +529,7 @@ impl Builder<'_> {
     }
 
     /// Returns the futures that run when the result of a library-model function is awaited.
-    fn combined_of(&mut self, data: &FnData, values: &[Value], ty: &Ty) -> Vec<Pending> {
+    fn futures_in_result(&mut self, data: &FnData, values: &[Value], ty: &Ty) -> Vec<Pending> {
         if !values.iter().any(may_run) {
             return Vec::new();
         }
@@ -559,18 +559,18 @@ impl Builder<'_> {
     }
 
     /// Returns the future for a call of an `async fn`. Its effects are deferred until it is polled.
-    fn future(&mut self, site: &Site<'_>, call: RawCall, ty: Ty, place: Place) -> Value {
+    fn future(&mut self, site: &CallSite<'_>, call: RawCall, ty: Ty, place: Place) -> Value {
         let pending = Some(Box::new(Pending::Call(call.clone())));
         let is_future = !self.index.fn_data(site.function).is_rewritten;
         let owner = (is_future && !site.awaiting).then(|| {
             self.extend_to = site.extend_to;
             let slot = self.new_temporary();
             let callee = call.path.clone().unwrap_or_else(|| site.name.clone());
-            let token = self.new_token(Token::Future {
+            let resource = self.new_resource(Resource::Future {
                 callee,
                 made: call.span,
             });
-            self.op(Op::Make { token, slot });
+            self.op(Op::Make { resource, slot });
             slot
         });
         Value {
@@ -584,7 +584,7 @@ impl Builder<'_> {
         values.iter().for_each(|value| self.consume(value));
     }
 
-    fn raw_call(&self, site: &Site<'_>, scope: &TypeScope, values: &[Value]) -> RawCall {
+    fn raw_call(&self, site: &CallSite<'_>, scope: &TypeScope, values: &[Value]) -> RawCall {
         let data = self.index.fn_data(site.function);
         let (targets, dispatch) = self.targets_for(site, values);
         let given = self.given(site, scope, values, &targets);

@@ -2,8 +2,8 @@
 
 use rustc_hash::FxHashMap as HashMap;
 
-use crate::flow::given::{Claim, Fact};
 use crate::flow::graph::{Op, RawBody, RawCall};
+use crate::flow::value_facts::{Claim, Fact};
 use crate::locks::{AccessPath, Projection};
 use crate::summaries::Summaries;
 
@@ -48,7 +48,7 @@ impl<'a> Known<'a> {
             _ => false,
         };
         let mut ops = body.blocks.iter().flat_map(|block| &block.ops);
-        if !summaries.asks_for_paths() || !ops.any(|(op, _)| acquires(op)) {
+        if !summaries.is_path_sensitive() || !ops.any(|(op, _)| acquires(op)) {
             return HashMap::default();
         }
         Known::of_blocks(body, order)

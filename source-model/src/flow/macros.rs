@@ -5,10 +5,10 @@ use rustc_hash::FxHashMap as HashMap;
 use crate::facts::Branch;
 use crate::flow::blocks::is_place;
 use crate::flow::build::{Builder, Value};
-use crate::flow::combined::may_run;
+use crate::flow::combinators::may_run;
 use crate::flow::exprs::position_name;
 use crate::flow::graph::{Op, SlotId};
-use crate::flow::polling::{is_about_text, polled_alone};
+use crate::flow::polling::{exact_poll_targets, is_format_call};
 use crate::ir::{Arm, Expr, ExprKind, Literal, MacroArgs, MacroCall, Pat, SelectBranch};
 use crate::span::TextRange;
 use crate::types::Ty;
@@ -51,7 +51,7 @@ impl Builder<'_> {
         let name = call
             .path
             .last()
-            .filter(|_| !self.is_namesake(call))
+            .filter(|_| !self.is_futures_macro_lookalike(call))
             .copied()
             .unwrap_or_default();
         match &call.args {
@@ -63,10 +63,10 @@ impl Builder<'_> {
                 self.note_unread();
                 self.macro_value(&name, Vec::new())
             }
-            MacroArgs::Select(branches) if self.is_of_futures(call) => {
+            MacroArgs::Select(branches) if self.is_futures_macro(call) => {
                 self.select(expr.range, branches)
             }
-            MacroArgs::Select(branches) => self.choose(branches),
+            MacroArgs::Select(branches) => self.select_channels(branches),
             MacroArgs::Matches(arm, scrutinee) => {
                 // Expands to a `match`: the scrutinee's temporaries live to the end of the
                 // enclosing scope.
@@ -107,9 +107,12 @@ impl Builder<'_> {
         }
 
         let values = match scope_of_arguments(name) {
-            ArgumentScope::Expression => self.together(exprs),
-            ArgumentScope::Statement => self.apart(exprs),
-            ArgumentScope::Each => exprs.chunks(1).flat_map(|one| self.apart(one)).collect(),
+            ArgumentScope::Expression => self.args_in_current_scope(exprs),
+            ArgumentScope::Statement => self.args_in_own_scope(exprs),
+            ArgumentScope::Each => exprs
+                .chunks(1)
+                .flat_map(|one| self.args_in_own_scope(one))
+                .collect(),
         };
         if crate::flow::control::is_diverging_macro(name) {
             if name == "bail" {
@@ -119,7 +122,7 @@ impl Builder<'_> {
         }
 
         self.extend_to = extend_to;
-        let is_plain = is_about_text(name, exprs) && !values.iter().any(may_run);
+        let is_plain = is_format_call(name, exprs) && !values.iter().any(may_run);
         let value = self.macro_value(name, values);
         if value.ty.is_unknown()
             && !is_plain
@@ -130,7 +133,7 @@ impl Builder<'_> {
         value
     }
 
-    fn together(&mut self, exprs: &[Expr]) -> Vec<Value> {
+    fn args_in_current_scope(&mut self, exprs: &[Expr]) -> Vec<Value> {
         let mut values = Vec::new();
         for arg in exprs {
             let value = self.expr(arg);
@@ -144,9 +147,9 @@ impl Builder<'_> {
 
     /// Lowers arguments in their own temporary scope, which also drops the argument values.
     /// Variables keep their resources.
-    fn apart(&mut self, exprs: &[Expr]) -> Vec<Value> {
+    fn args_in_own_scope(&mut self, exprs: &[Expr]) -> Vec<Value> {
         self.push_scope(false);
-        let values = self.together(exprs);
+        let values = self.args_in_current_scope(exprs);
         self.pop_scope();
         values
     }
@@ -301,7 +304,7 @@ impl Builder<'_> {
         let polled: Vec<_> = futures
             .iter()
             .flatten()
-            .map(|future| polled_alone(future, range))
+            .map(|future| exact_poll_targets(future, range))
             .collect();
         let is_known = polled.iter().all(|polls| !polls.is_empty());
         let polls = if is_known {

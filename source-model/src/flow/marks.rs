@@ -19,7 +19,7 @@ pub(crate) struct Mark {
 }
 
 pub(super) fn mark(known: &[Known], state: &Owned, expr: usize, owners: Option<&[SlotId]>) -> Mark {
-    let guard = |(_, token, _): (SlotId, u32, bool)| match &known[token as usize] {
+    let guard = |(_, resource, _): (SlotId, u32, bool)| match &known[resource as usize] {
         Known::Guard { acquisition, .. } => Some(Arc::clone(acquisition)),
         _ => None,
     };

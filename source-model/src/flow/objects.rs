@@ -1,7 +1,6 @@
 //! Creates the places of variables, and records which places the fields of each new object are
 //! initialised from.
 
-use crate::chosen::Chosen;
 use crate::flow::build::{Builder, Value};
 use crate::flow::exprs::position_name;
 use crate::flow::graph::Place;
@@ -10,11 +9,12 @@ use crate::ir::{Block, Expr, ExprKind, Literal, Name};
 use crate::locks::{AccessPath, BodyId, LockClass, LockFamily, Projection, Root};
 use crate::objects::{Construction, FieldSource};
 use crate::span::TextRange;
+use crate::type_args::TypeArgs;
 use crate::types::{FnId, Ty, TypeId};
 
 /// An object that a closure both constructs and receives, as in `Arc::new_cyclic(|me| ..)`.
 #[derive(Clone, Debug)]
-pub(crate) struct Building {
+pub(crate) struct CyclicObject {
     /// The struct expression that creates the object.
     pub(crate) literal: TextRange,
     pub(crate) path: AccessPath,
@@ -75,7 +75,10 @@ impl Builder<'_> {
             return Place::default();
         };
         let place = self.new_object("new_cyclic()");
-        self.building = place.path.clone().map(|path| Building { literal, path });
+        self.building = place
+            .path
+            .clone()
+            .map(|path| CyclicObject { literal, path });
         place
     }
 
@@ -190,7 +193,7 @@ impl Builder<'_> {
     fn field_source(&self, name: Name, value: &Value) -> Option<FieldSource> {
         let is_lock = self.leads_to_lock(&value.ty);
         let is_open = value.ty.peeled().is_unknown() && value.place.path.is_some();
-        let matters = is_lock || is_open || self.leads_on(&value.ty);
+        let matters = is_lock || is_open || self.may_point_to_object(&value.ty);
         // A place without an access path cannot identify an object, so leave it out.
         let place = if value.place.path.is_some() {
             value.place.clone()
@@ -230,13 +233,13 @@ impl Builder<'_> {
 
     /// Returns `true` if the type is, or points to, a workspace struct, a trait object or a type
     /// parameter.
-    fn leads_on(&self, ty: &Ty) -> bool {
+    fn may_point_to_object(&self, ty: &Ty) -> bool {
         match ty {
-            Ty::Adt(id, args) if self.index.is_model_type(*id) => {
-                args.first().is_some_and(|inner| self.leads_on(inner))
-            }
+            Ty::Adt(id, args) if self.index.is_model_type(*id) => args
+                .first()
+                .is_some_and(|inner| self.may_point_to_object(inner)),
             Ty::Adt(id, _) => matches!(self.index.type_data(*id).shape, Shape::Struct(_)),
-            Ty::Ref(inner) => self.leads_on(inner),
+            Ty::Ref(inner) => self.may_point_to_object(inner),
             Ty::Dyn(_) | Ty::Param(..) => true,
             _ => false,
         }
@@ -260,7 +263,7 @@ impl Builder<'_> {
             Ty::Future(future) => &future.output,
             other => other,
         };
-        let makes = place.path.is_none() && self.leads_on(output);
+        let makes = place.path.is_none() && self.may_point_to_object(output);
         let hands_over = |value: &Value| matches!(value.ty, Ty::Adt(id, _) if self.is_pointer(id));
         if !makes && !values.iter().any(hands_over) {
             return place;
@@ -296,7 +299,7 @@ impl Builder<'_> {
     pub(super) fn replaced(&mut self, at: &Value, by: Option<&Place>) {
         let Some(path) = &at.place.path else { return };
         if let (Some(class @ LockClass::Field { .. }), false) = (&at.place.class, self.is_test)
-            && (self.leads_to_lock(&at.ty) || self.leads_on(&at.ty))
+            && (self.leads_to_lock(&at.ty) || self.may_point_to_object(&at.ty))
         {
             let made = Construction::Assigned {
                 field: class.clone(),
@@ -387,7 +390,7 @@ impl Builder<'_> {
                     self.index,
                     function,
                     given,
-                    &Chosen {
+                    &TypeArgs {
                         caller,
                         scope: None,
                         written: &[],
@@ -431,7 +434,7 @@ impl Builder<'_> {
 
     /// Names the shared place of a channel's two ends after the first variable that binds one of
     /// them.
-    pub(super) fn named_ends(&self, value: &mut Value, variable: Option<Name>) {
+    pub(super) fn name_channel_ends(&self, value: &mut Value, variable: Option<Name>) {
         let Some(variable) = variable else { return };
         let (first, second) = (value.parts.first(), value.parts.get(1));
         let are_one = first

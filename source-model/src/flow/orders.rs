@@ -11,7 +11,7 @@ use crate::flow::callbacks::public_call;
 use crate::flow::graph::{RawBody, RawCall};
 use crate::flow::solve::Solved;
 use crate::locks::{BodyId, LockClass, LockRef, Root};
-use crate::substitution::{as_called, lock_through, substitute};
+use crate::substitution::{as_called, substitute, substitute_lock};
 use crate::summaries::Summaries;
 
 /// The maximum number of orders stored per body. Only generated code has more.
@@ -38,7 +38,7 @@ pub(crate) fn note(
 ) {
     let entry = &entries[wanted as usize];
     // The effect's recorded call path may start at another point, where these guards are not held.
-    let is_shown = entry.way.span == point.span;
+    let is_shown = entry.call_path.span == point.span;
     let is_open =
         |held: &Held| is_decided_by_callers(body, &held.acquisition.lock, &entry.acquisition.lock);
     let is_known = |order: &Order| order.wanted == wanted && order.held == point.held;
@@ -97,7 +97,7 @@ pub(super) fn run(
             let Some(wanted) = summaries.acquisition(target, order.wanted) else {
                 continue;
             };
-            let lock = lock_through(&wanted.lock, &call.args, callee);
+            let lock = substitute_lock(&wanted.lock, &call.args, callee);
             if lock.as_ref().unwrap_or(&wanted.lock).path.is_none() {
                 continue;
             }
@@ -141,7 +141,7 @@ pub(super) fn run(
 }
 
 /// Restricts each point that was created for a callee's order to that order's single effect.
-pub(super) fn tell_apart(call_at: usize, solved: &mut Solved) {
+pub(super) fn restrict_to_effect(call_at: usize, solved: &mut Solved) {
     let of_call = solved
         .feasible
         .get(&crate::index::position(call_at))

@@ -12,14 +12,14 @@ const MAX_OWNED: usize = 128;
 /// The resources that each slot owns.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Owned {
-    holds: BTreeMap<(SlotId, u32), Hold>,
+    holds: BTreeMap<(SlotId, u32), Ownership>,
     /// The flag values that hold on all paths.
     flags: Flags,
 }
 
 /// The details of one slot's ownership of one resource.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Hold {
+pub(crate) struct Ownership {
     /// `true` if the slot owns the resource on every path.
     pub(crate) must: bool,
     pub(crate) part: Part,
@@ -27,27 +27,27 @@ pub(crate) struct Hold {
     flags: Flags,
 }
 
-impl Hold {
+impl Ownership {
     /// Returns this ownership with its position in the value set to `part`.
-    pub(crate) fn at(self, part: Part) -> Hold {
-        Hold { part, ..self }
+    pub(crate) fn at(self, part: Part) -> Ownership {
+        Ownership { part, ..self }
     }
 
     /// Returns this ownership weakened from *must* to *may*.
-    pub(crate) fn unsure(self) -> Hold {
-        Hold {
+    pub(crate) fn unsure(self) -> Ownership {
+        Ownership {
             must: false,
             ..self
         }
     }
 
-    fn either(self, other: Hold, must: bool) -> Hold {
+    fn either(self, other: Ownership, must: bool) -> Ownership {
         let part = if self.part == other.part {
             self.part
         } else {
             Part::UNKNOWN
         };
-        Hold {
+        Ownership {
             must,
             part,
             flags: self.flags.common(other.flags),
@@ -58,19 +58,20 @@ impl Hold {
 impl Owned {
     /// Returns the resources of a slot, each with `true` if the slot owns it on every path.
     pub(crate) fn by(&self, slot: SlotId) -> impl Iterator<Item = (u32, bool)> + '_ {
-        self.holds(slot).map(|(token, hold)| (token, hold.must))
+        self.holds(slot)
+            .map(|(resource, hold)| (resource, hold.must))
     }
 
-    pub(crate) fn holds(&self, slot: SlotId) -> impl Iterator<Item = (u32, Hold)> + '_ {
+    pub(crate) fn holds(&self, slot: SlotId) -> impl Iterator<Item = (u32, Ownership)> + '_ {
         self.holds
             .range((slot, 0)..=(slot, u32::MAX))
-            .map(|((_, token), hold)| (*token, *hold))
+            .map(|((_, resource), hold)| (*resource, *hold))
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = (SlotId, u32, bool)> + '_ {
         self.holds
             .iter()
-            .map(|((slot, token), hold)| (*slot, *token, hold.must))
+            .map(|((slot, resource), hold)| (*slot, *resource, hold.must))
     }
 
     /// Returns `true` if the limit is reached, so that resources may be missing.
@@ -79,11 +80,11 @@ impl Owned {
     }
 
     /// Makes the slot an owner of the resource, replacing any earlier entry for the pair.
-    pub(crate) fn put(&mut self, slot: SlotId, token: u32, must: bool, part: Part) {
+    pub(crate) fn put(&mut self, slot: SlotId, resource: u32, must: bool, part: Part) {
         self.insert(
             slot,
-            token,
-            Hold {
+            resource,
+            Ownership {
                 must,
                 part,
                 flags: self.flags,
@@ -93,49 +94,50 @@ impl Owned {
 
     /// Makes the slot an owner of the resource, merging with any earlier entry. An earlier *must*
     /// is preserved.
-    pub(crate) fn add(&mut self, slot: SlotId, token: u32, hold: Hold) {
-        let known = self.holds.get(&(slot, token));
+    pub(crate) fn add(&mut self, slot: SlotId, resource: u32, hold: Ownership) {
+        let known = self.holds.get(&(slot, resource));
         self.insert(
             slot,
-            token,
+            resource,
             known.map_or(hold, |known| known.either(hold, known.must || hold.must)),
         );
     }
 
-    fn insert(&mut self, slot: SlotId, token: u32, hold: Hold) {
-        if !self.is_full() || self.holds.contains_key(&(slot, token)) {
-            self.holds.insert((slot, token), hold);
+    fn insert(&mut self, slot: SlotId, resource: u32, hold: Ownership) {
+        if !self.is_full() || self.holds.contains_key(&(slot, resource)) {
+            self.holds.insert((slot, resource), hold);
         }
     }
 
     /// Applies `change` to the ownership of each resource in a slot.
-    pub(crate) fn change(&mut self, slot: SlotId, change: impl Fn(u32, &mut Hold)) {
+    pub(crate) fn change(&mut self, slot: SlotId, change: impl Fn(u32, &mut Ownership)) {
         self.holds
             .range_mut((slot, 0)..=(slot, u32::MAX))
-            .for_each(|((_, token), hold)| change(*token, hold));
+            .for_each(|((_, resource), hold)| change(*resource, hold));
     }
 
     /// Removes and returns all resources of a slot.
-    pub(crate) fn take(&mut self, slot: SlotId) -> Vec<(u32, Hold)> {
+    pub(crate) fn take(&mut self, slot: SlotId) -> Vec<(u32, Ownership)> {
         let taken: Vec<_> = self.holds(slot).collect();
         taken
             .iter()
-            .for_each(|(token, _)| self.remove(slot, *token));
+            .for_each(|(resource, _)| self.remove(slot, *resource));
         taken
     }
 
-    pub(crate) fn remove(&mut self, slot: SlotId, token: u32) {
-        self.holds.remove(&(slot, token));
+    pub(crate) fn remove(&mut self, slot: SlotId, resource: u32) {
+        self.holds.remove(&(slot, resource));
     }
 
     /// Removes the slot's resources, except those for which `stays` returns `true`.
     pub(crate) fn keep(&mut self, slot: SlotId, stays: impl Fn(u32) -> bool) {
         let gone: Vec<u32> = self
             .by(slot)
-            .map(|(token, _)| token)
-            .filter(|token| !stays(*token))
+            .map(|(resource, _)| resource)
+            .filter(|resource| !stays(*resource))
             .collect();
-        gone.into_iter().for_each(|token| self.remove(slot, token));
+        gone.into_iter()
+            .for_each(|resource| self.remove(slot, resource));
     }
 
     /// Assigns a flag. `None` means an unknown value.

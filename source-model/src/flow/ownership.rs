@@ -2,12 +2,12 @@
 
 use crate::drops::Glue;
 use crate::flow::build::{Builder, Value};
-use crate::flow::calls::Site;
-use crate::flow::graph::{Op, RawCall, SlotId, Token};
+use crate::flow::calls::CallSite;
+use crate::flow::graph::{Op, RawCall, Resource, SlotId};
 use crate::index::{ModuleId, Owner, Shape, position};
 use crate::ir::TypeRef;
+use crate::library_models::{FnModel, GuardModel};
 use crate::locks::BodyId;
-use crate::models::{FnModel, GuardModel};
 use crate::span::{Span, TextRange};
 use crate::types::{Ty, TypeId};
 
@@ -67,8 +67,8 @@ impl Builder<'_> {
         for glue in &mut glue {
             glue.present = self.is_own(*glue, &value.ty);
         }
-        self.make_token(
-            Token::Value {
+        self.make_resource(
+            Resource::Value {
                 glue,
                 out_of: Vec::new(),
                 made: self.span(range),
@@ -90,8 +90,8 @@ impl Builder<'_> {
     pub(crate) fn make_value(&mut self, ty: &Ty, slot: SlotId, made: Span) {
         let mut glue = self.index.drops.of_type(self.index, ty);
         glue.iter_mut().for_each(|glue| glue.present = true);
-        self.make_token(
-            Token::Value {
+        self.make_resource(
+            Resource::Value {
                 glue,
                 out_of: Vec::new(),
                 made,
@@ -100,10 +100,10 @@ impl Builder<'_> {
         );
     }
 
-    pub(super) fn make_token(&mut self, token: Token, slot: SlotId) {
-        if !token.glue().is_empty() {
-            let token = self.new_token(token);
-            self.op(Op::Make { token, slot });
+    pub(super) fn make_resource(&mut self, resource: Resource, slot: SlotId) {
+        if !resource.glue().is_empty() {
+            let resource = self.new_resource(resource);
+            self.op(Op::Make { resource, slot });
         }
     }
 
@@ -113,18 +113,18 @@ impl Builder<'_> {
     /// For a workspace function, the callee's body determines the glue. A library function returns
     /// the glue of its closures' results and of the referents of its reference arguments. A clone
     /// of an `Arc` is not the last reference.
-    pub(super) fn handed_out(
+    pub(super) fn result_glue(
         &self,
-        site: &Site<'_>,
+        site: &CallSite<'_>,
         call: &RawCall,
         values: &[Value],
         ty: &Ty,
-    ) -> Token {
+    ) -> Resource {
         let mut glue = self.index.drops.of_type(self.index, ty);
         let data = self.index.fn_data(site.function);
         let made = call.span;
         if glue.is_empty() || !data.is_model {
-            return Token::Value {
+            return Resource::Value {
                 glue,
                 out_of: call.targets.clone(),
                 made,
@@ -160,12 +160,12 @@ impl Builder<'_> {
             }
         }
 
-        Token::Value { glue, out_of, made }
+        Resource::Value { glue, out_of, made }
     }
 
     /// Emits the drop of elements that other code stored, for calls such as `list.clear()` and
     /// `list.retain(..)`.
-    pub(super) fn drop_content(&mut self, site: &Site<'_>, values: &[Value], made: Span) {
+    pub(super) fn drop_content(&mut self, site: &CallSite<'_>, values: &[Value], made: Span) {
         let data = self.index.fn_data(site.function);
         let lends_self = data
             .def
@@ -184,13 +184,13 @@ impl Builder<'_> {
         let mut glue = self.index.drops.of_type(self.index, old.ty.peeled());
         if !glue.is_empty() {
             glue.iter_mut().for_each(|glue| glue.present = true);
-            let token = self.new_token(Token::Value {
+            let resource = self.new_resource(Resource::Value {
                 glue,
                 out_of: Vec::new(),
                 made,
             });
             self.op(Op::DropOld {
-                token,
+                resource,
                 place: old.place.path.clone().map(Box::new),
             });
         }
@@ -198,7 +198,7 @@ impl Builder<'_> {
 
     /// Returns `true` if the call yields an untracked value: one stored by other code, as in
     /// `self.step.take()`, or a possibly last reference, as in `weak.upgrade()`.
-    pub(super) fn takes_unseen(&self, model: FnModel, values: &[Value]) -> bool {
+    pub(super) fn yields_untracked(&self, model: FnModel, values: &[Value]) -> bool {
         let Some(first) = values.first() else {
             return false;
         };
@@ -209,7 +209,7 @@ impl Builder<'_> {
 
     /// Records that the receiver or first argument of a `clone` now shares its resources with the
     /// clone.
-    pub(super) fn note_clone(&mut self, site: &Site<'_>, values: &[Value]) {
+    pub(super) fn note_clone(&mut self, site: &CallSite<'_>, values: &[Value]) {
         let Some(first) = values.first().filter(|_| is_clone(&site.name)) else {
             return;
         };
@@ -365,7 +365,7 @@ impl Builder<'_> {
 
     /// Returns `true` if an argument's resources may end up in the result, judging by the guard
     /// types that each can own. A value with drop glue always may.
-    pub(super) fn may_come_out(&self, value: &Value, result: &Ty) -> bool {
+    pub(super) fn may_flow_to_result(&self, value: &Value, result: &Ty) -> bool {
         let (mut given, mut returned) = (Vec::new(), Vec::new());
         // A workspace type that stores a guard may store it in any field.
         let is_known =
@@ -378,7 +378,12 @@ impl Builder<'_> {
     /// Returns `true` if a guard, future or handle owned by `whole` may be inside `part`.
     /// `has_part` tests whether a type contains the part directly. A part reached through `Deref`
     /// rarely holds the resource, because a guard is distinct from the guarded data.
-    pub(super) fn may_lie_in(&self, part: &Ty, whole: &Ty, has_part: impl Fn(&Ty) -> bool) -> bool {
+    pub(super) fn may_be_in_part(
+        &self,
+        part: &Ty,
+        whole: &Ty,
+        has_part: impl Fn(&Ty) -> bool,
+    ) -> bool {
         if self.is_bare_guard(whole.peeled()) {
             return false;
         }

@@ -101,7 +101,7 @@ impl Builder<'_> {
         let value = if by_ref {
             value
         } else {
-            self.guards_apart(value)
+            self.split_guard_tuple(value)
         };
         let value = Value {
             place: self.named_place(name, value.place),
@@ -116,7 +116,7 @@ impl Builder<'_> {
         let (owner, parts) = if by_ref {
             (None, Vec::new())
         } else {
-            self.settle(name, &value, &ty, mutable)
+            self.move_into_variable(name, &value, &ty, mutable)
         };
         let lent = if by_ref {
             value.owner.or(value.lent)
@@ -162,8 +162,8 @@ impl Builder<'_> {
             .enumerate()
             .map(|(at, ty)| (position_name(at), ty.clone()))
             .collect();
-        let mut value = self.unbundled(value, named);
-        self.named_ends(&mut value, parts.iter().find_map(first_name));
+        let mut value = self.split_into_parts(value, named);
+        self.name_channel_ends(&mut value, parts.iter().find_map(first_name));
         let value = &value;
 
         for (at, part) in parts.iter().enumerate() {
@@ -203,7 +203,7 @@ impl Builder<'_> {
         let named = shape
             .map(|(ty, variant)| self.fields_of(ty, variant, &value.ty))
             .unwrap_or_default();
-        let value = &self.unbundled(value, named);
+        let value = &self.split_into_parts(value, named);
         for (name, pat) in fields {
             let bound = match shape {
                 Some((ty, variant)) => self.payload(ty, variant, &name, value),

@@ -26,7 +26,7 @@ const NAMES: [&str; 7] = [
 ];
 
 /// Crates in which the macros in `NAMES` operate on futures.
-const OF_FUTURES: [&str; 8] = [
+const FUTURES_CRATES: [&str; 8] = [
     "std",
     "core",
     "futures",
@@ -38,11 +38,11 @@ const OF_FUTURES: [&str; 8] = [
 ];
 
 /// Crates whose `select!` blocks the thread on channels.
-const OF_THREADS: [&str; 3] = ["crossbeam", "crossbeam_channel", "chan"];
+const CHANNEL_CRATES: [&str; 3] = ["crossbeam", "crossbeam_channel", "chan"];
 
 /// Returns all bodies that polling the value runs, or nothing if that is uncertain. It is only
 /// certain for a future created inside `range`.
-pub(super) fn polled_alone(value: &Value, range: TextRange) -> Box<[BodyId]> {
+pub(super) fn exact_poll_targets(value: &Value, range: TextRange) -> Box<[BodyId]> {
     match value.pending.as_deref() {
         Some(Pending::Call(call))
             if value.within.is_empty()
@@ -57,23 +57,23 @@ pub(super) fn polled_alone(value: &Value, range: TextRange) -> Box<[BodyId]> {
 }
 
 /// Name suffixes of logging and formatting macros.
-const ABOUT_TEXT: [&str; 12] = [
+const FORMAT_MACRO_SUFFIXES: [&str; 12] = [
     "debug", "error", "event", "format", "info", "ln", "log", "print", "trace", "warn", "warning",
     "write",
 ];
 
 /// Returns `true` if the macro's name and a string literal argument suggest that it logs or formats
 /// text.
-pub(super) fn is_about_text(name: &str, exprs: &[Expr]) -> bool {
-    is_named_as_text(name)
+pub(super) fn is_format_call(name: &str, exprs: &[Expr]) -> bool {
+    is_format_macro_name(name)
         && exprs
             .iter()
             .any(|expr| matches!(expr.kind, ExprKind::Literal(Literal::Str)))
 }
 
 /// Returns `true` if the name is that of a logging or formatting macro.
-pub(crate) fn is_named_as_text(name: &str) -> bool {
-    ABOUT_TEXT.iter().any(|end| name.ends_with(end))
+pub(crate) fn is_format_macro_name(name: &str) -> bool {
+    FORMAT_MACRO_SUFFIXES.iter().any(|end| name.ends_with(end))
 }
 
 /// Returns `true` if a function body does nothing, because it is unimplemented or a placeholder for
@@ -117,7 +117,7 @@ fn is_stub(body: &Block) -> bool {
 
 impl Builder<'_> {
     /// Marks the function as possibly suspending if it may do more than its body shows.
-    pub(super) fn note_unseen(&mut self, data: &FnData, body: &Block) {
+    pub(super) fn note_if_may_suspend(&mut self, data: &FnData, body: &Block) {
         // A free function with one statement is probably `async` for future use, or to match
         // another platform's version.
         let is_short = data.def.self_param.is_none()
@@ -139,13 +139,13 @@ impl Builder<'_> {
 
     /// Returns `true` if a macro named like a futures macro really is one. If its crate is unknown,
     /// it is assumed to be one only in async code.
-    pub(super) fn is_of_futures(&self, call: &MacroCall) -> bool {
+    pub(super) fn is_futures_macro(&self, call: &MacroCall) -> bool {
         let is_in_async = matches!(
             self.state().kind,
             BodyKind::AsyncFunction | BodyKind::AsyncBlock
         );
         let is_known = |home: &&Name| {
-            OF_THREADS.contains(&home.as_str()) || OF_FUTURES.contains(&home.as_str())
+            CHANNEL_CRATES.contains(&home.as_str()) || FUTURES_CRATES.contains(&home.as_str())
         };
         let used_whole = || {
             self.index
@@ -158,27 +158,27 @@ impl Builder<'_> {
 
         match self
             .index
-            .home_of_macro(self.types.module, &call.path)
+            .crate_of_macro(self.types.module, &call.path)
             .or_else(used_whole)
         {
-            Some(home) if OF_THREADS.contains(&home.as_str()) => false,
-            Some(home) => is_in_async || OF_FUTURES.contains(&home.as_str()),
+            Some(home) if CHANNEL_CRATES.contains(&home.as_str()) => false,
+            Some(home) => is_in_async || FUTURES_CRATES.contains(&home.as_str()),
             None => is_in_async,
         }
     }
 
     /// Returns `true` if the macro is named like a futures macro but is not one.
-    pub(super) fn is_namesake(&self, call: &MacroCall) -> bool {
+    pub(super) fn is_futures_macro_lookalike(&self, call: &MacroCall) -> bool {
         let has_name = call
             .path
             .last()
             .is_some_and(|last| NAMES.contains(&last.as_str()));
-        has_name && !self.is_of_futures(call)
+        has_name && !self.is_futures_macro(call)
     }
 
     /// Lowers a `select!` over channels. The thread blocks until one operation can proceed, then
     /// runs its handler.
-    pub(super) fn choose(&mut self, branches: &[SelectBranch]) -> Value {
+    pub(super) fn select_channels(&mut self, branches: &[SelectBranch]) -> Value {
         for operation in branches.iter().filter_map(|branch| branch.future.as_ref()) {
             // `recv` and `send` are macro syntax, not real calls.
             let operands = match &operation.kind {

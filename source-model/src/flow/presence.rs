@@ -3,8 +3,8 @@
 use crate::facts::Branch;
 use crate::flow::build::{Builder, Value};
 use crate::flow::exprs::position_name;
-use crate::flow::given::{Claim, Fact, plain_place};
 use crate::flow::graph::{Op, Runnable, SlotId};
+use crate::flow::value_facts::{Claim, Fact, plain_place};
 use crate::index::FnData;
 use crate::ir::{Arm, Expr, ExprKind, Pat, PathRef, UnaryOp};
 use crate::span::Span;
@@ -44,11 +44,11 @@ impl Builder<'_> {
     /// `Some(..)`, the value is empty.
     pub(super) fn absent(&mut self, pat: &Pat, value: &Value) {
         self.learn_match(pat, value, false);
-        if self.takes_every_value(pat) && self.is_bare_without(value.ty.peeled()) {
+        if self.takes_every_value(pat) && self.is_empty_without_payload(value.ty.peeled()) {
             self.empty(value);
         } else {
             self.refute(value);
-            self.empty_if_left(&[pat], value);
+            self.empty_if_unmatched(&[pat], value);
         }
     }
 
@@ -61,7 +61,7 @@ impl Builder<'_> {
 
     /// Returns `true` if the type owns nothing when it is `None` or `Err`. This is `false` if the
     /// error can hold a guard, as that of a poisoned lock does.
-    fn is_bare_without(&self, ty: &Ty) -> bool {
+    fn is_empty_without_payload(&self, ty: &Ty) -> bool {
         self.is_optional(ty) || (self.is_result(ty) && !self.may_hold_guard(&ty.arg(1)))
     }
 
@@ -96,7 +96,7 @@ impl Builder<'_> {
     /// Branches on a refutable pattern: adds an edge to `failed` and continues on the path where it
     /// matched.
     pub(super) fn failing_edge(&mut self, pat: &Pat, value: &Value, failed: u32) {
-        if value.owner.or(value.lent).is_none() && !self.pattern_shows(pat, value) {
+        if value.owner.or(value.lent).is_none() && !self.pattern_implies_fact(pat, value) {
             self.edge(failed);
             self.continue_in_new();
             self.present(pat, value);
@@ -129,7 +129,7 @@ impl Builder<'_> {
 
         if names_absence(&arm.pat) || (is_rest && earlier.iter().any(|arm| self.takes_all(arm))) {
             self.learn_match(&arm.pat, value, true);
-            if self.is_bare_without(value.ty.peeled()) {
+            if self.is_empty_without_payload(value.ty.peeled()) {
                 self.empty(value)
             } else {
                 self.refute(value)
@@ -145,7 +145,7 @@ impl Builder<'_> {
                 .filter(|arm| arm.guard.is_none())
                 .map(|arm| &arm.pat)
                 .collect();
-            self.empty_if_left(&taken, value);
+            self.empty_if_unmatched(&taken, value);
         }
     }
 
@@ -175,7 +175,9 @@ impl Builder<'_> {
         let [asked, otherwise, rest @ ..] = values else {
             return false;
         };
-        if !matches!(name, "unwrap_or_else" | "or_else" | "map_or_else") || !self.may_lack(asked) {
+        if !matches!(name, "unwrap_or_else" | "or_else" | "map_or_else")
+            || !self.owns_optional_resource(asked)
+        {
             return false;
         }
 
@@ -184,7 +186,7 @@ impl Builder<'_> {
         self.edge(present);
 
         self.switch_to(absent);
-        if self.is_bare_without(asked.ty.peeled()) {
+        if self.is_empty_without_payload(asked.ty.peeled()) {
             self.empty(asked)
         } else {
             self.refute(asked)
@@ -202,7 +204,7 @@ impl Builder<'_> {
     }
 
     /// Returns `true` if the value is an `Option` or `Result` that owns a resource.
-    fn may_lack(&self, value: &Value) -> bool {
+    fn owns_optional_resource(&self, value: &Value) -> bool {
         let known = self.index.well_known;
         let asked = matches!(value.ty.peeled(), Ty::Adt(id, _) if *id == known.option || *id == known.result);
         asked && value.owner.is_some()
@@ -210,14 +212,14 @@ impl Builder<'_> {
 
     /// Runs a closure passed to an `Option` or `Result` method under the matching condition. For
     /// example, `tag.map(f)` only runs `f` if `tag` is `Some`.
-    pub(super) fn run_where_asked(
+    pub(super) fn run_conditionally(
         &mut self,
         data: &FnData,
         asked: &Value,
         (runnable, branch): (&Runnable, Option<Branch>),
         span: Span,
     ) {
-        let Some(fact) = self.asked_by(data.name.as_str(), asked) else {
+        let Some(fact) = self.closure_precondition(data.name.as_str(), asked) else {
             return self.run_here(runnable, span, branch);
         };
         let [runs, after] = [self.new_block(), self.new_block()];
@@ -230,7 +232,7 @@ impl Builder<'_> {
         self.switch_to(after);
     }
 
-    fn asked_by(&self, method: &str, asked: &Value) -> Option<Fact> {
+    fn closure_precondition(&self, method: &str, asked: &Value) -> Option<Fact> {
         let known = self.index.well_known;
         let answers = match asked.ty.peeled() {
             Ty::Adt(id, _) if *id == known.option => ["Some", "None"],
@@ -253,7 +255,7 @@ impl Builder<'_> {
 
     fn run_if_callable(&mut self, value: &Value, span: Span) {
         if let Some(runnable) = self.runnable(value) {
-            self.hand_over(value);
+            self.consume_if_once(value);
             self.run_here(&runnable, span, None);
         }
     }
@@ -268,9 +270,9 @@ impl Builder<'_> {
             None => {}
         }
 
-        let asked = self.asked_slot(cond);
-        let flags = [false, true].map(|holds| self.flags_shown(cond, holds));
-        if asked.is_none() && flags.iter().all(Vec::is_empty) && !self.shows(cond) {
+        let asked = self.tested_slot(cond);
+        let flags = [false, true].map(|holds| self.implied_flags(cond, holds));
+        if asked.is_none() && flags.iter().all(Vec::is_empty) && !self.implies_facts(cond) {
             self.edge(failed);
             self.continue_in_new();
             return;
@@ -296,20 +298,20 @@ impl Builder<'_> {
         match is_there {
             true if self.surely_owns(&ty.arg(0)) => self.op(Op::Confirm { slot }),
             true => {}
-            false if self.is_bare_without(ty) => self.empty_slot(slot, ty),
+            false if self.is_empty_without_payload(ty) => self.empty_slot(slot, ty),
             false => self.op(Op::Refute { slot }),
         }
     }
 
     /// Returns the slot whose presence a condition tests, whether it is present if the condition is
     /// true, and its type.
-    fn asked_slot(&mut self, cond: &Expr) -> Option<(SlotId, bool, Ty)> {
+    fn tested_slot(&mut self, cond: &Expr) -> Option<(SlotId, bool, Ty)> {
         match &cond.kind {
             ExprKind::Unary {
                 op: UnaryOp::Not,
                 base,
             } => self
-                .asked_slot(base)
+                .tested_slot(base)
                 .map(|(slot, is_there, ty)| (slot, !is_there, ty)),
             ExprKind::MethodCall {
                 receiver, method, ..

@@ -28,7 +28,7 @@ impl Builder<'_> {
                     value = self.lift(value, scope);
                 }
                 if extend_to.is_none() && !is_place(base) {
-                    value = self.guards_apart(value);
+                    value = self.split_guard_tuple(value);
                 }
                 self.field(value, name)
             }
@@ -114,7 +114,7 @@ impl Builder<'_> {
         });
         let place = self.field_place(&at, owner, name);
         let has_field = |holder: &Ty| holder.head() == owner;
-        let can_own = self.owns(&ty) && self.may_lie_in(&ty, &base.ty, has_field);
+        let can_own = self.owns(&ty) && self.may_be_in_part(&ty, &base.ty, has_field);
         let lent = base.lent.filter(|_| can_own);
         if can_own {
             self.state_mut()
@@ -171,7 +171,7 @@ impl Builder<'_> {
         let element = self.index.element(&base.ty);
         let has_elements =
             |holder: &Ty| !matches!(holder, Ty::Adt(id, _) if !self.index.is_model_type(*id));
-        let is_part = self.may_lie_in(&element, &base.ty, has_elements);
+        let is_part = self.may_be_in_part(&element, &base.ty, has_elements);
         let lent = base.owner.or(base.lent).filter(|_| is_part);
         if by_range {
             return Value {

@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 
 use crate::facts::ChainStep;
 use crate::flow::build::{Builder, Value};
-use crate::flow::given::Given;
 use crate::flow::graph::{Op, Place, RESULT, RawCall, SlotId};
 use crate::flow::owned::Owned;
 use crate::flow::solve::{Flow, Known, Solved};
 use crate::flow::tuples::Part;
+use crate::flow::value_facts::Given;
 use crate::index::{FnData, position};
 use crate::locks::BodyId;
 use crate::substitution::{as_called, substitute};
@@ -18,12 +18,12 @@ use crate::types::Ty;
 
 /// A guard returned by a call: its resource, `true` if it is returned on every path, and its
 /// position in the result.
-pub(super) type CameOut = (u32, bool, Part);
+pub(super) type ReturnedGuard = (u32, bool, Part);
 
 impl Builder<'_> {
     /// Moves each guard argument to its own slot for the duration of a call, if several arguments
     /// own resources. The callee may release one guard and return another.
-    pub(super) fn hold_apart(
+    pub(super) fn split_guard_args(
         &mut self,
         data: &FnData,
         values: &mut [Value],
@@ -42,7 +42,7 @@ impl Builder<'_> {
 
         let mut apart = Vec::new();
         for (at, value) in values.iter_mut().enumerate() {
-            let comes_out = self.may_come_out(value, result) && self.can_keep(result, value);
+            let comes_out = self.may_flow_to_result(value, result) && self.can_keep(result, value);
             if let Some(from) = value
                 .owner
                 .take_if(|_| self.is_bare_guard(&value.ty) && comes_out)
@@ -142,17 +142,17 @@ impl Builder<'_> {
 
 impl Flow<'_> {
     /// Returns the guards that a call returns, registered as resources of this body.
-    pub(super) fn returned_by(&mut self, call: &RawCall, at: (u32, usize)) -> Vec<CameOut> {
-        if let Some(tokens) = self.from_calls.get(&at) {
-            return tokens.clone();
+    pub(super) fn returned_by(&mut self, call: &RawCall, at: (u32, usize)) -> Vec<ReturnedGuard> {
+        if let Some(resources) = self.from_calls.get(&at) {
+            return resources.clone();
         }
-        let mut tokens = Vec::new();
+        let mut resources = Vec::new();
         for target in call
             .targets
             .iter()
             .filter_map(|target| self.summaries.run_by(*target))
         {
-            tokens.extend(self.returned_from(target, call, &call.args, call.targets.len()));
+            resources.extend(self.returned_from(target, call, &call.args, call.targets.len()));
         }
 
         for closure in &call.given.yielding {
@@ -166,15 +166,15 @@ impl Flow<'_> {
                     Part::UNKNOWN
                 }
             };
-            tokens.extend(
+            resources.extend(
                 yielded
                     .into_iter()
-                    .map(|(token, must, own)| (token, is_all(must), part(own))),
+                    .map(|(resource, must, own)| (resource, is_all(must), part(own))),
             );
         }
 
-        self.from_calls.insert(at, tokens.clone());
-        tokens
+        self.from_calls.insert(at, resources.clone());
+        resources
     }
 
     fn returned_from(
@@ -183,8 +183,8 @@ impl Flow<'_> {
         call: &RawCall,
         args: &[Place],
         n_choices: usize,
-    ) -> Vec<CameOut> {
-        let mut tokens = Vec::new();
+    ) -> Vec<ReturnedGuard> {
+        let mut resources = Vec::new();
         for returned in self.summaries.returned(target) {
             let acquisition =
                 substitute(&returned.acquisition, args, as_called(self.body.id, target));
@@ -202,7 +202,7 @@ impl Flow<'_> {
                 .collect();
 
             let by_choice = n_choices > 1;
-            tokens.push((
+            resources.push((
                 position(self.known.len()),
                 returned.must && !by_choice,
                 returned.part,
@@ -214,12 +214,12 @@ impl Flow<'_> {
                 chain,
             });
         }
-        tokens
+        resources
     }
 
     /// Moves a guard argument into the call's result, unless the callee returns other guards
     /// instead.
-    pub(super) fn hand_back(
+    pub(super) fn move_arg_to_result(
         &self,
         state: &mut Owned,
         from: SlotId,
@@ -227,15 +227,15 @@ impl Flow<'_> {
         given: Option<(BodyId, u32)>,
     ) {
         let back =
-            given.and_then(|(callee, argument)| self.summaries.handed_back(callee, argument));
+            given.and_then(|(callee, argument)| self.summaries.returned_params(callee, argument));
         let is_replaced =
             given.is_some_and(|(callee, _)| !self.summaries.returned(callee).is_empty());
-        for (token, hold) in state.take(from) {
+        for (resource, hold) in state.take(from) {
             match back {
-                Some((true, part)) => state.add(to, token, hold.at(part)),
-                Some((false, part)) => state.add(to, token, hold.unsure().at(part)),
+                Some((true, part)) => state.add(to, resource, hold.at(part)),
+                Some((false, part)) => state.add(to, resource, hold.unsure().at(part)),
                 None if is_replaced => {}
-                None => state.add(to, token, hold.at(Part::UNKNOWN)),
+                None => state.add(to, resource, hold.at(Part::UNKNOWN)),
             }
         }
     }
@@ -246,14 +246,14 @@ impl Flow<'_> {
         solved: &mut Solved,
         used: &mut BTreeSet<u32>,
     ) {
-        for (token, hold) in state.holds(RESULT) {
-            used.insert(token);
+        for (resource, hold) in state.holds(RESULT) {
+            used.insert(resource);
             let (must, part) = (hold.must, hold.part);
-            match &self.known[token as usize] {
+            match &self.known[resource as usize] {
                 Known::Value {
                     glue, is_new: true, ..
                 } => solved.gives.extend(glue.iter().map(|glue| glue.function)),
-                Known::Given { param } => solved.handed_back.push((*param, must, part)),
+                Known::Given { param } => solved.returned_params.push((*param, must, part)),
                 Known::Guard {
                     acquisition,
                     fallible,

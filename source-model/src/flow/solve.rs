@@ -10,19 +10,21 @@ use crate::drops::Glue;
 use crate::facts::{BodyKind, ChainStep, Dispatch, Held, Point, PointKind, Spawn};
 use crate::flow::callbacks::{self, Callback, public_call};
 use crate::flow::closures::run_of;
-use crate::flow::elsewhere::Elsewhere;
-use crate::flow::given::Claim;
-use crate::flow::graph::{Op, Place, RESULT, RawBody, RawCall, SlotId, Token, reverse_postorder};
-use crate::flow::held::{self, GivenGuards};
+use crate::flow::graph::{
+    Op, Place, RESULT, RawBody, RawCall, Resource, SlotId, reverse_postorder,
+};
+use crate::flow::held::{self, GuardParams};
 use crate::flow::known::Known as Facts;
 use crate::flow::marks::{Mark, mark};
 use crate::flow::orders;
+use crate::flow::other_paths::AcquisitionFacts;
 use crate::flow::owned::Owned;
-use crate::flow::returns::CameOut;
+use crate::flow::returns::ReturnedGuard;
 use crate::flow::tuples::{Part, share};
+use crate::flow::value_facts::Claim;
 use crate::ir::Name;
 use crate::locks::{AccessPath, Acquisition, BodyId};
-use crate::needs::Feasible;
+use crate::preconditions::Feasible;
 use crate::span::Span;
 use crate::summaries::{Returned, Summaries};
 use crate::types::FnId;
@@ -43,7 +45,7 @@ pub(super) enum Known {
         made: Span,
     },
     Handle {
-        token: u32,
+        resource: u32,
     },
     /// A guard that the function receives as a parameter.
     Given {
@@ -67,7 +69,7 @@ pub(crate) struct Solved {
     pub(crate) returned: Vec<Returned>,
     /// The guard parameters that the body returns, as (parameter, returned on every path, position
     /// in the result).
-    pub(crate) handed_back: Vec<(u32, bool, Part)>,
+    pub(crate) returned_params: Vec<(u32, bool, Part)>,
     /// Calls and polls of parameters.
     pub(crate) callbacks: Vec<Callback>,
     /// `true` if a limit was reached, so that some resources were not tracked.
@@ -75,16 +77,16 @@ pub(crate) struct Solved {
     /// The feasibility facts at acquisitions and calls, keyed by index in `points`.
     pub(crate) feasible: HashMap<u32, Feasible>,
     /// The state of the body's guard parameters, keyed by index in `points`.
-    pub(crate) given: HashMap<u32, GivenGuards>,
+    pub(crate) given: HashMap<u32, GuardParams>,
     /// The `Drop` implementations of values that the body creates and returns.
     pub(crate) gives: Vec<FnId>,
-    /// Points that represent a single effect of a callee, queued until `orders::tell_apart`
+    /// Points that represent a single effect of a callee, queued until `orders::restrict_to_effect`
     /// restricts them to it.
     pub(crate) alone: Vec<(u32, (BodyId, u32))>,
     /// `true` if any path returns. Otherwise the body's returned resources are unknown.
     pub(crate) returns: bool,
     /// `true` if the body is a future that completes on its first poll.
-    pub(crate) runs_through: bool,
+    pub(crate) never_suspends: bool,
     /// The held sets at trace marks. Empty unless the graph was built with a trace.
     pub(crate) marks: Vec<Mark>,
 }
@@ -104,11 +106,11 @@ pub(crate) fn solve(body: &RawBody, summaries: &Summaries) -> Solved {
 
 fn own_tokens(body: &RawBody, summaries: &Summaries) -> Vec<Known> {
     let own = body
-        .tokens
+        .resources
         .iter()
         .enumerate()
-        .map(|(at, token)| match token {
-            Token::Guard {
+        .map(|(at, resource)| match resource {
+            Resource::Guard {
                 acquisition,
                 fallible,
             } => Known::Guard {
@@ -117,15 +119,15 @@ fn own_tokens(body: &RawBody, summaries: &Summaries) -> Vec<Known> {
                 by_choice: false,
                 chain: Vec::new(),
             },
-            Token::Future { callee, made } => Known::Future {
+            Resource::Future { callee, made } => Known::Future {
                 callee: callee.clone(),
                 made: *made,
             },
-            Token::Handle { .. } => Known::Handle {
-                token: crate::index::position(at),
+            Resource::Handle { .. } => Known::Handle {
+                resource: crate::index::position(at),
             },
-            Token::Given { param } => Known::Given { param: *param },
-            Token::Value { glue, out_of, made } => {
+            Resource::Given { param } => Known::Given { param: *param },
+            Resource::Value { glue, out_of, made } => {
                 let is_there =
                     |glue: &&Glue| glue.present || summaries.gives(out_of, glue.function);
                 let glue = glue.iter().filter(is_there).copied().collect();
@@ -144,7 +146,7 @@ pub(super) struct Flow<'a> {
     pub(super) summaries: &'a Summaries,
     pub(super) known: Vec<Known>,
     /// The guards returned by each call, keyed by (block, operation index).
-    pub(super) from_calls: HashMap<(u32, usize), Vec<CameOut>>,
+    pub(super) from_calls: HashMap<(u32, usize), Vec<ReturnedGuard>>,
 }
 
 impl Flow<'_> {
@@ -186,8 +188,8 @@ impl Flow<'_> {
     /// Applies an operation to the state. Returns `false` if the path is infeasible.
     fn step(&mut self, state: &mut Owned, op: &Op, at: (u32, usize)) -> bool {
         if let Op::Absent { slot } = op
-            && state.by(*slot).any(|(token, must)| {
-                must && matches!(self.known[token as usize], Known::Guard { .. })
+            && state.by(*slot).any(|(resource, must)| {
+                must && matches!(self.known[resource as usize], Known::Guard { .. })
             })
         {
             // The slot holds a guard on every path, so this branch is never taken.
@@ -197,59 +199,61 @@ impl Flow<'_> {
         let known = &self.known;
         match op {
             Op::Acquire {
-                token,
+                resource,
                 slot: Some(slot),
             }
-            | Op::Make { token, slot } => {
-                let known = &self.known[*token as usize];
+            | Op::Make { resource, slot } => {
+                let known = &self.known[*resource as usize];
                 if !matches!(known, Known::Value { glue, .. } if glue.is_empty()) {
-                    state.put(*slot, *token, !is_fallible(known), Part::UNKNOWN);
+                    state.put(*slot, *resource, !is_fallible(known), Part::UNKNOWN);
                 }
             }
             Op::Call {
                 call,
                 result: Some(slot),
             } => {
-                for (token, must, part) in self.returned_by(call, at) {
-                    state.put(*slot, token, must, part);
+                for (resource, must, part) in self.returned_by(call, at) {
+                    state.put(*slot, resource, must, part);
                 }
             }
             Op::Move { from, to } => state
                 .take(*from)
                 .into_iter()
-                .for_each(|(token, hold)| state.add(*to, token, hold)),
+                .for_each(|(resource, hold)| state.add(*to, resource, hold)),
             Op::MoveElement { from, to } => move_element(state, *from, *to),
             Op::Share { from, to, position } => share(state, *from, *to, *position),
             Op::Pack { slot, position } => {
                 state.change(*slot, |_, hold| hold.part = hold.part.within(*position))
             }
             Op::Unpack { slot } => state.change(*slot, |_, hold| hold.part = hold.part.inner()),
-            Op::HandBack { from, to, given } => self.hand_back(state, *from, *to, *given),
-            Op::Shed { slot } => state.keep(*slot, |token| {
-                !matches!(known[token as usize], Known::Value { .. })
+            Op::HandBack { from, to, given } => self.move_arg_to_result(state, *from, *to, *given),
+            Op::Shed { slot } => state.keep(*slot, |resource| {
+                !matches!(known[resource as usize], Known::Value { .. })
             }),
             Op::SetFlag { flag, value } => state.set_flag(*flag, *value),
-            Op::LearnFlag { flag, value } if self.summaries.asks_for_paths() => {
+            Op::LearnFlag { flag, value } if self.summaries.is_path_sensitive() => {
                 state.learn_flag(*flag, *value)
             }
             Op::Drop { slot } | Op::Consume { slot } | Op::Absent { slot } | Op::Empty { slot } => {
                 state.keep(*slot, |_| false)
             }
             Op::Use { slot } => {
-                state.keep(*slot, |token| {
+                state.keep(*slot, |resource| {
                     !matches!(
-                        known[token as usize],
+                        known[resource as usize],
                         Known::Future { .. } | Known::Handle { .. }
                     )
                 });
             }
-            Op::Cloned { slot, is_shared } if self.summaries.asks_for_owners() => {
-                state.keep(*slot, |token| {
-                    !has_other_owner(&known[token as usize], *is_shared)
+            Op::Cloned { slot, is_shared } if self.summaries.tracks_owners() => {
+                state.keep(*slot, |resource| {
+                    !has_other_owner(&known[resource as usize], *is_shared)
                 });
             }
             Op::Confirm { slot } => self.confirm(state, *slot),
-            Op::Refute { slot } => state.keep(*slot, |token| !is_fallible(&known[token as usize])),
+            Op::Refute { slot } => {
+                state.keep(*slot, |resource| !is_fallible(&known[resource as usize]))
+            }
             Op::Acquire { slot: None, .. }
             | Op::Call { result: None, .. }
             | Op::Await { .. }
@@ -271,8 +275,8 @@ impl Flow<'_> {
     /// becomes *must*, unless it depends on which callee ran.
     fn confirm(&self, state: &mut Owned, slot: SlotId) {
         let is_only = state.by(slot).count() == 1;
-        state.change(slot, |token, hold| {
-            let known = &self.known[token as usize];
+        state.change(slot, |resource, hold| {
+            let known = &self.known[resource as usize];
             let by_choice = matches!(
                 known,
                 Known::Guard {
@@ -292,14 +296,14 @@ impl Flow<'_> {
             BodyKind::AsyncFunction | BodyKind::AsyncBlock
         );
         let mut solved = Solved {
-            runs_through: is_future,
+            never_suspends: is_future,
             ..Solved::default()
         };
         let mut dropped: BTreeMap<u32, Point> = BTreeMap::new();
         let mut used: BTreeSet<u32> = BTreeSet::new();
         let body = self.body;
         let facts = Facts::of_body(body, self.summaries, order);
-        let mut elsewhere = Elsewhere::default();
+        let mut elsewhere = AcquisitionFacts::default();
 
         'blocks: for block in order {
             let Some(mut state) = entry.get(block).cloned() else {
@@ -322,7 +326,7 @@ impl Flow<'_> {
                     orders::run(self.body, self.summaries, call, held, *in_loop, &mut solved);
                 }
                 self.note_facts(&known, op, first, &mut solved);
-                orders::tell_apart(first, &mut solved);
+                orders::restrict_to_effect(first, &mut solved);
                 if !facts.is_empty() {
                     elsewhere.note(body, op, &known);
                     known.step(op);
@@ -345,7 +349,7 @@ impl Flow<'_> {
         solved.points.extend(
             dropped
                 .into_iter()
-                .filter(|(token, _)| !used.contains(token))
+                .filter(|(resource, _)| !used.contains(resource))
                 .map(|(_, point)| point),
         );
         solved
@@ -357,7 +361,7 @@ impl Flow<'_> {
             let mut feasible = Feasible::at(self.body.id, known);
             if let Op::Call { call, .. } = op
                 && at == first
-                && self.summaries.asks_for_paths()
+                && self.summaries.is_path_sensitive()
             {
                 for target in &call.targets {
                     let Some(target) = self.summaries.run_by(*target) else {
@@ -389,7 +393,7 @@ impl Flow<'_> {
 
     fn point(&self, state: &Owned, op: &Op, in_loop: bool, solved: &mut Solved) {
         let (span, kind) = match op {
-            Op::Acquire { token, .. } => match &self.known[*token as usize] {
+            Op::Acquire { resource, .. } => match &self.known[*resource as usize] {
                 Known::Guard { acquisition, .. } => {
                     (acquisition.span, PointKind::Acquire(acquisition.clone()))
                 }
@@ -409,7 +413,7 @@ impl Flow<'_> {
                 if self.summaries.run_through(polls) {
                     return;
                 }
-                solved.runs_through = false;
+                solved.never_suspends = false;
                 (*span, PointKind::Await { at: *at })
             }
             Op::Mark { expr, owners } => {
@@ -418,7 +422,7 @@ impl Flow<'_> {
                     .push(mark(&self.known, state, *expr, owners.as_deref()));
             }
             Op::Unread => {
-                solved.runs_through = false;
+                solved.never_suspends = false;
                 return;
             }
             Op::Spawn { spawn, span } => (*span, PointKind::Spawn(self.spawned(spawn))),
@@ -456,10 +460,10 @@ impl Flow<'_> {
             return;
         };
         let is_temporary = self.body.slot_names[slot.0 as usize].is_none();
-        for (token, must) in state.by(*slot).filter(|_| is_temporary) {
+        for (resource, must) in state.by(*slot).filter(|_| is_temporary) {
             let Known::Guard {
                 acquisition, chain, ..
-            } = &self.known[token as usize]
+            } = &self.known[resource as usize]
             else {
                 continue;
             };
@@ -498,18 +502,18 @@ impl Flow<'_> {
     ) {
         match op {
             Op::Use { slot } | Op::Consume { slot } => {
-                used.extend(state.by(*slot).map(|(token, _)| token))
+                used.extend(state.by(*slot).map(|(resource, _)| resource))
             }
             Op::Move { from, to } | Op::MoveElement { from, to } | Op::Share { from, to, .. }
                 if *to == RESULT =>
             {
-                used.extend(state.by(*from).map(|(token, _)| token))
+                used.extend(state.by(*from).map(|(resource, _)| resource))
             }
             Op::Drop { slot } => {
-                for (token, must) in state.by(*slot).filter(|(_, must)| *must) {
+                for (resource, must) in state.by(*slot).filter(|(_, must)| *must) {
                     debug_assert!(must);
-                    if let Some(point) = self.drop_point(token, *slot, in_loop) {
-                        dropped.entry(token).or_insert(point);
+                    if let Some(point) = self.drop_point(resource, *slot, in_loop) {
+                        dropped.entry(resource).or_insert(point);
                     }
                 }
             }
@@ -534,13 +538,13 @@ impl Flow<'_> {
         };
 
         let gone: Vec<u32> = match op {
-            Op::Drop { slot } => state.by(*slot).map(|(token, _)| token).collect(),
-            Op::DropOld { token, place } if !is_empty(place) => vec![*token],
+            Op::Drop { slot } => state.by(*slot).map(|(resource, _)| resource).collect(),
+            Op::DropOld { resource, place } if !is_empty(place) => vec![*resource],
             _ => return,
         };
 
-        for token in gone {
-            let Known::Value { glue, made, .. } = &self.known[token as usize] else {
+        for resource in gone {
+            let Known::Value { glue, made, .. } = &self.known[resource as usize] else {
                 continue;
             };
             for glue in glue {
@@ -555,8 +559,8 @@ impl Flow<'_> {
         }
     }
 
-    fn drop_point(&self, token: u32, slot: SlotId, in_loop: bool) -> Option<Point> {
-        let (span, kind) = match &self.known[token as usize] {
+    fn drop_point(&self, resource: u32, slot: SlotId, in_loop: bool) -> Option<Point> {
+        let (span, kind) = match &self.known[resource as usize] {
             Known::Future { callee, made } => (
                 *made,
                 PointKind::FutureDropped {
@@ -564,8 +568,8 @@ impl Flow<'_> {
                     made: *made,
                 },
             ),
-            Known::Handle { token } => match &self.body.tokens[*token as usize] {
-                Token::Handle { spawn, spawned } => {
+            Known::Handle { resource } => match &self.body.resources[*resource as usize] {
+                Resource::Handle { spawn, spawned } => {
                     let variable = self.body.slot_names[slot.0 as usize].clone();
                     (
                         *spawned,
@@ -591,12 +595,12 @@ impl Flow<'_> {
 
 fn move_element(state: &mut Owned, from: SlotId, to: SlotId) {
     let moved = state.take(from);
-    for (token, hold) in &moved {
+    for (resource, hold) in &moved {
         // The other elements stay behind, so the source keeps each resource as *may*.
         if moved.len() > 1 {
-            state.add(from, *token, hold.unsure());
+            state.add(from, *resource, hold.unsure());
         }
-        state.add(to, *token, *hold);
+        state.add(to, *resource, *hold);
     }
 }
 

@@ -2,7 +2,7 @@
 
 use crate::facts::Dispatch;
 use crate::flow::build::{Builder, Value};
-use crate::flow::calls::Site;
+use crate::flow::calls::CallSite;
 use crate::locks::BodyId;
 use crate::types::{FnId, Ty};
 
@@ -14,7 +14,11 @@ const MAX_TARGETS: usize = 48;
 impl Builder<'_> {
     /// Returns the bodies that a call may run, narrowed by the argument types. `values` starts with
     /// the receiver, if any.
-    pub(super) fn targets_for(&self, site: &Site<'_>, values: &[Value]) -> (Vec<BodyId>, Dispatch) {
+    pub(super) fn targets_for(
+        &self,
+        site: &CallSite<'_>,
+        values: &[Value],
+    ) -> (Vec<BodyId>, Dispatch) {
         let data = self.index.fn_data(site.function);
         let (Some(self_ty), None, false) = (&site.self_ty, site.through_trait, data.is_model)
         else {
@@ -33,7 +37,7 @@ impl Builder<'_> {
     }
 
     /// Returns the bodies that a call may run.
-    pub(super) fn targets(&self, site: &Site<'_>) -> (Vec<BodyId>, Dispatch) {
+    pub(super) fn targets(&self, site: &CallSite<'_>) -> (Vec<BodyId>, Dispatch) {
         let data = self.index.fn_data(site.function);
         if data.is_model {
             return (Vec::new(), Dispatch::Outside);

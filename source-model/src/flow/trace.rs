@@ -73,7 +73,7 @@ pub(crate) enum Form {
     /// Any other operator, or an index.
     Operator,
     /// An argument of a format string.
-    Shown,
+    Formatted,
     Assign,
     /// A struct, tuple or array expression, or a cast.
     Aggregate,
@@ -231,7 +231,7 @@ impl Builder<'_> {
     }
 
     /// Records code that is disabled by a `cfg` predicate.
-    pub(super) fn note_off(&mut self, range: TextRange, predicate: Option<&CfgExpr>) {
+    pub(super) fn note_cfg_disabled(&mut self, range: TextRange, predicate: Option<&CfgExpr>) {
         if let Some(predicate) = predicate {
             self.traced(range, |_| Form::Off(predicate.clone()), |_| Value::unit());
         }
@@ -301,7 +301,7 @@ impl Builder<'_> {
             ExprKind::Unary {
                 op: UnaryOp::Debug | UnaryOp::Display,
                 ..
-            } => Form::Shown,
+            } => Form::Formatted,
             ExprKind::Binary {
                 op: BinaryOp::And, ..
             } => Form::And,

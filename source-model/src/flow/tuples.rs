@@ -48,14 +48,16 @@ impl Position {
 /// Gives `to` the resources of `from` at `position`. Resources at an unknown position are added as
 /// *may*.
 pub(super) fn share(state: &mut Owned, from: SlotId, to: SlotId, position: Option<Position>) {
-    for (token, hold) in state.holds(from).collect::<Vec<_>>() {
+    for (resource, hold) in state.holds(from).collect::<Vec<_>>() {
         match hold.part.0[0]
             .zip(position)
             .filter(|(own, asked)| own.len == asked.len)
         {
-            Some((own, asked)) if own == asked => state.add(to, token, hold.at(hold.part.inner())),
+            Some((own, asked)) if own == asked => {
+                state.add(to, resource, hold.at(hold.part.inner()))
+            }
             Some(_) => {}
-            None => state.add(to, token, hold.unsure().at(Part::UNKNOWN)),
+            None => state.add(to, resource, hold.unsure().at(Part::UNKNOWN)),
         }
     }
 }
@@ -76,7 +78,7 @@ impl Builder<'_> {
 
     /// Splits a value that is owned by one slot into separately owned parts. Any part may own a
     /// resource whose position is unknown.
-    pub(super) fn unbundled(&mut self, value: &Value, parts: Vec<(Name, Ty)>) -> Value {
+    pub(super) fn split_into_parts(&mut self, value: &Value, parts: Vec<(Name, Ty)>) -> Value {
         let is_open = |builder: &Self, (name, ty): &(Name, Ty)| {
             value.part(name).is_none() && builder.owns(ty)
         };
@@ -124,7 +126,7 @@ impl Builder<'_> {
 
     /// Splits a tuple of several guards into one slot per guard. Other values are returned
     /// unchanged.
-    pub(super) fn guards_apart(&mut self, value: Value) -> Value {
+    pub(super) fn split_guard_tuple(&mut self, value: Value) -> Value {
         let Ty::Tuple(types) = &value.ty else {
             return value;
         };
@@ -141,6 +143,6 @@ impl Builder<'_> {
             .enumerate()
             .map(|(at, ty)| (position_name(at), ty.clone()))
             .collect();
-        self.unbundled(&value, named)
+        self.split_into_parts(&value, named)
     }
 }

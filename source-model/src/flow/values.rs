@@ -26,8 +26,8 @@ use crate::flow::build::{Builder, Value};
 use crate::flow::graph::{Op, Place, SlotId};
 use crate::index::position;
 use crate::ir::Name;
+use crate::library_models::FnModel;
 use crate::locks::BodyId;
-use crate::models::FnModel;
 use crate::places::holder_of;
 use crate::types::{Ty, TypeId};
 
@@ -138,7 +138,7 @@ impl Builder<'_> {
 
     /// Moves a value's resources into the slots of a variable. Separately tracked parts keep
     /// separate slots, so that each can be moved out alone.
-    pub(crate) fn settle(
+    pub(crate) fn move_into_variable(
         &mut self,
         name: &Name,
         value: &Value,
@@ -148,7 +148,7 @@ impl Builder<'_> {
         let mut parts = Vec::new();
         // Fields are dropped in order but slots in reverse order, so create the slots in reverse.
         for (part, inner) in value.parts.iter().rev() {
-            let (owner, inner_parts) = self.settle(name, inner, &inner.ty, is_mutable);
+            let (owner, inner_parts) = self.move_into_variable(name, inner, &inner.ty, is_mutable);
             if owner.is_some() || !inner_parts.is_empty() {
                 parts.push((
                     *part,

@@ -13,13 +13,13 @@ impl Builder<'_> {
     /// Marks the value as empty on the path where `pat` matched, if the matched variants cannot own
     /// a resource.
     pub(super) fn empty_if_matched(&mut self, pat: &Pat, value: &Value) {
-        self.empty_if(value, |builder, ty| builder.has_no_room(pat, ty));
+        self.empty_if(value, |builder, ty| builder.matches_only_empty(pat, ty));
     }
 
     /// Marks the value as empty on the path where none of `pats` matched, if the remaining variants
     /// cannot own a resource.
-    pub(super) fn empty_if_left(&mut self, pats: &[&Pat], value: &Value) {
-        self.empty_if(value, |builder, ty| builder.leave_no_room(pats, ty));
+    pub(super) fn empty_if_unmatched(&mut self, pats: &[&Pat], value: &Value) {
+        self.empty_if(value, |builder, ty| builder.cover_all_owning(pats, ty));
     }
 
     fn empty_if(&mut self, value: &Value, is_empty: impl Fn(&Self, &Ty) -> bool) {
@@ -35,13 +35,13 @@ impl Builder<'_> {
     }
 
     /// Returns `true` if no value that matches the pattern owns a resource.
-    fn has_no_room(&self, pat: &Pat, ty: &Ty) -> bool {
+    fn matches_only_empty(&self, pat: &Pat, ty: &Ty) -> bool {
         match pat {
-            Pat::Or(cases) => cases.iter().all(|case| self.has_no_room(case, ty)),
+            Pat::Or(cases) => cases.iter().all(|case| self.matches_only_empty(case, ty)),
             Pat::Ref(inner)
             | Pat::Bind {
                 sub: Some(inner), ..
-            } => self.has_no_room(inner, ty),
+            } => self.matches_only_empty(inner, ty),
             _ => self.variant_of(pat, ty).is_some_and(|(id, variant)| {
                 let within = fields_within(pat);
                 self.fields_of(id, Some(variant), ty)
@@ -50,14 +50,14 @@ impl Builder<'_> {
                         self.is_plain_data(ty)
                             || within
                                 .iter()
-                                .any(|(of, pat)| of == name && self.has_no_room(pat, ty))
+                                .any(|(of, pat)| of == name && self.matches_only_empty(pat, ty))
                     })
             }),
         }
     }
 
     /// Returns `true` if the patterns cover every variant that can own a resource.
-    fn leave_no_room(&self, pats: &[&Pat], ty: &Ty) -> bool {
+    fn cover_all_owning(&self, pats: &[&Pat], ty: &Ty) -> bool {
         let Some((id, n_variants)) = self.plain_enum(ty) else {
             return false;
         };

@@ -9,7 +9,7 @@ use super::{
 };
 use crate::cfg::CfgExpr;
 use crate::ir::{Item, ItemKind, Name, TraitDef, UseLeaf};
-use crate::models::TypeModel;
+use crate::library_models::TypeModel;
 use crate::sources::{CrateSource, Sources};
 use crate::span::FileId;
 use crate::types::{TraitId, TypeId};
@@ -234,7 +234,7 @@ impl Collector<'_, '_> {
             return;
         }
 
-        let is_test = is_test || declared.outline.cfg.as_ref().is_some_and(asks_for_test);
+        let is_test = is_test || declared.outline.cfg.as_ref().is_some_and(requires_test);
         let id = self
             .index
             .new_module(self.krate, Some(parent), path, *file, false, is_test);
@@ -249,14 +249,14 @@ impl Collector<'_, '_> {
 
 /// Returns `true` if the item's `cfg` predicate requires `test`.
 fn is_test_only(item: &Item) -> bool {
-    item.cfg.as_ref().is_some_and(asks_for_test)
+    item.cfg.as_ref().is_some_and(requires_test)
 }
 
-pub(super) fn asks_for_test(predicate: &CfgExpr) -> bool {
+pub(super) fn requires_test(predicate: &CfgExpr) -> bool {
     match predicate {
         CfgExpr::Flag(flag) => flag == "test",
-        CfgExpr::All(parts) => parts.iter().any(asks_for_test),
-        CfgExpr::Any(parts) => !parts.is_empty() && parts.iter().all(asks_for_test),
+        CfgExpr::All(parts) => parts.iter().any(requires_test),
+        CfgExpr::Any(parts) => !parts.is_empty() && parts.iter().all(requires_test),
         _ => false,
     }
 }

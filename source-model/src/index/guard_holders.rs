@@ -81,7 +81,7 @@ impl Index {
 
     /// Returns `true` if a guard or a guard-holding type may implement the trait: such an impl was
     /// seen, or the trait is `Drop` or a marker trait.
-    fn may_be_a_guards(&self, id: TraitId) -> bool {
+    fn may_be_implemented_by_guard(&self, id: TraitId) -> bool {
         let is_marker = || {
             self.with_supers(id)
                 .all(|id| self.trait_data(id).fns.is_empty())
@@ -99,9 +99,11 @@ impl Index {
                 let is_guard = self.type_data(*id).model.guard.is_some();
                 is_guard || self.holds_guard(*id) || args.iter().any(|arg| self.may_hold_guard(arg))
             }
-            Ty::Dyn(bounds) => bounds
-                .iter()
-                .all(|bound| bound.of_trait.is_none_or(|id| self.may_be_a_guards(id))),
+            Ty::Dyn(bounds) => bounds.iter().all(|bound| {
+                bound
+                    .of_trait
+                    .is_none_or(|id| self.may_be_implemented_by_guard(id))
+            }),
             Ty::Outside(_, args) => args.iter().any(|arg| self.may_hold_guard(arg)),
             Ty::Unknown(_) | Ty::Param(..) | Ty::Future(_) | Ty::Callable(_) => true,
         }

@@ -78,7 +78,7 @@ impl Index {
             _ => format!(
                 "{}::<{}>",
                 self.modules[module.0 as usize].path,
-                spelled(&def.self_ty)
+                format_type(&def.self_ty)
             )
             .into(),
         }
@@ -132,16 +132,16 @@ fn is_blanket(def: &ImplDef) -> bool {
 
 /// Formats a self type, for use in the path of an impl on a type that is not declared in the
 /// workspace.
-fn spelled(ty: &TypeRef) -> String {
+fn format_type(ty: &TypeRef) -> String {
     match ty {
         TypeRef::Path(path) => path
             .segments
             .last()
             .map_or_else(String::new, |segment| segment.name.to_string()),
-        TypeRef::Ref(inner) => spelled(inner),
-        TypeRef::Slice(inner) => format!("[{}]", spelled(inner)),
+        TypeRef::Ref(inner) => format_type(inner),
+        TypeRef::Slice(inner) => format!("[{}]", format_type(inner)),
         TypeRef::Dyn(bounds) | TypeRef::ImplTrait(bounds) => {
-            bounds.first().map_or_else(String::new, spelled)
+            bounds.first().map_or_else(String::new, format_type)
         }
         _ => "_".to_owned(),
     }

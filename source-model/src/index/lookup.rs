@@ -2,7 +2,7 @@
 
 use super::{CrateData, FnData, ImplData, Index, ModuleData, ModuleId, TraitData, TypeData};
 use crate::ir::{Generics, Name, PathRef};
-use crate::models::ALIASES;
+use crate::library_models::ALIASES;
 use crate::span::{FileId, LineCol, Span, TextRange};
 use crate::types::{FnId, TraitId, Ty, TypeId};
 

@@ -4,7 +4,7 @@
 
 use super::{Def, Index, ModuleId};
 use crate::ir::Name;
-use crate::models::{FnModel, TypeModel};
+use crate::library_models::{FnModel, TypeModel};
 use crate::resolve::Namespace;
 use crate::types::{FnId, TraitId, TypeId};
 
@@ -46,10 +46,10 @@ impl Index {
     fn own_definitions(&self, root: ModuleId, model: ModuleId) -> Described {
         let mut found = Described::default();
         for (path, namespace) in self.paths_below(model) {
-            let Some(described) = self.whole(model, &path, namespace) else {
+            let Some(described) = self.resolve_fully(model, &path, namespace) else {
                 continue;
             };
-            let Some(own) = self.whole(root, &path, namespace) else {
+            let Some(own) = self.resolve_fully(root, &path, namespace) else {
                 continue;
             };
 
@@ -118,7 +118,7 @@ impl Index {
     }
 
     /// Resolves a path, provided that all of its segments resolve.
-    fn whole(&self, module: ModuleId, path: &[Name], namespace: Namespace) -> Option<Def> {
+    fn resolve_fully(&self, module: ModuleId, path: &[Name], namespace: Namespace) -> Option<Def> {
         let found = self.resolve(module, path, namespace)?;
         (found.n_used == path.len()).then_some(found.def)
     }

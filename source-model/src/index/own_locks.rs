@@ -9,8 +9,8 @@ use rustc_hash::FxHashSet as HashSet;
 
 use super::{ImplData, Index, position};
 use crate::infer::TypeScope;
+use crate::library_models::{AcquireModel, GuardModel};
 use crate::locks::{Extent, LockFamily, Mode};
-use crate::models::{AcquireModel, GuardModel};
 use crate::types::{FnId, Ty, TypeId};
 
 /// A workspace type that is a lock.
@@ -36,7 +36,10 @@ impl Index {
             .flat_map(|lock| &lock.methods)
             .map(|(method, _)| *method);
         let used = methods.filter_map(|method| {
-            Some((self.given(method, &guards)?, self.fn_data(method).is_async))
+            Some((
+                self.returned_guard(method, &guards)?,
+                self.fn_data(method).is_async,
+            ))
         });
         let used: Vec<(TypeId, bool)> = used.collect();
         for (guard, is_async) in used {
@@ -70,7 +73,7 @@ impl Index {
     /// `Drop`.
     fn own_guards(&self) -> HashSet<TypeId> {
         self.pointers_to_params()
-            .filter(|id| self.is_dropped_by_hand(*id))
+            .filter(|id| self.has_drop_impl(*id))
             .collect()
     }
 
@@ -121,7 +124,9 @@ impl Index {
             .flat_map(|own| &own.fns);
         let methods = own.filter_map(|(name, method)| Some((*method, acquires(name)?)));
         let mut methods: Vec<(FnId, AcquireModel)> = methods
-            .filter(|(method, _)| self.is_shared(*method) && self.given(*method, guards).is_some())
+            .filter(|(method, _)| {
+                self.is_shared(*method) && self.returned_guard(*method, guards).is_some()
+            })
             .collect();
         methods.sort_unstable_by_key(|(method, _)| *method);
 
@@ -166,7 +171,7 @@ impl Index {
 
     /// Returns the guard type that a method returns, possibly inside a `Result` or `Option`, if it
     /// guards a type parameter.
-    pub(super) fn given(&self, method: FnId, guards: &HashSet<TypeId>) -> Option<TypeId> {
+    pub(super) fn returned_guard(&self, method: FnId, guards: &HashSet<TypeId>) -> Option<TypeId> {
         let data = self.fn_data(method);
         let super::Owner::Impl(owner) = data.owner else {
             return None;

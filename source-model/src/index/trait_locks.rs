@@ -9,8 +9,8 @@
 use super::{ImplData, Index, position};
 use crate::infer::TypeScope;
 use crate::ir::{FnDef, ItemKind, Name, PathRef, TypeRef};
+use crate::library_models::{AcquireModel, GuardModel, TraitLock};
 use crate::locks::{Extent, LockFamily, Mode};
-use crate::models::{AcquireModel, GuardModel, TraitLock};
 use crate::types::{FnId, TraitId, Ty, TypeId};
 
 /// The kind of value that an implementation of a lock trait returns.
@@ -21,14 +21,14 @@ enum Yields {
 }
 
 /// The kind of acquisition that a method's name implies.
-struct Words {
+struct AcquireKind {
     mode: Mode,
     is_try: bool,
     family: LockFamily,
 }
 
-impl Words {
-    fn of(method: &str) -> Option<Words> {
+impl AcquireKind {
+    fn of(method: &str) -> Option<AcquireKind> {
         let is_try = method.starts_with("try_");
         let verb = method
             .strip_prefix("try_")
@@ -44,7 +44,7 @@ impl Words {
             "write" => (Mode::Exclusive, LockFamily::RwLock),
             _ => return None,
         };
-        Some(Words {
+        Some(AcquireKind {
             mode,
             is_try,
             family,
@@ -62,11 +62,11 @@ impl Index {
                 continue;
             }
 
-            let keepers = self.keepers(of_trait, &guards);
+            let guard_wrappers = self.guard_wrappers(of_trait, &guards);
             let Some(lock) = self.trait_lock(of_trait, &guards) else {
                 continue;
             };
-            let methods = self.acquiring_methods(of_trait, &guards, &keepers);
+            let methods = self.acquiring_methods(of_trait, &guards, &guard_wrappers);
             // A trait without an exclusive acquisition hands out snapshots and is not a lock.
             if !methods
                 .iter()
@@ -78,7 +78,7 @@ impl Index {
             self.trait_locks.push(of_trait);
             for (
                 function,
-                Words {
+                AcquireKind {
                     mode,
                     is_try,
                     family,
@@ -96,7 +96,7 @@ impl Index {
                 };
                 self.fns[function.0 as usize].model.acquire = Some(model);
             }
-            for keeper in keepers {
+            for keeper in guard_wrappers {
                 self.types[keeper.0 as usize]
                     .model
                     .guard
@@ -112,7 +112,7 @@ impl Index {
             .def
             .items
             .iter()
-            .any(|item| Words::of(&item.name).is_some());
+            .any(|item| AcquireKind::of(&item.name).is_some());
         if !locks || self.crate_of(data.module).is_model {
             return Vec::new();
         }
@@ -135,15 +135,15 @@ impl Index {
     }
 
     /// Returns the workspace types that store a guard of the lock trait and implement `Deref`.
-    fn keepers(&self, of_trait: TraitId, guards: &[Name]) -> Vec<TypeId> {
+    fn guard_wrappers(&self, of_trait: TraitId, guards: &[Name]) -> Vec<TypeId> {
         let of_deref = self
             .impls_of_trait(self.well_known.deref)
             .filter_map(|data| data.self_type);
-        let mut keepers: Vec<TypeId> = of_deref
+        let mut guard_wrappers: Vec<TypeId> = of_deref
             .filter(|id| self.keeps(*id, of_trait, guards))
             .collect();
-        keepers.sort_unstable();
-        keepers
+        guard_wrappers.sort_unstable();
+        guard_wrappers
     }
 
     fn keeps(&self, id: TypeId, of_trait: TraitId, guards: &[Name]) -> bool {
@@ -225,7 +225,7 @@ impl Index {
                 match kept {
                     Some(Yields::Guard(guard)) => Yields::Guard(guard),
                     // A type with its own `Drop` impl may release a lock.
-                    _ if self.is_dropped_by_hand(*id) => Yields::Unknown,
+                    _ if self.has_drop_impl(*id) => Yields::Unknown,
                     _ => Yields::Other,
                 }
             }
@@ -236,7 +236,7 @@ impl Index {
         }
     }
 
-    pub(super) fn is_dropped_by_hand(&self, id: TypeId) -> bool {
+    pub(super) fn has_drop_impl(&self, id: TypeId) -> bool {
         self.impls_of_type(id)
             .any(|data| data.of_trait == Some(self.well_known.drop))
     }
@@ -261,14 +261,14 @@ impl Index {
         &self,
         of_trait: TraitId,
         guards: &[Name],
-        keepers: &[TypeId],
-    ) -> Vec<(FnId, Words)> {
+        guard_wrappers: &[TypeId],
+    ) -> Vec<(FnId, AcquireKind)> {
         let data = self.trait_data(of_trait);
         let is_self = |name: &Name| name == "Self";
         let gives = |def: &FnDef| {
             let is_keeper = |path: &PathRef| {
                 self.type_of_path(data.module, path, 0)
-                    .is_some_and(|found| keepers.contains(&found))
+                    .is_some_and(|found| guard_wrappers.contains(&found))
             };
             def.self_param.is_some()
                 && def.params.is_empty()
@@ -277,7 +277,7 @@ impl Index {
         };
         let methods = data.def.items.iter().filter_map(|item| {
             let function = *data.fns.get(&item.name)?;
-            gives(&self.fn_data(function).def).then_some((function, Words::of(&item.name)?))
+            gives(&self.fn_data(function).def).then_some((function, AcquireKind::of(&item.name)?))
         });
         methods.collect()
     }
@@ -302,24 +302,24 @@ fn names_projection(ty: &TypeRef, names: &[Name], is_base: &dyn Fn(&Name) -> boo
     })
 }
 
-fn names_type(ty: &TypeRef, is_it: &dyn Fn(&PathRef) -> bool) -> bool {
+fn names_type(ty: &TypeRef, predicate: &dyn Fn(&PathRef) -> bool) -> bool {
     contains(
         ty,
-        &|part| matches!(part, TypeRef::Path(path) if is_it(path)),
+        &|part| matches!(part, TypeRef::Path(path) if predicate(path)),
     )
 }
 
-/// Returns `true` if `ty`, or a type that it contains by value, satisfies `is_it`.
-fn contains(ty: &TypeRef, is_it: &dyn Fn(&TypeRef) -> bool) -> bool {
-    let any = |parts: &[TypeRef]| parts.iter().any(|part| contains(part, is_it));
-    is_it(ty)
+/// Returns `true` if `ty`, or a type that it contains by value, satisfies `predicate`.
+fn contains(ty: &TypeRef, predicate: &dyn Fn(&TypeRef) -> bool) -> bool {
+    let any = |parts: &[TypeRef]| parts.iter().any(|part| contains(part, predicate));
+    predicate(ty)
         || match ty {
             TypeRef::Path(path) => path.segments.iter().any(|segment| {
                 any(&segment.args)
                     || segment
                         .bindings
                         .iter()
-                        .any(|(_, bound)| contains(bound, is_it))
+                        .any(|(_, bound)| contains(bound, predicate))
             }),
             TypeRef::Tuple(parts) | TypeRef::Dyn(parts) | TypeRef::ImplTrait(parts) => any(parts),
             _ => false,

@@ -2,8 +2,8 @@
 
 use super::{Def, FnData, Index, MODEL_FILES, ModuleData, position};
 use crate::ir::Name;
+use crate::library_models::MODELS;
 use crate::lower::parse_file;
-use crate::models::MODELS;
 use crate::sources::Sources;
 use crate::span::FileId;
 

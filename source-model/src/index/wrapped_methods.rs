@@ -2,7 +2,7 @@
 //! around that guard.
 //!
 //! A call of such a method counts as an acquisition of the same kind as the library call in its
-//! body. These bodies are therefore part of their file's signature (`lower/guard_givers.rs`). Any
+//! body. These bodies are therefore part of their file's signature (`lower/guard_methods.rs`). Any
 //! other method is analysed as an ordinary call.
 //!
 //! The library operation in the method's body determines the mode, whether it waits, and the lock's
@@ -12,7 +12,7 @@ use rustc_hash::FxHashSet as HashSet;
 
 use super::{Def, Index, ModuleId, Owner};
 use crate::ir::{Expr, ExprKind, Name};
-use crate::models::{AcquireModel, GuardModel, WrappedLock};
+use crate::library_models::{AcquireModel, GuardModel, WrappedLock};
 use crate::resolve::Namespace;
 use crate::types::{FnId, Ty, TypeId};
 use crate::walk::{in_block, parts};
@@ -43,8 +43,9 @@ impl Index {
             .impls_of_type(wrapper.id)
             .filter(|own| own.of_trait.is_none())
             .flat_map(|own| own.fns.values());
-        let giving =
-            own.filter(|method| self.is_shared(**method) && self.given(**method, guards).is_some());
+        let giving = own.filter(|method| {
+            self.is_shared(**method) && self.returned_guard(**method, guards).is_some()
+        });
         let mut methods: Vec<(FnId, AcquireModel)> = giving
             .filter_map(|method| Some((*method, self.operation_of(wrapper, *method, 0)?)))
             .collect();

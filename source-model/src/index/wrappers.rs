@@ -12,8 +12,8 @@ use super::wrapped_methods::Wrapper;
 use super::{Index, Shape, position};
 use crate::infer::TypeScope;
 use crate::ir::Name;
+use crate::library_models::{AcquireModel, TypeModel};
 use crate::locks::LockFamily;
-use crate::models::{AcquireModel, TypeModel};
 use crate::types::{FnId, Ty, TypeId};
 
 /// The maximum depth to which nested wrappers are followed.
@@ -50,7 +50,7 @@ impl Index {
 
     fn describe_wrapper(&mut self, wrapper: &Wrapper, guards: &HashSet<TypeId>) {
         let mut methods = self.wrapped_methods(wrapper, guards);
-        methods.retain(|(method, model)| self.says_all(*method, *model, guards));
+        methods.retain(|(method, model)| self.describes_whole_method(*method, *model, guards));
 
         let is_own = self
             .field_types(wrapper.id)
@@ -67,13 +67,13 @@ impl Index {
         // If the type has a second lock, the field keeps its own name, because the type's methods
         // order the two locks by field.
         let is_lock = |(_, ty): &&(Name, Ty)| self.derefs(ty).any(|at| self.is_lock(&at));
-        let stands_for_it =
+        let represents_lock =
             inner.is_some() && self.field_types(wrapper.id).iter().filter(is_lock).count() == 1;
-        if methods.is_empty() || !(stands_for_it || self.is_known_wrapper(wrapper.id)) {
+        if methods.is_empty() || !(represents_lock || self.is_known_wrapper(wrapper.id)) {
             return;
         }
 
-        if stands_for_it {
+        if represents_lock {
             self.wrappers.insert(wrapper.id, wrapper.field);
         }
         if let Some(TypeModel {
@@ -100,15 +100,20 @@ impl Index {
     /// Returns `true` if the acquisition describes everything that the method does. It does not if
     /// the method waits by its own means and only tries the wrapped lock, or if it is async and
     /// returns a guard with a `Drop` impl, which the analysis would not run.
-    fn says_all(&self, method: FnId, model: AcquireModel, guards: &HashSet<TypeId>) -> bool {
+    fn describes_whole_method(
+        &self,
+        method: FnId,
+        model: AcquireModel,
+        guards: &HashSet<TypeId>,
+    ) -> bool {
         let data = self.fn_data(method);
         match data.model.acquire {
             Some(by_name) => by_name.is_try || !model.is_try,
             None => {
                 !data.is_async
                     || self
-                        .given(method, guards)
-                        .is_none_or(|guard| !self.is_dropped_by_hand(guard))
+                        .returned_guard(method, guards)
+                        .is_none_or(|guard| !self.has_drop_impl(guard))
             }
         }
     }
@@ -135,7 +140,7 @@ impl Index {
     fn may_be_guard(&self, id: TypeId) -> bool {
         let has_guard =
             |ty: &Ty| self.is_guard(ty) || ty.args().iter().any(|arg| self.is_guard(arg));
-        self.is_dropped_by_hand(id) || self.field_types(id).iter().any(|(_, ty)| has_guard(ty))
+        self.has_drop_impl(id) || self.field_types(id).iter().any(|(_, ty)| has_guard(ty))
     }
 
     /// Returns the type as a `Wrapper` if exactly one of its fields leads to a lock around a type

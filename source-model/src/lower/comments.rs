@@ -2,7 +2,7 @@
 
 use crate::ir::{Directive, Item, ItemKind};
 use crate::span::{LineCol, TextRange};
-use crate::tokens::{Token, TokenKind, place_of, tokens};
+use crate::tokens::{Token, TokenKind, position_of, tokens};
 
 /// The prefix that marks a comment as a directive.
 const NAME: &str = "interlock";
@@ -18,8 +18,10 @@ pub(crate) fn directives(text: &str, items: &[Item]) -> Vec<Directive> {
         .iter()
         .enumerate()
         .filter(|(_, token)| token.kind == TokenKind::Comment);
-    let said = comments.filter_map(|(at, token)| Some((at, said(&text[token.bytes()])?)));
-    said.map(|(at, said)| directive(text, &all, at, said, items))
+    let directive_text =
+        comments.filter_map(|(at, token)| Some((at, directive_text(&text[token.bytes()])?)));
+    directive_text
+        .map(|(at, directive_text)| directive(text, &all, at, directive_text, items))
         .collect()
 }
 
@@ -31,39 +33,45 @@ fn ends_with_name(text: &str) -> bool {
 
 /// Returns the directive text of a comment. Forms other than `// interlock:` may be prose, so they
 /// only count if they continue with `allow(`.
-fn said(comment: &str) -> Option<&str> {
+fn directive_text(comment: &str) -> Option<&str> {
     let inner = comment.get(2..)?;
     let inner = if comment.starts_with("/*") {
         inner.trim_end_matches("*/")
     } else {
         inner
     };
-    let (name, said) = inner.split_once(':')?;
+    let (name, directive_text) = inner.split_once(':')?;
     let is_plain = comment.starts_with("//") && name.trim_start() == NAME;
     let name = name
         .trim_start_matches(['/', '!'])
         .trim_matches(|c: char| c == '*' || c.is_whitespace());
-    let allows = said
+    let allows = directive_text
         .split_once('(')
         .is_some_and(|(word, _)| word.trim().eq_ignore_ascii_case("allow"));
-    (is_plain || (allows && name.eq_ignore_ascii_case(NAME))).then(|| said.trim())
+    (is_plain || (allows && name.eq_ignore_ascii_case(NAME))).then(|| directive_text.trim())
 }
 
 /// Returns the range of the innermost item that contains `place`.
 fn item_around(items: &[Item], place: TextRange) -> Option<TextRange> {
     let item = items
         .iter()
-        .find(|item| item.range.is_of_one_text() && item.range.contains(place))?;
+        .find(|item| item.range.has_one_origin() && item.range.contains(place))?;
     item_around(item.members(), place).or(Some(item.range))
 }
 
-fn directive(text: &str, all: &[Token], at: usize, said: &str, items: &[Item]) -> Directive {
+fn directive(
+    text: &str,
+    all: &[Token],
+    at: usize,
+    directive_text: &str,
+    items: &[Item],
+) -> Directive {
     let is_code = |token: &&Token| token.kind != TokenKind::Comment;
     let comment = all[at];
     let end = comment.start + text[comment.bytes()].trim_end().len();
     let range = TextRange {
-        start: place_of(text, comment.start),
-        end: place_of(text, end),
+        start: position_of(text, comment.start),
+        end: position_of(text, end),
     };
 
     let before = all[..at].iter().rfind(is_code);
@@ -71,13 +79,13 @@ fn directive(text: &str, all: &[Token], at: usize, said: &str, items: &[Item]) -
     let next = all[at..]
         .iter()
         .find(is_code)
-        .map(|next| place_of(text, next.start));
+        .map(|next| position_of(text, next.start));
     let (line, item) = match next {
         // An inner doc comment applies to the whole enclosing item or file.
         _ if text[comment.start + 2..].starts_with('!') => {
             let file = TextRange {
                 start: LineCol { line: 1, column: 1 },
-                end: place_of(text, text.len()),
+                end: position_of(text, text.len()),
             };
             (range.start.line, item_around(items, range).or(Some(file)))
         }
@@ -87,7 +95,7 @@ fn directive(text: &str, all: &[Token], at: usize, said: &str, items: &[Item]) -
 
     Directive {
         range,
-        text: said.to_owned(),
+        text: directive_text.to_owned(),
         line,
         item,
     }
@@ -96,7 +104,7 @@ fn directive(text: &str, all: &[Token], at: usize, said: &str, items: &[Item]) -
 /// Returns the range of the outermost item that starts at `place`, ignoring leading attributes and
 /// comments.
 fn item_at(text: &str, items: &[Item], place: LineCol) -> Option<TextRange> {
-    let around = items.iter().filter(|item| item.range.is_of_one_text());
+    let around = items.iter().filter(|item| item.range.has_one_origin());
     let around = around.filter(|item| item.range.start <= place && place < item.range.end);
     around.into_iter().find_map(|item| {
         if begins(text, item, place) {

@@ -43,7 +43,7 @@ const FORMATS: &[&str] = &[
 
 /// Marks the arguments that the format string formats, and appends the variables that it captures
 /// inline.
-pub(super) fn mark_shown<'a>(
+pub(super) fn mark_formatted<'a>(
     name: &str,
     args: impl Iterator<Item = &'a syn::Expr> + Clone,
     exprs: &mut Vec<Expr>,
@@ -79,7 +79,11 @@ pub(super) fn mark_shown<'a>(
 
 /// Marks the formatted arguments of a macro whose arguments are not all expressions, such as
 /// `info!(target: "x", key = %value, "text {}", other)`.
-pub(super) fn mark_shown_in_pieces(name: &str, pieces: &[Vec<TokenTree>], exprs: &mut Vec<Expr>) {
+pub(super) fn mark_formatted_in_pieces(
+    name: &str,
+    pieces: &[Vec<TokenTree>],
+    exprs: &mut Vec<Expr>,
+) {
     let text = pieces.iter().find_map(|piece| match piece.as_slice() {
         [TokenTree::Literal(literal)] => {
             let text: syn::LitStr =
@@ -97,10 +101,12 @@ pub(super) fn mark_shown_in_pieces(name: &str, pieces: &[Vec<TokenTree>], exprs:
 }
 
 /// Marks an argument as formatted if it follows a `%` or `?` sigil.
-pub(super) fn shown_by_sigil(before: &[TokenTree], expr: Expr) -> Expr {
+pub(super) fn formatted_by_sigil(before: &[TokenTree], expr: Expr) -> Expr {
     match before.last() {
-        Some(TokenTree::Punct(sigil)) if sigil.as_char() == '%' => shown(expr, UnaryOp::Display),
-        Some(TokenTree::Punct(sigil)) if sigil.as_char() == '?' => shown(expr, UnaryOp::Debug),
+        Some(TokenTree::Punct(sigil)) if sigil.as_char() == '%' => {
+            formatted(expr, UnaryOp::Display)
+        }
+        Some(TokenTree::Punct(sigil)) if sigil.as_char() == '?' => formatted(expr, UnaryOp::Debug),
         _ => expr,
     }
 }
@@ -125,7 +131,7 @@ fn mark(exprs: &mut Vec<Expr>, format: usize, text: &str, named: &[(Name, usize)
         match at {
             Some(at) => {
                 if let Some(expr) = exprs.get_mut(at) {
-                    *expr = shown(std::mem::take(expr), op);
+                    *expr = formatted(std::mem::take(expr), op);
                 }
             }
             None => {
@@ -135,7 +141,7 @@ fn mark(exprs: &mut Vec<Expr>, format: usize, text: &str, named: &[(Name, usize)
                     segments,
                     ..PathRef::default()
                 });
-                exprs.push(shown(
+                exprs.push(formatted(
                     Expr {
                         range,
                         kind: variable,
@@ -179,7 +185,7 @@ fn placeholders(text: &str) -> Vec<(&str, UnaryOp)> {
 
 /// Marks an expression as formatted, because that may run a workspace `fmt` implementation.
 /// Literals and already marked expressions are left unchanged.
-fn shown(expr: Expr, op: UnaryOp) -> Expr {
+fn formatted(expr: Expr, op: UnaryOp) -> Expr {
     let is_marked = matches!(
         expr.kind,
         ExprKind::Unary {

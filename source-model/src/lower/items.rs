@@ -378,7 +378,7 @@ impl Lowerer {
         self.impl_members(&def.items, &mut items);
         let generics = types::generics(&def.generics);
         if def.trait_.is_none() && !generics.params.is_empty() {
-            super::guard_givers::show_guard_givers(&generics, &mut items);
+            super::guard_methods::expose_guard_methods(&generics, &mut items);
         }
 
         head.item(ItemKind::Impl(Arc::new(ImplDef {

@@ -6,7 +6,7 @@ use syn::punctuated::Punctuated;
 
 use crate::ir::{Arm, Expr, ExprKind, MacroArgs, MacroCall, Pat, SelectBranch};
 use crate::lower::expand::Position;
-use crate::lower::formats::{mark_shown, mark_shown_in_pieces, shown_by_sigil};
+use crate::lower::formats::{formatted_by_sigil, mark_formatted, mark_formatted_in_pieces};
 use crate::lower::generators::deferred;
 use crate::lower::lists::exact;
 use crate::lower::ranges::range_of;
@@ -155,7 +155,7 @@ impl Lowerer {
             other => other,
         });
         let mut exprs = self.exprs(values);
-        mark_shown(name, parsed.iter(), &mut exprs);
+        mark_formatted(name, parsed.iter(), &mut exprs);
         Some(MacroArgs::Exprs(exprs))
     }
 
@@ -235,7 +235,7 @@ impl Lowerer {
     fn pieces(&mut self, name: &str, tokens: &TokenStream) -> MacroArgs {
         let mut exprs = Vec::new();
         let is_whole = self.pieces_in(tokens.clone(), 0, &mut exprs);
-        mark_shown_in_pieces(name, &split(tokens.clone()), &mut exprs);
+        mark_formatted_in_pieces(name, &split(tokens.clone()), &mut exprs);
         if is_whole {
             return MacroArgs::Exprs(exprs);
         }
@@ -271,7 +271,7 @@ impl Lowerer {
             return true;
         }
         if let Ok(expr) = syn::parse2::<syn::Expr>(value.iter().cloned().collect()) {
-            exprs.push(shown_by_sigil(
+            exprs.push(formatted_by_sigil(
                 &tokens[..tokens.len() - value.len()],
                 self.expr(&expr),
             ));

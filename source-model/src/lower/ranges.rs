@@ -61,8 +61,8 @@ fn place(at: LineColumn, span: Span) -> LineCol {
         column,
     };
     match origin_of(span) {
-        0 => place.of_origin(0),
-        origin => place.of_call(CALL.get()).of_origin(origin),
+        0 => place.with_origin(0),
+        origin => place.of_call(CALL.get()).with_origin(origin),
     }
 }
 

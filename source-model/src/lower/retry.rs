@@ -7,8 +7,8 @@ use syn::parse::Parse;
 
 use crate::cfg::CfgExpr;
 use crate::ir::{Gap, Item};
-use crate::lower::mend::mended;
 use crate::lower::ranges::between;
+use crate::lower::recovery::parse_with_recovery;
 use crate::lower::rewrite::rewritten;
 use crate::lower::{Lowerer, attrs};
 
@@ -101,7 +101,7 @@ impl Retry<'_> {
         if let Some(item) = T::container(&piece, self) {
             return Some(item);
         }
-        if let Some((item, gaps)) = mended(&piece, &mut self.attempts_left) {
+        if let Some((item, gaps)) = parse_with_recovery(&piece, &mut self.attempts_left) {
             self.lowerer.gaps.extend(gaps);
             return Some(item);
         }

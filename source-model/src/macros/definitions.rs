@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::ir::Name;
 use crate::span::{LineCol, TextRange};
-use crate::tokens::{Token, TokenKind, code_tokens, is_word, place_of};
+use crate::tokens::{Token, TokenKind, code_tokens, is_word, position_of};
 
 /// A `macro_rules!` item.
 #[derive(Debug)]
@@ -24,7 +24,7 @@ pub(crate) struct Definition {
     /// `true` if a `use` in the same file names the macro, which makes it reachable by a path.
     pub(crate) is_reexported: bool,
     /// `true` if no enclosing block or module in the file limits the macro's scope.
-    pub(crate) is_free: bool,
+    pub(crate) is_file_scoped: bool,
     /// `true` if the definition has a `cfg` attribute.
     pub(crate) is_conditional: bool,
 }
@@ -51,7 +51,7 @@ pub(crate) fn definitions(text: &str, file: &Path) -> Vec<Arc<Definition>> {
         at = scan.step(&tokens, at);
     }
 
-    let end = place_of(text, text.len());
+    let end = position_of(text, text.len());
     let reexported: Vec<bool> = scan
         .found
         .iter()
@@ -60,7 +60,7 @@ pub(crate) fn definitions(text: &str, file: &Path) -> Vec<Arc<Definition>> {
     let found = scan.found.into_iter().zip(reexported);
     let finish =
         |((mut definition, closed), is_reexported): ((Definition, Option<usize>), bool)| {
-            definition.scope.end = closed.map_or(end, |byte| place_of(text, byte));
+            definition.scope.end = closed.map_or(end, |byte| position_of(text, byte));
             definition.is_reexported = is_reexported;
             Arc::new(definition)
         };
@@ -180,18 +180,18 @@ impl<'a> Scan<'a> {
                 .any(|attribute| attribute.contains(word))
         };
         let scope = TextRange {
-            start: place_of(self.text, bytes.end),
+            start: position_of(self.text, bytes.end),
             end: LineCol::default(),
         };
         let definition = Definition {
             name: self.text[name.bytes()].trim_start_matches("r#").into(),
             file: self.file.to_owned(),
             text: self.text[bytes.clone()].into(),
-            start: place_of(self.text, bytes.start),
+            start: position_of(self.text, bytes.start),
             scope,
             is_exported: has("macro_export"),
             is_reexported: false,
-            is_free: self.open.iter().all(|(_, ends_scope)| !ends_scope),
+            is_file_scoped: self.open.iter().all(|(_, ends_scope)| !ends_scope),
             is_conditional: self
                 .attributes
                 .iter()
@@ -238,14 +238,14 @@ pub(crate) fn called_names(text: &str) -> impl Iterator<Item = &str> {
 
 /// The modules and extern crates that are marked `#[macro_use]`.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Mentions {
+pub(crate) struct MacroUses {
     modules: Vec<String>,
     crates: Vec<String>,
 }
 
-impl Mentions {
-    pub(crate) fn of(text: &str) -> Mentions {
-        let mut mentions = Mentions::default();
+impl MacroUses {
+    pub(crate) fn of(text: &str) -> MacroUses {
+        let mut mentions = MacroUses::default();
         // `contains` is vectorised, and `match_indices` is not.
         if !text.contains("#[macro_use") {
             return mentions;
@@ -282,7 +282,7 @@ impl Mentions {
         self.modules.is_empty() && self.crates.is_empty()
     }
 
-    pub(crate) fn add(&mut self, other: Mentions) {
+    pub(crate) fn add(&mut self, other: MacroUses) {
         self.modules.extend(other.modules);
         self.crates.extend(other.crates);
     }

@@ -7,7 +7,7 @@ use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
 use crate::facts::Body;
 use crate::ir::Name;
 use crate::locks::{AccessPath, LockClass};
-use crate::objects::sources::{Made, ObjectId, Source};
+use crate::objects::sources::{Constructions, ObjectId, Source};
 use crate::workspace::Workspace;
 
 /// The maximum number of fields followed to find the objects that one field may hold.
@@ -27,7 +27,7 @@ pub(super) struct Holdings {
 }
 
 impl Holdings {
-    pub(super) fn of(made: &Made<'_>) -> Holdings {
+    pub(super) fn of(made: &Constructions<'_>) -> Holdings {
         let mut makers: HashMap<Name, BTreeSet<u32>> = HashMap::default();
         let mut sources: HashMap<LockClass, BTreeSet<Source>> = HashMap::default();
         for literal in &made.literals {
@@ -140,7 +140,7 @@ impl Workspace {
     pub fn handed(&self, body: &Body, point: usize, param: u32) -> Option<&AccessPath> {
         let places = self
             .summaries
-            .handed_over(body.id, crate::index::position(point));
+            .call_args(body.id, crate::index::position(point));
         places.get(param as usize)?.path.as_ref()
     }
 }

@@ -9,7 +9,7 @@ use rustc_hash::FxHashMap as HashMap;
 use crate::flow::patterns::first_name;
 use crate::index::Index;
 use crate::locks::LockClass;
-use crate::objects::sources::{Made, ObjectId, Source};
+use crate::objects::sources::{Constructions, ObjectId, Source};
 
 /// The aliasing between fields that hold clones of the same lock.
 #[derive(Debug, Default)]
@@ -23,7 +23,7 @@ pub(super) struct Names {
 type Sources = BTreeMap<LockClass, BTreeSet<Source>>;
 
 impl Names {
-    pub(super) fn of(made: &Made<'_>, index: &Index) -> Names {
+    pub(super) fn of(made: &Constructions<'_>, index: &Index) -> Names {
         let sources = sources_of_fields(made);
         let params = sources_of_params(made, index);
 
@@ -92,7 +92,7 @@ impl Names {
     }
 }
 
-fn sources_of_fields(made: &Made<'_>) -> Sources {
+fn sources_of_fields(made: &Constructions<'_>) -> Sources {
     let mut all = Sources::new();
     for literal in &made.literals {
         for field in literal.fields.iter().filter(|field| field.is_lock) {
@@ -116,7 +116,7 @@ fn sources_of_fields(made: &Made<'_>) -> Sources {
 }
 
 /// Returns the sources of each parameter's value, collected over all known callers.
-fn sources_of_params(made: &Made<'_>, index: &Index) -> Sources {
+fn sources_of_params(made: &Constructions<'_>, index: &Index) -> Sources {
     let mut all = Sources::new();
     for (function, index_of_param, sources) in made.params() {
         let data = &index.fns[function as usize];
@@ -141,7 +141,7 @@ fn sources_of_params(made: &Made<'_>, index: &Index) -> Sources {
 /// creates the lock, then the field that receives locks in the most functions, then the first by
 /// name.
 fn made_for(
-    made: &Made<'_>,
+    made: &Constructions<'_>,
     object: ObjectId,
     receivers: &[&LockClass],
     sources: &Sources,

@@ -39,7 +39,7 @@ pub(super) struct Literal<'a> {
 
 /// Every construction outside of tests.
 #[derive(Default)]
-pub(super) struct Made<'a> {
+pub(super) struct Constructions<'a> {
     pub(super) literals: Vec<Literal<'a>>,
     /// The position in `literals` of each object, keyed by the variable that holds it.
     pub(super) objects: HashMap<ObjectId, usize>,
@@ -62,9 +62,9 @@ pub(super) struct Made<'a> {
     pub(super) items: HashMap<u32, Name>,
 }
 
-impl<'a> Made<'a> {
-    pub(super) fn of(bodies: &'a [BuiltBody]) -> Made<'a> {
-        let mut made = Made::default();
+impl<'a> Constructions<'a> {
+    pub(super) fn of(bodies: &'a [BuiltBody]) -> Constructions<'a> {
+        let mut made = Constructions::default();
         for body in bodies
             .iter()
             .filter(|body| !body.made.is_empty() && !body.is_test)
@@ -226,7 +226,7 @@ impl<'a> Made<'a> {
 
 /// A search for the possible sources of an object.
 struct Search<'a> {
-    made: &'a Made<'a>,
+    made: &'a Constructions<'a>,
     found: BTreeSet<Source>,
     /// The parameters whose callers have already been searched.
     asked: BTreeSet<(u32, u32)>,

@@ -18,7 +18,7 @@ pub(super) fn turn_on(
         if options.all_features {
             package.features_on = package.features.keys().cloned().collect();
         } else if !options.no_default_features {
-            turn_on_in(package, "default");
+            enable_feature(package, "default");
             turn_on_required(package);
         }
     }
@@ -31,7 +31,7 @@ pub(super) fn turn_on(
 /// Returns the features that `default` enables within a package.
 pub(super) fn defaults(package: &mut PackageDraft) -> BTreeSet<String> {
     let on = std::mem::take(&mut package.features_on);
-    turn_on_in(package, "default");
+    enable_feature(package, "default");
     std::mem::replace(&mut package.features_on, on)
 }
 
@@ -46,7 +46,7 @@ fn turn_on_required(package: &mut PackageDraft) {
         .flat_map(|(_, required)| required.iter().cloned())
         .collect();
     for feature in required {
-        turn_on_in(package, &feature);
+        enable_feature(package, &feature);
     }
 }
 
@@ -69,7 +69,7 @@ fn turn_on_request(packages: &mut [PackageDraft], request: &str) -> Result<(), L
         .filter(|package| only.is_none_or(|only| only == package.name))
     {
         known |= package.features.contains_key(feature);
-        turn_on_in(package, feature);
+        enable_feature(package, feature);
     }
     if known {
         Ok(())
@@ -80,7 +80,7 @@ fn turn_on_request(packages: &mut [PackageDraft], request: &str) -> Result<(), L
 
 /// Enables a feature of a package, and the package's features that it lists. Returns `true` if
 /// anything changed.
-fn turn_on_in(package: &mut PackageDraft, feature: &str) -> bool {
+fn enable_feature(package: &mut PackageDraft, feature: &str) -> bool {
     let Some(parts) = package.features.get(feature).cloned() else {
         return false;
     };
@@ -92,11 +92,11 @@ fn turn_on_in(package: &mut PackageDraft, feature: &str) -> bool {
             // `dep/x` enables an optional dependency, whereas `dep?/x` only applies once the
             // dependency is enabled.
             Some((dependency, _)) if !dependency.ends_with('?') => {
-                turn_on_in(package, dependency);
+                enable_feature(package, dependency);
             }
             Some(_) => {}
             None => {
-                turn_on_in(package, &part);
+                enable_feature(package, &part);
             }
         }
     }
@@ -108,19 +108,19 @@ fn turn_on_in(package: &mut PackageDraft, feature: &str) -> bool {
 fn spread(packages: &mut [PackageDraft], options: &LoadOptions) -> bool {
     let asked: Vec<(String, String)> = packages
         .iter()
-        .flat_map(|package| asks(package, options))
+        .flat_map(|package| dependency_features(package, options))
         .collect();
     let mut changed = false;
     for (name, feature) in asked {
         for package in packages.iter_mut().filter(|package| package.name == name) {
-            changed |= turn_on_in(package, &feature);
+            changed |= enable_feature(package, &feature);
         }
     }
     changed
 }
 
 /// Returns the features that a package enables in other packages.
-fn asks(package: &PackageDraft, options: &LoadOptions) -> Vec<(String, String)> {
+fn dependency_features(package: &PackageDraft, options: &LoadOptions) -> Vec<(String, String)> {
     let mut asked = Vec::new();
     for dependency in &package.dependencies {
         let used = options.all_targets || !dependency.is_dev;

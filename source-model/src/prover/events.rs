@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::cfg::CfgExpr;
 use crate::facts::{Point, PointKind};
-use crate::flow::polling::is_named_as_text;
+use crate::flow::polling::is_format_macro_name;
 use crate::flow::trace::Form;
 use crate::ir::Name;
 use crate::locks::{BodyId, LockFamily};
@@ -346,7 +346,7 @@ impl Cursor<'_> {
                     .filter(|own| self.index().is_lock(own.value.ty.peeled()));
                 maps.for_each(|map| map.used(Use::Reach, leads));
             }
-            Form::Shown => on_operands(Use::Format, leads),
+            Form::Formatted => on_operands(Use::Format, leads),
             Form::Opaque => leads.push(Lead::Unread("has syntax that was not read".into())),
             _ => {}
         }
@@ -447,7 +447,7 @@ impl Cursor<'_> {
             | "bail" | "anyhow" | "ensure" => &[Use::Format, Use::Operate],
             _ if name.contains("assert") => &[Use::Format, Use::Operate],
             _ if name.contains("print") || name.starts_with("format") => &[Use::Format],
-            _ if is_named_as_text(&name) || name.ends_with("span") => {
+            _ if is_format_macro_name(&name) || name.ends_with("span") => {
                 leads.extend(LOGGING.map(|krate| Lead::May(Node::KeptBy(krate.into()))));
                 &[Use::Format]
             }
@@ -513,7 +513,7 @@ impl Cursor<'_> {
             .next()
             .is_some_and(|outer| outer.form == Form::Assign);
         let is_shown = self.around().next().is_some_and(
-            |outer| matches!(outer.form, Form::Macro { name, .. } if is_named_as_text(&name)),
+            |outer| matches!(outer.form, Form::Macro { name, .. } if is_format_macro_name(&name)),
         );
         match self.form {
             // Dropping the clone of an `Arc` does not drop the contents, because the original still

@@ -62,7 +62,7 @@ impl Prover<'_> {
                     .exprs(&lowered)
                     .filter(|expr| expr.body == body && expr.span.range.contains(point.span.range));
                 let expr = exprs.last();
-                let doubt = outer.or(expr.and_then(|expr| expr.idle_reason(&fixed, is_assumed)));
+                let doubt = outer.or(expr.and_then(|expr| expr.skip_reason(&fixed, is_assumed)));
 
                 let (targets, is_one_of_many) = match &point.kind {
                     PointKind::Call(call) => {
@@ -302,7 +302,7 @@ impl Cursor<'_> {
 
     /// Returns the reason why this expression may never run, although the control-flow graph has a
     /// path to it.
-    fn idle_reason(
+    fn skip_reason(
         self,
         fixed: &[Name],
         is_assumed: &dyn Fn(&str) -> bool,

@@ -205,7 +205,7 @@ impl<'a> Cursor<'a> {
             return true;
         };
         match outer.form {
-            Form::Field(_) | Form::Borrow | Form::Deref | Form::Shown | Form::Operator => false,
+            Form::Field(_) | Form::Borrow | Form::Deref | Form::Formatted | Form::Operator => false,
             Form::Method(_) if outer.children[0] == self.at => outer
                 .declaration()
                 .and_then(|data| data.def.self_param.as_ref())

@@ -66,7 +66,7 @@ struct Search<'a> {
     /// The uses of arguments, each with the callers it has been propagated to. `None` represents an
     /// arbitrary caller.
     arguments: Vec<(Visit, BTreeSet<Option<FnId>>)>,
-    told: HashSet<(Span, String)>,
+    reported: HashSet<(Span, String)>,
     guards: Vec<Arc<Acquisition>>,
     answer: Answer,
 }
@@ -115,7 +115,7 @@ impl<'a> Search<'a> {
             callers: HashMap::default(),
             open_to_all: bodies().map(|body| FnId(body.function)).collect(),
             arguments: Vec::new(),
-            told: HashSet::default(),
+            reported: HashSet::default(),
             guards: Vec::new(),
             answer: Answer::default(),
         };
@@ -566,7 +566,7 @@ impl<'a> Search<'a> {
             },
             ..last.span
         };
-        if self.told.insert((end, reason)) {
+        if self.reported.insert((end, reason)) {
             let to_vouch_for = match vouch {
                 Vouch::First => steps[0].subject.clone(),
                 Vouch::Last => last.subject.clone(),

@@ -13,7 +13,7 @@ use crate::prover::lowered::{Lowered, first_segment, last_segment};
 use crate::prover::{DoubtStep, Prover, Subject};
 use crate::sources::{CrateSource, in_pool};
 use crate::span::{FileId, Span, TextRange};
-use crate::tokens::{code_tokens, place_of};
+use crate::tokens::{code_tokens, position_of};
 use crate::types::TypeId;
 use crate::workspace::Workspace;
 
@@ -230,8 +230,8 @@ impl Unread {
             .flatten();
         for token in tokens.filter(|token| text[token.start..].starts_with("include!")) {
             let range = TextRange {
-                start: place_of(text, token.start),
-                end: place_of(text, token.end),
+                start: position_of(text, token.start),
+                end: position_of(text, token.end),
             };
             if is_outside(range) {
                 self.add_hole(
@@ -309,13 +309,13 @@ impl Prover<'_> {
         let krate = index.crate_of(data.module).name;
         let text = self.workspace.digest_text(data.span);
         let mut events = self.unread().events(|other| {
-            let is_twin = (other.step.item == krate && other.owner.ty == own.ty)
+            let is_cfg_variant = (other.step.item == krate && other.owner.ty == own.ty)
                 || (is_dispatched && other.owner.of_trait == own.of_trait);
             let is_in_scope = other.is_alias
                 || (other.is_direct
                     && other.owner == Owners::default()
                     && other.step.span.file == data.span.file);
-            (other.name == data.name && is_twin)
+            (other.name == data.name && is_cfg_variant)
                 || (is_in_scope && text.split(' ').any(|word| other.name == word))
         });
 

@@ -9,7 +9,7 @@ use crate::index::{FnData, Index};
 use crate::locks::{LockClass, LockFamily, Root};
 use crate::prover::leads::{Lead, Node, Use};
 use crate::prover::lowered::{Cursor, last_segment};
-use crate::prover::waits::is_waited_for;
+use crate::prover::waits::is_receiver_or_handle;
 use crate::types::{Bound, FnId, Ty, TypeId};
 
 /// The origin of a closure, future or trait object whose type does not identify its code.
@@ -81,11 +81,11 @@ impl Walk<'_> {
                 (None, Ty::Future(future)) if future.runs.is_some() => {
                     self.through(&callable.ret, leads)
                 }
-                (None, _) => self.to_unnamed(leads),
+                (None, _) => self.through_unknown_code(leads),
                 (Some(body), _) => leads.extend(self.runs().then_some(Lead::May(Node::Body(body)))),
             },
             Ty::Future(future) => match future.runs {
-                None => self.to_unnamed(leads),
+                None => self.through_unknown_code(leads),
                 Some(body) => leads.extend(self.runs().then_some(Lead::May(Node::Body(body)))),
             },
             Ty::Unknown(_) | Ty::Scalar | Ty::Str | Ty::Never => {}
@@ -104,7 +104,7 @@ impl Walk<'_> {
     }
 
     /// Adds the leads for a closure, future or iterator with unknown code and unknown captures.
-    fn to_unnamed(self, leads: &mut Vec<Lead>) {
+    fn through_unknown_code(self, leads: &mut Vec<Lead>) {
         match self.origin {
             Origin::Stored if self.runs() => leads.push(Lead::Stored),
             Origin::Stored if self.used == Use::Drop => {
@@ -129,7 +129,7 @@ impl Walk<'_> {
             Use::Drop | Use::Operate => false,
         };
         leads.extend(is_locked.then(|| Lead::Exposes(self.class.cloned(), ty.clone())));
-        leads.extend((self.runs() && is_waited_for(data)).then_some(Lead::Waits));
+        leads.extend((self.runs() && is_receiver_or_handle(data)).then_some(Lead::Waits));
 
         let ends = match self.used {
             Use::Drop => data.model.guard.is_some() || data.model.hollow || known.lends(id),
@@ -179,7 +179,7 @@ impl Walk<'_> {
             None if self.origin == Origin::Stored && !bounds.iter().any(is_lazy) => {
                 leads.push(Lead::May(Node::AnyType(self.used)));
             }
-            None => self.to_unnamed(leads),
+            None => self.through_unknown_code(leads),
         }
     }
 }
@@ -380,13 +380,13 @@ impl<'a> Cursor<'a> {
     }
 }
 
-/// Returns `true` if `ty`, or a type nested in it, satisfies `is_it`.
-pub(super) fn contains(ty: &Ty, is_it: &dyn Fn(&Ty) -> bool) -> bool {
-    is_it(ty)
+/// Returns `true` if `ty`, or a type nested in it, satisfies `predicate`.
+pub(super) fn contains(ty: &Ty, predicate: &dyn Fn(&Ty) -> bool) -> bool {
+    predicate(ty)
         || match ty {
-            Ty::Ref(inner) | Ty::Slice(inner) => contains(inner, is_it),
+            Ty::Ref(inner) | Ty::Slice(inner) => contains(inner, predicate),
             Ty::Adt(_, parts) | Ty::Outside(_, parts) | Ty::Tuple(parts) => {
-                parts.iter().any(|part| contains(part, is_it))
+                parts.iter().any(|part| contains(part, predicate))
             }
             _ => false,
         }

@@ -52,7 +52,7 @@ const UNBOUNDED: [&str; 5] = [
 ];
 
 /// Returns `true` if polling or iterating a value of the type waits for another task.
-pub(super) fn is_waited_for(data: &TypeData) -> bool {
+pub(super) fn is_receiver_or_handle(data: &TypeData) -> bool {
     let name = last_segment(&data.path);
     data.model.handle
         || name.ends_with("Receiver")
@@ -85,7 +85,7 @@ impl Cursor<'_> {
         let is_of_party = receiver
             .as_ref()
             .and_then(Ty::head)
-            .is_some_and(|id| is_waited_for(self.index().type_data(id)));
+            .is_some_and(|id| is_receiver_or_handle(self.index().type_data(id)));
 
         let waits = match name.as_str() {
             _ if self.acquires.as_ref().is_some_and(|(own, _)| {
@@ -122,7 +122,7 @@ impl Cursor<'_> {
         };
         let asks = |condition: Cursor<'_>| {
             condition.calls_within(N_CALLS_DEEP, &|call| {
-                call.targets().is_empty() && call.asks_shared_state()
+                call.targets().is_empty() && call.reads_shared_state()
             })
         };
         let exits = |branch: &Cursor<'_>| {
@@ -166,7 +166,7 @@ impl Cursor<'_> {
 
     /// Returns `true` for a call whose result another thread can change. A compare-exchange against
     /// a value that was just loaded is not a wait.
-    fn asks_shared_state(self) -> bool {
+    fn reads_shared_state(self) -> bool {
         let expects_constant = self
             .operands()
             .nth(1)
@@ -178,19 +178,20 @@ impl Cursor<'_> {
     }
 
     /// Returns `true` if a call in this expression, or in its callees down to `depth`, satisfies
-    /// `is_it`.
-    fn calls_within(self, depth: u32, is_it: &dyn Fn(Cursor<'_>) -> bool) -> bool {
+    /// `predicate`.
+    fn calls_within(self, depth: u32, predicate: &dyn Fn(Cursor<'_>) -> bool) -> bool {
         let in_callee = |callee| {
             let lowered = self.prover.lowered(callee);
             self.prover
                 .exprs(&lowered)
                 .filter(|own| own.parent.is_none())
-                .any(|own| own.calls_within(depth - 1, is_it))
+                .any(|own| own.calls_within(depth - 1, predicate))
         };
         let mut calls = self
             .parts()
             .filter(|part| matches!(part.form, Form::Method(_) | Form::Call(_)));
-        calls.any(|call| is_it(call) || (depth > 0 && call.targets().into_iter().any(in_callee)))
+        calls
+            .any(|call| predicate(call) || (depth > 0 && call.targets().into_iter().any(in_callee)))
     }
 
     pub(super) fn innermost_loop(self) -> Option<Self> {

@@ -57,7 +57,9 @@ impl Sources {
 }
 
 fn project(name: &str, root: PathBuf) -> Project {
-    let modelled = crate::models::MODELS.iter().map(|(krate, _)| *krate);
+    let modelled = crate::library_models::MODELS
+        .iter()
+        .map(|(krate, _)| *krate);
     let package = Package {
         name: name.to_owned(),
         id: None,

@@ -15,22 +15,22 @@ use crate::span::TextRange;
 
 /// A file's position in the directory structure of a module tree.
 #[derive(Clone, Debug)]
-pub(super) struct Place {
+pub(super) struct ModuleLocation {
     /// The file's path as the module tree names it, without resolving symbolic links.
     path: PathBuf,
     /// `true` if the file's submodules are in its own directory, as for a crate root, a `mod.rs`,
     /// or a file named by `#[path]`.
-    owns_folder: bool,
+    owns_directory: bool,
 }
 
-impl Place {
+impl ModuleLocation {
     fn folder(&self) -> &Path {
         self.path.parent().unwrap_or(Path::new(""))
     }
 
     /// Returns the directory in which `mod x;` is searched for.
     fn modules(&self) -> PathBuf {
-        if self.owns_folder {
+        if self.owns_directory {
             self.folder().to_owned()
         } else {
             self.path.with_extension("")
@@ -40,18 +40,18 @@ impl Place {
 
 /// The module tree of one crate.
 #[derive(Default)]
-pub(super) struct Mounted {
+pub(super) struct ModuleTree {
     /// The root file; `None` when it could not be read.
     pub(super) root: Option<PathBuf>,
     /// Declaring file, range of the `mod` item, and the module's file.
     pub(super) links: Vec<(PathBuf, TextRange, PathBuf)>,
     /// Each file's position in the module tree.
-    pub(super) places: HashMap<PathBuf, Place>,
+    pub(super) places: HashMap<PathBuf, ModuleLocation>,
     /// The number of `mod x;` items whose `cfg` predicate is false.
     pub(super) n_cfg_skipped: usize,
 }
 
-impl Mounted {
+impl ModuleTree {
     /// Returns `true` if `from` is `to`, or includes it as a module directly or indirectly.
     fn reaches(&self, from: &Path, to: &Path) -> bool {
         let mut reached = BTreeSet::from([from]);
@@ -87,7 +87,7 @@ pub(super) struct Loaded {
     /// Files by their path with symbolic links resolved.
     pub(super) files: BTreeMap<PathBuf, Parsed>,
     /// The module tree of each crate, in the order of the roots.
-    pub(super) crates: Vec<Mounted>,
+    pub(super) crates: Vec<ModuleTree>,
     /// Files that could not be read, with the line and the reason.
     pub(super) unread: Vec<(PathBuf, u32, String)>,
 }
@@ -97,7 +97,7 @@ struct Visit {
     krate: usize,
     /// The declaring file and the range of its `mod` item; `None` for a root.
     declared: Option<(PathBuf, TextRange)>,
-    place: Place,
+    place: ModuleLocation,
 }
 
 /// A visit, with the file's canonical path or the error from resolving it.
@@ -109,7 +109,7 @@ type Found = (Visit, std::io::Result<PathBuf>);
 /// fixed order. A file that occurs twice in one crate therefore always gets the same position,
 /// whichever thread finishes first.
 pub(super) fn load(roots: Vec<(PathBuf, &CfgSet)>, cache: &Cache, macros: &Macros) -> Loaded {
-    let mut crates: Vec<Mounted> = roots.iter().map(|_| Mounted::default()).collect();
+    let mut crates: Vec<ModuleTree> = roots.iter().map(|_| ModuleTree::default()).collect();
     let mut files = Files::default();
     let mut level: Vec<Found> = roots
         .iter()
@@ -149,9 +149,9 @@ pub(super) fn load(roots: Vec<(PathBuf, &CfgSet)>, cache: &Cache, macros: &Macro
 }
 
 fn visit_root(krate: usize, root: &Path) -> Found {
-    let place = Place {
+    let place = ModuleLocation {
         path: root.to_owned(),
-        owns_folder: true,
+        owns_directory: true,
     };
     let real = std::fs::canonicalize(root);
     (
@@ -170,13 +170,16 @@ fn visit_link(krate: usize, declared_in: PathBuf, link: Link) -> Found {
         .iter()
         .find(|path| path.symlink_metadata().is_ok());
     let path = found.unwrap_or(&link.candidates[0]).clone();
-    let owns_folder = link.is_path_attr || path.file_name().is_some_and(|name| name == "mod.rs");
+    let owns_directory = link.is_path_attr || path.file_name().is_some_and(|name| name == "mod.rs");
     let real = std::fs::canonicalize(&path);
     (
         Visit {
             krate,
             declared: Some((declared_in, link.range)),
-            place: Place { path, owns_folder },
+            place: ModuleLocation {
+                path,
+                owns_directory,
+            },
         },
         real,
     )
@@ -185,7 +188,7 @@ fn visit_link(krate: usize, declared_in: PathBuf, link: Link) -> Found {
 /// Adds a parsed file to the module tree. Returns the submodules to add next, each with its crate
 /// and declaring file.
 fn mount(
-    mounted: &mut Mounted,
+    mounted: &mut ModuleTree,
     cfg: &CfgSet,
     files: &mut Files,
     visit: Visit,
@@ -359,7 +362,7 @@ pub(super) struct Links {
 }
 
 /// Finds the `mod x;` items of a file that `cfg` enables.
-pub(super) fn links(outline: &Outline, place: &Place, cfg: &CfgSet) -> Links {
+pub(super) fn links(outline: &Outline, place: &ModuleLocation, cfg: &CfgSet) -> Links {
     let mut found = Links::default();
     if outline
         .cfg

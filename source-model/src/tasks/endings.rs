@@ -24,7 +24,7 @@ const CHANNEL: [&str; 16] = [
 ];
 
 /// Methods that convert an error without reporting it.
-const RESHAPES: [&str; 9] = [
+const ERROR_CONVERSIONS: [&str; 9] = [
     "map_err",
     "context",
     "with_context",
@@ -37,7 +37,7 @@ const RESHAPES: [&str; 9] = [
 ];
 
 /// Macros that log or print.
-const TELLS: [&str; 12] = [
+const LOG_MACROS: [&str; 12] = [
     "error", "warn", "info", "debug", "trace", "event", "log", "println", "eprintln", "print",
     "eprint", "dbg",
 ];
@@ -53,7 +53,7 @@ const PANICS: [&str; 6] = [
 ];
 
 /// Lock methods that fail only if another thread has panicked (poisoning).
-const OF_LOCKS: [&str; 6] = ["lock", "read", "write", "wait", "wait_while", "into_inner"];
+const POISONABLE_METHODS: [&str; 6] = ["lock", "read", "write", "wait", "wait_while", "into_inner"];
 
 /// Macros that return an error.
 const FAILS: [&str; 2] = ["bail", "ensure"];
@@ -103,7 +103,7 @@ pub(super) fn may_panic(code: &Expr) -> bool {
         ExprKind::MethodCall {
             receiver, method, ..
         } if is_one_of(Some(method), &["unwrap", "expect"]) => {
-            let is_of_lock = matches!(&receiver.kind, ExprKind::MethodCall { method, .. } if is_one_of(Some(method), &OF_LOCKS));
+            let is_of_lock = matches!(&receiver.kind, ExprKind::MethodCall { method, .. } if is_one_of(Some(method), &POISONABLE_METHODS));
             !(is_of_lock || is_of_channel(receiver)) || may_panic(receiver)
         }
         ExprKind::Macro(call) if is_one_of(call.path.last(), &PANICS) => true,
@@ -133,7 +133,7 @@ fn is_of_channel(expr: &Expr) -> bool {
             receiver, method, ..
         } => {
             is_one_of(Some(method), &CHANNEL)
-                || is_one_of(Some(method), &RESHAPES) && is_of_channel(receiver)
+                || is_one_of(Some(method), &ERROR_CONVERSIONS) && is_of_channel(receiver)
         }
         _ => false,
     }
@@ -158,11 +158,11 @@ pub(super) fn loses_error(code: &Expr) -> bool {
 
 /// Returns `true` if `code`, which yields a `Result`, fails only when a peer is gone: the other end
 /// of a channel, a stream that it reads, or a process that it waits for.
-pub(super) fn ends_with_others(code: &Expr) -> bool {
-    yields_ok(code) && fails_with_others(code)
+pub(super) fn fails_only_with_peer(code: &Expr) -> bool {
+    yields_ok(code) && has_only_peer_errors(code)
 }
 
-fn fails_with_others(code: &Expr) -> bool {
+fn has_only_peer_errors(code: &Expr) -> bool {
     match &code.kind {
         ExprKind::Async { .. } | ExprKind::Closure(_) => return true,
         ExprKind::Macro(call) if is_one_of(call.path.last(), &FAILS) => return false,
@@ -170,7 +170,7 @@ fn fails_with_others(code: &Expr) -> bool {
         ExprKind::Return(Some(value)) if !yields_ok(value) => return false,
         _ => {}
     }
-    parts(code).into_iter().all(fails_with_others)
+    parts(code).into_iter().all(has_only_peer_errors)
 }
 
 /// Returns `true` for reading a stream or waiting for a process: `input.read(&mut buffer)`,
@@ -203,15 +203,15 @@ fn fails(expr: &Expr) -> bool {
     match &expr.kind {
         ExprKind::Async { .. } | ExprKind::Closure(_) => false,
         ExprKind::Macro(call) if is_one_of(call.path.last(), &FAILS) => true,
-        ExprKind::Try(base) => !is_of_channel(base) && !tells(base) || fails(base),
+        ExprKind::Try(base) => !is_of_channel(base) && !reports_error(base) || fails(base),
         ExprKind::Return(Some(value)) => yields_error(value) || fails(value),
         _ => {
             // `error!("{e}"); return Err(e);`
-            let is_told = blocks(expr).into_iter().any(has_told);
-            let is_heard = |part: &&Expr| is_told && matches!(part.kind, ExprKind::Return(_));
+            let is_logged = blocks(expr).into_iter().any(block_logs);
+            let is_reported = |part: &&Expr| is_logged && matches!(part.kind, ExprKind::Return(_));
             parts(expr)
                 .into_iter()
-                .filter(|part| !is_heard(part))
+                .filter(|part| !is_reported(part))
                 .any(fails)
         }
     }
@@ -235,7 +235,7 @@ fn yields_error(expr: &Expr) -> bool {
         } => block_yields_error(then) || otherwise.as_deref().is_some_and(yields_error),
         ExprKind::Match { arms, .. } => arms.iter().any(|arm| yields_error(&arm.body)),
         ExprKind::Await(_) | ExprKind::MethodCall { .. } => {
-            !is_of_channel(expr) && !tells(expr) && code_in(expr).is_none_or(loses_error)
+            !is_of_channel(expr) && !reports_error(expr) && code_in(expr).is_none_or(loses_error)
         }
         ExprKind::Path(_) => true,
         ExprKind::Macro(call) => match &call.args {
@@ -259,7 +259,7 @@ fn block_yields_error(block: &Block) -> bool {
         }
         _ => false,
     };
-    yields_error(tail) && !(is_known && has_told(block))
+    yields_error(tail) && !(is_known && block_logs(block))
 }
 
 /// Returns the async block passed to a call: `runtime.block_on(async { .. })`,
@@ -277,37 +277,37 @@ fn code_in(expr: &Expr) -> Option<&Expr> {
 }
 
 /// Returns `true` if a statement of `block` logs or prints.
-fn has_told(block: &Block) -> bool {
+fn block_logs(block: &Block) -> bool {
     block
         .stmts
         .iter()
-        .any(|stmt| matches!(&stmt.kind, StmtKind::Expr(expr) if is_telling(expr)))
+        .any(|stmt| matches!(&stmt.kind, StmtKind::Expr(expr) if is_log_call(expr)))
 }
 
-fn is_telling(expr: &Expr) -> bool {
-    matches!(&expr.kind, ExprKind::Macro(call) if is_one_of(call.path.last(), &TELLS))
+fn is_log_call(expr: &Expr) -> bool {
+    matches!(&expr.kind, ExprKind::Macro(call) if is_one_of(call.path.last(), &LOG_MACROS))
 }
 
 /// Returns `true` if a closure in a method chain reports the error:
 /// `.inspect_err(|error| warn!("{error}"))`.
-fn tells(expr: &Expr) -> bool {
+fn reports_error(expr: &Expr) -> bool {
     match &expr.kind {
-        ExprKind::Await(base) => tells(base),
+        ExprKind::Await(base) => reports_error(base),
         ExprKind::MethodCall { receiver, args, .. } => {
             // A closure that does more than build the error is assumed to report it.
             let of_closure = |arg: &Expr| match &arg.kind {
                 ExprKind::Closure(def) => {
-                    has_telling(&def.body)
+                    contains_log_call(&def.body)
                         || matches!(&def.body.kind, ExprKind::Block { block, .. } if !block.stmts.is_empty())
                 }
                 _ => false,
             };
-            args.iter().any(of_closure) || tells(receiver)
+            args.iter().any(of_closure) || reports_error(receiver)
         }
         _ => false,
     }
 }
 
-fn has_telling(expr: &Expr) -> bool {
-    is_telling(expr) || parts(expr).into_iter().any(has_telling)
+fn contains_log_call(expr: &Expr) -> bool {
+    is_log_call(expr) || parts(expr).into_iter().any(contains_log_call)
 }

@@ -140,7 +140,7 @@ pub(super) fn keeps_sender(items: &[Item], of_type: &str, receiver: &Name) -> bo
                 };
                 let mut ends = Vec::new();
                 channels(&code, &mut ends);
-                !ends.is_empty() && makes_both(&code, of_type, receiver, &ends)
+                !ends.is_empty() && stores_both_ends(&code, of_type, receiver, &ends)
             }),
             _ => false,
         })
@@ -180,7 +180,7 @@ fn channels(code: &Expr, ends: &mut Vec<(Name, Name)>) {
 
 /// Returns `true` if a struct literal of the type receives both ends of one channel, with the
 /// receiving end in the field `receiver`.
-fn makes_both(expr: &Expr, of_type: &str, receiver: &Name, ends: &[(Name, Name)]) -> bool {
+fn stores_both_ends(expr: &Expr, of_type: &str, receiver: &Name, ends: &[(Name, Name)]) -> bool {
     if let ExprKind::Struct { path, fields, .. } = &expr.kind
         && path
             .segments
@@ -206,5 +206,5 @@ fn makes_both(expr: &Expr, of_type: &str, receiver: &Name, ends: &[(Name, Name)]
 
     parts(expr)
         .into_iter()
-        .any(|part| makes_both(part, of_type, receiver, ends))
+        .any(|part| stores_both_ends(part, of_type, receiver, ends))
 }

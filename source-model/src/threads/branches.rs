@@ -6,16 +6,16 @@ use crate::facts::{Body, Branch, PointKind};
 use crate::workspace::Workspace;
 
 /// The maximum number of branches recorded for one body.
-const MAX_WAYS: usize = 8;
+const MAX_BRANCHES: usize = 8;
 
 /// The join branches that each body runs in.
 #[derive(Debug, Default)]
 pub(crate) struct Branches {
-    ways: HashMap<usize, Vec<Way>>,
+    ways: HashMap<usize, Vec<JoinBranch>>,
 }
 
 /// The position of the body that contains a join, and one branch of that join.
-type Way = (usize, Branch);
+type JoinBranch = (usize, Branch);
 
 impl Branches {
     /// Propagates each branch along `callees` to all bodies that it runs. If a body has too many
@@ -28,7 +28,7 @@ impl Branches {
         let of_body = |(at, body)| {
             branches(workspace, body).map(move |(target, branch)| (target, (at, branch)))
         };
-        let mut open: Vec<(usize, Way)> = workspace
+        let mut open: Vec<(usize, JoinBranch)> = workspace
             .bodies()
             .iter()
             .enumerate()
@@ -40,7 +40,7 @@ impl Branches {
         let mut branches = Branches::default();
         while let Some((at, way)) = open.pop() {
             let ways = branches.ways.entry(at).or_default();
-            if ways.len() < MAX_WAYS && !ways.contains(&way) {
+            if ways.len() < MAX_BRANCHES && !ways.contains(&way) {
                 ways.push(way);
                 open.extend(
                     callees
@@ -58,7 +58,8 @@ impl Branches {
     pub(crate) fn are_joined(&self, first: usize, second: usize) -> bool {
         let ways = |at| self.ways.get(&at).into_iter().flatten();
         ways(first).any(|(joins, one)| {
-            ways(second).any(|(other_joins, other)| joins == other_joins && one.is_beside(*other))
+            ways(second)
+                .any(|(other_joins, other)| joins == other_joins && one.is_concurrent_with(*other))
         })
     }
 }

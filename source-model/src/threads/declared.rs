@@ -95,7 +95,10 @@ impl Declared {
                 declared.open.insert((data.path, field.name));
                 declared.pointer_names.insert(field.name);
             }
-            for field in data.fields().filter(|field| pointers.lead_on(&field.ty)) {
+            for field in data
+                .fields()
+                .filter(|field| pointers.points_to_shared(&field.ty))
+            {
                 declared.pointers.insert((data.path, field.name));
                 declared.pointer_names.insert(field.name);
             }
@@ -129,8 +132,8 @@ impl Declared {
     }
 
     /// Returns `true` if a value of type `ty` points to data that it does not exclusively own.
-    pub(crate) fn leads_on(&self, ty: &TypeRef) -> bool {
-        self.pointing.lead_on(ty)
+    pub(crate) fn points_to_shared(&self, ty: &TypeRef) -> bool {
+        self.pointing.points_to_shared(ty)
     }
 
     /// Returns `true` if a value of type `outer` can contain a value of type `inner`.
@@ -225,14 +228,14 @@ fn is_exclusive(receiver: &SelfParam) -> bool {
 
 fn receiver(index: &Index, owner: Owner, param: &SelfParam, pointers: &Pointers) -> Receiver {
     let is_pointer = match owner {
-        Owner::Impl(id) => pointers.lead_on(&index.impls[id as usize].def.self_ty),
+        Owner::Impl(id) => pointers.points_to_shared(&index.impls[id as usize].def.self_ty),
         _ => true,
     };
     match (&param.ty, param.by_ref) {
         _ if is_pointer => Receiver::Other,
         (None, true) if !param.mutable => Receiver::Lent,
         (None, false) => Receiver::Owned,
-        (Some(ty), false) if !pointers.lead_on(ty) => Receiver::Owned,
+        (Some(ty), false) if !pointers.points_to_shared(ty) => Receiver::Owned,
         _ => Receiver::Other,
     }
 }
@@ -309,7 +312,7 @@ impl Pointers {
             .aliases
             .iter()
             .enumerate()
-            .filter(|(_, alias)| all.lead_on(&alias.def.ty));
+            .filter(|(_, alias)| all.points_to_shared(&alias.def.ty));
         let aliases: Vec<Name> = aliases
             .filter_map(|(at, _)| alias_name(index, crate::index::position(at)))
             .collect();
@@ -318,16 +321,16 @@ impl Pointers {
     }
 
     /// Returns `true` if a value of type `ty` points to data that it does not exclusively own.
-    fn lead_on(&self, ty: &TypeRef) -> bool {
+    fn points_to_shared(&self, ty: &TypeRef) -> bool {
         match ty {
             TypeRef::Ref(_) => true,
             TypeRef::Path(path) => path.segments.last().is_some_and(|last| {
                 self.pointers.contains(&last.name)
                     || (!self.locks.contains(&last.name)
-                        && last.args.iter().any(|arg| self.lead_on(arg)))
+                        && last.args.iter().any(|arg| self.points_to_shared(arg)))
             }),
-            TypeRef::Tuple(parts) => parts.iter().any(|part| self.lead_on(part)),
-            TypeRef::Slice(item) => self.lead_on(item),
+            TypeRef::Tuple(parts) => parts.iter().any(|part| self.points_to_shared(part)),
+            TypeRef::Slice(item) => self.points_to_shared(item),
             _ => false,
         }
     }

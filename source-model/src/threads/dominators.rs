@@ -22,7 +22,7 @@ impl Workspace {
     /// not count, because any number of threads may run it.
     #[must_use]
     pub fn have_common_dominator(&self, first: BodyId, second: BodyId) -> bool {
-        if !self.asks_for(Condition::Threads) || self.are_joined(first, second) {
+        if !self.is_enabled(Condition::Threads) || self.are_joined(first, second) {
             return false;
         }
         let (own, others) = (self.dominators(first), self.dominators(second));
@@ -67,7 +67,7 @@ impl Workspace {
     fn is_entry(&self, body: BodyId) -> bool {
         self.callers_of(body).all(|caller| caller == body)
             || self.is_spawned(body)
-            || self.roots().is_handed_itself(body)
+            || self.roots().is_passed_out_directly(body)
             || (body.part == 0 && self.usage.exported.contains(&body.function))
     }
 }

@@ -7,7 +7,7 @@ use crate::facts::{Body, BodyKind, Point, PointKind, Spawn};
 use crate::ir::Name;
 use crate::locks::BodyId;
 use crate::project::TargetKind;
-use crate::threads::Beside;
+use crate::threads::Overlap;
 use crate::threads::branches::Branches;
 use crate::threads::processes::{ProcessSet, Processes};
 use crate::workspace::Workspace;
@@ -113,7 +113,7 @@ impl Roots {
             if !roots.reached[at].roots.is_empty() {
                 roots.items.insert(body.id, body.item);
             }
-            roots.reached[at].is_handed = roots.is_handed_itself(body.id);
+            roots.reached[at].is_handed = roots.is_passed_out_directly(body.id);
             if !roots.reached[at].roots.is_empty() || roots.reached[at].is_handed {
                 open.push(at);
             }
@@ -129,20 +129,20 @@ impl Roots {
         }
 
         roots.branches = Branches::of(workspace, &callees, |at| {
-            roots.beside(at, at) != Beside::Surely
+            roots.beside(at, at) != Overlap::Surely
         });
         roots
     }
 
     /// Determines whether the bodies at two positions can run concurrently.
-    pub(crate) fn beside(&self, first: usize, second: usize) -> Beside {
+    pub(crate) fn beside(&self, first: usize, second: usize) -> Overlap {
         let at = (first, second);
         let (Some(first), Some(second)) = (self.reached.get(first), self.reached.get(second))
         else {
-            return Beside::Perhaps;
+            return Overlap::Perhaps;
         };
-        if self.are_joined(at.0, at.1) || self.are_others_beside(first, second) {
-            return Beside::Surely;
+        if self.are_joined(at.0, at.1) || self.overflow_roots_concurrent(first, second) {
+            return Overlap::Surely;
         }
         let pairs = first
             .roots
@@ -150,11 +150,11 @@ impl Roots {
             .flat_map(|one| second.roots.iter().map(move |other| (one, other)));
         // A body without any known root may run anywhere.
         let beside = pairs
-            .map(|(one, other)| self.beside_each_other(*one, *other))
+            .map(|(one, other)| self.root_concurrency(*one, *other))
             .max()
-            .unwrap_or(Beside::Perhaps);
+            .unwrap_or(Overlap::Perhaps);
         if first.is_handed || second.is_handed {
-            beside.max(Beside::Perhaps)
+            beside.max(Overlap::Perhaps)
         } else {
             beside
         }
@@ -162,7 +162,7 @@ impl Roots {
 
     /// Returns `true` if a root of one body that is not stored individually can run concurrently
     /// with a root of the other body.
-    fn are_others_beside(&self, first: &Reached, second: &Reached) -> bool {
+    fn overflow_roots_concurrent(&self, first: &Reached, second: &Reached) -> bool {
         let kept = |others: &Others, reached: &Reached| {
             reached.roots.iter().any(|root| {
                 let processes = self.processes_of(*root);
@@ -213,7 +213,7 @@ impl Roots {
     }
 
     /// Returns `true` if `body` itself is passed to external code.
-    pub(crate) fn is_handed_itself(&self, body: BodyId) -> bool {
+    pub(crate) fn is_passed_out_directly(&self, body: BodyId) -> bool {
         self.handed.contains(&body)
     }
 
@@ -235,23 +235,23 @@ impl Roots {
         self.callers.get(at).map(Vec::as_slice).unwrap_or_default()
     }
 
-    fn beside_each_other(&self, one: ThreadRoot, other: ThreadRoot) -> Beside {
+    fn root_concurrency(&self, one: ThreadRoot, other: ThreadRoot) -> Overlap {
         use ThreadRoot::{First, Receiver, Spawned};
         match (one, other) {
-            _ if !self.processes_of(one).meets(self.processes_of(other)) => Beside::Never,
+            _ if !self.processes_of(one).meets(self.processes_of(other)) => Overlap::Never,
             (Spawned(one), Spawned(other)) if one == other => {
                 if self.is_repeated(one) {
-                    Beside::Surely
+                    Overlap::Surely
                 } else {
-                    Beside::Perhaps
+                    Overlap::Perhaps
                 }
             }
-            (Spawned(_), _) | (_, Spawned(_)) => Beside::Surely,
+            (Spawned(_), _) | (_, Spawned(_)) => Overlap::Surely,
             // Libraries may have threads of their own, and call back from them.
-            (First(_), _) | (_, First(_)) => Beside::Perhaps,
-            _ if one.is_first() || other.is_first() => Beside::Never,
-            (Receiver(one), Receiver(other)) if one == other => Beside::Perhaps,
-            _ => Beside::Surely,
+            (First(_), _) | (_, First(_)) => Overlap::Perhaps,
+            _ if one.is_first() || other.is_first() => Overlap::Never,
+            (Receiver(one), Receiver(other)) if one == other => Overlap::Perhaps,
+            _ => Overlap::Surely,
         }
     }
 

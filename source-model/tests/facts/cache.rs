@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use interlock_source::{LoadOptions, Workspace};
 
 /// A workspace in the temporary directory, removed on drop.
-struct Folder(PathBuf);
+struct TempDir(PathBuf);
 
-impl Drop for Folder {
+impl Drop for TempDir {
     fn drop(&mut self) {
         let _ = std::fs::remove_dir_all(&self.0);
     }
@@ -35,11 +35,11 @@ const FILES: &[(&str, &str)] = &[
     ("src/broken.rs", "fn fine() {}\nfn broken() -> {}\n"),
 ];
 
-impl Folder {
-    fn new(name: &str) -> Folder {
+impl TempDir {
+    fn new(name: &str) -> TempDir {
         let root =
             std::env::temp_dir().join(format!("interlock-cache-{name}-{}", std::process::id()));
-        let folder = Folder(root);
+        let folder = TempDir(root);
         for (path, text) in FILES {
             folder.write(path, text);
         }
@@ -95,7 +95,7 @@ impl Run {
         )
     }
 
-    fn n_kept(&self) -> usize {
+    fn n_cached(&self) -> usize {
         self.0.files().iter().filter(|file| file.is_kept).count()
     }
 
@@ -123,12 +123,12 @@ fn files_below(folder: &Path) -> Vec<PathBuf> {
 
 #[test]
 fn a_second_run_parses_nothing_and_finds_the_same() {
-    let folder = Folder::new("second");
+    let folder = TempDir::new("second");
     let without = folder.run(false);
     let cold = folder.run(true);
     let written = std::fs::read(folder.pack()).unwrap();
     let warm = folder.run(true);
-    assert_eq!((cold.n_kept(), warm.n_kept()), (0, 3));
+    assert_eq!((cold.n_cached(), warm.n_cached()), (0, 3));
     assert!(cold.facts().contains("rows"), "{}", cold.facts());
     assert_eq!(cold.facts(), without.facts());
     assert_eq!(warm.facts(), without.facts());
@@ -138,7 +138,7 @@ fn a_second_run_parses_nothing_and_finds_the_same() {
 
 #[test]
 fn an_edit_costs_its_own_file_only() {
-    let folder = Folder::new("edit");
+    let folder = TempDir::new("edit");
     folder.run(true);
     let text = FILES[2].1.replace(
         "push(row)",
@@ -146,15 +146,15 @@ fn an_edit_costs_its_own_file_only() {
     );
     folder.write("src/store.rs", text);
     let warm = folder.run(true);
-    assert_eq!(warm.n_kept(), 2);
+    assert_eq!(warm.n_cached(), 2);
     assert_eq!(warm.facts(), folder.run(false).facts());
-    assert_eq!(folder.run(true).n_kept(), 3);
+    assert_eq!(folder.run(true).n_cached(), 3);
 }
 
 /// Checks edits of `src/store.rs` that change the meaning of the cached `src/lib.rs`.
 #[test]
 fn what_other_files_see_is_judged_anew() {
-    let folder = Folder::new("seen");
+    let folder = TempDir::new("seen");
     let before = folder.run(true).facts();
     let edits = [
         // Only source locations change.
@@ -177,14 +177,14 @@ fn what_other_files_see_is_judged_anew() {
         assert!(FILES[2].1.contains(from), "{from}");
         folder.write("src/store.rs", FILES[2].1.replacen(from, to, 1));
         let (warm, without) = (folder.run(true), folder.run(false).facts());
-        assert_eq!((warm.n_kept(), warm.facts()), (2, without), "{to}");
+        assert_eq!((warm.n_cached(), warm.facts()), (2, without), "{to}");
         assert_ne!(warm.facts(), before, "{to}");
     }
 }
 
 #[test]
 fn nothing_but_the_pack_is_written() {
-    let folder = Folder::new("written");
+    let folder = TempDir::new("written");
     let before = files_below(&folder.0);
     folder.run(false);
     assert_eq!(files_below(&folder.0), before);
@@ -197,7 +197,7 @@ fn nothing_but_the_pack_is_written() {
 
 #[test]
 fn entries_of_what_is_gone_are_dropped() {
-    let folder = Folder::new("stale");
+    let folder = TempDir::new("stale");
     let long = format!("fn long() {{ {} }}\n", "call(1, 2, 3);".repeat(1000));
     folder.write("src/broken.rs", &long);
     folder.run(true);
@@ -209,9 +209,9 @@ fn entries_of_what_is_gone_are_dropped() {
 }
 
 /// A deterministic pseudo-random number generator.
-struct Numbers(u64);
+struct TestRng(u64);
 
-impl Numbers {
+impl TestRng {
     fn next(&mut self, below: usize) -> usize {
         self.0 = self
             .0
@@ -223,11 +223,11 @@ impl Numbers {
 
 #[test]
 fn a_damaged_pack_changes_nothing_but_the_notes() {
-    let folder = Folder::new("damage");
+    let folder = TempDir::new("damage");
     let expected = folder.run(false).facts();
     folder.run(true);
     let pack = std::fs::read(folder.pack()).unwrap();
-    let mut numbers = Numbers(7);
+    let mut numbers = TestRng(7);
 
     for round in 0..45 {
         let mut damaged = pack.clone();
@@ -255,13 +255,13 @@ fn a_damaged_pack_changes_nothing_but_the_notes() {
 
         // The previous run has repaired the pack.
         let next = folder.run(true);
-        assert_eq!((next.n_kept(), next.notes()), (3, String::new()));
+        assert_eq!((next.n_cached(), next.notes()), (3, String::new()));
     }
 }
 
 #[test]
 fn a_file_of_another_kind_is_replaced() {
-    let folder = Folder::new("foreign");
+    let folder = TempDir::new("foreign");
     folder.write(
         "target/interlock/facts.pack",
         "PK\x03\x04 this is something else, and longer than a header of a pack: ".repeat(9),
@@ -274,14 +274,14 @@ fn a_file_of_another_kind_is_replaced() {
         run.notes()
     );
     assert_eq!(
-        (folder.run(true).n_kept(), run.facts()),
+        (folder.run(true).n_cached(), run.facts()),
         (3, folder.run(false).facts())
     );
 }
 
 #[test]
 fn a_folder_that_cannot_be_written_is_a_note() {
-    let folder = Folder::new("unwritable");
+    let folder = TempDir::new("unwritable");
     folder.write("target", "a file where the folder should be");
     let run = folder.run(true);
     assert!(run.notes().contains("is not written"), "{}", run.notes());
@@ -290,7 +290,7 @@ fn a_folder_that_cannot_be_written_is_a_note() {
 
 #[test]
 fn runs_side_by_side_do_not_harm_each_other() {
-    let folder = Folder::new("beside");
+    let folder = TempDir::new("beside");
     let expected = folder.run(false).facts();
 
     std::thread::scope(|scope| {
@@ -313,6 +313,6 @@ fn runs_side_by_side_do_not_harm_each_other() {
     });
 
     folder.run(true);
-    assert_eq!(folder.run(true).n_kept(), 3);
+    assert_eq!(folder.run(true).n_cached(), 3);
     assert_eq!(files_below(&folder.0.join("target")), [folder.pack()]);
 }

@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 use interlock_source::{LoadError, LoadOptions, Sources, Workspace};
 
 /// A temporary directory of files, removed on drop.
-struct Folder(PathBuf);
+struct TempDir(PathBuf);
 
-impl Folder {
-    fn new(name: &str, files: &[(&str, &str)]) -> Folder {
+impl TempDir {
+    fn new(name: &str, files: &[(&str, &str)]) -> TempDir {
         let root =
             std::env::temp_dir().join(format!("interlock-loading-{name}-{}", std::process::id()));
         let _ = std::fs::remove_dir_all(&root);
@@ -18,7 +18,7 @@ impl Folder {
             std::fs::create_dir_all(path.parent().unwrap()).unwrap();
             std::fs::write(path, text).unwrap();
         }
-        Folder(root)
+        TempDir(root)
     }
 
     fn options(&self) -> LoadOptions {
@@ -34,7 +34,7 @@ impl Folder {
     }
 }
 
-impl Drop for Folder {
+impl Drop for TempDir {
     fn drop(&mut self) {
         let _ = std::fs::remove_dir_all(&self.0);
     }
@@ -64,7 +64,7 @@ fn unread(sources: &Sources) -> Vec<(&str, &str)> {
 /// Asserts which files are found from `src/lib.rs`, and that all of them can be read.
 fn check(name: &str, files: &[(&str, &str)], expected: &[&str]) {
     let files = [&[MANIFEST], files].concat();
-    let sources = Folder::new(name, &files).load();
+    let sources = TempDir::new(name, &files).load();
     assert_eq!(
         (paths(&sources).as_slice(), unread(&sources).as_slice()),
         (expected, [].as_slice())
@@ -159,12 +159,12 @@ fn a_module_that_is_part_of_itself_is_a_fact() {
         ("src/lib.rs", "mod a;"),
         ("src/a.rs", "#[path = \"lib.rs\"] mod b;"),
     ];
-    let sources = Folder::new("cycle", &files).load();
+    let sources = TempDir::new("cycle", &files).load();
     assert_eq!(
         (paths(&sources), unread(&sources)),
         (vec!["src/a.rs", "src/lib.rs"], vec![("src/lib.rs", reason)])
     );
-    let sources = Folder::new(
+    let sources = TempDir::new(
         "itself",
         &[MANIFEST, ("src/lib.rs", "#[path = \"lib.rs\"] mod again;")],
     )
@@ -175,7 +175,7 @@ fn a_module_that_is_part_of_itself_is_a_fact() {
 
 #[test]
 fn files_that_cannot_be_read_are_facts() {
-    let folder = Folder::new(
+    let folder = TempDir::new(
         "unread",
         &[
             MANIFEST,
@@ -204,7 +204,7 @@ fn files_that_cannot_be_read_are_facts() {
 #[cfg(unix)]
 #[test]
 fn symbolic_links_that_loop_end() {
-    let folder = Folder::new(
+    let folder = TempDir::new(
         "links",
         &[
             MANIFEST,
@@ -221,7 +221,7 @@ fn symbolic_links_that_loop_end() {
 
 #[test]
 fn files_that_no_crate_mounts_are_counted() {
-    let folder = Folder::new(
+    let folder = TempDir::new(
         "unreached",
         &[
             MANIFEST,
@@ -236,7 +236,7 @@ fn files_that_no_crate_mounts_are_counted() {
 
 #[test]
 fn tests_are_read_only_with_all_targets() {
-    let folder = Folder::new(
+    let folder = TempDir::new(
         "targets",
         &[
             MANIFEST,
@@ -268,7 +268,7 @@ fn a_workspace_that_cargo_rejects_is_read_from_its_manifests() {
         ("crates/c/src/lib.rs", ""),
     ];
 
-    let sources = Folder::new("fallback", &files).load();
+    let sources = TempDir::new("fallback", &files).load();
     assert_eq!(
         paths(&sources),
         [
@@ -286,7 +286,7 @@ fn a_workspace_that_cargo_rejects_is_read_from_its_manifests() {
 }
 
 /// Returns the load error's message, with the directory's path replaced by `ROOT`.
-fn error(folder: &Folder, options: LoadOptions) -> String {
+fn error(folder: &TempDir, options: LoadOptions) -> String {
     let error: LoadError = Sources::load(&options).unwrap_err();
     error.to_string().replace(
         &std::fs::canonicalize(&folder.0)
@@ -299,7 +299,7 @@ fn error(folder: &Folder, options: LoadOptions) -> String {
 
 #[test]
 fn errors_name_the_file_and_what_to_do() {
-    let folder = Folder::new(
+    let folder = TempDir::new(
         "errors",
         &[
             ("Cargo.toml", "[workspace]\n"),
@@ -331,7 +331,7 @@ const MANIFEST_IN_C: (&str, &str) = ("c/Cargo.toml", "[package]\nname = \"c\"\n[
 
 #[test]
 fn the_nearest_manifest_above_is_taken() {
-    let folder = Folder::new(
+    let folder = TempDir::new(
         "above",
         &[MANIFEST, ("src/lib.rs", "mod a;"), ("src/a/mod.rs", "")],
     );
@@ -347,7 +347,7 @@ fn the_nearest_manifest_above_is_taken() {
 
 #[test]
 fn paths_outside_the_root_go_up() {
-    let folder = Folder::new(
+    let folder = TempDir::new(
         "outside",
         &[
             ("w/Cargo.toml", MANIFEST.1),
@@ -368,7 +368,7 @@ fn paths_outside_the_root_go_up() {
 
 #[test]
 fn edited_text_replaces_one_file_and_keeps_its_modules() {
-    let folder = Folder::new(
+    let folder = TempDir::new(
         "edited",
         &[MANIFEST, ("src/lib.rs", "mod a;"), ("src/a.rs", "")],
     );

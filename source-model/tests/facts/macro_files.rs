@@ -7,17 +7,17 @@ use crate::located::facts;
 use interlock_source::{LoadOptions, Sources, Workspace};
 
 /// A workspace in the temporary directory, removed on drop.
-struct Folder(PathBuf);
+struct TempDir(PathBuf);
 
-impl Drop for Folder {
+impl Drop for TempDir {
     fn drop(&mut self) {
         let _ = std::fs::remove_dir_all(&self.0);
     }
 }
 
-impl Folder {
-    fn new(name: &str, files: &[(&str, &str)]) -> Folder {
-        let folder = Folder(
+impl TempDir {
+    fn new(name: &str, files: &[(&str, &str)]) -> TempDir {
+        let folder = TempDir(
             std::env::temp_dir().join(format!("interlock-macros-{name}-{}", std::process::id())),
         );
         for (path, text) in files {
@@ -67,13 +67,13 @@ fn definitions_of_other_files_are_found_where_they_can_be_named() {
         ("src/lib.rs", "#[macro_use] mod macros;\nmod user;\n"),
         ("src/macros.rs", definition),
     ];
-    let by_attribute = Folder::new(
+    let by_attribute = TempDir::new(
         "attribute",
         &[&files[..], &[("src/user.rs", user)]].concat(),
     );
     assert_eq!(facts(&by_attribute.run(false)), expected(3));
 
-    let by_import = Folder::new(
+    let by_import = TempDir::new(
         "import",
         &[
             ONE,
@@ -95,7 +95,7 @@ fn definitions_of_other_files_are_found_where_they_can_be_named() {
         ("src/user.rs", user),
     ];
     assert_eq!(
-        facts(&Folder::new("unrelated", &unrelated).run(false)),
+        facts(&TempDir::new("unrelated", &unrelated).run(false)),
         ["one::user::f holds "]
     );
 
@@ -103,13 +103,13 @@ fn definitions_of_other_files_are_found_where_they_can_be_named() {
     let foreign = format!("use other::hold;\n{user}");
     let imported = [&files[..], &[("src/user.rs", foreign.as_str())]].concat();
     assert_eq!(
-        facts(&Folder::new("foreign", &imported).run(false)),
+        facts(&TempDir::new("foreign", &imported).run(false)),
         ["one::user::f holds "]
     );
     let renamed = format!("use crate::other as hold;\n{user}");
     let imported = [&files[..], &[("src/user.rs", renamed.as_str())]].concat();
     assert_eq!(
-        facts(&Folder::new("renamed", &imported).run(false)),
+        facts(&TempDir::new("renamed", &imported).run(false)),
         ["one::user::f holds "]
     );
 
@@ -127,7 +127,7 @@ fn definitions_of_other_files_are_found_where_they_can_be_named() {
     ]
     .concat();
     assert_eq!(
-        facts(&Folder::new("two", &two).run(false)),
+        facts(&TempDir::new("two", &two).run(false)),
         ["one::user::f holds "]
     );
 }
@@ -138,7 +138,7 @@ fn exported_macros_are_found_by_the_crates_that_import_them() {
     let kit = "pub use std::sync::Mutex;\npub static ALL: Mutex<u32> = Mutex::new(0);\n#[macro_export]\n\
                macro_rules! hold { () => { let g = $crate::ALL.lock().unwrap(); } }\n";
     let user = "fn f() { kit::hold!(); at(); }\nmod m { use kit::hold; fn g() { hold!(); at(); } fn at() {} }\nfn at() {}\n";
-    let folder = Folder::new(
+    let folder = TempDir::new(
         "crates",
         &[
             (
@@ -173,7 +173,7 @@ fn modules_of_a_macro_are_read() {
             "static {name}: std::sync::Mutex<u32> = std::sync::Mutex::new(0);\nfn f() {{ {name}.lock(); }}\n"
         )
     };
-    let folder = Folder::new(
+    let folder = TempDir::new(
         "modules",
         &[
             ONE,
@@ -199,7 +199,7 @@ fn what_is_kept_of_a_file_ends_with_the_definitions_that_it_uses() {
     };
     let user = "use std::sync::Mutex;\npub struct D { a: Mutex<u32>, b: Mutex<u32> }\nfn f(d: &D) { hold!(d); }\n";
     let lib = "#[macro_use] mod macros;\nmod user;\n";
-    let folder = Folder::new(
+    let folder = TempDir::new(
         "kept",
         &[
             ONE,
@@ -231,7 +231,7 @@ fn what_is_kept_of_a_function_ends_with_the_file_that_its_body_is_in() {
         format!("{head}make!(d f {{ d.{field}.lock().unwrap(); }});\n")
     };
     let lib = "#[macro_use] mod macros;\nmod user;\n";
-    let folder = Folder::new(
+    let folder = TempDir::new(
         "body-kept",
         &[
             ONE,
@@ -255,7 +255,7 @@ fn an_edit_of_a_definition_changes_what_its_calls_are() {
     let definition = "macro_rules! hold { ($d:ident) => { $d.a.lock().unwrap(); } }\n";
     let user = "use std::sync::Mutex;\npub struct D { a: Mutex<u32>, b: Mutex<u32> }\nfn f(d: &D) { hold!(d); }\n";
     let lib = "#[macro_use] mod macros;\nmod user;\n";
-    let folder = Folder::new(
+    let folder = TempDir::new(
         "edit",
         &[
             ONE,
@@ -297,7 +297,7 @@ fn a_body_of_another_file_than_its_function_is_not_edited() {
     let definition =
         "macro_rules! make { ($name:ident $body:block) => { fn $name() $body fn own() {} } }\n";
     let user = "make!(f { g(); });\nfn g() {}\n";
-    let folder = Folder::new(
+    let folder = TempDir::new(
         "body",
         &[
             ONE,

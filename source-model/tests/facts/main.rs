@@ -10,7 +10,7 @@ mod discarded_guards;
 mod extended_guards;
 mod feasible_paths;
 mod feasible_values;
-mod glob_rings;
+mod glob_cycles;
 mod guard_scopes;
 mod implementations;
 mod last_owners;

@@ -37,8 +37,8 @@ pub(crate) fn compare_in(
     );
     let drawn = drawn(text, edition);
     assert!(!drawn.is_empty(), "nothing is drawn under the source");
-    let expected = gathered(drawn.into_iter().filter(|(_, fact)| fact != absent));
-    let found = gathered(facts(&workspace));
+    let expected = group_by_position(drawn.into_iter().filter(|(_, fact)| fact != absent));
+    let found = group_by_position(facts(&workspace));
     assert!(
         found == expected,
         "edition {}:\n{}",
@@ -47,12 +47,12 @@ pub(crate) fn compare_in(
     );
 }
 
-fn gathered(facts: impl IntoIterator<Item = (LineCol, String)>) -> Facts {
-    let mut gathered = Facts::new();
+fn group_by_position(facts: impl IntoIterator<Item = (LineCol, String)>) -> Facts {
+    let mut group_by_position = Facts::new();
     for (place, fact) in facts {
-        gathered.entry(place).or_default().insert(fact);
+        group_by_position.entry(place).or_default().insert(fact);
     }
-    gathered
+    group_by_position
 }
 
 fn year(edition: Edition) -> &'static str {

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use interlock_source::{Beside, LoadOptions, Workspace};
+use interlock_source::{LoadOptions, Overlap, Workspace};
 
 /// Loads a workspace of packages, each given as its name, extra manifest text, a file name and that
 /// file's contents.
@@ -43,7 +43,7 @@ fn load(name: &str, packages: &[(&str, &str, &str, &str)]) -> Workspace {
 }
 
 /// Decides if the two functions with these paths can run concurrently.
-fn runs_beside(workspace: &Workspace, first: &str, second: &str) -> Beside {
+fn runs_concurrently(workspace: &Workspace, first: &str, second: &str) -> Overlap {
     let body = |path: &str| {
         workspace
             .functions()
@@ -52,12 +52,12 @@ fn runs_beside(workspace: &Workspace, first: &str, second: &str) -> Beside {
             .unwrap()
             .bodies[0]
     };
-    workspace.runs_beside(body(first), body(second))
+    workspace.runs_concurrently(body(first), body(second))
 }
 
 /// Decides if a program's thread runs concurrently with a function that another library also calls.
 /// `node` is appended to the program's dependencies.
-fn beside(name: &str, node: &str) -> Beside {
+fn beside(name: &str, node: &str) -> Overlap {
     let shared = "[dependencies]\nshared = { path = \"../shared\" }\n";
     // Use more callers than the analysis tracks individually.
     let connect = (0..9)
@@ -72,15 +72,15 @@ fn beside(name: &str, node: &str) -> Beside {
             ("node", &format!("{shared}{node}"), "main.rs", serve),
         ],
     );
-    runs_beside(&workspace, "node::serve", "shared::set")
+    runs_concurrently(&workspace, "node::serve", "shared::set")
 }
 
 #[test]
 fn a_program_meets_only_what_it_depends_on() {
-    assert_eq!(beside("apart", ""), Beside::Never);
+    assert_eq!(beside("apart", ""), Overlap::Never);
     assert_eq!(
         beside("together", "client = { path = \"../client\" }\n"),
-        Beside::Surely
+        Overlap::Surely
     );
 }
 
@@ -89,11 +89,11 @@ fn a_program_that_starts_no_thread_may_run_its_functions_by_turns() {
     let shows = "struct App; impl Widget for App { fn render(&self) {} } fn main() { draw(App); }";
     let beside = |name: &str, more: &str| {
         let workspace = load(name, &[("app", "", "main.rs", &format!("{shows} {more}"))]);
-        runs_beside(&workspace, "app::App::render", "app::App::render")
+        runs_concurrently(&workspace, "app::App::render", "app::App::render")
     };
-    assert_eq!(beside("single", ""), Beside::Perhaps);
+    assert_eq!(beside("single", ""), Overlap::Perhaps);
     assert_eq!(
         beside("threads", "fn load() { std::thread::spawn(|| read()); }"),
-        Beside::Surely
+        Overlap::Surely
     );
 }

@@ -1,6 +1,6 @@
 //! Tests of which bodies run concurrently, based on where their threads start.
 
-use interlock_source::{Beside, Body, Condition, Edition, Sources, Workspace};
+use interlock_source::{Body, Condition, Edition, Overlap, Sources, Workspace};
 
 const HEAD: &str = "use std::thread::spawn;\nfn a() {}\nfn b() {}\n";
 
@@ -12,7 +12,7 @@ fn workspace(text: &str) -> Workspace {
     ))
 }
 
-fn beside(workspace: &Workspace, first: &str, second: &str) -> Beside {
+fn beside(workspace: &Workspace, first: &str, second: &str) -> Overlap {
     let body = |name: &str| -> &Body {
         let found = workspace
             .bodies()
@@ -20,41 +20,41 @@ fn beside(workspace: &Workspace, first: &str, second: &str) -> Beside {
             .find(|body| body.item == format!("example::{name}").as_str());
         found.unwrap()
     };
-    workspace.runs_beside(body(first).id, body(second).id)
+    workspace.runs_concurrently(body(first).id, body(second).id)
 }
 
 #[test]
 fn threads_begin_at_main_at_spawns_and_with_functions_that_others_call() {
     let cases = [
-        ("fn main() { a(); b(); }", Beside::Never),
-        ("fn main() { spawn(|| a()); b(); }", Beside::Surely),
+        ("fn main() { a(); b(); }", Overlap::Never),
+        ("fn main() { spawn(|| a()); b(); }", Overlap::Surely),
         (
             "fn main() { spawn(|| a()); spawn(|| b()); }",
-            Beside::Surely,
+            Overlap::Surely,
         ),
-        ("fn main() { spawn(|| { a(); b(); }); }", Beside::Perhaps),
+        ("fn main() { spawn(|| { a(); b(); }); }", Overlap::Perhaps),
         (
             "fn main() { for _ in 0..2 { spawn(|| { a(); b(); }); } }",
-            Beside::Surely,
+            Overlap::Surely,
         ),
         (
             "fn main() { for _ in 0..2 { c(); } } fn c() { spawn(|| { a(); b(); }); }",
-            Beside::Surely,
+            Overlap::Surely,
         ),
-        ("pub fn f() { a(); b(); }", Beside::Surely),
-        ("pub fn f() { a(); } pub fn g() { b(); }", Beside::Surely),
-        ("#[test] fn f() { a(); b(); }", Beside::Surely),
+        ("pub fn f() { a(); b(); }", Overlap::Surely),
+        ("pub fn f() { a(); } pub fn g() { b(); }", Overlap::Surely),
+        ("#[test] fn f() { a(); b(); }", Overlap::Surely),
         (
             "struct S; impl S { fn f(&mut self) { a(); } fn g(&mut self) { b(); } }",
-            Beside::Perhaps,
+            Overlap::Perhaps,
         ),
         (
             "struct S; impl S { fn f(&mut self) { a(); } fn g(&self) { b(); } }",
-            Beside::Surely,
+            Overlap::Surely,
         ),
         (
             "fn main() { c(); } fn c() { a(); d(); } fn d() { b(); c(); }",
-            Beside::Never,
+            Overlap::Never,
         ),
     ];
 
@@ -69,24 +69,24 @@ fn threads_begin_at_main_at_spawns_and_with_functions_that_others_call() {
 fn branches_of_one_join_run_beside_each_other() {
     let head = "use tokio::{join, select};\nasync fn x() { a(); }\nasync fn y() { b(); }\nasync fn z() {}\n";
     let cases = [
-        ("join!(x(), y());", Beside::Surely),
+        ("join!(x(), y());", Overlap::Surely),
         (
             "join!(async { x().await; }, async { y().await; });",
-            Beside::Surely,
+            Overlap::Surely,
         ),
-        ("select! { _ = x() => {} _ = y() => {} }", Beside::Surely),
+        ("select! { _ = x() => {} _ = y() => {} }", Overlap::Surely),
         (
             "let (one, other) = (x(), y()); join!(one, other);",
-            Beside::Surely,
+            Overlap::Surely,
         ),
         (
             "futures::future::join_all((0..2).map(|_| async { x().await; y().await; })).await;",
-            Beside::Surely,
+            Overlap::Surely,
         ),
-        ("join!(x(), z()); join!(y(), z());", Beside::Never),
+        ("join!(x(), z()); join!(y(), z());", Overlap::Never),
         (
             "join!(async { x().await; y().await; }, z());",
-            Beside::Never,
+            Overlap::Never,
         ),
     ];
 
@@ -109,7 +109,7 @@ fn a_function_with_many_callers_runs_beside_anything() {
     let callers: String = (0..8)
         .map(|at| format!("pub fn f{at}() {{ a(); }}\n"))
         .collect();
-    assert_eq!(beside(&workspace(&callers), "a", "a"), Beside::Surely);
+    assert_eq!(beside(&workspace(&callers), "a", "a"), Overlap::Surely);
 }
 
 #[test]
@@ -119,6 +119,6 @@ fn without_the_condition_everything_runs_beside_everything() {
         Sources::of_text("example", Edition::E2021, &text).ignoring(&[Condition::Threads]);
     assert_eq!(
         beside(&Workspace::analyse(sources), "a", "b"),
-        Beside::Surely
+        Overlap::Surely
     );
 }

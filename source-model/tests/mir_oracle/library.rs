@@ -4,7 +4,7 @@
 //! A call that might create a guard and is not listed here is an error.
 
 use crate::parse::{Function, Operand, Place, Step};
-use crate::walk::{Guard, State, forever};
+use crate::walk::{Guard, State, forgotten_place};
 
 /// Functions that acquire the lock passed as their first argument.
 const ACQUIRES: &[&str] = &[
@@ -21,7 +21,7 @@ const ACQUIRES: &[&str] = &[
 /// Functions that try to acquire their first argument and may return no guard.
 const TRIES: &[&str] = &["try_lock", "try_read", "try_write"];
 /// Functions that return an empty value of a type that can own guards.
-const MAKES_EMPTY: &[&str] = &[
+const EMPTY_CONSTRUCTORS: &[&str] = &[
     "new",
     "with_capacity",
     "default",
@@ -139,11 +139,11 @@ impl Call<'_> {
                 .variant_of_result(&name, variant)
                 .map(|variant| (to.clone(), variant));
             state.known.extend(known);
-            return self.makes(&name, state, &to, target);
+            return self.acquire_or_create(&name, state, &to, target);
         }
 
         match name.as_str() {
-            "forget" => state.put(&forever(), given),
+            "forget" => state.put(&forgotten_place(), given),
             // A guard passed to an `async fn` belongs to the callee, as with any other function.
             _ if self.ty.contains("{async fn body") && !is_future_step(&name) => {}
             _ if can_own(self.ty) => state.put(&to, flattened(given)),
@@ -314,7 +314,7 @@ impl Call<'_> {
     }
 
     /// Applies a call that received no guard. It must either acquire a lock or return no guard.
-    fn makes(
+    fn acquire_or_create(
         &self,
         name: &str,
         state: State,
@@ -323,7 +323,7 @@ impl Call<'_> {
     ) -> Result<Vec<State>, String> {
         let tries = TRIES.contains(&name);
         if !tries && !ACQUIRES.contains(&name) && !name.starts_with("make_") {
-            let is_known = MAKES_EMPTY.contains(&name)
+            let is_known = EMPTY_CONSTRUCTORS.contains(&name)
                 || !names_guard(&without_references(self.ty))
                 || self.gets_guards();
             return if is_known {

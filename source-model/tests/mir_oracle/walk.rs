@@ -29,11 +29,11 @@ pub(crate) struct State {
     /// The known discriminants and drop flag values.
     pub(crate) known: BTreeMap<Place, u128>,
     /// For each place that holds an unknown discriminant, the place that it was read from.
-    pub(crate) asks: BTreeMap<Place, Place>,
+    pub(crate) discriminant_of: BTreeMap<Place, Place>,
 }
 
 /// Returns a place that is never dropped, for guards passed to `mem::forget`.
-pub(crate) fn forever() -> Place {
+pub(crate) fn forgotten_place() -> Place {
     Place {
         local: u32::MAX,
         steps: Vec::new(),
@@ -128,7 +128,7 @@ impl State {
         self.guards.retain(|(_, at)| !is_within(at, place));
         self.refs.retain(|at, _| !is_within(at, place));
         self.known.retain(|at, _| !is_within(at, place));
-        self.asks
+        self.discriminant_of
             .retain(|at, of| !is_within(at, place) && !is_within(of, place));
     }
 }
@@ -265,7 +265,7 @@ impl Walk<'_> {
                 if let Some(known) = known {
                     state.known.insert(to, known);
                 } else {
-                    state.asks.insert(to, of);
+                    state.discriminant_of.insert(to, of);
                 }
             }
 
@@ -363,7 +363,7 @@ impl Walk<'_> {
             }
             None => {
                 let asked = match on {
-                    Operand::From(from) => state.asks.get(&state.resolve(&from.place)),
+                    Operand::From(from) => state.discriminant_of.get(&state.resolve(&from.place)),
                     Operand::Const(_) => None,
                 };
                 for (value, block) in cases {

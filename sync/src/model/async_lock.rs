@@ -9,7 +9,7 @@ use std::sync::Arc;
 use tokio::sync::{AcquireError, TryAcquireError};
 
 use super::object::Object;
-use super::operation::{Done, Operation};
+use super::operation::{Completion, Operation};
 use super::platform;
 use super::recorder::{Kind, Place};
 
@@ -41,7 +41,13 @@ impl<T> AsyncMutex<T> {
     #[track_caller]
     pub fn lock(&self) -> impl Future<Output = AsyncMutexGuard<'_, T>> {
         let place = Location::caller();
-        let taken = Operation::new(&self.object, "lock", place, Done::Holds, self.inner.lock());
+        let taken = Operation::new(
+            &self.object,
+            "lock",
+            place,
+            Completion::Holds,
+            self.inner.lock(),
+        );
         async move {
             AsyncMutexGuard {
                 object: &self.object,
@@ -77,7 +83,7 @@ impl<T> fmt::Debug for AsyncMutex<T> {
 
 impl<T> Drop for AsyncMutexGuard<'_, T> {
     fn drop(&mut self) {
-        self.object.tell(Kind::Frees, "lock", self.place);
+        self.object.record(Kind::Frees, "lock", self.place);
         self.inner = None;
         platform::note();
     }
@@ -135,7 +141,13 @@ impl Semaphore {
     ) -> impl Future<Output = Result<OwnedSemaphorePermit, AcquireError>> {
         let acquired = self.inner.clone().acquire_owned();
         let (object, place) = (self.object.clone(), Location::caller());
-        let acquired = Operation::new(object.clone(), "acquire", place, Done::Holds, acquired);
+        let acquired = Operation::new(
+            object.clone(),
+            "acquire",
+            place,
+            Completion::Holds,
+            acquired,
+        );
         async move {
             acquired.await.map(|permit| OwnedSemaphorePermit {
                 object,
@@ -159,7 +171,7 @@ impl Semaphore {
             Kind::Does
         };
         let place = Location::caller();
-        self.object.tell(kind, "acquire", place);
+        self.object.record(kind, "acquire", place);
         tried.map(|permit| OwnedSemaphorePermit {
             object: self.object.clone(),
             place,
@@ -176,7 +188,7 @@ impl Semaphore {
     /// Closes the semaphore, so that all pending and future acquisitions fail.
     #[track_caller]
     pub fn close(&self) {
-        self.object.does("close");
+        self.object.step_and_record("close");
         self.inner.close();
     }
 }
@@ -184,7 +196,7 @@ impl Semaphore {
 impl Drop for OwnedSemaphorePermit {
     fn drop(&mut self) {
         self.object.step();
-        self.object.tell(Kind::Frees, "acquire", self.place);
+        self.object.record(Kind::Frees, "acquire", self.place);
         self.inner = None;
     }
 }

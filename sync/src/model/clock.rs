@@ -15,7 +15,7 @@ use super::{Config, TIMERS_SPENT, TimeMode};
 
 /// The time that reading the clock takes in [`TimeMode::WhenAlone`], so that two readings always
 /// differ. That mode is for code that does not expect time to stand still.
-const LOOK: Duration = Duration::from_nanos(1);
+const READ_COST: Duration = Duration::from_nanos(1);
 
 /// A pending sleep that a task waits for.
 struct Timer {
@@ -51,14 +51,14 @@ impl Clock {
         };
         let mut clock = world.clock.borrow_mut();
         if world.config.borrow().time == TimeMode::WhenAlone {
-            clock.now += LOOK;
+            clock.now += READ_COST;
         }
         clock.now
     }
 
     /// Returns `true` if time may advance while a task is runnable.
     fn may_pass() -> bool {
-        world().is_some_and(|world| world.clock.borrow().is_eager(&world.config.borrow()))
+        world().is_some_and(|world| world.clock.borrow().may_fire_early(&world.config.borrow()))
     }
 
     /// Adds a timer and returns its id.
@@ -94,7 +94,7 @@ impl Clock {
             let task = spawn_clock(poll_fn(Self::poll));
             world.clock.borrow_mut().task = Some(task);
         }
-        Self::settle();
+        Self::update_task_state();
         if Self::may_pass() {
             note();
         }
@@ -104,7 +104,7 @@ impl Clock {
 
     /// Replaces the waker that is woken when the timer fires. Returns `false` if the timer has
     /// already fired.
-    pub(crate) fn renew(id: u64, waker: &Waker) -> bool {
+    pub(crate) fn update_waker(id: u64, waker: &Waker) -> bool {
         let Some(world) = world() else { return false };
         let mut clock = world.clock.borrow_mut();
         let timer = clock.timers.iter_mut().find(|timer| timer.id == id);
@@ -121,12 +121,12 @@ impl Clock {
         };
         // Dropped outside the borrow: the timer's waker may be the last owner of a task.
         drop(timer);
-        Self::settle();
+        Self::update_task_state();
     }
 
     /// Wakes the clock task if no other task is runnable. Called when the current task is about to
     /// wait or to finish.
-    pub(crate) fn somebody_waits() {
+    pub(crate) fn wake_if_idle() {
         let Some(world) = world() else { return };
         let clock = world.clock.borrow();
         if let Some(task) = clock.task
@@ -138,7 +138,7 @@ impl Clock {
     }
 
     /// Wakes the clock task or puts it to sleep, according to the time mode.
-    fn settle() {
+    fn update_task_state() {
         let Some(world) = world() else { return };
         let clock = world.clock.borrow();
         let Some(task) = clock.task else { return };
@@ -150,15 +150,16 @@ impl Clock {
     }
 
     /// Returns `true` if timers may fire while another task is runnable.
-    fn is_eager(&self, config: &Config) -> bool {
-        let is_patient = matches!(config.time, TimeMode::WhenIdle | TimeMode::WhenAlone);
-        !self.timers.is_empty() && !is_patient && self.n_early < config.max_early
+    fn may_fire_early(&self, config: &Config) -> bool {
+        let waits_for_idle = matches!(config.time, TimeMode::WhenIdle | TimeMode::WhenAlone);
+        !self.timers.is_empty() && !waits_for_idle && self.n_early < config.max_early
     }
 
     /// Returns `true` if the clock task should be runnable. The scheduler then decides whether it
     /// runs.
     fn is_ready(&self, config: &Config) -> bool {
-        self.is_eager(config) || (config.time == TimeMode::WhenAlone && !self.timers.is_empty())
+        self.may_fire_early(config)
+            || (config.time == TimeMode::WhenAlone && !self.timers.is_empty())
     }
 
     /// Polls the clock task once, which fires at most one timer.
@@ -179,7 +180,10 @@ impl Clock {
         let is_early = is_anyone_runnable(shuttle_engine::current::me(), None);
         let (n_timers, may_fire) = {
             let clock = world.clock.borrow();
-            (clock.timers.len(), !is_early || clock.is_eager(&config))
+            (
+                clock.timers.len(),
+                !is_early || clock.may_fire_early(&config),
+            )
         };
         if n_timers == 0 || !may_fire {
             return;
@@ -204,7 +208,7 @@ impl Clock {
             timer
         };
 
-        timer.object.tell(Kind::Fires, "fire", timer.place);
+        timer.object.record(Kind::Fires, "fire", timer.place);
         timer.waker.wake();
     }
 }

@@ -60,7 +60,7 @@ impl<T> Mutex<T> {
             |is_held| *is_held = true,
             || entry.waits(),
         );
-        entry.is_in();
+        entry.acquired();
         self.data.try_lock().expect("`is_held` lets one in")
     }
 
@@ -91,7 +91,7 @@ impl<T> fmt::Debug for Mutex<T> {
 impl<T> MutexGuard<'_, T> {
     fn free(&mut self) {
         self.data = None;
-        self.mutex.object.tell(Kind::Frees, "lock", self.place);
+        self.mutex.object.record(Kind::Frees, "lock", self.place);
         self.mutex.is_held.change(|is_held| *is_held = false);
     }
 }
@@ -140,17 +140,17 @@ impl<'a> Entry<'a> {
 
     pub(crate) fn waits(&self) {
         if !self.has_waited.replace(true) {
-            self.object.tell(Kind::Waits, self.operation, self.place);
+            self.object.record(Kind::Waits, self.operation, self.place);
         }
     }
 
-    pub(crate) fn is_in(&self) {
+    pub(crate) fn acquired(&self) {
         let kind = if self.has_waited.get() {
             Kind::Got
         } else {
             Kind::Takes
         };
-        self.object.tell(kind, self.operation, self.place);
+        self.object.record(kind, self.operation, self.place);
     }
 }
 
@@ -198,13 +198,13 @@ impl Condvar {
             tickets.waiting.push_back(ticket);
         });
         guard.free();
-        let says = || self.object.tell(Kind::Waits, "wait", place);
+        let on_block = || self.object.record(Kind::Waits, "wait", place);
         self.tickets.enter(
             move |tickets| !tickets.waiting.contains(&ticket),
             |_| (),
-            says,
+            on_block,
         );
-        self.object.tell(Kind::GoesOn, "wait", place);
+        self.object.record(Kind::GoesOn, "wait", place);
         guard.place = place;
         guard.data = Some(guard.mutex.take(place));
     }
@@ -224,7 +224,7 @@ impl Condvar {
     /// Wakes the task that has waited longest. Returns `true` if there was a waiter.
     #[track_caller]
     pub fn notify_one(&self) -> bool {
-        self.object.does("notify_one");
+        self.object.step_and_record("notify_one");
         let mut has_woken = false;
         self.tickets
             .change(|tickets| has_woken = tickets.waiting.pop_front().is_some());
@@ -234,7 +234,7 @@ impl Condvar {
     /// Wakes all waiters and returns their number.
     #[track_caller]
     pub fn notify_all(&self) -> usize {
-        self.object.does("notify_all");
+        self.object.step_and_record("notify_all");
         let mut n_woken = 0;
         self.tickets
             .change(|tickets| n_woken = std::mem::take(&mut tickets.waiting).len());

@@ -76,13 +76,13 @@ pub(crate) fn mark() -> Mark {
 /// conflict. Leaving delays no thread, so it is not a conflict.
 pub(crate) struct Monitor<S> {
     gate: Gate,
-    watched: Mutex<Watched<S>>,
+    watched: Mutex<MonitorState<S>>,
 }
 
 /// The condition on the state that a blocked thread waits for.
 type Ready<S> = Box<dyn Fn(&S) -> bool + Send>;
 
-struct Watched<S> {
+struct MonitorState<S> {
     state: S,
     waiting: Vec<(Thread, Ready<S>)>,
 }
@@ -91,22 +91,22 @@ impl<S> Monitor<S> {
     pub(crate) fn new(state: S) -> Self {
         Self {
             gate: Gate::new(),
-            watched: Mutex::new(Watched {
+            watched: Mutex::new(MonitorState {
                 state,
                 waiting: Vec::new(),
             }),
         }
     }
 
-    /// Blocks until `ready` holds for the state, then runs `enter` on it. Calls `says` once before
+    /// Blocks until `ready` holds for the state, then runs `enter` on it. Calls `on_block` once before
     /// blocking.
     pub(crate) fn enter<R>(
         &self,
         ready: impl Fn(&S) -> bool + Copy + Send + 'static,
         enter: impl FnOnce(&mut S) -> R,
-        says: impl FnOnce(),
+        on_block: impl FnOnce(),
     ) -> R {
-        let mut says = Some(says);
+        let mut on_block = Some(on_block);
         loop {
             self.gate.step();
             {
@@ -118,8 +118,8 @@ impl<S> Monitor<S> {
                     .waiting
                     .push((loom::thread::current(), Box::new(ready)));
             }
-            if let Some(says) = says.take() {
-                says();
+            if let Some(on_block) = on_block.take() {
+                on_block();
             }
             loom::thread::park();
         }
@@ -128,7 +128,7 @@ impl<S> Monitor<S> {
     /// Changes the state and unblocks the threads whose condition now holds.
     pub(crate) fn change(&self, change: impl FnOnce(&mut S)) {
         let mut watched = self.watched.lock();
-        let Watched { state, waiting } = &mut *watched;
+        let MonitorState { state, waiting } = &mut *watched;
         change(state);
         if std::thread::panicking() {
             return;

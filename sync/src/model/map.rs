@@ -222,9 +222,9 @@ fn position<K: Borrow<Q>, V, Q: Eq + ?Sized>(rows: &[Row<K, V>], key: &Q) -> Opt
 }
 
 impl<K, V> Shard<K, V> {
-    fn read(&self, operation: &'static str, place: Place) -> ReadHold<'_, K, V> {
+    fn read(&self, operation: &'static str, place: Place) -> ShardReadGuard<'_, K, V> {
         self.raw.read(operation, place);
-        ReadHold {
+        ShardReadGuard {
             raw: &self.raw,
             operation,
             place,
@@ -232,9 +232,9 @@ impl<K, V> Shard<K, V> {
         }
     }
 
-    fn write(&self, operation: &'static str, place: Place) -> WriteHold<'_, K, V> {
+    fn write(&self, operation: &'static str, place: Place) -> ShardWriteGuard<'_, K, V> {
         self.raw.write(operation, place);
-        WriteHold {
+        ShardWriteGuard {
             raw: &self.raw,
             operation,
             place,
@@ -271,19 +271,19 @@ macro_rules! hold {
 }
 
 hold!(
-    ReadHold,
+    ShardReadGuard,
     RwLockReadGuard,
-    free_read,
+    unlock_read,
     "A shard, held to read."
 );
 hold!(
-    WriteHold,
+    ShardWriteGuard,
     RwLockWriteGuard,
-    free_write,
+    unlock_write,
     "A shard, held to write."
 );
 
-impl<K, V> DerefMut for WriteHold<'_, K, V> {
+impl<K, V> DerefMut for ShardWriteGuard<'_, K, V> {
     fn deref_mut(&mut self) -> &mut Vec<Row<K, V>> {
         self.rows.as_mut().expect("held until it is dropped")
     }
@@ -291,7 +291,7 @@ impl<K, V> DerefMut for WriteHold<'_, K, V> {
 
 /// A reference to an entry. Holds the read lock of the entry's shard.
 pub struct Ref<'a, K, V> {
-    hold: Arc<ReadHold<'a, K, V>>,
+    hold: Arc<ShardReadGuard<'a, K, V>>,
     at: usize,
 }
 
@@ -322,12 +322,12 @@ impl<K, V> Deref for Ref<'_, K, V> {
 
 /// A mutable reference to an entry. Holds the write lock of the entry's shard.
 pub struct RefMut<'a, K, V> {
-    hold: WriteHold<'a, K, V>,
+    hold: ShardWriteGuard<'a, K, V>,
     at: usize,
 }
 
 impl<'a, K, V> RefMut<'a, K, V> {
-    fn new(hold: WriteHold<'a, K, V>, at: usize) -> Self {
+    fn new(hold: ShardWriteGuard<'a, K, V>, at: usize) -> Self {
         Self { hold, at }
     }
 
@@ -371,14 +371,14 @@ pub enum Entry<'a, K, V> {
 
 /// The entry of a key that is in the map.
 pub struct OccupiedEntry<'a, K, V> {
-    hold: WriteHold<'a, K, V>,
+    hold: ShardWriteGuard<'a, K, V>,
     at: usize,
     key: K,
 }
 
 /// The entry of a key that is not in the map.
 pub struct VacantEntry<'a, K, V> {
-    hold: WriteHold<'a, K, V>,
+    hold: ShardWriteGuard<'a, K, V>,
     key: K,
 }
 
@@ -462,7 +462,7 @@ impl<'a, K, V> VacantEntry<'a, K, V> {
 /// An iterator over a map, one shard at a time.
 pub struct Iter<'a, K, V> {
     shards: std::slice::Iter<'a, Shard<K, V>>,
-    inside: Option<(Arc<ReadHold<'a, K, V>>, usize)>,
+    inside: Option<(Arc<ShardReadGuard<'a, K, V>>, usize)>,
     place: Place,
 }
 

@@ -65,7 +65,7 @@ pub mod oneshot;
 mod operation;
 pub mod recorder;
 pub(crate) mod rwlock;
-mod spot;
+mod source_location;
 pub(crate) mod task;
 #[cfg(feature = "model-shuttle")]
 pub(crate) mod time;

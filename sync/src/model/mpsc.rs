@@ -5,7 +5,7 @@ use std::panic::Location;
 use std::sync::Arc;
 
 use super::object::Object;
-use super::operation::{Done, Operation};
+use super::operation::{Completion, Operation};
 use super::recorder::Kind;
 
 use tokio::sync::mpsc as real;
@@ -80,7 +80,7 @@ impl<T> Sender<T> {
             &*self.object,
             "send",
             Location::caller(),
-            Done::Over,
+            Completion::HoldsNothing,
             self.inner.send(value),
         )
     }
@@ -91,7 +91,7 @@ impl<T> Sender<T> {
     /// The channel is full or closed. The error contains the value.
     #[track_caller]
     pub fn try_send(&self, value: T) -> Result<(), error::TrySendError<T>> {
-        self.object.does("try_send");
+        self.object.step_and_record("try_send");
         self.inner.try_send(value)
     }
 }
@@ -103,7 +103,7 @@ impl<T> UnboundedSender<T> {
     /// The channel is closed. The error contains the value.
     #[track_caller]
     pub fn send(&self, value: T) -> Result<(), error::SendError<T>> {
-        self.object.does("send");
+        self.object.step_and_record("send");
         self.inner.send(value)
     }
 }
@@ -118,7 +118,7 @@ macro_rules! both_senders {
                     &*self.object,
                     "closed",
                     Location::caller(),
-                    Done::Over,
+                    Completion::HoldsNothing,
                     self.inner.closed(),
                 )
             }
@@ -160,7 +160,7 @@ macro_rules! both_receivers {
                     &*self.object,
                     "recv",
                     Location::caller(),
-                    Done::Over,
+                    Completion::HoldsNothing,
                     self.inner.recv(),
                 )
             }
@@ -178,7 +178,7 @@ macro_rules! both_receivers {
                     &*self.object,
                     "recv",
                     Location::caller(),
-                    Done::Over,
+                    Completion::HoldsNothing,
                     received,
                 )
             }
@@ -190,14 +190,15 @@ macro_rules! both_receivers {
             #[track_caller]
             pub fn try_recv(&mut self) -> Result<T, error::TryRecvError> {
                 self.object.step();
-                self.object.tell(Kind::Does, "try_recv", Location::caller());
+                self.object
+                    .record(Kind::Does, "try_recv", Location::caller());
                 self.inner.try_recv()
             }
 
             /// Closes the channel. Queued values can still be received, but further sends fail.
             #[track_caller]
             pub fn close(&mut self) {
-                self.object.does("close");
+                self.object.step_and_record("close");
                 self.inner.close();
             }
 

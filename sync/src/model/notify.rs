@@ -3,7 +3,7 @@
 use std::panic::Location;
 
 use super::object::Object;
-use super::operation::{Done, Operation};
+use super::operation::{Completion, Operation};
 
 /// A modelled `tokio::sync::Notify`.
 pub struct Notify {
@@ -31,14 +31,14 @@ impl Notify {
     /// Wakes the task that has waited longest, or stores a permit if there is no waiter.
     #[track_caller]
     pub fn notify_one(&self) {
-        self.object.does("notify_one");
+        self.object.step_and_record("notify_one");
         self.inner.notify_one();
     }
 
     /// Wakes all waiters without storing a permit.
     #[track_caller]
     pub fn notify_waiters(&self) {
-        self.object.does("notify_waiters");
+        self.object.step_and_record("notify_waiters");
         self.inner.notify_waiters();
     }
 
@@ -51,7 +51,7 @@ impl Notify {
             &self.object,
             "notified",
             Location::caller(),
-            Done::Over,
+            Completion::HoldsNothing,
             self.inner.notified(),
         )
     }

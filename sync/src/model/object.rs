@@ -55,7 +55,7 @@ impl Object {
     }
 
     /// Reports an event on this object to the recorder.
-    pub(crate) fn tell(&self, kind: Kind, operation: &'static str, place: Place) {
+    pub(crate) fn record(&self, kind: Kind, operation: &'static str, place: Place) {
         if let Some(index) = self.index
             && let Some(task) = platform::recorded_task()
         {
@@ -65,15 +65,15 @@ impl Object {
 
     /// Takes a step and records an operation that never waits.
     #[track_caller]
-    pub(crate) fn does(&self, operation: &'static str) {
+    pub(crate) fn step_and_record(&self, operation: &'static str) {
         self.step();
-        self.tell(Kind::Does, operation, Location::caller());
+        self.record(Kind::Does, operation, Location::caller());
     }
 
     /// Takes a step and records that a handle of the primitive is dropped. A drop has no caller
     /// location, so the event uses the location where the primitive was created.
     pub(crate) fn ends(&self, operation: &'static str) {
         self.step();
-        self.tell(Kind::Does, operation, self.made);
+        self.record(Kind::Does, operation, self.made);
     }
 }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use super::object::Object;
-use super::operation::{Done, Operation};
+use super::operation::{Completion, Operation};
 use super::recorder::{Kind, Place};
 
 use tokio::sync::oneshot as real;
@@ -55,7 +55,7 @@ impl<T> Sender<T> {
     /// The receiver is closed or dropped. The error is the value.
     #[track_caller]
     pub fn send(mut self, value: T) -> Result<(), T> {
-        self.object.does("send");
+        self.object.step_and_record("send");
         self.inner
             .take()
             .map_or(Ok(()), |sender| sender.send(value))
@@ -80,7 +80,7 @@ impl<T> Sender<T> {
             &*self.object,
             "closed",
             Location::caller(),
-            Done::Over,
+            Completion::HoldsNothing,
             closed,
         )
     }
@@ -101,14 +101,14 @@ impl<T> Receiver<T> {
     /// The value has not been sent yet, or never will be.
     #[track_caller]
     pub fn try_recv(&mut self) -> Result<T, error::TryRecvError> {
-        self.object.does("try_recv");
+        self.object.step_and_record("try_recv");
         self.inner.try_recv()
     }
 
     /// Closes the channel, so that a later send fails.
     #[track_caller]
     pub fn close(&mut self) {
-        self.object.does("close");
+        self.object.step_and_record("close");
         self.inner.close();
     }
 }
@@ -126,7 +126,7 @@ impl<T> Future for Receiver<T> {
             (Poll::Ready(_), false) => Kind::Does,
         };
         self.is_waiting = polled.is_pending();
-        self.object.tell(kind, "recv", self.made);
+        self.object.record(kind, "recv", self.made);
         polled
     }
 }
@@ -134,7 +134,7 @@ impl<T> Future for Receiver<T> {
 impl<T> Drop for Receiver<T> {
     fn drop(&mut self) {
         if self.is_waiting {
-            self.object.tell(Kind::Leaves, "recv", self.made);
+            self.object.record(Kind::Leaves, "recv", self.made);
         }
         self.object.ends("drop the receiver");
     }

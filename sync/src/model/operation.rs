@@ -17,7 +17,7 @@ pub(crate) struct Operation<O: Deref<Target = Object>, F> {
     place: Place,
     /// Selects the event that is recorded on completion. For example, receiving a value leaves the
     /// task holding nothing.
-    done: Done,
+    done: Completion,
     is_waiting: bool,
     is_step: bool,
     /// The position in the execution at which the future was created. Cleared by the first poll.
@@ -26,15 +26,21 @@ pub(crate) struct Operation<O: Deref<Target = Object>, F> {
 
 /// The effect of completing an operation.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Done {
+pub(crate) enum Completion {
     /// The task holds a lock or permit until it releases it.
     Holds,
     /// The task holds nothing afterwards.
-    Over,
+    HoldsNothing,
 }
 
 impl<O: Deref<Target = Object>, F: Future> Operation<O, F> {
-    pub(crate) fn new(object: O, name: &'static str, place: Place, done: Done, future: F) -> Self {
+    pub(crate) fn new(
+        object: O,
+        name: &'static str,
+        place: Place,
+        done: Completion,
+        future: F,
+    ) -> Self {
         Self {
             future: Box::pin(future),
             object,
@@ -50,7 +56,7 @@ impl<O: Deref<Target = Object>, F: Future> Operation<O, F> {
     /// Creates an operation whose polls take no step, because the caller has already taken one for
     /// them.
     pub(crate) fn unstepped(object: O, name: &'static str, place: Place, future: F) -> Self {
-        let mut operation = Self::new(object, name, place, Done::Over, future);
+        let mut operation = Self::new(object, name, place, Completion::HoldsNothing, future);
         operation.is_step = false;
         operation
     }
@@ -61,7 +67,7 @@ impl<O: Deref<Target = Object>, F: Future> Operation<O, F> {
         object: O,
         name: &'static str,
         place: Place,
-        done: Done,
+        done: Completion,
         future: F,
     ) -> Self {
         let mut operation = Self::new(object, name, place, done, future);
@@ -87,13 +93,13 @@ impl<O: Deref<Target = Object> + Unpin, F: Future> Future for Operation<O, F> {
             (Poll::Pending, _) if self.is_waiting => return polled,
             (Poll::Pending, _) => Kind::Waits,
             (Poll::Ready(_), _) if !self.is_step && !self.is_waiting => return polled,
-            (Poll::Ready(_), Done::Over) if !self.is_waiting => Kind::Does,
-            (Poll::Ready(_), Done::Over) => Kind::GoesOn,
-            (Poll::Ready(_), Done::Holds) if !self.is_waiting => Kind::Takes,
-            (Poll::Ready(_), Done::Holds) => Kind::Got,
+            (Poll::Ready(_), Completion::HoldsNothing) if !self.is_waiting => Kind::Does,
+            (Poll::Ready(_), Completion::HoldsNothing) => Kind::GoesOn,
+            (Poll::Ready(_), Completion::Holds) if !self.is_waiting => Kind::Takes,
+            (Poll::Ready(_), Completion::Holds) => Kind::Got,
         };
         self.is_waiting = polled.is_pending();
-        self.object.tell(kind, self.name, self.place);
+        self.object.record(kind, self.name, self.place);
         polled
     }
 }
@@ -101,7 +107,7 @@ impl<O: Deref<Target = Object> + Unpin, F: Future> Future for Operation<O, F> {
 impl<O: Deref<Target = Object>, F> Drop for Operation<O, F> {
     fn drop(&mut self) {
         if self.is_waiting {
-            self.object.tell(Kind::Leaves, self.name, self.place);
+            self.object.record(Kind::Leaves, self.name, self.place);
         }
     }
 }

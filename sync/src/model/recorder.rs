@@ -6,8 +6,8 @@ use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::panic::Location;
 
-pub use super::spot::Spot;
-use super::spot::{self, spot};
+pub use super::source_location::SourceLocation;
+use super::source_location::{self, source_location};
 
 /// A caller's location in the source code.
 pub type Place = &'static Location<'static>;
@@ -43,7 +43,7 @@ pub struct Object {
     /// The object's number among those of its kind, from 1, in creation order.
     pub number: usize,
     /// The source location where the object was created.
-    pub made: Spot,
+    pub made: SourceLocation,
 }
 
 /// One recorded event of a task on an object.
@@ -58,7 +58,7 @@ pub struct Event {
     /// Index into [`Record::objects`].
     pub object: usize,
     /// The source location of the call.
-    pub place: Spot,
+    pub place: SourceLocation,
     /// `true` if the event happened while schedules were not being explored: before or after the
     /// part of the model that is under test.
     pub is_quiet: bool,
@@ -85,7 +85,7 @@ pub struct Holder {
     /// The operation that acquired the object.
     pub operation: &'static str,
     /// The source location of the acquisition.
-    pub place: Spot,
+    pub place: SourceLocation,
 }
 
 /// A row of the step table that reports show.
@@ -115,7 +115,7 @@ thread_local! {
 /// Starts recording and discards any earlier record. Call this before the execution that is
 /// replayed.
 pub fn start() {
-    spot::restart();
+    source_location::restart();
     RECORDING.set(Some(Recording {
         record: Record::default(),
         tasks: BTreeMap::new(),
@@ -140,15 +140,19 @@ pub fn is_on() -> bool {
 
 /// Formats a source location as `file name:line`.
 pub(crate) fn short(place: Place) -> String {
-    let spot = if is_on() {
-        spot(place)
+    let source_location = if is_on() {
+        source_location(place)
     } else {
-        Spot::of(place)
+        SourceLocation::of(place)
     };
     format!(
         "{}:{}",
-        spot.file().rsplit('/').next().unwrap_or_default(),
-        spot.line()
+        source_location
+            .file()
+            .rsplit('/')
+            .next()
+            .unwrap_or_default(),
+        source_location.line()
     )
 }
 
@@ -157,7 +161,7 @@ pub(crate) fn object(kind: &'static str, made: Place) -> Option<usize> {
     if !is_on() {
         return None;
     }
-    let made = spot(made);
+    let made = source_location(made);
     RECORDING.with_borrow_mut(|recording| {
         let Recording { record, n_made, .. } = recording.as_mut()?;
         let number = n_made.entry(kind).or_default();
@@ -208,7 +212,7 @@ pub(crate) fn event(task: u64, kind: Kind, operation: &'static str, object: usiz
     if !is_on() {
         return;
     }
-    let (place, is_quiet) = (spot(place), IS_QUIET.get());
+    let (place, is_quiet) = (source_location(place), IS_QUIET.get());
     RECORDING.with_borrow_mut(|recording| {
         let Some(recording) = recording else { return };
         let task = recording.index(task, || {
@@ -244,7 +248,7 @@ impl Record {
     /// wait ever ends.
     pub fn steps(&self) -> Vec<Step> {
         let mut held: Vec<(usize, Holder)> = Vec::new();
-        let is_answered = self.are_answered();
+        let is_answered = self.waits_ended();
 
         let step = |(event, is_answered): (&Event, bool)| {
             let holder = Holder {
@@ -254,7 +258,7 @@ impl Record {
             };
             match event.kind {
                 Kind::Takes | Kind::Got => held.push((event.object, holder)),
-                Kind::Frees => forget(&mut held, event),
+                Kind::Frees => remove_holder(&mut held, event),
                 Kind::Waits | Kind::GoesOn | Kind::Leaves | Kind::Does | Kind::Fires => {}
             }
             let is_waiting = event.kind == Kind::Waits;
@@ -284,7 +288,7 @@ impl Record {
             };
             match event.kind {
                 Kind::Takes | Kind::Got => held.push((event.object, holder)),
-                Kind::Frees => forget(&mut held, event),
+                Kind::Frees => remove_holder(&mut held, event),
                 Kind::Waits | Kind::GoesOn | Kind::Leaves | Kind::Does | Kind::Fires => {}
             }
         }
@@ -305,7 +309,7 @@ impl Record {
 
     /// Returns a flag for each event: `true` if a later event of the same task would end the wait,
     /// assuming that the event is a wait.
-    fn are_answered(&self) -> Vec<bool> {
+    fn waits_ended(&self) -> Vec<bool> {
         let mut later = BTreeSet::new();
         let mut answered = vec![false; self.events.len()];
         for (event, answered) in self.events.iter().zip(&mut answered).rev() {
@@ -321,7 +325,7 @@ impl Record {
 
 /// Removes the holder that a release event refers to. A guard may be dropped by a different task
 /// than the one that acquired it.
-fn forget(held: &mut Vec<(usize, Holder)>, event: &Event) {
+fn remove_holder(held: &mut Vec<(usize, Holder)>, event: &Event) {
     let fits = |(object, holder): &(usize, Holder)| {
         *object == event.object && holder.operation == event.operation
     };
@@ -332,3 +336,7 @@ fn forget(held: &mut Vec<(usize, Holder)>, event: &Event) {
         held.remove(idx);
     }
 }
+
+/// The former name of [`SourceLocation`].
+#[deprecated(note = "renamed to `SourceLocation`")]
+pub type Spot = SourceLocation;

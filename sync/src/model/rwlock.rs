@@ -24,7 +24,7 @@ pub(crate) enum Policy {
 struct State {
     policy: Policy,
     n_readers: usize,
-    is_written: bool,
+    is_write_locked: bool,
     /// `true` if a writer is waiting for the current readers to leave. No other task is admitted
     /// meanwhile.
     is_claimed: bool,
@@ -41,7 +41,7 @@ impl RawRwLock {
         let state = State {
             policy,
             n_readers: 0,
-            is_written: false,
+            is_write_locked: false,
             is_claimed: false,
         };
         Self {
@@ -55,57 +55,57 @@ impl RawRwLock {
         self.object.step();
         let entry = Entry::new(&self.object, operation, place);
         self.state.enter(
-            |state| !state.is_written && !state.is_claimed,
+            |state| !state.is_write_locked && !state.is_claimed,
             |state| state.n_readers += 1,
             || entry.waits(),
         );
-        entry.is_in();
+        entry.acquired();
     }
 
     /// Acquires the write lock. This is a scheduling step.
     pub(crate) fn write(&self, operation: &'static str, place: Place) {
         self.object.step();
         let entry = Entry::new(&self.object, operation, place);
-        let is_in = self
+        let acquired = self
             .state
             .enter(State::admits_writer, State::enter_or_claim, || {
                 entry.waits()
             });
-        if !is_in {
+        if !acquired {
             self.state.enter(
                 |state| state.n_readers == 0,
                 State::enter_claimed,
                 || entry.waits(),
             );
         }
-        entry.is_in();
+        entry.acquired();
     }
 
-    pub(crate) fn free_read(&self, operation: &'static str, place: Place) {
-        self.object.tell(Kind::Frees, operation, place);
+    pub(crate) fn unlock_read(&self, operation: &'static str, place: Place) {
+        self.object.record(Kind::Frees, operation, place);
         self.state.change(|state| state.n_readers -= 1);
     }
 
-    pub(crate) fn free_write(&self, operation: &'static str, place: Place) {
-        self.object.tell(Kind::Frees, operation, place);
-        self.state.change(|state| state.is_written = false);
+    pub(crate) fn unlock_write(&self, operation: &'static str, place: Place) {
+        self.object.record(Kind::Frees, operation, place);
+        self.state.change(|state| state.is_write_locked = false);
     }
 }
 
 impl State {
     fn admits_writer(&self) -> bool {
-        let is_free = !self.is_written && !self.is_claimed;
+        let is_free = !self.is_write_locked && !self.is_claimed;
         is_free && (self.policy == Policy::Fair || self.n_readers == 0)
     }
 
     fn enter_or_claim(&mut self) -> bool {
-        self.is_written = self.n_readers == 0;
-        self.is_claimed = !self.is_written;
-        self.is_written
+        self.is_write_locked = self.n_readers == 0;
+        self.is_claimed = !self.is_write_locked;
+        self.is_write_locked
     }
 
     fn enter_claimed(&mut self) {
-        self.is_written = true;
+        self.is_write_locked = true;
         self.is_claimed = false;
     }
 }
@@ -165,7 +165,7 @@ impl<T> RwLock<T> {
 
     /// Wraps a future so that its waits are recorded as waits for this lock. Its polls are not
     /// scheduling steps.
-    pub(crate) fn told<F: Future>(
+    pub(crate) fn record_wait<F: Future>(
         &self,
         name: &'static str,
         place: Place,
@@ -213,14 +213,14 @@ impl<T> fmt::Debug for RwLock<T> {
 impl<T> Drop for RwLockReadGuard<'_, T> {
     fn drop(&mut self) {
         self.data = None;
-        self.raw.free_read("read", self.place);
+        self.raw.unlock_read("read", self.place);
     }
 }
 
 impl<T> Drop for RwLockWriteGuard<'_, T> {
     fn drop(&mut self) {
         self.data = None;
-        self.raw.free_write("write", self.place);
+        self.raw.unlock_write("write", self.place);
     }
 }
 

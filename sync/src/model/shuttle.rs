@@ -19,7 +19,7 @@ use super::recorder::{self, Place};
 use super::{Config, Shards};
 
 /// The per-execution state, dropped when the execution ends.
-pub(crate) struct World {
+pub(crate) struct ExecutionContext {
     execution: usize,
     /// The task that took the last step, and the number of scheduling decisions at that time.
     last_step: Cell<Mark>,
@@ -27,7 +27,7 @@ pub(crate) struct World {
     pub(crate) clock: RefCell<Clock>,
 }
 
-/// The key of the [`World`] in shuttle's per-execution storage.
+/// The key of the [`ExecutionContext`] in shuttle's per-execution storage.
 const WORLD: StorageKey = StorageKey(0x1417_e410, 0x10c0);
 
 /// A process-wide counter that gives each execution a unique id.
@@ -35,13 +35,13 @@ static N_EXECUTIONS: AtomicUsize = AtomicUsize::new(0);
 
 /// Returns the state of the current execution, or `None` if there is no execution or it is being
 /// torn down.
-pub(crate) fn world() -> Option<Rc<World>> {
+pub(crate) fn world() -> Option<Rc<ExecutionContext>> {
     let find = |state: &mut ExecutionState| {
         state.try_current().filter(|_| !state.in_cleanup())?;
-        if let Some(world) = state.get_storage::<_, Rc<World>>(WORLD) {
+        if let Some(world) = state.get_storage::<_, Rc<ExecutionContext>>(WORLD) {
             return Some(world.clone());
         }
-        let world = Rc::new(World {
+        let world = Rc::new(ExecutionContext {
             execution: N_EXECUTIONS.fetch_add(1, Ordering::Relaxed),
             last_step: Cell::new((usize::MAX, 0)),
             config: RefCell::default(),
@@ -129,33 +129,33 @@ pub(crate) fn note() {
 }
 
 /// Shared state that blocks a task until a condition on the state holds.
-pub(crate) struct Monitor<S>(Mutex<Watched<S>>);
+pub(crate) struct Monitor<S>(Mutex<MonitorState<S>>);
 
 /// The condition on the state that a blocked task waits for.
 type Ready<S> = Box<dyn Fn(&S) -> bool + Send>;
 
-struct Watched<S> {
+struct MonitorState<S> {
     state: S,
     waiting: Vec<(TaskId, Ready<S>)>,
 }
 
 impl<S> Monitor<S> {
     pub(crate) fn new(state: S) -> Self {
-        Self(Mutex::new(Watched {
+        Self(Mutex::new(MonitorState {
             state,
             waiting: Vec::new(),
         }))
     }
 
-    /// Blocks until `ready` holds for the state, then runs `enter` on it. Calls `says` once before
+    /// Blocks until `ready` holds for the state, then runs `enter` on it. Calls `on_block` once before
     /// blocking.
     pub(crate) fn enter<R>(
         &self,
         ready: impl Fn(&S) -> bool + Copy + Send + 'static,
         enter: impl FnOnce(&mut S) -> R,
-        says: impl FnOnce(),
+        on_block: impl FnOnce(),
     ) -> R {
-        let mut says = Some(says);
+        let mut on_block = Some(on_block);
         loop {
             {
                 let mut watched = self.0.lock();
@@ -166,8 +166,8 @@ impl<S> Monitor<S> {
                     .waiting
                     .push((shuttle_engine::current::me(), Box::new(ready)));
             }
-            if let Some(says) = says.take() {
-                says();
+            if let Some(on_block) = on_block.take() {
+                on_block();
             }
             block();
         }
@@ -176,7 +176,7 @@ impl<S> Monitor<S> {
     /// Changes the state and unblocks the tasks whose condition now holds.
     pub(crate) fn change(&self, change: impl FnOnce(&mut S)) {
         let mut watched = self.0.lock();
-        let Watched { state, waiting } = &mut *watched;
+        let MonitorState { state, waiting } = &mut *watched;
         change(state);
         waiting.retain(|(task, ready)| {
             let is_ready = ready(state);
@@ -192,7 +192,7 @@ impl<S> Monitor<S> {
 
 fn block() {
     ExecutionState::with(|state| state.current_mut().block(false));
-    Clock::somebody_waits();
+    Clock::wake_if_idle();
     switch();
 }
 
@@ -311,7 +311,7 @@ impl<F: Future> Future for Polled<F> {
         if polled.is_pending() && waker.is_woken.load(Ordering::Relaxed) {
             context.waker().wake_by_ref();
         } else {
-            Clock::somebody_waits();
+            Clock::wake_if_idle();
         }
         polled
     }

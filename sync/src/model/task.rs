@@ -149,7 +149,7 @@ impl<T> JoinHandle<T> {
     /// Aborts the task at its next await point. This is a scheduling step.
     #[track_caller]
     pub fn abort(&self) {
-        self.object.does("abort");
+        self.object.step_and_record("abort");
         self.end();
     }
 
@@ -189,7 +189,7 @@ impl<T> Future for JoinHandle<T> {
             (Some(_), false) => Kind::Does,
         };
         self.is_waiting = output.is_none();
-        self.object.tell(kind, "join", self.spawned);
+        self.object.record(kind, "join", self.spawned);
         output.map_or(Poll::Pending, Poll::Ready)
     }
 }
@@ -197,7 +197,7 @@ impl<T> Future for JoinHandle<T> {
 impl<T> Drop for JoinHandle<T> {
     fn drop(&mut self) {
         if self.is_waiting {
-            self.object.tell(Kind::Leaves, "join", self.spawned);
+            self.object.record(Kind::Leaves, "join", self.spawned);
         }
     }
 }

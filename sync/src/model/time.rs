@@ -15,7 +15,7 @@ use super::recorder::{Kind, Place};
 
 /// The clock's value at the start of an execution. It is large so that code can subtract from its
 /// first `Instant`.
-const BEFORE: Duration = Duration::from_secs(1 << 32);
+const START_OFFSET: Duration = Duration::from_secs(1 << 32);
 
 /// An instant on the execution's virtual clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -24,7 +24,7 @@ pub struct Instant(Duration);
 impl Instant {
     /// Returns the current virtual time.
     pub fn now() -> Self {
-        Self(BEFORE + Clock::now())
+        Self(START_OFFSET + Clock::now())
     }
 
     /// Returns the time since `earlier`, or zero if `earlier` is later than `self`.
@@ -158,17 +158,17 @@ impl Future for Sleep {
             } else {
                 Kind::Does
             };
-            self.object.tell(kind, "sleep", self.place);
+            self.object.record(kind, "sleep", self.place);
             self.forget();
             return Poll::Ready(());
         }
 
         if !self
             .timer
-            .is_some_and(|timer| Clock::renew(timer, context.waker()))
+            .is_some_and(|timer| Clock::update_waker(timer, context.waker()))
         {
-            self.object.tell(Kind::Waits, "sleep", self.place);
-            let deadline = self.deadline.0.saturating_sub(BEFORE);
+            self.object.record(Kind::Waits, "sleep", self.place);
+            let deadline = self.deadline.0.saturating_sub(START_OFFSET);
             self.timer = Clock::add(
                 deadline,
                 context.waker().clone(),
@@ -183,7 +183,7 @@ impl Future for Sleep {
 impl Drop for Sleep {
     fn drop(&mut self) {
         if self.timer.is_some() {
-            self.object.tell(Kind::Leaves, "sleep", self.place);
+            self.object.record(Kind::Leaves, "sleep", self.place);
             self.forget();
         }
     }

@@ -4,29 +4,27 @@
 use std::panic::Location;
 use std::sync::Arc;
 
-use tokio_util::sync::CancellationToken;
-
 use super::object::Object;
-use super::operation::{Done, Operation};
+use super::operation::{Completion, Operation};
 
 /// A modelled `tokio_util::sync::CancellationToken`.
 #[derive(Clone)]
-pub struct Token {
+pub struct CancellationToken {
     object: Arc<Object>,
-    inner: CancellationToken,
+    inner: tokio_util::sync::CancellationToken,
 }
 
-impl Default for Token {
+impl Default for CancellationToken {
     #[track_caller]
     fn default() -> Self {
         Self {
             object: Object::shared("Token"),
-            inner: CancellationToken::new(),
+            inner: tokio_util::sync::CancellationToken::new(),
         }
     }
 }
 
-impl Token {
+impl CancellationToken {
     /// Creates a cancellation token that is not cancelled.
     #[track_caller]
     pub fn new() -> Self {
@@ -47,7 +45,7 @@ impl Token {
     /// Signals cancellation.
     #[track_caller]
     pub fn cancel(&self) {
-        self.object.does("cancel");
+        self.object.step_and_record("cancel");
         self.inner.cancel();
     }
 
@@ -64,7 +62,7 @@ impl Token {
             &*self.object,
             "cancelled",
             Location::caller(),
-            Done::Over,
+            Completion::HoldsNothing,
             self.inner.cancelled(),
         )
     }
@@ -76,7 +74,7 @@ impl Token {
             self.object,
             "cancelled",
             Location::caller(),
-            Done::Over,
+            Completion::HoldsNothing,
             self.inner.cancelled_owned(),
         )
     }
@@ -88,14 +86,14 @@ impl Token {
 }
 
 /// A guard that cancels its cancellation token on drop.
-pub struct DropGuard(Option<Token>);
+pub struct DropGuard(Option<CancellationToken>);
 
 impl DropGuard {
     /// Returns the cancellation token without cancelling it.
     ///
     /// # Panics
     /// Never panics: the guard owns the cancellation token until it is disarmed or dropped.
-    pub fn disarm(mut self) -> Token {
+    pub fn disarm(mut self) -> CancellationToken {
         self.0.take().expect("taken once")
     }
 }

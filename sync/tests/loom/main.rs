@@ -15,9 +15,9 @@ use interlock_sync::map::ConcurrentMap;
 use interlock_sync::model::recorder::{self, Kind};
 use interlock_sync::model::{Config, Shards, block_on, configure, name_task};
 use interlock_sync::task::spawn;
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 
-use programs::{MapOfTwo, Stage, Verdict, programs};
+use programs::{Environment, MapOfTwo, Verdict, programs};
 
 /// Runs every interleaving of `body`. Returns their number, or the panic message of the one that
 /// failed.
@@ -48,7 +48,7 @@ fn is_deadlock(result: &Result<usize, String>) -> bool {
 
 struct Threads;
 
-impl Stage for Threads {
+impl Environment for Threads {
     fn beside(work: impl FnOnce() + Send + 'static) -> Box<dyn FnOnce()> {
         let task = spawn(async { work() });
         Box::new(|| block_on(task).unwrap())
@@ -218,7 +218,7 @@ fn a_notice_to_all_is_lost_on_who_comes_later() {
 fn a_watched_value_and_a_token_are_waited_for() {
     let result = every(|| {
         let (sender, mut receiver) = watch::channel(0);
-        let token = Token::new();
+        let token = CancellationToken::new();
         let setter = spawn({
             let token = token.clone();
             async move {

@@ -22,7 +22,7 @@ use Verdict::{Ends, Hangs};
 pub(crate) type MapOfTwo = (Arc<ConcurrentMap<u32, u32>>, [u32; 2]);
 
 /// The environment that a program runs in: real threads or a model checker.
-pub(crate) trait Stage: 'static {
+pub(crate) trait Environment: 'static {
     /// Starts `work` concurrently and returns once it is blocked or has finished. The returned
     /// closure joins it.
     fn beside(work: impl FnOnce() + Send + 'static) -> Box<dyn FnOnce()>;
@@ -32,7 +32,7 @@ pub(crate) trait Stage: 'static {
 }
 
 /// Returns all programs, each with its name and expected verdict.
-pub(crate) fn programs<S: Stage>() -> [(&'static str, Verdict, fn()); 22] {
+pub(crate) fn programs<S: Environment>() -> [(&'static str, Verdict, fn()); 22] {
     [
         ("a mutex is locked twice", Hangs, lock_twice),
         ("a lock is read twice", Ends, read_twice),
@@ -133,7 +133,7 @@ fn write_after(program: fn(&RwLock<()>)) {
     program(&RwLock::new(()));
 }
 
-fn read_twice_beside_a_writer<S: Stage>() {
+fn read_twice_beside_a_writer<S: Environment>() {
     let lock = Arc::new(RwLock::new(()));
     let held = lock.read();
     let writer = S::beside({
@@ -145,7 +145,7 @@ fn read_twice_beside_a_writer<S: Stage>() {
     writer();
 }
 
-fn two_readers_beside_a_writer<S: Stage>() {
+fn two_readers_beside_a_writer<S: Environment>() {
     let lock = Arc::new(RwLock::new(()));
     let held = lock.read();
     let writer = S::beside({
@@ -161,7 +161,7 @@ fn two_readers_beside_a_writer<S: Stage>() {
     writer();
 }
 
-fn two_readers<S: Stage>() {
+fn two_readers<S: Environment>() {
     let lock = Arc::new(RwLock::new(()));
     let held = lock.read();
     let reader = S::beside({
@@ -172,12 +172,12 @@ fn two_readers<S: Stage>() {
     drop(held);
 }
 
-fn on_two<S: Stage>(share_a_shard: bool, program: fn(&ConcurrentMap<u32, u32>, [u32; 2])) {
+fn on_two<S: Environment>(share_a_shard: bool, program: fn(&ConcurrentMap<u32, u32>, [u32; 2])) {
     let (map, keys) = S::map_of_two(share_a_shard);
     program(&map, keys);
 }
 
-fn get_twice_beside_a_writer<S: Stage>() {
+fn get_twice_beside_a_writer<S: Environment>() {
     let (map, [a, b]) = S::map_of_two(true);
     let held = map.get(&a);
     let writer = S::beside({
@@ -189,7 +189,7 @@ fn get_twice_beside_a_writer<S: Stage>() {
     writer();
 }
 
-fn two_gets_beside_a_writer<S: Stage>() {
+fn two_gets_beside_a_writer<S: Environment>() {
     let (map, [a, b]) = S::map_of_two(true);
     let held = map.get(&a);
     let writer = S::beside({
@@ -242,7 +242,7 @@ fn insert_beside_an_iterator(map: &ConcurrentMap<u32, u32>, keys: [u32; 2]) {
     }
 }
 
-fn iterate_against_a_writer<S: Stage>() {
+fn iterate_against_a_writer<S: Environment>() {
     let (map, [a, b]) = S::map_of_two(false);
     let mut entries = map.iter();
     assert_eq!(entries.next().map(|entry| *entry.key()), Some(a));

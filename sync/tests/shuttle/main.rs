@@ -59,7 +59,9 @@ fn outcomes<T: Ord + Send + 'static>(body: impl Fn() -> T + Send + Sync + 'stati
 }
 
 /// Returns the distinct results of `body` over many random schedules.
-fn drawn_outcomes<T: Ord + Send + 'static>(body: impl Fn() -> T + Send + Sync + 'static) -> Vec<T> {
+fn sampled_outcomes<T: Ord + Send + 'static>(
+    body: impl Fn() -> T + Send + Sync + 'static,
+) -> Vec<T> {
     collected(many, body)
 }
 

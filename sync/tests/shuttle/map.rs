@@ -6,7 +6,7 @@ use interlock_sync::map::{ConcurrentMap, Entry};
 use interlock_sync::model::{Config, Shards, block_on, configure};
 use interlock_sync::task::spawn;
 
-use crate::{drawn_outcomes, every, is_deadlock, many};
+use crate::{every, is_deadlock, many, sampled_outcomes};
 
 fn with(shards: Shards) -> ConcurrentMap<u32, u32> {
     configure(Config {
@@ -38,7 +38,7 @@ fn get_then_insert_deadlocks_where_the_keys_share_a_shard() {
 
 #[test]
 fn the_scheduler_chooses_the_shards_of_keys() {
-    let shared = drawn_outcomes(|| {
+    let shared = sampled_outcomes(|| {
         let map: ConcurrentMap<u32, ()> = ConcurrentMap::new();
         for key in 1..=3 {
             map.insert(key, ());

@@ -12,7 +12,7 @@ use interlock_sync::model::{block_on, name_task};
 use interlock_sync::select;
 use interlock_sync::task::spawn;
 use interlock_sync::time::{Duration, sleep};
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 
 use crate::{every, is_deadlock};
 
@@ -154,7 +154,7 @@ fn a_wait_that_was_given_up_is_told() {
         || {
             block_on(async {
                 let (sender, mut receiver) = watch::channel(0);
-                let token = Token::new();
+                let token = CancellationToken::new();
                 token.cancel();
                 select! {
                     biased;

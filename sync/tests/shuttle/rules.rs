@@ -7,12 +7,12 @@ use interlock_sync::map::ConcurrentMap;
 use interlock_sync::model::{Config, Shards, block_on, configure};
 use interlock_sync::task::spawn;
 
-use crate::programs::{MapOfTwo, Stage, Verdict, programs};
+use crate::programs::{Environment, MapOfTwo, Verdict, programs};
 use crate::{every, is_deadlock};
 
 struct Tasks;
 
-impl Stage for Tasks {
+impl Environment for Tasks {
     fn beside(work: impl FnOnce() + Send + 'static) -> Box<dyn FnOnce()> {
         // No delay is needed: in some schedule, the task runs until it blocks.
         let task = spawn(async { work() });

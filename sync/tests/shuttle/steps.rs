@@ -8,7 +8,7 @@ use interlock_sync::lock::{AsyncMutex, Mutex, RwLock};
 use interlock_sync::map::ConcurrentMap;
 use interlock_sync::model::block_on;
 use interlock_sync::task::spawn;
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 
 use crate::every;
 
@@ -78,7 +78,7 @@ fn a_change_of_a_watched_value_is_one_step() {
 #[test]
 fn a_signal_is_one_step() {
     check(3, || async {
-        let token = Token::new();
+        let token = CancellationToken::new();
         token.cancel();
         token.cancelled().await;
         assert!(token.is_cancelled());

@@ -9,7 +9,7 @@ use interlock_sync::channel::{Notify, mpsc, oneshot, watch};
 use interlock_sync::model::block_on;
 use interlock_sync::select;
 use interlock_sync::task::{JoinSet, Tracker, begin, blocking, spawn, yield_now};
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 
 use crate::{every, is_deadlock, outcomes};
 
@@ -145,7 +145,7 @@ fn a_full_channel_says_so() {
 fn a_select_may_see_the_second_before_the_first() {
     let first = outcomes(|| {
         block_on(async {
-            let (one, two) = (Token::new(), Token::new());
+            let (one, two) = (CancellationToken::new(), CancellationToken::new());
             let canceller = spawn({
                 let (one, two) = (one.clone(), two.clone());
                 async move {
@@ -188,7 +188,7 @@ fn a_watched_value_is_waited_for() {
 fn a_tracker_waits_for_its_tasks() {
     let result = every(|| {
         block_on(async {
-            let (tracker, done) = (Tracker::default(), Token::new());
+            let (tracker, done) = (Tracker::default(), CancellationToken::new());
             let started = tracker.spawn({
                 let done = done.clone();
                 async move { done.cancel() }

@@ -10,9 +10,9 @@ use interlock_sync::task::{JoinSet, spawn};
 use interlock_sync::time::{
     Duration, Instant, MissedTickBehavior, WallClock, interval, sleep, timeout,
 };
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 
-use crate::{drawn_outcomes, every, is_deadlock, many, outcomes};
+use crate::{every, is_deadlock, many, outcomes, sampled_outcomes};
 
 fn set(time: TimeMode) {
     configure(Config {
@@ -45,7 +45,7 @@ fn order_of_three() -> Vec<u64> {
 #[test]
 fn by_deadline_an_earlier_one_fires_first() {
     let firings = |time| {
-        drawn_outcomes(move || {
+        sampled_outcomes(move || {
             set(time);
             let started = Instant::now();
             let order = order_of_three();
@@ -77,7 +77,7 @@ fn work_within(limit: Duration) -> bool {
 #[test]
 fn a_timeout_fires_while_others_could_go_on_only_where_it_may() {
     let of = |time| {
-        drawn_outcomes(move || {
+        sampled_outcomes(move || {
             set(time);
             work_within(seconds(1))
         })
@@ -127,7 +127,7 @@ fn a_blocked_thread_lets_time_pass() {
 #[test]
 fn who_waits_for_a_lock_may_be_next_after_a_sleep_over_it() {
     let seen = outcomes(|| {
-        let (lock, token) = (Arc::new(Mutex::new(())), Token::new());
+        let (lock, token) = (Arc::new(Mutex::new(())), CancellationToken::new());
         let held = lock.lock();
         let other = spawn({
             let (lock, token) = (lock.clone(), token.clone());
@@ -189,7 +189,7 @@ fn waiting_for_nothing_but_time_is_a_failure() {
 
 #[test]
 fn early_firings_have_a_limit() {
-    let early = drawn_outcomes(|| {
+    let early = sampled_outcomes(|| {
         configure(Config {
             time: TimeMode::AnyOrder,
             max_early: 1,

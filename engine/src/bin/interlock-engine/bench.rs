@@ -101,12 +101,14 @@ pub(crate) async fn run(args: &BenchArgs) -> anyhow::Result<()> {
     groups::measure(&plan, args, &mut print).await?;
     streams::measure(&plan, args, &mut print).await?;
 
-    bars(&rows).iter().for_each(|line| println!("{line}"));
+    target_comparisons(&rows)
+        .iter()
+        .for_each(|line| println!("{line}"));
     Ok(())
 }
 
 /// Compares the results over sockets with their performance targets, for the rows that were run.
-fn bars(rows: &[Row]) -> Vec<String> {
+fn target_comparisons(rows: &[Row]) -> Vec<String> {
     let rate = |name: &str| {
         rows.iter()
             .find(|row| row.name == name)
@@ -140,7 +142,7 @@ fn bars(rows: &[Row]) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Row, bars, disk, groups, streams};
+    use super::{Row, disk, groups, streams, target_comparisons};
 
     #[test]
     fn bars_compare_rows_of_the_same_run() {
@@ -157,10 +159,10 @@ mod tests {
             row(streams::name(3, 128, 1), 2000.0, Some(3.0)),
             row(streams::name(3, 128, 512), 60_000.0, Some(0.02)),
         ];
-        let lines = bars(&rows);
+        let lines = target_comparisons(&rows);
         assert!(lines[0].contains(": 25 % of"), "{lines:?}");
         assert!(lines[1].contains(": 15 % of"), "{lines:?}");
         assert!(lines[2].contains(": 0.0200 fdatasyncs"), "{lines:?}");
-        assert!(bars(&rows[..1]).is_empty());
+        assert!(target_comparisons(&rows[..1]).is_empty());
     }
 }

@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use anyhow::Context;
 use interlock_engine::client::{Client, ClientOptions};
-use interlock_sync::net::EndSignals;
+use interlock_sync::net::ShutdownSignals;
 use interlock_sync::select;
 use interlock_sync::task::Tracker;
 use interlock_sync::time::{Instant, sleep};
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 
 use crate::args::ClusterArgs;
 use crate::pages;
@@ -20,14 +20,14 @@ pub(crate) use child::Supervision;
 pub(crate) use layout::{Node, lay_out};
 
 /// The interval between checks for a cluster leader.
-const LOOK_EVERY: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// The time after which waiting for a leader is given up.
 const LEADER_LIMIT: Duration = Duration::from_secs(60);
 
 /// A set of supervised server processes.
 pub(crate) struct Cluster {
     pub(crate) nodes: Vec<Node>,
-    quit: Token,
+    quit: CancellationToken,
     tasks: Tracker,
 }
 
@@ -36,7 +36,7 @@ impl Cluster {
     pub(crate) fn start(nodes: Vec<Node>, supervision: &Supervision) -> Self {
         let cluster = Self {
             nodes,
-            quit: Token::new(),
+            quit: CancellationToken::new(),
             tasks: Tracker::default(),
         };
         for node in &cluster.nodes {
@@ -68,7 +68,7 @@ impl Cluster {
             if let Ok(_names) = client.stream_names().await {
                 return Ok(begun.elapsed());
             }
-            sleep(LOOK_EVERY).await;
+            sleep(POLL_INTERVAL).await;
         }
         anyhow::bail!("no leader within {} s", LEADER_LIMIT.as_secs())
     }
@@ -83,7 +83,7 @@ impl Cluster {
 
 /// Runs a cluster until the process receives a termination signal.
 pub(crate) async fn run(args: &ClusterArgs, log: &str) -> anyhow::Result<()> {
-    let mut signals = EndSignals::take().context("failed to take signals")?;
+    let mut signals = ShutdownSignals::take().context("failed to take signals")?;
     let nodes = lay_out(args.nodes, &args.dir, args.port, args.quick)?;
     for node in &nodes {
         println!(
@@ -95,7 +95,7 @@ pub(crate) async fn run(args: &ClusterArgs, log: &str) -> anyhow::Result<()> {
     let supervision = Supervision {
         log: log.to_owned(),
         restarts: args.restart,
-        is_told: true,
+        prints_events: true,
     };
     let cluster = Cluster::start(nodes, &supervision);
 

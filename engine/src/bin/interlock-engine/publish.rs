@@ -99,14 +99,14 @@ impl Numbered<'_> {
                     .with_context(|| format!("no progress for {} s", patience.as_secs()));
             }
             sleep(RESUME_AFTER).await;
-            self.look_what_is_stored(stream).await;
+            self.refresh_acked(stream).await;
         }
         Ok(())
     }
 
     /// Updates `acked` from the stream's last sequence. Messages beyond the last acknowledgement
     /// were stored, but their responses were lost.
-    async fn look_what_is_stored(&mut self, stream: &str) {
+    async fn refresh_acked(&mut self, stream: &str) {
         match self.client.stream_info(stream).await {
             Ok(info) => {
                 let stored = info

@@ -3,10 +3,10 @@
 use anyhow::Context;
 use interlock_engine::net::config::Config;
 use interlock_engine::net::server;
-use interlock_sync::net::{AsyncReadExt, EndSignals};
+use interlock_sync::net::{AsyncReadExt, ShutdownSignals};
 use interlock_sync::select;
 use interlock_sync::task;
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 
 use crate::args::ServeArgs;
 
@@ -16,8 +16,8 @@ const EXIT_INTERRUPTED: i32 = 130;
 /// Runs the server until a termination signal arrives. A second signal exits immediately.
 pub(crate) async fn run(args: &ServeArgs) -> anyhow::Result<()> {
     let config = Config::load(&args.config)?;
-    let mut signals = EndSignals::take().context("failed to take signals")?;
-    let quit = Token::new();
+    let mut signals = ShutdownSignals::take().context("failed to take signals")?;
+    let quit = CancellationToken::new();
     let (asked, with_stdin) = (quit.clone(), args.end_with_stdin);
     // This task runs until the process exits.
     drop(task::spawn(async move {

@@ -222,7 +222,7 @@ impl ConsumerState {
         let deadline_ns = |(seq, pending): (&u64, &Pending)| {
             // Delivery counts are keyed by stream sequence. The consumer sequence would find
             // another message's count, or none.
-            let seq = if crate::mutant!(M49) {
+            let seq = if crate::mutant!(LookUpByConsumerSeq) {
                 pending.consumer_seq
             } else {
                 *seq

@@ -316,7 +316,7 @@ fn error_of_asset(asset: &AssetFacts) -> Option<String> {
     };
 
     // A single replica has no raft node, but its disk can still fail (G-11).
-    if asset.n_replicas <= 1 && crate::mutant!(M62) {
+    if asset.n_replicas <= 1 && crate::mutant!(HealthHidesSingleReplicaError) {
         return None;
     }
     let not_running = || (!entity.is_monitored).then(|| "monitor not running".to_owned());

@@ -182,7 +182,9 @@ fn one_replica_has_a_disk_too() {
         engine: EngineFacts::Standalone(vec![broken.clone(), stream()]),
     };
     check(&standalone, 503, &["write error: EIO"]);
-    crate::mutation::set(Some(crate::mutation::Mutation::M62));
+    crate::mutation::set(Some(
+        crate::mutation::Mutation::HealthHidesSingleReplicaError,
+    ));
     check(&clustered(vec![broken]), 200, &[]);
     crate::mutation::set(None);
 }

@@ -3,7 +3,7 @@
 //!
 //! A clustered consumer is never deleted locally; its deletion is proposed to the meta layer, with
 //! retries (O-13). The caller captures [`Facts`] under the consumer's lock and releases the lock
-//! before acting (O-14). `docs/engine/inactivity.md` has the decision tables.
+//! before acting (O-14). `docs/engine/consumers.md` has the decision tables.
 //!
 //! When the timer fires, [`on_fire`] does nothing for a consumer that is closed or led elsewhere,
 //! or for a push consumer with a listener, whose departure arms the timer. It rearms the timer for
@@ -84,7 +84,7 @@ impl Activity {
 
     /// Records a pull request, whether or not it waits for messages.
     pub fn mark_pull(&mut self, now_ns: u64, no_wait: bool) {
-        if no_wait && crate::mutant!(M51) {
+        if no_wait && crate::mutant!(IgnoreNoWaitPullActivity) {
             return;
         }
         self.last_ns = self.last_ns.max(now_ns);
@@ -167,7 +167,7 @@ pub fn on_fire(facts: &Facts, now_ns: u64) -> Fired {
     let Some(threshold) = facts.threshold else {
         return Fired::Return;
     };
-    let is_led = facts.is_leader || crate::mutant!(M40);
+    let is_led = facts.is_leader || crate::mutant!(TimerSkipsLeaderCheck);
     if facts.is_closed || !is_led {
         return Fired::Return;
     }
@@ -247,12 +247,13 @@ pub enum Decision {
 
 /// Decides what to do with an inactive consumer. `meta` is `None` if the meta layer is unavailable.
 pub fn decide(captured: &Captured, meta: Option<MetaFacts<'_>>) -> Decision {
-    let is_meta_managed = captured.is_clustered && (!captured.is_direct || crate::mutant!(M43));
-    if !is_meta_managed || crate::mutant!(M30) {
+    let is_meta_managed =
+        captured.is_clustered && (!captured.is_direct || crate::mutant!(DirectConsumerUsesMeta));
+    if !is_meta_managed || crate::mutant!(DeleteInactiveConsumerLocally) {
         return Decision::DeleteLocally;
     }
     let Some(meta) = meta else {
-        return if crate::mutant!(M42) {
+        return if crate::mutant!(MissingHandleEndsTimer) {
             Decision::Done
         } else {
             Decision::Rearm(RETRY_START, RearmReason::NoMetaLayer)
@@ -264,7 +265,7 @@ pub fn decide(captured: &Captured, meta: Option<MetaFacts<'_>>) -> Decision {
     match compare(own, meta.assigned) {
         Comparison::Same => Decision::Propose(Identity::of(own)),
         Comparison::OtherGroup => Decision::Rearm(captured.threshold, RearmReason::Remapped),
-        Comparison::Other if crate::mutant!(M32) => Decision::DeleteLocally,
+        Comparison::Other if crate::mutant!(DeleteOnAssignmentMismatch) => Decision::DeleteLocally,
         Comparison::Other => Decision::Done,
     }
 }
@@ -275,7 +276,7 @@ fn without_assignment(meta: MetaFacts<'_>) -> Decision {
     let is_removed = meta.assigned.is_none() && !meta.is_recovering;
     if is_removed {
         Decision::DeleteLocally
-    } else if crate::mutant!(M42) {
+    } else if crate::mutant!(MissingHandleEndsTimer) {
         Decision::Done
     } else {
         Decision::Rearm(RETRY_START, RearmReason::NoOwnAssignment)
@@ -295,14 +296,15 @@ fn compare(own: &ConsumerAssignment, assigned: Option<&ConsumerAssignment>) -> C
         return Comparison::Other;
     };
     let (own_identity, identity) = (Identity::of(own), Identity::of(assigned));
-    let by_name = crate::mutant!(M33) && own_identity.key == identity.key;
-    let by_all_fields = !crate::mutant!(M35) || own == assigned;
-    let by_address = !crate::mutant!(M36) || std::ptr::eq(own, assigned);
-    let by_config = !crate::mutant!(M32) || own.config == assigned.config;
+    let by_name = crate::mutant!(CompareConsumersByName) && own_identity.key == identity.key;
+    let by_all_fields = !crate::mutant!(CompareAssignmentRoutingFields) || own == assigned;
+    let by_address = !crate::mutant!(CompareAssignmentsByAddress) || std::ptr::eq(own, assigned);
+    let by_config = !crate::mutant!(DeleteOnAssignmentMismatch) || own.config == assigned.config;
     let is_same = by_name || (own_identity == identity && by_all_fields && by_address && by_config);
     if is_same {
         Comparison::Same
-    } else if own_identity.differs_in_group_only(&identity) && !crate::mutant!(M37) {
+    } else if own_identity.differs_in_group_only(&identity) && !crate::mutant!(GiveUpOnGroupChange)
+    {
         Comparison::OtherGroup
     } else {
         Comparison::Other

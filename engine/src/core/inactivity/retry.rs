@@ -84,7 +84,7 @@ impl Retry {
     /// Starts the loop after a [`super::Decision::Propose`], and returns its first step, which
     /// proposes immediately. `jitter` is a random duration below [`RETRY_START`].
     pub fn start(captured: Captured, identity: Identity, jitter: Duration) -> (Self, Step) {
-        let jitter = if crate::mutant!(M47) {
+        let jitter = if crate::mutant!(NoRetryJitter) {
             Duration::ZERO
         } else {
             jitter
@@ -107,16 +107,18 @@ impl Retry {
 
     /// Returns the step that follows `event`.
     pub fn next(&mut self, event: Event, facts: RetryFacts<'_>) -> Step {
-        let is_signalled = event != Event::Elapsed || facts.is_shutting_down || crate::mutant!(M31);
+        let is_signalled = event != Event::Elapsed
+            || facts.is_shutting_down
+            || crate::mutant!(NoDeleteProposalRetry);
         if is_signalled {
             leave(LeaveReason::Signalled)
         } else {
-            self.look_again(facts)
+            self.recheck(facts)
         }
     }
 
     /// Checks the consumer again. The removal of a different identity is never proposed (O-15).
-    fn look_again(&mut self, facts: RetryFacts<'_>) -> Step {
+    fn recheck(&mut self, facts: RetryFacts<'_>) -> Step {
         let (Some(meta), Some(own)) = (facts.meta, &self.captured.assignment) else {
             return Step::Rearm(RETRY_START, RearmReason::NoMetaLayer);
         };
@@ -125,10 +127,12 @@ impl Retry {
             Comparison::OtherGroup => {
                 return Step::Rearm(self.captured.threshold, RearmReason::Remapped);
             }
-            Comparison::Other if crate::mutant!(M32) => return Step::DeleteLocally,
+            Comparison::Other if crate::mutant!(DeleteOnAssignmentMismatch) => {
+                return Step::DeleteLocally;
+            }
             Comparison::Other => return leave(LeaveReason::Removed),
         }
-        if facts.consumer.is_closed && !crate::mutant!(M41) {
+        if facts.consumer.is_closed && !crate::mutant!(ProposeClosedConsumerForever) {
             return leave(LeaveReason::ClosedButAssigned);
         }
         match self.activity_since(facts) {
@@ -155,7 +159,7 @@ impl Retry {
 }
 
 fn leave(reason: LeaveReason) -> Step {
-    if crate::mutant!(M44) {
+    if crate::mutant!(DeleteLocallyOnLoopExit) {
         Step::DeleteLocally
     } else {
         Step::Leave(reason)
@@ -165,8 +169,8 @@ fn leave(reason: LeaveReason) -> Step {
 /// Doubles the interval and clamps it to the maximum. Merely doubling while below the maximum would
 /// overshoot it (G-3).
 fn longer(interval: Duration) -> Duration {
-    let factor = if crate::mutant!(M45) { 1 } else { 2 };
-    let longest = if crate::mutant!(M46) {
+    let factor = if crate::mutant!(NoRetryBackoff) { 1 } else { 2 };
+    let longest = if crate::mutant!(UnboundedRetryInterval) {
         Duration::MAX
     } else {
         RETRY_MAX

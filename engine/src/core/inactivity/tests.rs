@@ -1,10 +1,10 @@
-//! Tests the decision tables of `docs/engine/inactivity.md`, row by row.
+//! Tests the decision tables of `docs/engine/consumers.md`, row by row.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use super::*;
-use crate::core::assignment::{Asker, RaftGroup};
+use crate::core::assignment::{RaftGroup, RequestOrigin};
 use crate::core::names::{GroupName, ServerId};
 use crate::mutation::{self, Mutation};
 
@@ -22,7 +22,7 @@ fn assignment(group: &str, created_ns: u64) -> ConsumerAssignment {
         },
         created_ns,
         group: RaftGroup::fresh(GroupName::new(group), vec![ServerId(1)]),
-        asker: Asker::default(),
+        asker: RequestOrigin::default(),
         revision: 0,
     }
 }
@@ -355,23 +355,29 @@ fn each_bug_of_a_decision_changes_it() {
     let (remapped, recreated) = (assignment("h", 1), assignment("g", 2));
     let decided = |bug, meta_facts| with(bug, || decide(&inactive, meta_facts));
     assert_eq!(
-        decided(Mutation::M30, meta(Some(&own))),
+        decided(Mutation::DeleteInactiveConsumerLocally, meta(Some(&own))),
         Decision::DeleteLocally
     );
     assert_eq!(
-        decided(Mutation::M32, meta(Some(&recreated))),
+        decided(Mutation::DeleteOnAssignmentMismatch, meta(Some(&recreated))),
         Decision::DeleteLocally
     );
     assert_eq!(
-        decided(Mutation::M33, meta(Some(&recreated))),
+        decided(Mutation::CompareConsumersByName, meta(Some(&recreated))),
         Decision::Propose(identity())
     );
-    assert_eq!(decided(Mutation::M36, meta(Some(&own))), Decision::Done);
     assert_eq!(
-        decided(Mutation::M37, meta(Some(&remapped))),
+        decided(Mutation::CompareAssignmentsByAddress, meta(Some(&own))),
         Decision::Done
     );
-    assert_eq!(decided(Mutation::M42, None), Decision::Done);
+    assert_eq!(
+        decided(Mutation::GiveUpOnGroupChange, meta(Some(&remapped))),
+        Decision::Done
+    );
+    assert_eq!(
+        decided(Mutation::MissingHandleEndsTimer, None),
+        Decision::Done
+    );
 }
 
 #[test]
@@ -383,11 +389,15 @@ fn each_bug_of_the_loop_changes_its_step() {
     let still = meta(Some(&own));
 
     assert_eq!(
-        step(Mutation::M31, Event::Elapsed, still),
+        step(Mutation::NoDeleteProposalRetry, Event::Elapsed, still),
         Step::Leave(LeaveReason::Signalled)
     );
     assert_eq!(
-        step(Mutation::M32, Event::Elapsed, meta(Some(&recreated))),
+        step(
+            Mutation::DeleteOnAssignmentMismatch,
+            Event::Elapsed,
+            meta(Some(&recreated))
+        ),
         Step::DeleteLocally
     );
     let proposed_again = Step::Propose {
@@ -395,12 +405,19 @@ fn each_bug_of_the_loop_changes_its_step() {
         wait: 80 * SECOND,
     };
     assert_eq!(
-        step(Mutation::M33, Event::Elapsed, meta(Some(&recreated))),
+        step(
+            Mutation::CompareConsumersByName,
+            Event::Elapsed,
+            meta(Some(&recreated))
+        ),
         proposed_again
     );
     assert_eq!(
-        step(Mutation::M36, Event::Elapsed, still),
+        step(Mutation::CompareAssignmentsByAddress, Event::Elapsed, still),
         Step::Leave(LeaveReason::Removed)
     );
-    assert_eq!(step(Mutation::M44, Event::Quit, still), Step::DeleteLocally);
+    assert_eq!(
+        step(Mutation::DeleteLocallyOnLoopExit, Event::Quit, still),
+        Step::DeleteLocally
+    );
 }

@@ -12,12 +12,12 @@ use crate::core::entry::{Origin, Publish, Rollup, StreamEntry};
 use crate::core::subject;
 
 /// A view of the store as it will be once the actions produced so far are executed.
-struct Ahead<'a> {
+struct StoreWithPending<'a> {
     store: &'a dyn StoreView,
     stored: &'a BTreeMap<u64, Facts>,
 }
 
-impl StoreView for Ahead<'_> {
+impl StoreView for StoreWithPending<'_> {
     fn facts(&self, seq: u64) -> Option<Facts> {
         self.stored
             .get(&seq)
@@ -110,13 +110,13 @@ impl<'a> Step<'a> {
             }
             other => {
                 self.state.abandon(&mut self.actions);
-                self.apply_alone(other)?;
+                self.apply_non_batch(other)?;
             }
         }
         Ok(self.actions)
     }
 
-    fn apply_alone(&mut self, entry: StreamEntry) -> Result<(), LostMessage> {
+    fn apply_non_batch(&mut self, entry: StreamEntry) -> Result<(), LostMessage> {
         match entry {
             StreamEntry::Publish(publish) => self.publish(publish),
             StreamEntry::Remove { origin, seq } => self.remove_requested(origin, seq),
@@ -426,7 +426,7 @@ impl<'a> Step<'a> {
     fn enforce_on_subject(&mut self, subject: &str) -> Result<(), LostMessage> {
         let limit = self.state.config.max_msgs_per_subject.unwrap_or(u64::MAX);
         while self.state.contents.n_of_subject(subject) > limit {
-            let ahead = Ahead {
+            let ahead = StoreWithPending {
                 store: self.store,
                 stored: &self.stored,
             };
@@ -473,7 +473,7 @@ impl<'a> Step<'a> {
     }
 
     fn remove_silently(&mut self, seq: u64) -> Result<bool, LostMessage> {
-        let ahead = Ahead {
+        let ahead = StoreWithPending {
             store: self.store,
             stored: &self.stored,
         };
@@ -517,7 +517,7 @@ impl<'a> Step<'a> {
         keep: u64,
     ) -> Result<Vec<u64>, LostMessage> {
         let below = below_seq.unwrap_or(u64::MAX);
-        let ahead = Ahead {
+        let ahead = StoreWithPending {
             store: self.store,
             stored: &self.stored,
         };
@@ -540,7 +540,7 @@ impl<'a> Step<'a> {
             filter => {
                 for seq in extent.live().take_while(|seq| *seq < below) {
                     let facts = ahead.facts(seq).ok_or(LostMessage { seq })?;
-                    if filter.is_none_or(|filter| subject::fits(filter, &facts.subject)) {
+                    if filter.is_none_or(|filter| subject::matches_filter(filter, &facts.subject)) {
                         victims.push(seq);
                     }
                 }

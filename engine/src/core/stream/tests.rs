@@ -12,9 +12,9 @@ use crate::core::names::ServerId;
 
 /// A store that keeps removed messages, as the real store does between snapshots.
 #[derive(Clone, Default)]
-struct Kept(BTreeMap<u64, Facts>);
+struct RetainingStore(BTreeMap<u64, Facts>);
 
-impl StoreView for Kept {
+impl StoreView for RetainingStore {
     fn facts(&self, seq: u64) -> Option<Facts> {
         self.0.get(&seq).cloned()
     }
@@ -41,7 +41,7 @@ impl StoreView for Kept {
 #[derive(Clone)]
 struct Replica {
     state: StreamState,
-    store: Kept,
+    store: RetainingStore,
     index: u64,
 }
 
@@ -49,7 +49,7 @@ impl Replica {
     fn new(config: StreamConfig) -> Self {
         Self {
             state: StreamState::new(config),
-            store: Kept::default(),
+            store: RetainingStore::default(),
             index: 0,
         }
     }
@@ -658,7 +658,7 @@ fn a_living_message_that_the_store_lost_is_an_error() {
 }
 
 /// A store whose forward search by subject always fails.
-struct Unreadable(Kept);
+struct Unreadable(RetainingStore);
 
 impl StoreView for Unreadable {
     fn facts(&self, seq: u64) -> Option<Facts> {

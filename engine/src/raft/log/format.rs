@@ -43,7 +43,7 @@ pub(super) enum Item {
     Members(Members),
     /// An entry, with the location and checksum of its bytes. It replaces all entries from its
     /// index on.
-    Entry(Entry, Stored),
+    Entry(Entry, FrameSpan),
     /// The log starts after this position. Older entries have been removed.
     Base(Position),
     /// The log restarts after this position. A snapshot has replaced all entries, including later
@@ -53,7 +53,7 @@ pub(super) enum Item {
 
 /// The location and checksum of an entry's bytes within its frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Stored {
+pub(super) struct FrameSpan {
     /// The offset from the frame's first byte.
     pub(super) offset: usize,
     pub(super) n_bytes: usize,
@@ -122,12 +122,12 @@ impl FrameWriter {
         put_conf_state(&mut self.bytes, &members.conf_state);
     }
 
-    pub(super) fn entry(&mut self, entry: &Entry) -> Stored {
+    pub(super) fn entry(&mut self, entry: &Entry) -> FrameSpan {
         self.bytes.push(ITEM_ENTRY);
         let offset = self.bytes.len();
         put_entry(&mut self.bytes, entry);
         let checksum = crc32c::crc32c(&self.bytes[offset..]);
-        Stored {
+        FrameSpan {
             offset,
             n_bytes: self.bytes.len() - offset,
             checksum,
@@ -218,7 +218,7 @@ fn read_item(body: &Bytes, reader: &mut FieldReader<'_>) -> Option<Item> {
             let checksum = crc32c::crc32c(body.get(offset..offset + n_bytes)?);
             Item::Entry(
                 entry,
-                Stored {
+                FrameSpan {
                     offset,
                     n_bytes,
                     checksum,
@@ -238,7 +238,7 @@ fn read_item(body: &Bytes, reader: &mut FieldReader<'_>) -> Option<Item> {
 }
 
 /// Returns `true` if a complete frame numbered `number` or higher starts anywhere in `bytes`.
-pub(super) fn has_frame_behind(bytes: &Bytes, number: u64) -> bool {
+pub(super) fn has_later_frame(bytes: &Bytes, number: u64) -> bool {
     let magic = FRAME_MAGIC.to_le_bytes();
     let places = bytes
         .windows(4)
@@ -251,9 +251,7 @@ pub(super) fn has_frame_behind(bytes: &Bytes, number: u64) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::{
-        FrameWriter, Item, Members, Position, SegmentHeader, has_frame_behind, read_frame,
-    };
+    use super::{FrameWriter, Item, Members, Position, SegmentHeader, has_later_frame, read_frame};
     use bytes::Bytes;
     use raft::eraftpb::{ConfState, Entry, EntryType, HardState};
 
@@ -317,12 +315,12 @@ mod tests {
     #[test]
     fn a_later_frame_behind_garbage_is_noticed() {
         let garbage_then_frame = Bytes::from([vec![0xa5; 77], frame()].concat());
-        assert!(has_frame_behind(&garbage_then_frame, 7));
+        assert!(has_later_frame(&garbage_then_frame, 7));
         assert!(
-            !has_frame_behind(&garbage_then_frame, 8),
+            !has_later_frame(&garbage_then_frame, 8),
             "an older frame is left over, not lost"
         );
-        assert!(!has_frame_behind(&garbage_then_frame.slice(..100), 0));
+        assert!(!has_later_frame(&garbage_then_frame.slice(..100), 0));
     }
 
     #[test]

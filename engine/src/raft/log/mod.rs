@@ -12,9 +12,11 @@ mod writer;
 use std::path::{Path, PathBuf};
 
 pub(super) use format::{Members, Position};
-pub(super) use recovery::{LogBytes, Recovered, recover};
-pub(super) use snapshot::{adopted_path, is_beside, plant, remove_older, write_beside};
-pub(super) use view::{LogView, Place, StoredSnapshot};
+pub(super) use recovery::{LogSizeLimits, Recovered, recover};
+pub(super) use snapshot::{
+    adopted_path, is_temp_file, remove_older, write_initial_snapshot, write_temp_file,
+};
+pub(super) use view::{EntryLocation, LogView, StoredSnapshot};
 pub(super) use writer::{Batch, LogWriter};
 
 fn segment_path(folder: &Path, number: u64) -> PathBuf {

@@ -10,11 +10,11 @@ use bytes::Bytes;
 use raft::eraftpb::Entry;
 
 use super::format::{
-    Frame, Item, Position, SEGMENT_HEADER_BYTES, SegmentHeader, has_frame_behind, read_frame,
+    Frame, Item, Position, SEGMENT_HEADER_BYTES, SegmentHeader, has_later_frame, read_frame,
 };
 use super::segment_path;
-use super::snapshot::{is_beside, latest};
-use super::view::{LogState, LogView, Place};
+use super::snapshot::{is_temp_file, latest};
+use super::view::{EntryLocation, LogState, LogView};
 use super::writer::{Batch, LogWriter, Tail};
 use crate::core::write_error::WriteError;
 use crate::disk::{Open, Vfs, VfsFile, sync_folder};
@@ -29,7 +29,7 @@ pub(in crate::raft) struct Recovered {
 
 /// The size limits of a log, in bytes.
 #[derive(Clone, Copy, Debug)]
-pub(in crate::raft) struct LogBytes {
+pub(in crate::raft) struct LogSizeLimits {
     /// The size at which a new segment is started.
     pub(in crate::raft) segment: u64,
     /// The total size of the recent entries that are cached in memory.
@@ -43,7 +43,7 @@ pub(in crate::raft) struct LogBytes {
 pub(in crate::raft) fn recover(
     vfs: &Arc<dyn Vfs>,
     folder: &Path,
-    limits: LogBytes,
+    limits: LogSizeLimits,
 ) -> Result<Recovered, WriteError> {
     let failed = |error: io::Error| WriteError::io("open", folder, &error);
     vfs.create_folders(folder).map_err(failed)?;
@@ -54,11 +54,11 @@ pub(in crate::raft) fn recover(
     let paths = vfs.list(folder).map_err(failed)?;
     paths
         .iter()
-        .filter(|path| is_beside(path))
+        .filter(|path| is_temp_file(path))
         .try_for_each(|path| vfs.remove_file(path))
         .map_err(failed)?;
 
-    let mut reading = Reading::new(vfs.as_ref(), folder, limits);
+    let mut reading = LogRecovery::new(vfs.as_ref(), folder, limits);
     reading.segments(&paths)?;
     reading.state.snapshot = latest(vfs.as_ref(), folder).map_err(failed)?;
     reading.adopt_snapshot()?;
@@ -66,7 +66,7 @@ pub(in crate::raft) fn recover(
     let is_new = reading.writer.segments.is_empty() && reading.state.snapshot.position.index == 0;
     // Make renames and removals from before the crash durable before anything depends on them.
     sync_folder(vfs.as_ref(), folder).map_err(failed)?;
-    let Reading { state, writer, .. } = reading;
+    let LogRecovery { state, writer, .. } = reading;
     Ok(Recovered {
         view: LogView::new(state, vfs.clone(), folder),
         writer,
@@ -74,7 +74,7 @@ pub(in crate::raft) fn recover(
     })
 }
 
-struct Reading<'a> {
+struct LogRecovery<'a> {
     vfs: &'a dyn Vfs,
     folder: &'a Path,
     state: LogState,
@@ -84,8 +84,8 @@ struct Reading<'a> {
     hole: Option<u64>,
 }
 
-impl<'a> Reading<'a> {
-    fn new(vfs: &'a dyn Vfs, folder: &'a Path, limits: LogBytes) -> Self {
+impl<'a> LogRecovery<'a> {
+    fn new(vfs: &'a dyn Vfs, folder: &'a Path, limits: LogSizeLimits) -> Self {
         let writer = LogWriter {
             folder: folder.to_owned(),
             segment_bytes: limits.segment,
@@ -164,7 +164,7 @@ impl<'a> Reading<'a> {
             // The header and the first frame are synced together, so a segment without them was
             // never used.
             let is_torn = is_last
-                && !has_frame_behind(
+                && !has_later_frame(
                     &bytes,
                     if is_first {
                         0
@@ -187,7 +187,7 @@ impl<'a> Reading<'a> {
 
         let rest = bytes.slice(position..);
         let is_clean = rest.iter().all(|byte| *byte == 0);
-        if !is_clean && (!is_last || has_frame_behind(&rest, self.writer.next_frame)) {
+        if !is_clean && (!is_last || has_later_frame(&rest, self.writer.next_frame)) {
             return Err(damaged(&path, position));
         }
 
@@ -233,7 +233,7 @@ impl<'a> Reading<'a> {
                     let (n_bytes, checksum) = (stored.n_bytes, stored.checksum);
                     self.entry(
                         &entry,
-                        Place {
+                        EntryLocation {
                             segment: number,
                             position,
                             n_bytes,
@@ -250,7 +250,7 @@ impl<'a> Reading<'a> {
         self.hole = self.hole.filter(|hole| *hole > base.index);
     }
 
-    fn entry(&mut self, entry: &Entry, place: Place) {
+    fn entry(&mut self, entry: &Entry, place: EntryLocation) {
         let highest = self.writer.segments.entry(place.segment).or_default();
         *highest = (*highest).max(entry.index);
         if entry.index <= self.state.base.index {

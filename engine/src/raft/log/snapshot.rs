@@ -19,7 +19,7 @@ pub(in crate::raft) fn adopted_path(folder: &Path, position: Position) -> PathBu
 }
 
 /// Returns `true` if `path` is the temporary file of an unfinished snapshot installation.
-pub(in crate::raft) fn is_beside(path: &Path) -> bool {
+pub(in crate::raft) fn is_temp_file(path: &Path) -> bool {
     path.extension().is_some_and(|extension| extension == "new")
 }
 
@@ -67,27 +67,27 @@ fn decode(bytes: &Bytes) -> Option<StoredSnapshot> {
 }
 
 /// Writes a snapshot to a temporary path and syncs it.
-pub(in crate::raft) fn write_beside(
+pub(in crate::raft) fn write_temp_file(
     vfs: &dyn Vfs,
-    beside: &Path,
+    temp_path: &Path,
     snapshot: &StoredSnapshot,
 ) -> io::Result<()> {
-    let file = vfs.open(beside, Open::Truncate)?;
+    let file = vfs.open(temp_path, Open::Truncate)?;
     file.write_all_at(&encode(snapshot), 0)?;
     file.sync()
 }
 
 /// Creates the directory and stores `snapshot` as its initial content.
-pub(in crate::raft) fn plant(
+pub(in crate::raft) fn write_initial_snapshot(
     vfs: &dyn Vfs,
     folder: &Path,
     snapshot: &StoredSnapshot,
 ) -> io::Result<()> {
     vfs.create_folders(folder)?;
     let path = adopted_path(folder, snapshot.position);
-    let beside = path.with_extension("new");
-    write_beside(vfs, &beside, snapshot)?;
-    vfs.rename(&beside, &path)?;
+    let temp_path = path.with_extension("new");
+    write_temp_file(vfs, &temp_path, snapshot)?;
+    vfs.rename(&temp_path, &path)?;
     sync_folder(vfs, folder)
 }
 

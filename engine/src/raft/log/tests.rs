@@ -7,12 +7,14 @@ use bytes::Bytes;
 use interlock_sync::random::Random;
 use raft::eraftpb::{ConfState, Entry, HardState};
 
-use super::{Batch, LogBytes, LogWriter, Members, Position, Recovered, StoredSnapshot, recover};
-use super::{adopted_path, remove_older, write_beside};
+use super::{
+    Batch, LogSizeLimits, LogWriter, Members, Position, Recovered, StoredSnapshot, recover,
+};
+use super::{adopted_path, remove_older, write_temp_file};
 use crate::core::write_error::WriteError;
 use crate::disk::{Fault, Operation, SimulatedDisk, Vfs, sync_folder};
 
-const LIMITS: LogBytes = LogBytes {
+const LIMITS: LogSizeLimits = LogSizeLimits {
     segment: 700,
     recent: 300,
 };
@@ -86,7 +88,7 @@ fn model_of(recovered: &Recovered) -> Model {
     })
 }
 
-enum Act {
+enum LogOperation {
     Append(Batch),
     Compact(Position),
     /// Adopts a snapshot of the local state machine.
@@ -96,21 +98,21 @@ enum Act {
 }
 
 /// Returns a random operation that a node could perform next.
-fn any_act(model: &Model, random: &mut Random) -> Act {
+fn any_act(model: &Model, random: &mut Random) -> LogOperation {
     let committed = model.hard_state.commit;
     match random.below(10) {
-        0..7 => Act::Append(any_batch(model, random)),
+        0..7 => LogOperation::Append(any_batch(model, random)),
         7 if model.snapshot.index > model.base.index => {
             let index =
                 model.base.index + 1 + random.below(model.snapshot.index - model.base.index);
-            Act::Compact(Position {
+            LogOperation::Compact(Position {
                 index,
                 term: model.term(index),
             })
         }
         8 if committed > model.snapshot.index => {
             let index = committed - random.below(committed - model.snapshot.index);
-            Act::Adopt(stored(
+            LogOperation::Adopt(stored(
                 Position {
                     index,
                     term: model.term(index),
@@ -137,9 +139,9 @@ fn any_act(model: &Model, random: &mut Random) -> Act {
                 members: Some(members.clone()),
                 entries: Vec::new(),
             };
-            Act::Receive(stored(position, members), batch)
+            LogOperation::Receive(stored(position, members), batch)
         }
-        _ => Act::Append(any_batch(model, random)),
+        _ => LogOperation::Append(any_batch(model, random)),
     }
 }
 
@@ -203,13 +205,17 @@ fn any_entry(index: u64, term: u64, random: &mut Random) -> Entry {
 }
 
 /// Performs `act` on the disk in the same way as the driver.
-fn act_on_disk(disk: &SimulatedDisk, writer: &mut LogWriter, act: &Act) -> Result<(), WriteError> {
+fn act_on_disk(
+    disk: &SimulatedDisk,
+    writer: &mut LogWriter,
+    act: &LogOperation,
+) -> Result<(), WriteError> {
     let failed = |error: std::io::Error| WriteError::io("install", &folder(), &error);
     match act {
-        Act::Append(batch) => writer.append(disk, batch).map(|_places| ()),
-        Act::Compact(base) => writer.compact(disk, *base),
-        Act::Adopt(snapshot) => adopt(disk, snapshot).map_err(failed),
-        Act::Receive(snapshot, batch) => {
+        LogOperation::Append(batch) => writer.append(disk, batch).map(|_places| ()),
+        LogOperation::Compact(base) => writer.compact(disk, *base),
+        LogOperation::Adopt(snapshot) => adopt(disk, snapshot).map_err(failed),
+        LogOperation::Receive(snapshot, batch) => {
             adopt(disk, snapshot).map_err(failed)?;
             writer.append(disk, batch).map(|_places| ())
         }
@@ -217,19 +223,19 @@ fn act_on_disk(disk: &SimulatedDisk, writer: &mut LogWriter, act: &Act) -> Resul
 }
 
 fn adopt(disk: &SimulatedDisk, snapshot: &StoredSnapshot) -> std::io::Result<()> {
-    let beside = folder().join("1.new");
-    write_beside(disk, &beside, snapshot)?;
-    disk.rename(&beside, &adopted_path(&folder(), snapshot.position))?;
+    let temp_path = folder().join("1.new");
+    write_temp_file(disk, &temp_path, snapshot)?;
+    disk.rename(&temp_path, &adopted_path(&folder(), snapshot.position))?;
     sync_folder(disk, &folder())?;
     remove_older(disk, &folder(), snapshot.position.index)
 }
 
-fn act_on_model(model: &mut Model, act: &Act) {
+fn act_on_model(model: &mut Model, act: &LogOperation) {
     match act {
-        Act::Append(batch) => model.append(batch),
-        Act::Compact(base) => model.compact(*base),
-        Act::Adopt(snapshot) => model.snapshot = snapshot.position,
-        Act::Receive(snapshot, batch) => {
+        LogOperation::Append(batch) => model.append(batch),
+        LogOperation::Compact(base) => model.compact(*base),
+        LogOperation::Adopt(snapshot) => model.snapshot = snapshot.position,
+        LogOperation::Receive(snapshot, batch) => {
             model.snapshot = snapshot.position;
             model.append(batch);
         }

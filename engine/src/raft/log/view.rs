@@ -18,7 +18,7 @@ use crate::disk::{Open, Vfs};
 
 /// The location and checksum of an entry on disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::raft) struct Place {
+pub(in crate::raft) struct EntryLocation {
     pub(super) segment: u64,
     pub(super) position: u64,
     pub(super) n_bytes: usize,
@@ -29,7 +29,7 @@ pub(in crate::raft) struct Place {
 struct Slot {
     term: u64,
     /// `None` until the entry has been written.
-    place: Option<Place>,
+    place: Option<EntryLocation>,
 }
 
 /// A state machine snapshot that is stored on disk.
@@ -105,7 +105,7 @@ impl LogState {
 
     /// Records the disk locations of the entries from `first_index` on, and evicts written entries
     /// that exceed the cache size.
-    pub(in crate::raft) fn written(&mut self, first_index: u64, places: &[Place]) {
+    pub(in crate::raft) fn written(&mut self, first_index: u64, places: &[EntryLocation]) {
         let skipped =
             usize::try_from(first_index - self.base.index - 1).expect("the log fits into memory");
         for (slot, place) in self.slots.iter_mut().skip(skipped).zip(places) {
@@ -210,7 +210,7 @@ impl LogView {
         }
     }
 
-    fn fetch(&self, index: u64, place: Place) -> Result<Entry, WriteError> {
+    fn fetch(&self, index: u64, place: EntryLocation) -> Result<Entry, WriteError> {
         let path = segment_path(&self.folder, place.segment);
         let mut buffer = vec![0; place.n_bytes];
         let read = self
@@ -235,7 +235,7 @@ fn select(
     low: u64,
     high: u64,
     bytes_max: u64,
-) -> (Vec<Entry>, Vec<(u64, Place)>) {
+) -> (Vec<Entry>, Vec<(u64, EntryLocation)>) {
     let (mut entries, mut old, mut n_bytes) = (Vec::new(), Vec::new(), 0);
     let first_recent = state.first_recent();
 
@@ -309,14 +309,14 @@ impl Storage for LogView {
         if stored.position.index == 0 || stored.position.index < request_index {
             return Err(StorageError::SnapshotTemporarilyUnavailable.into());
         }
-        Ok(on_the_wire(&stored, &members))
+        Ok(to_wire_snapshot(&stored, &members))
     }
 }
 
 /// Builds the snapshot that is sent to a peer. It carries the current membership, so that a server
 /// that joined after the snapshot was taken can accept it. The data is prefixed with the index of
 /// the last included membership change.
-fn on_the_wire(stored: &StoredSnapshot, members: &Members) -> Snapshot {
+fn to_wire_snapshot(stored: &StoredSnapshot, members: &Members) -> Snapshot {
     let mut data = BytesMut::with_capacity(8 + stored.data.len());
     data.put_u64_le(members.index);
     data.extend_from_slice(&stored.data);

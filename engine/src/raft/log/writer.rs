@@ -9,7 +9,7 @@ use raft::eraftpb::{Entry, HardState};
 
 use super::format::{FrameWriter, Members, Position, SEGMENT_HEADER_BYTES, SegmentHeader};
 use super::segment_path;
-use super::view::Place;
+use super::view::EntryLocation;
 use crate::core::write_error::WriteError;
 use crate::disk::{Open, Vfs, VfsFile, sync_folder};
 
@@ -67,7 +67,7 @@ impl LogWriter {
         &mut self,
         vfs: &dyn Vfs,
         batch: &Batch,
-    ) -> Result<Vec<Place>, WriteError> {
+    ) -> Result<Vec<EntryLocation>, WriteError> {
         let mut places = Vec::with_capacity(batch.entries.len());
         let mut rest = batch.entries.as_slice();
         let mut frame = frame_of(batch);
@@ -89,7 +89,7 @@ impl LogWriter {
                 .map(|at| batch.entries[at].index);
             let (segment, position) = self.write(vfs, frame, last_index)?;
             self.remember(batch);
-            places.extend(stored.iter().map(|stored| Place {
+            places.extend(stored.iter().map(|stored| EntryLocation {
                 segment,
                 position: position + stored.offset as u64,
                 n_bytes: stored.n_bytes,

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use interlock_sync::random::Random;
 use raft::eraftpb::{Entry, Message, MessageType};
 
-use super::{peer_frame_of, put_peer_frame, weight};
+use super::{estimated_frame_bytes, peer_frame_of, put_peer_frame};
 use crate::api::{Publish, Request, Response};
 use crate::core::names::GroupName;
 use crate::peer::PeerFrame;
@@ -106,7 +106,7 @@ fn bytes_of(peer_frame: &PeerFrame) -> Vec<u8> {
 
 fn frame_of(peer_frame: &PeerFrame) -> Frame {
     let mut reader = FrameReader::new(Limit::PEER);
-    reader.room().extend_from_slice(&bytes_of(peer_frame));
+    reader.buffer_mut().extend_from_slice(&bytes_of(peer_frame));
     reader.next_frame().unwrap().unwrap()
 }
 
@@ -117,7 +117,7 @@ fn frames_come_back_wherever_the_bytes_are_split() {
         let mut reader = FrameReader::new(Limit::PEER);
         let mut found = Vec::new();
         for part in [&bytes[..split], &bytes[split..]] {
-            reader.room().extend_from_slice(part);
+            reader.buffer_mut().extend_from_slice(part);
             while let Some(frame) = reader.next_frame().unwrap() {
                 found.push(peer_frame_of(&frame).unwrap());
             }
@@ -195,6 +195,6 @@ fn greetings_have_no_place_among_frames() {
 #[test]
 fn a_frame_weighs_at_least_its_data() {
     for peer_frame in peer_frames() {
-        assert!(weight(&peer_frame) >= frame_of(&peer_frame).body.len() / 2);
+        assert!(estimated_frame_bytes(&peer_frame) >= frame_of(&peer_frame).body.len() / 2);
     }
 }

@@ -18,7 +18,7 @@ use crate::wire::{Frame, FrameReader, Limit};
 
 fn frame_of(bytes: &[u8]) -> Frame {
     let mut reader = FrameReader::new(Limit::CLIENT);
-    reader.room().extend_from_slice(bytes);
+    reader.buffer_mut().extend_from_slice(bytes);
     let frame = reader.next_frame().unwrap().unwrap();
     assert_eq!(reader.n_left(), 0);
     frame

@@ -15,7 +15,7 @@ use shuttle_parking_lot_impl::MutexGuard;
 struct Waiter {
     thread: Thread,
     is_woken: AtomicBool,
-    is_late: AtomicBool,
+    has_timed_out: AtomicBool,
 }
 
 impl Waiter {
@@ -90,13 +90,13 @@ impl Condvar {
             if let Some(at) = queue.iter().position(|known| Arc::ptr_eq(known, &late)) {
                 queue.remove(at);
                 drop(queue);
-                late.is_late.store(true, Ordering::SeqCst);
+                late.has_timed_out.store(true, Ordering::SeqCst);
                 late.wake();
             }
         });
         sleep_unlocked(&waiter, guard);
         alarm.abort();
-        WaitTimeoutResult(waiter.is_late.load(Ordering::SeqCst))
+        WaitTimeoutResult(waiter.has_timed_out.load(Ordering::SeqCst))
     }
 
     /// Waits for a notification, until the deadline `moment` at the latest.
@@ -154,11 +154,11 @@ impl Condvar {
     /// Adds the current thread to the queue. Called before the lock is released, so that no later
     /// notification is missed.
     fn join(&self) -> Arc<Waiter> {
-        let (is_woken, is_late) = (AtomicBool::new(false), AtomicBool::new(false));
+        let (is_woken, has_timed_out) = (AtomicBool::new(false), AtomicBool::new(false));
         let waiter = Arc::new(Waiter {
             thread: shuttle::thread::current(),
             is_woken,
-            is_late,
+            has_timed_out,
         });
         self.queue()
             .lock()

@@ -29,24 +29,24 @@ impl WaitTimeoutResult {
 /// condition variable may cause.
 struct Alarm {
     task: JoinHandle<()>,
-    has_rung: Arc<AtomicBool>,
+    has_fired: Arc<AtomicBool>,
 }
 
 impl Alarm {
     fn after(duration: Duration, wakes: Arc<Untimed>) -> Alarm {
-        let has_rung = Arc::new(AtomicBool::new(false));
-        let rings = Arc::clone(&has_rung);
+        let has_fired = Arc::new(AtomicBool::new(false));
+        let rings = Arc::clone(&has_fired);
         let task = shuttle::future::spawn(async move {
             interlock_sync::time::sleep(duration).await;
             // Only one thread runs at a time, so the memory ordering does not matter.
             rings.store(true, Ordering::SeqCst);
             wakes.notify_all();
         });
-        Alarm { task, has_rung }
+        Alarm { task, has_fired }
     }
 
-    fn has_rung(&self) -> bool {
-        self.has_rung.load(Ordering::SeqCst)
+    fn has_fired(&self) -> bool {
+        self.has_fired.load(Ordering::SeqCst)
     }
 }
 
@@ -99,7 +99,7 @@ impl Condvar {
     ) -> LockResult<(MutexGuard<'a, T>, WaitTimeoutResult)> {
         let alarm = Alarm::after(duration, Arc::clone(self.untimed()));
         let waited = self.untimed().wait(guard);
-        with(waited, WaitTimeoutResult(alarm.has_rung()))
+        with(waited, WaitTimeoutResult(alarm.has_fired()))
     }
 
     /// Waits while the condition holds, for at most `duration`.
@@ -114,7 +114,7 @@ impl Condvar {
     ) -> LockResult<(MutexGuard<'a, T>, WaitTimeoutResult)> {
         let alarm = Alarm::after(duration, Arc::clone(self.untimed()));
         while condition(&mut guard) {
-            if alarm.has_rung() {
+            if alarm.has_fired() {
                 return Ok((guard, WaitTimeoutResult(true)));
             }
             guard = match self.untimed().wait(guard) {

@@ -12,7 +12,7 @@ use proc_macro::{Delimiter, Group, Ident, Span, TokenStream, TokenTree};
 pub fn test(_: TokenStream, item: TokenStream) -> TokenStream {
     let (attributes, function) = split(item);
     let plain = stream("#[::core::prelude::v1::test]");
-    let Some(name) = name(&function).filter(|_| !has_to_panic(&attributes)) else {
+    let Some(name) = name(&function).filter(|_| !has_should_panic(&attributes)) else {
         return [plain, attributes, function].into_iter().collect();
     };
     let call = stream(&format!(
@@ -33,7 +33,7 @@ pub fn test(_: TokenStream, item: TokenStream) -> TokenStream {
 }
 
 /// Returns `true` if one of the attributes is `should_panic`.
-fn has_to_panic(attributes: &TokenStream) -> bool {
+fn has_should_panic(attributes: &TokenStream) -> bool {
     let is_it = |token: TokenTree| match token {
         TokenTree::Group(brackets) => match brackets.stream().into_iter().next() {
             Some(TokenTree::Ident(word)) => word.to_string() == "should_panic",

@@ -150,13 +150,13 @@ impl Expander {
                 // A workspace crate may re-export the macro from another workspace crate.
                 Some(first) => self
                     .find_in(name, Some(first))
-                    .or_else(|| self.find_behind(name, first)),
+                    .or_else(|| self.find_reexported(name, first)),
                 None => None,
             };
         }
         let own = self.find_in(name, None);
         own.or_else(|| within.and_then(|krate| self.find_in(name, Some(krate))))
-            .or_else(|| self.find_whole(name))
+            .or_else(|| self.find_glob_imported(name))
     }
 
     /// Returns the crate's definition with this name, if it is unique.
@@ -166,7 +166,7 @@ impl Expander {
             .own
             .iter()
             .filter(|own| krate.is_none() && own.name == name);
-        let own = own.filter(|own| own.is_exported || own.is_reexported || own.is_free);
+        let own = own.filter(|own| own.is_exported || own.is_reexported || own.is_file_scoped);
         let own = own.map(|definition| Found {
             definition: Arc::clone(definition),
             krate: None,
@@ -180,7 +180,7 @@ impl Expander {
     }
 
     /// Returns a definition that the workspace crate `first` re-exports from another crate.
-    fn find_behind(&self, name: Name, first: Name) -> Option<Found> {
+    fn find_reexported(&self, name: Name, first: Name) -> Option<Found> {
         let is_workspace = self.macros.externs.contains(&first);
         only(
             self.others(name)
@@ -190,7 +190,7 @@ impl Expander {
     }
 
     /// Returns a definition that is in scope through a glob import or `#[macro_use]`.
-    fn find_whole(&self, name: Name) -> Option<Found> {
+    fn find_glob_imported(&self, name: Name) -> Option<Found> {
         let is_glob = |krate: Name| {
             self.imports
                 .iter()
@@ -198,7 +198,7 @@ impl Expander {
         };
         only(
             self.others(name)
-                .filter(|other| other.is_used_whole || other.krate.is_some_and(is_glob))
+                .filter(|other| other.needs_no_import || other.krate.is_some_and(is_glob))
                 .map(found),
         )
     }

@@ -92,9 +92,9 @@ fn names(pattern: &[TokenTree], found: &mut Vec<String>) {
                     name.as_str(),
                     "mut" | "ref" | "box" | "true" | "false" | "self" | "crate" | "super"
                 );
-                let of_caller = at > 0 && is(pattern.get(at - 1), "$");
+                let is_metavariable = at > 0 && is(pattern.get(at - 1), "$");
                 // Skip paths, macro calls and lower-case struct or variant names.
-                let goes_on = match pattern.get(at + 1) {
+                let continues = match pattern.get(at + 1) {
                     Some(TokenTree::Punct(punct)) => {
                         punct.as_char() == '!' || punct.as_char() == ':'
                     }
@@ -106,7 +106,7 @@ fn names(pattern: &[TokenTree], found: &mut Vec<String>) {
                     && is(pattern.get(at - 1), ":")
                     && at > 1
                     && is(pattern.get(at - 2), ":");
-                if is_variable && !is_word && !of_caller && !goes_on && !is_in_path {
+                if is_variable && !is_word && !is_metavariable && !continues && !is_in_path {
                     found.push(name);
                 }
             }

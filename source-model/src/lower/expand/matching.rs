@@ -12,17 +12,17 @@ use super::rules::{Fragment, Matcher, Repeat, Rule, Rules};
 use crate::lower::retry::ends_at_semicolon;
 
 /// The tokens that a metavariable is bound to.
-pub(crate) enum Bound {
+pub(crate) enum Binding {
     One {
         tokens: Vec<TokenTree>,
         /// `true` if the tokens must be grouped, so that surrounding tokens cannot change how they
         /// parse.
-        is_whole: bool,
+        needs_group: bool,
     },
-    Many(Vec<Bound>),
+    Many(Vec<Binding>),
 }
 
-pub(crate) type Bindings = BTreeMap<String, Bound>;
+pub(crate) type Bindings = BTreeMap<String, Binding>;
 
 /// Multi-character operators, each of which counts as one token tree.
 const OPERATORS: &[&str] = &[
@@ -103,7 +103,7 @@ fn repeated(
     input: ParseStream<'_>,
     bindings: &mut Bindings,
 ) -> syn::Result<()> {
-    let mut columns: BTreeMap<&String, Vec<Bound>> =
+    let mut columns: BTreeMap<&String, Vec<Binding>> =
         repeat.names.iter().map(|name| (name, Vec::new())).collect();
     let mut n_times = 0_usize;
 
@@ -138,12 +138,12 @@ fn repeated(
     bindings.extend(
         columns
             .into_iter()
-            .map(|(name, column)| (name.clone(), Bound::Many(column))),
+            .map(|(name, column)| (name.clone(), Binding::Many(column))),
     );
     Ok(())
 }
 
-fn fragment(kind: Fragment, input: ParseStream<'_>) -> syn::Result<Bound> {
+fn fragment(kind: Fragment, input: ParseStream<'_>) -> syn::Result<Binding> {
     let start = input.cursor();
     match kind {
         Fragment::Vis => drop(input.parse::<syn::Visibility>()?),
@@ -174,12 +174,15 @@ fn fragment(kind: Fragment, input: ParseStream<'_>) -> syn::Result<Bound> {
             .iter()
             .any(|token| matches!(token, TokenTree::Punct(punct) if punct.as_char() == '+'))
     };
-    let is_whole = match kind {
+    let needs_group = match kind {
         Fragment::Expr => tokens.len() > 1,
         Fragment::Ty => has_plus(),
         _ => false,
     };
-    Ok(Bound::One { tokens, is_whole })
+    Ok(Binding::One {
+        tokens,
+        needs_group,
+    })
 }
 
 /// Returns the token trees between two cursors, or `None` if `end` is inside one of them.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use proc_macro2::{Delimiter, Group, Ident, Punct, Spacing, Span, TokenStream, TokenTree};
 
 use super::hygiene::marked;
-use super::matching::{Bindings, Bound};
+use super::matching::{Binding, Bindings};
 use super::rules::{Repeat, Rule, Template};
 use crate::ir::Name;
 
@@ -28,7 +28,7 @@ pub(crate) struct Transcription<'a> {
 }
 
 /// The metavariable bindings for one iteration of the enclosing repetitions.
-type View<'a> = BTreeMap<&'a str, &'a Bound>;
+type View<'a> = BTreeMap<&'a str, &'a Binding>;
 
 pub(crate) fn transcribe(
     rule: &Rule,
@@ -69,9 +69,12 @@ impl Transcription<'_> {
                 }
                 Template::Crate(span) => self.crate_path(*span, into),
                 Template::Variable(name) => match view.get(name.as_str()) {
-                    Some(Bound::One { tokens, is_whole }) => {
+                    Some(Binding::One {
+                        tokens,
+                        needs_group,
+                    }) => {
                         self.spend(tokens.iter().map(n_tokens).sum())?;
-                        push_bound(tokens, *is_whole, into);
+                        push_bound(tokens, *needs_group, into);
                     }
                     _ => return Err(Failure::Mismatch),
                 },
@@ -120,11 +123,11 @@ impl Transcription<'_> {
         view: &View<'_>,
         into: &mut Vec<TokenTree>,
     ) -> Result<(), Failure> {
-        let columns: Vec<(&str, &Vec<Bound>)> = repeat
+        let columns: Vec<(&str, &Vec<Binding>)> = repeat
             .names
             .iter()
             .filter_map(|name| match view.get(name.as_str()) {
-                Some(Bound::Many(column)) => Some((name.as_str(), column)),
+                Some(Binding::Many(column)) => Some((name.as_str(), column)),
                 _ => None,
             })
             .collect();
@@ -155,10 +158,10 @@ fn punct(written: char, spacing: Spacing, span: Span) -> TokenTree {
     TokenTree::Punct(punct)
 }
 
-/// Appends a metavariable's tokens, in an invisible group if `is_whole`, so that `$a * 2` with
+/// Appends a metavariable's tokens, in an invisible group if `needs_group`, so that `$a * 2` with
 /// `1 + 1` does not become `1 + 1 * 2`.
-fn push_bound(tokens: &[TokenTree], is_whole: bool, into: &mut Vec<TokenTree>) {
-    if !is_whole {
+fn push_bound(tokens: &[TokenTree], needs_group: bool, into: &mut Vec<TokenTree>) {
+    if !needs_group {
         into.extend(tokens.iter().cloned());
         return;
     }

@@ -44,7 +44,7 @@ pub(crate) async fn measure(
         let supervision = Supervision {
             log: "error".to_owned(),
             restarts: false,
-            is_told: false,
+            prints_events: false,
         };
         let cluster = Cluster::start(nodes, &supervision);
 

@@ -8,7 +8,7 @@ use interlock_sync::net::{AsyncBufReadExt, BufReader, Child, ChildStdin, Command
 use interlock_sync::select;
 use interlock_sync::task;
 use interlock_sync::time::{sleep, timeout};
-use interlock_sync::token::Token;
+use interlock_sync::token::CancellationToken;
 
 use super::Node;
 
@@ -25,24 +25,24 @@ pub(crate) struct Supervision {
     /// `true` to restart a child process that exited.
     pub(crate) restarts: bool,
     /// `true` to print when a child process starts or exits.
-    pub(crate) is_told: bool,
+    pub(crate) prints_events: bool,
 }
 
 impl Supervision {
-    fn tell(&self, text: &str) {
-        if self.is_told {
+    fn report(&self, text: &str) {
+        if self.prints_events {
             println!("{text}");
         }
     }
 }
 
 /// Supervises a node's process until `quit` is cancelled.
-pub(crate) async fn supervise(node: Node, supervision: Supervision, quit: Token) {
+pub(crate) async fn supervise(node: Node, supervision: Supervision, quit: CancellationToken) {
     loop {
         let (mut child, stdin) = match start(&node, &supervision) {
             Ok(started) => started,
             Err(error) => {
-                supervision.tell(&format!("s{} does not start: {error:#}", node.number));
+                supervision.report(&format!("s{} does not start: {error:#}", node.number));
                 quit.cancelled().await;
                 return;
             }
@@ -53,8 +53,8 @@ pub(crate) async fn supervise(node: Node, supervision: Supervision, quit: Token)
             () = quit.cancelled() => return end(child, stdin, &node, &supervision).await,
             status = child.wait() => status,
         };
-        let how = ended.map_or_else(|error| error.to_string(), |status| how_it_ended(&status));
-        supervision.tell(&format!("s{} {how}", node.number));
+        let how = ended.map_or_else(|error| error.to_string(), |status| describe_exit(&status));
+        supervision.report(&format!("s{} {how}", node.number));
 
         if !supervision.restarts {
             quit.cancelled().await;
@@ -88,7 +88,7 @@ fn start(node: &Node, supervision: &Supervision) -> anyhow::Result<(Child, Optio
 
     let mut child = command.spawn().context("failed to start a process")?;
     let pid = child.id().unwrap_or(0);
-    supervision.tell(&format!("s{} runs as process {pid}", node.number));
+    supervision.report(&format!("s{} runs as process {pid}", node.number));
 
     if let Some(stderr) = child.stderr.take() {
         let number = node.number;
@@ -108,18 +108,20 @@ fn start(node: &Node, supervision: &Supervision) -> anyhow::Result<(Child, Optio
 async fn end(mut child: Child, stdin: Option<ChildStdin>, node: &Node, supervision: &Supervision) {
     drop(stdin);
     match timeout(SHUTDOWN_LIMIT, child.wait()).await {
-        Ok(Ok(status)) => supervision.tell(&format!("s{} {}", node.number, how_it_ended(&status))),
-        Ok(Err(error)) => supervision.tell(&format!("s{}: {error}", node.number)),
+        Ok(Ok(status)) => {
+            supervision.report(&format!("s{} {}", node.number, describe_exit(&status)))
+        }
+        Ok(Err(error)) => supervision.report(&format!("s{}: {error}", node.number)),
         Err(_) => {
-            supervision.tell(&format!("s{} hangs: it is killed", node.number));
+            supervision.report(&format!("s{} hangs: it is killed", node.number));
             if let Err(error) = child.kill().await {
-                supervision.tell(&format!("s{} cannot be killed: {error}", node.number));
+                supervision.report(&format!("s{} cannot be killed: {error}", node.number));
             }
         }
     }
 }
 
-fn how_it_ended(status: &ExitStatus) -> String {
+fn describe_exit(status: &ExitStatus) -> String {
     use std::os::unix::process::ExitStatusExt;
     match (status.code(), status.signal()) {
         (Some(0), _) => "has ended".to_owned(),
@@ -132,23 +134,23 @@ fn how_it_ended(status: &ExitStatus) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::how_it_ended;
+    use super::describe_exit;
     use std::os::unix::process::ExitStatusExt;
     use std::process::ExitStatus;
 
     #[test]
     fn ends_are_told_apart() {
-        assert_eq!(how_it_ended(&ExitStatus::from_raw(0)), "has ended");
+        assert_eq!(describe_exit(&ExitStatus::from_raw(0)), "has ended");
         assert_eq!(
-            how_it_ended(&ExitStatus::from_raw(1 << 8)),
+            describe_exit(&ExitStatus::from_raw(1 << 8)),
             "has ended with exit code 1"
         );
         assert_eq!(
-            how_it_ended(&ExitStatus::from_raw(9)),
+            describe_exit(&ExitStatus::from_raw(9)),
             "was killed (signal 9)"
         );
         assert_eq!(
-            how_it_ended(&ExitStatus::from_raw(15)),
+            describe_exit(&ExitStatus::from_raw(15)),
             "was ended by signal 15"
         );
     }

@@ -1,0 +1,51 @@
+//! Requests a newer snapshot when no member has the messages of the current one any more.
+//!
+//! Meanwhile the replica drops committed entries, because the newer snapshot covers them. A leader
+//! cannot request a snapshot, so it transfers leadership first.
+
+use std::sync::Arc;
+
+use interlock_sync::time::{Duration, Instant};
+
+use super::Stream;
+use super::apply::Failure;
+use crate::raft::Node;
+
+/// The maximum time to wait for a newer snapshot before the stream is recreated.
+const LIMIT: Duration = Duration::from_secs(20);
+
+/// A wait for a newer snapshot, which will include the entries committed meanwhile.
+pub(super) struct AwaitedSnapshot {
+    since: Instant,
+    reason: String,
+}
+
+impl AwaitedSnapshot {
+    /// Starts a wait, or continues `earlier` if the newer snapshot's messages are also gone.
+    pub(super) fn from(earlier: Option<Self>, reason: String) -> Self {
+        Self {
+            since: earlier.map_or_else(Instant::now, |awaited| awaited.since),
+            reason,
+        }
+    }
+}
+
+impl Stream {
+    /// Requests a newer snapshot; called periodically. A leader cannot request one, so it steps
+    /// down for a member that has the messages.
+    pub(super) async fn request_newer_snapshot(
+        self: &Arc<Self>,
+        node: &Node,
+        awaited: &AwaitedSnapshot,
+    ) -> Result<(), Failure> {
+        if awaited.since.elapsed() > LIMIT {
+            return Err(Failure::Diverged(awaited.reason.clone()));
+        }
+        if self.member.leads() {
+            // A closed node is no longer the leader, so the error is ignored.
+            let _closed = node.step_down(None).await;
+        }
+        node.request_snapshot();
+        Ok(())
+    }
+}

@@ -1,0 +1,748 @@
+//! Decides which cycles of the lock graph can deadlock, with each thread holding a lock that the
+//! previous one waits for.
+//!
+//! One witness is chosen for each lock of a cycle. Besides the rules in `docs/objects-and-threads.md`:
+//!
+//! - No party may wait inside an object that another party borrows as `&mut self`. Two objects could
+//!   still share the locks, so the cycle is `assumed`, or dropped if it also needs a waiting writer.
+//! - A gate is one object if it is a static or is reached from the same root as a lock of the cycle.
+//! - At most one party may depend on one particular implementation of a trait.
+//!
+//! A cycle is a `note` if more than one unproven circumstance must coincide. Such circumstances are:
+//!
+//! - a party waits for the lock of an object that it just created, or in the `Drop` of a last owner;
+//! - one of several trait implementations must run, or a `Drop` inside a callee;
+//! - three or more threads are needed, and an assumption as well;
+//! - the access paths to a lock diverge further up, or one party locks two parts (`self.left.a` and
+//!   `self.right.b`) where the other locks one object.
+//!
+//! Cycles whose locks all belong to one type form one finding. It explains the most certain cycle and
+//! lists the other locations that close one, 24 of them in full.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use interlock_lockgraph::{Witness, Witnesses};
+use interlock_source::{
+    AccessPath, Acquisition, Aliasing, Assumption, Held, LockClass, LockFamily, LockRef, Mode,
+    Name, Overlap, PointKind, Projection, Root, Span, Wait, Workspace,
+};
+
+use crate::context::is_dropped_by_callee;
+use crate::finding::place;
+use crate::gates::{Guarded, gate_between};
+use crate::holders::ObjectOrigins;
+use crate::{Certainty, LintContext, Place};
+
+/// The maximum number of witness combinations tried per cycle.
+const MAX_TRIES: usize = 4096;
+
+/// A cycle of threads that can wait for each other.
+pub(crate) struct DeadlockCycle {
+    /// The threads in order. Each holds a lock and waits for the next thread's lock, and the last
+    /// waits for the first.
+    pub(crate) links: Vec<Link>,
+    pub(crate) certainty: Certainty,
+    /// `true` if the deadlock needs several coincidences that the source does not show.
+    pub(crate) is_unlikely: bool,
+}
+
+/// One thread of a cycle.
+pub(crate) struct Link {
+    pub(crate) witness: Witness,
+    /// The waiting writer that blocks the previous thread, if both threads only read this link's
+    /// lock.
+    pub(crate) writer: Option<Writer>,
+    /// Additional locations that close the same cycle.
+    pub(crate) others: Vec<Witness>,
+    /// The number of additional locations that are not listed in `others`.
+    pub(crate) n_more: usize,
+}
+
+/// An acquisition that waits for write access to a lock.
+#[derive(Clone)]
+pub(crate) struct Writer {
+    pub(crate) place: Place,
+    pub(crate) operation: Name,
+}
+
+/// The likelihood that two witnesses can be part of the same deadlock.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Fit {
+    Never,
+    Perhaps(&'static str),
+    /// Two readers, which block each other only if a writer is queued between them.
+    BehindWriter,
+    Surely,
+}
+
+/// The exclusive access that a function's receiver gives it to the two locks of a witness.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Receiver {
+    Shared,
+    /// Both locks are reached through `&mut self` of this type, so any concurrent caller has a
+    /// different object.
+    Exclusive(Name),
+    /// One of the locks is stored inline in `&mut self`, so no other thread can reach it.
+    Unshared,
+}
+
+const RUN_CONCURRENTLY: &str = "both places run at the same time";
+const TWO_RUNS: &str = "the one function that leads to both places runs twice at once";
+const SAME_OBJECTS: &str = "both places mean the same objects";
+
+/// Returns every cycle that can deadlock, each with its most certain witnesses. Witnesses whose
+/// acquisition is in `without` are ignored.
+pub(crate) fn rings(context: &LintContext<'_>, without: &BTreeSet<Span>) -> Vec<DeadlockCycle> {
+    let (workspace, graph) = (context.workspace, context.graph);
+    let nodes = graph.rings();
+
+    let steps = |ring: &[usize]| -> Vec<(usize, usize)> {
+        (0..ring.len())
+            .map(|at| (ring[at], ring[(at + 1) % ring.len()]))
+            .collect()
+    };
+    let pairs: BTreeSet<(usize, usize)> = nodes.iter().flat_map(|ring| steps(ring)).collect();
+    if pairs.is_empty() {
+        return Vec::new();
+    }
+
+    let mut witnesses = graph.witnesses(workspace, &pairs);
+    for witnesses in witnesses.values_mut().filter(|_| !without.is_empty()) {
+        witnesses
+            .kept
+            .retain(|witness| !without.contains(&witness.acquired.acquisition.span));
+    }
+    witnesses.values_mut().for_each(|witnesses| {
+        witnesses
+            .kept
+            .retain(|witness| !has_exclusive_access(workspace, witness))
+    });
+
+    let classes = pairs
+        .iter()
+        .map(|(from, _)| &graph.nodes[*from].class)
+        .collect();
+    let search = Search {
+        workspace,
+        holders: ObjectOrigins::of(workspace),
+        writers: writers(workspace, &classes),
+    };
+    let none = Witnesses::default();
+    let links = |ring: &[usize]| -> Vec<&Witnesses> {
+        steps(ring)
+            .iter()
+            .map(|pair| witnesses.get(pair).unwrap_or(&none))
+            .collect()
+    };
+    nodes
+        .iter()
+        .filter_map(|ring| search.ring(&links(ring)))
+        .collect()
+}
+
+/// Returns `true` if one of the witness's locks is unreachable for other threads, which then
+/// neither hold it nor wait for it.
+fn has_exclusive_access(workspace: &Workspace, witness: &Witness) -> bool {
+    let (locks, at) = (
+        [
+            &witness.held.acquisition.lock,
+            &witness.acquired.acquisition.lock,
+        ],
+        witness.acquired.begins_at(),
+    );
+    locks.into_iter().any(|lock| {
+        workspace.has_exclusive_access(lock, at)
+            || workspace.is_during_construction(witness.body, at, &lock.class)
+    })
+}
+
+/// Returns the first waiting write acquisition of each lock class in `classes`.
+fn writers<'a>(
+    workspace: &'a Workspace,
+    classes: &BTreeSet<&LockClass>,
+) -> BTreeMap<&'a LockClass, Writer> {
+    let mut writers = BTreeMap::new();
+    for body in workspace.bodies().iter().filter(|body| !body.is_test) {
+        for point in &body.points {
+            if let PointKind::Acquire(write) = &point.kind
+                && write.mode == Mode::Exclusive
+                && write.wait != Wait::Never
+                && classes.contains(&write.lock.class)
+                && !writers.contains_key(&write.lock.class)
+                && !workspace.has_exclusive_access(&write.lock, point.span)
+                && !workspace.is_during_construction(body.id, point.span, &write.lock.class)
+            {
+                let writer = Writer {
+                    place: place(write.span, &body.item),
+                    operation: write.operation,
+                };
+                writers.insert(&write.lock.class, writer);
+            }
+        }
+    }
+    writers
+}
+
+struct Search<'a> {
+    workspace: &'a Workspace,
+    holders: ObjectOrigins<'a>,
+    writers: BTreeMap<&'a LockClass, Writer>,
+}
+
+impl Search<'_> {
+    /// Builds the cycle from its most certain witnesses, if it can deadlock. A writer between two
+    /// readers is already an extra coincidence, so such a cycle may need no other assumption.
+    fn ring(&self, links: &[&Witnesses]) -> Option<DeadlockCycle> {
+        let excludes = |fit: Fit| matches!(fit, Fit::Perhaps(_) | Fit::Surely);
+        if let Some(chosen) = self
+            .choose(links, |fit| fit == Fit::Surely)
+            .or_else(|| self.choose(links, excludes))
+        {
+            return Some(self.build_cycle(links, &chosen, excludes));
+        }
+        let chosen = self.choose(links, |fit| fit >= Fit::BehindWriter)?;
+        let ring = self.build_cycle(links, &chosen, |fit| fit >= Fit::BehindWriter);
+        let n_writers = ring
+            .links
+            .iter()
+            .filter(|link| link.writer.is_some())
+            .count();
+        (n_writers == 1 && ring.certainty == Certainty::Derived).then_some(ring)
+    }
+
+    fn build_cycle(
+        &self,
+        links: &[&Witnesses],
+        chosen: &[&Witness],
+        is_good: impl Fn(Fit) -> bool,
+    ) -> DeadlockCycle {
+        let link = |at: usize| {
+            let (before, witness) = (chosen[(at + chosen.len() - 1) % chosen.len()], chosen[at]);
+            let others = links[at]
+                .kept
+                .iter()
+                .filter(|other| !std::ptr::eq(*other, witness));
+            let others = others
+                .filter(|other| self.fits(chosen, at, other, &is_good))
+                .cloned()
+                .collect();
+            Link {
+                witness: witness.clone(),
+                writer: self.writer(before, witness),
+                others,
+                n_more: links[at].n_more,
+            }
+        };
+
+        let certainty = self.certainty(chosen);
+        let is_long = chosen.len() > 2 && certainty != Certainty::Derived;
+        let is_crossed = matches!(chosen, [first, second] if !have_one_holder(first, second));
+        let is_apart = (0..chosen.len())
+            .any(|at| self.are_different_objects(chosen[at], chosen[(at + 1) % chosen.len()]));
+
+        // A closure or future passed to external code may run on any thread, and is often passed
+        // for that purpose.
+        let is_given = |witness: &Witness| self.workspace.is_passed_to_external_code(witness.body);
+        let run_together = |one: &Witness, other: &Witness| match self.concurrency(one, other) {
+            Fit::Surely => true,
+            Fit::Perhaps(TWO_RUNS) => certainty == Certainty::Assumed(TWO_RUNS.to_owned()),
+            Fit::Perhaps(RUN_CONCURRENTLY) => is_given(one) || is_given(other),
+            _ => false,
+        };
+        let are_concurrent = (0..chosen.len()).all(|at| {
+            chosen[..at]
+                .iter()
+                .all(|other| run_together(other, chosen[at]))
+        });
+        let is_unlikely = is_long
+            || is_crossed
+            || is_apart
+            || !are_concurrent
+            || chosen.iter().any(|witness| self.is_unlikely(witness));
+
+        DeadlockCycle {
+            links: (0..chosen.len()).map(link).collect(),
+            certainty,
+            is_unlikely,
+        }
+    }
+
+    /// Returns `true` if the call paths suggest that `wants` waits for a different object than the
+    /// one `holds` has locked.
+    fn are_different_objects(&self, wants: &Witness, holds: &Witness) -> bool {
+        let (wanted, held) = (
+            &wants.acquired.acquisition.lock,
+            &holds.held.acquisition.lock,
+        );
+        let all = self
+            .workspace
+            .bodies()
+            .iter()
+            .filter(|body| !body.is_test)
+            .flat_map(|body| {
+                body.points.iter().filter_map(|point| match &point.kind {
+                    PointKind::Acquire(own) if own.lock.class == held.class => {
+                        Some((body.id, &own.lock))
+                    }
+                    _ => None,
+                })
+            });
+        self.holders
+            .may_share_object((holds.body, held), (wants.body, wanted), all)
+            < Overlap::Surely
+    }
+
+    /// Returns `true` if the witness is unlikely to block. That is the case if it locks a newly
+    /// created object, locks in the `Drop` of a last owner, or locks in only one of several trait
+    /// implementations.
+    fn is_unlikely(&self, witness: &Witness) -> bool {
+        let is_new = |lock: &LockRef| match lock.path.as_ref().map(|path| &path.root) {
+            Some(Root::Local { body, binding, .. }) => {
+                self.workspace.is_made_new(body.function, *binding)
+            }
+            _ => false,
+        };
+        match witness.acquired.assumed {
+            Some(Assumption::TraitDispatch) => true,
+            Some(Assumption::Dropped) => {
+                !has_one_owner(witness) || is_dropped_by_callee(&witness.acquired)
+            }
+            _ => !has_one_owner(witness) && is_new(&witness.acquired.acquisition.lock),
+        }
+    }
+
+    /// Returns the first combination of witnesses, one per link, in which every pair satisfies
+    /// `is_good`.
+    fn choose<'a>(
+        &self,
+        links: &[&'a Witnesses],
+        is_good: impl Fn(Fit) -> bool,
+    ) -> Option<Vec<&'a Witness>> {
+        let mut chosen: Vec<&'a Witness> = Vec::with_capacity(links.len());
+        let mut next = vec![0];
+
+        for _ in 0..MAX_TRIES.max(links.len() * 2) {
+            let depth = next.len() - 1;
+            let Some(witness) = links[depth].kept.get(next[depth]) else {
+                next.pop();
+                chosen.pop()?;
+                continue;
+            };
+            next[depth] += 1;
+
+            let is_last = depth + 1 == links.len();
+            let closes = || {
+                !is_last
+                    || is_good(self.blocks(witness, chosen.first().copied().unwrap_or(witness)))
+            };
+            let follows = || {
+                chosen
+                    .last()
+                    .is_none_or(|before| is_good(self.blocks(before, witness)))
+            };
+            if follows()
+                && chosen
+                    .iter()
+                    .all(|other| is_good(self.concurrency(other, witness)))
+                && closes()
+            {
+                chosen.push(witness);
+                if !is_last {
+                    next.push(0);
+                } else if !is_descent(&chosen) {
+                    return Some(chosen);
+                } else {
+                    chosen.pop();
+                }
+            }
+        }
+        None
+    }
+
+    /// Returns `true` if the cycle still closes when `other` replaces the witness at index `at`.
+    fn fits(
+        &self,
+        chosen: &[&Witness],
+        at: usize,
+        other: &Witness,
+        is_good: &impl Fn(Fit) -> bool,
+    ) -> bool {
+        let n = chosen.len();
+        let before = chosen[(at + n - 1) % n];
+        let after = chosen[(at + 1) % n];
+        is_good(self.blocks(before, other))
+            && is_good(self.blocks(other, after))
+            && (0..n)
+                .filter(|place| *place != at)
+                .all(|place| is_good(self.concurrency(chosen[place], other)))
+    }
+
+    /// Decides if `wants` waits for the lock that `holds` holds.
+    fn blocks(&self, wants: &Witness, holds: &Witness) -> Fit {
+        let (wanted, held) = (&wants.acquired.acquisition, &holds.held.acquisition);
+        if !self.workspace.may_be_one_lock(&wanted.lock, &held.lock)
+            || is_one_activation(wants, holds)
+        {
+            return Fit::Never;
+        }
+        if self.workspace.is_thread_local(&held.lock.class) {
+            return Fit::Never;
+        }
+        if already_holds(wants, held.mode) {
+            return Fit::Never;
+        }
+        let fit = meeting(wants, &wanted.lock, holds, &held.lock);
+        if wanted.mode == Mode::Exclusive || held.mode == Mode::Exclusive {
+            return fit;
+        }
+        if fit == Fit::Surely && self.writer(wants, holds).is_some() {
+            Fit::BehindWriter
+        } else {
+            Fit::Never
+        }
+    }
+
+    /// Returns the writer that makes the reader `wants` wait for a lock that the reader `holds`
+    /// holds.
+    fn writer(&self, wants: &Witness, holds: &Witness) -> Option<Writer> {
+        let (wanted, held) = (&wants.acquired.acquisition, &holds.held.acquisition);
+        let is_read = wanted.mode == Mode::Shared && held.mode == Mode::Shared && !wanted.reentrant;
+        // Readers of a concurrent map's shard do not queue behind a waiting writer.
+        if is_read && wanted.family != LockFamily::Map {
+            self.writers.get(&held.lock.class).cloned()
+        } else {
+            None
+        }
+    }
+
+    /// Decides if two threads can be at these witnesses at the same time: they run concurrently and
+    /// no gate separates them. Two witnesses that both depend on trait dispatch are rejected as too
+    /// uncertain.
+    fn concurrency(&self, first: &Witness, second: &Witness) -> Fit {
+        let concurrency = self.workspace.runs_concurrently(first.body, second.body);
+        if concurrency == Overlap::Never || (is_dispatched(first) && is_dispatched(second)) {
+            return Fit::Never;
+        }
+
+        let receivers = (self.receiver(first), self.receiver(second));
+        if receivers.0 == Receiver::Unshared || receivers.1 == Receiver::Unshared {
+            return Fit::Never;
+        }
+
+        let gate = |gate: &Held| {
+            second
+                .gates
+                .iter()
+                .map(|other| gates(first, gate, second, other))
+                .max()
+        };
+        match first
+            .gates
+            .iter()
+            .filter_map(gate)
+            .max()
+            .max(self.gate_around(first, second))
+        {
+            Some(Fit::Surely) => Fit::Never,
+            Some(Fit::Perhaps(_)) => {
+                Fit::Perhaps("the lock that both places hold besides is two objects")
+            }
+            _ if self.borrows_against(&receivers.0, second)
+                || self.borrows_against(&receivers.1, first) =>
+            {
+                Fit::Perhaps("two objects of one type share these locks")
+            }
+            _ if concurrency == Overlap::Perhaps => Fit::Perhaps(RUN_CONCURRENTLY),
+            _ if self
+                .workspace
+                .have_common_dominator(first.body, second.body) =>
+            {
+                Fit::Perhaps(TWO_RUNS)
+            }
+            _ => Fit::Surely,
+        }
+    }
+
+    /// Decides if a gate, including one held by callers, separates the two threads.
+    fn gate_around(&self, first: &Witness, second: &Witness) -> Option<Fit> {
+        let locks = |of: &Witness| {
+            [
+                of.held.acquisition.lock.clone(),
+                of.acquired.acquisition.lock.clone(),
+            ]
+        };
+        let (own, other) = (locks(first), locks(second));
+        let (own, other) = (own.each_ref(), other.each_ref());
+        let first = Guarded {
+            body: first.body,
+            held: &first.gates,
+            locks: &own,
+        };
+        let second = Guarded {
+            body: second.body,
+            held: &second.gates,
+            locks: &other,
+        };
+        gate_between(self.workspace, &first, &second).map(|meeting| match meeting {
+            Aliasing::Certain => Fit::Surely,
+            Aliasing::Assumed(_) => Fit::Perhaps(SAME_OBJECTS),
+        })
+    }
+
+    /// Returns `true` if `other` needs to borrow the object that `receiver` has borrowed
+    /// exclusively.
+    fn borrows_against(&self, receiver: &Receiver, other: &Witness) -> bool {
+        let Receiver::Exclusive(of) = receiver else {
+            return false;
+        };
+        let has_both = match self.receiver(other) {
+            Receiver::Exclusive(own) => {
+                own == *of || self.workspace.can_own(own, *of) || self.workspace.can_own(*of, own)
+            }
+            _ => false,
+        };
+        has_both || is_field_of(&other.acquired.acquisition.lock, of)
+    }
+
+    /// Classifies the exclusive access that the witness's receiver gives it to its locks.
+    fn receiver(&self, witness: &Witness) -> Receiver {
+        let locks = [
+            &witness.held.acquisition.lock,
+            &witness.acquired.acquisition.lock,
+        ];
+        let [held, acquired] = locks.map(|lock| self.workspace.exclusive(witness.body, lock));
+        match (held, acquired) {
+            (Some(own), _) | (_, Some(own)) if own.is_part => Receiver::Unshared,
+            (Some(held), Some(acquired)) if held.of == acquired.of => Receiver::Exclusive(held.of),
+            _ => Receiver::Shared,
+        }
+    }
+
+    /// Returns the certainty of the cycle. It is `derived` only if every edge is certain and both
+    /// of its locks have one owner.
+    fn certainty(&self, chosen: &[&Witness]) -> Certainty {
+        let assumed = |witness: &&Witness| {
+            witness
+                .acquired
+                .assumed
+                .or(witness.held.acquisition.assumption())
+        };
+        if let Some(assumption) = chosen.iter().find_map(assumed) {
+            return Certainty::Assumed(assumption.text().to_owned());
+        }
+        if chosen.iter().any(|witness| !witness.held.must) {
+            return Certainty::Assumed("a guard is held on only some of the paths".to_owned());
+        }
+        if !chosen.iter().all(|witness| has_one_owner(witness)) {
+            return Certainty::Assumed(SAME_OBJECTS.to_owned());
+        }
+        let pairs = (0..chosen.len()).map(|at| (chosen[at], chosen[(at + 1) % chosen.len()]));
+        let mut fits = pairs.flat_map(|(first, second)| {
+            [self.blocks(first, second), self.concurrency(first, second)]
+        });
+        let doubt = fits.find_map(|fit| {
+            if let Fit::Perhaps(doubt) = fit {
+                Some(doubt)
+            } else {
+                None
+            }
+        });
+        doubt.map_or(Certainty::Derived, |doubt| {
+            Certainty::Assumed(doubt.to_owned())
+        })
+    }
+}
+
+/// Returns `true` if `lock` is accessed as a field of the type `of`, rather than through a pointer
+/// copied out of it earlier.
+fn is_field_of(lock: &LockRef, of: &Name) -> bool {
+    let LockClass::Field { owner, field } = &lock.class else {
+        return false;
+    };
+    let last = lock.path.as_ref().and_then(|path| {
+        path.projections
+            .iter()
+            .rev()
+            .find(|step| **step != Projection::Guarded)
+    });
+    owner == of && last == Some(&Projection::Field(*field))
+}
+
+/// Returns `true` if the thread already holds the lock that it wants, so that no other thread can
+/// hold it in mode `held`.
+fn already_holds(wants: &Witness, held: Mode) -> bool {
+    let wanted = &wants.acquired.acquisition.lock;
+    // Locks that cannot be told apart are treated as one object, as elsewhere in the cycle.
+    let is_other = |lock: &LockRef| match (&lock.path, &wanted.path) {
+        (Some(path), Some(wanted)) => {
+            path.root == wanted.root && path != wanted && path.is_exact() && wanted.is_exact()
+        }
+        _ => false,
+    };
+    let gates = wants.gates.iter().map(|gate| &gate.acquisition);
+    wanted.class.is_declaration()
+        && gates
+            .filter(|gate| gate.mode == Mode::Exclusive || held == Mode::Exclusive)
+            .any(|gate| gate.lock.class == wanted.class && !is_other(&gate.lock))
+}
+
+/// Returns `true` if both witnesses lock the same local variable of one function invocation, which
+/// cannot form a cycle with itself.
+fn is_one_activation(wants: &Witness, holds: &Witness) -> bool {
+    let (wanted, held) = (
+        &wants.acquired.acquisition.lock,
+        &holds.held.acquisition.lock,
+    );
+    let own = |lock: &LockRef| match (&lock.class, lock.path.as_ref().map(|path| &path.root)) {
+        (LockClass::Local { .. }, Some(Root::Local { body, binding, .. })) => {
+            Some((*body, *binding))
+        }
+        _ => None,
+    };
+    wants.body == holds.body
+        && own(wanted)
+            .is_some_and(|own_wanted| own_wanted.0 == wants.body && own(held) == Some(own_wanted))
+}
+
+/// Returns `true` if the acquisition depends on which of several trait implementations runs.
+fn is_dispatched(witness: &Witness) -> bool {
+    witness.acquired.assumed == Some(Assumption::TraitDispatch)
+}
+
+/// Returns `true` if the witnesses descend a tree of locks: each waits at the acquisition where the
+/// next one holds, for a lock of a different owner. If such locks formed a cycle, a single thread
+/// would already deadlock on its own.
+fn is_descent(chosen: &[&Witness]) -> bool {
+    (0..chosen.len()).all(|at| {
+        let (wants, holds) = (chosen[at], &chosen[(at + 1) % chosen.len()].held);
+        holds.chain.is_empty()
+            && wants.acquired.acquisition.span == holds.acquisition.span
+            && !has_one_owner(wants)
+    })
+}
+
+/// Decides if `gate` and `other`, held at the two witnesses, keep the threads from running
+/// together.
+fn gates(first: &Witness, gate: &Held, second: &Witness, other: &Held) -> Fit {
+    let (gate, other) = (&gate.acquisition, &other.acquisition);
+    let excludes = gate.mode == Mode::Exclusive || other.mode == Mode::Exclusive;
+    if !excludes || gate.lock.class != other.lock.class {
+        return Fit::Never;
+    }
+    if matches!(gate.lock.class, LockClass::Static(_))
+        || gate.lock.path.is_none()
+        || other.lock.path.is_none()
+    {
+        return Fit::Surely;
+    }
+    // The cycle assumes that both witnesses lock the same objects, so other locks of the same
+    // owners are equal too.
+    let is_owned = shares_root_with_lock(first, gate) && shares_root_with_lock(second, other);
+    let fit = meeting(first, &gate.lock, second, &other.lock);
+    if is_owned || fit == Fit::Never {
+        fit
+    } else {
+        Fit::Perhaps(SAME_OBJECTS)
+    }
+}
+
+/// Returns `true` if `gate` has the same root as one of the witness's two locks.
+fn shares_root_with_lock(witness: &Witness, gate: &Acquisition) -> bool {
+    let root = |lock: &LockRef| lock.path.as_ref().map(|path| path.root.clone());
+    let own = root(&gate.lock);
+    own == root(&witness.held.acquisition.lock) || own == root(&witness.acquired.acquisition.lock)
+}
+
+/// Returns `true` if both locks have exact access paths from one root. Two statics or two plain
+/// locals also qualify.
+fn has_one_owner(witness: &Witness) -> bool {
+    let exact = |lock: &LockRef| {
+        lock.path
+            .clone()
+            .filter(AccessPath::is_exact)
+            .filter(|_| lock.class.is_declaration())
+    };
+    let (held, acquired) = (
+        exact(&witness.held.acquisition.lock),
+        exact(&witness.acquired.acquisition.lock),
+    );
+    let (Some(first), Some(second)) = (held, acquired) else {
+        return false;
+    };
+    let is_static = |path: &AccessPath| matches!(path.root, Root::Static(_));
+    first.root == second.root
+        || (is_static(&first) && is_static(&second))
+        || (is_local(&first) && is_local(&second))
+}
+
+/// Returns `true` if two threads can be locking the same pair of objects. If one thread reaches
+/// both locks from their owner and the other from an enclosing object, the latter must use the same
+/// field for both: `self.left.a` and `self.right.b` cannot be `self.a` and `self.b`.
+fn have_one_holder(first: &Witness, second: &Witness) -> bool {
+    let paths = |witness: &Witness| {
+        let path = |lock: &LockRef| lock.path.clone().filter(AccessPath::is_exact);
+        Some((
+            path(&witness.held.acquisition.lock)?,
+            path(&witness.acquired.acquisition.lock)?,
+        ))
+    };
+    let Some(((held, wanted), (other_held, other_wanted))) = paths(first).zip(paths(second)) else {
+        return true;
+    };
+
+    let way = |far: &AccessPath, near: &AccessPath| {
+        Some(
+            far.projections
+                .strip_suffix(near.projections.as_slice())?
+                .to_vec(),
+        )
+    };
+    let agree = |far: [&AccessPath; 2], near: [&AccessPath; 2]| {
+        let ways = way(far[0], near[0]).zip(way(far[1], near[1]));
+        far[0].root != far[1].root
+            || near[0].root != near[1].root
+            || ways.is_none_or(|(one, other)| one == other)
+    };
+    agree([&held, &wanted], [&other_wanted, &other_held])
+        && agree([&other_held, &other_wanted], [&wanted, &held])
+}
+
+/// Returns `true` for a plain local variable, which several closures of a function may share.
+fn is_local(path: &AccessPath) -> bool {
+    matches!(path.root, Root::Local { .. }) && path.projections.is_empty()
+}
+
+/// Decides if `lock` at one witness is the same object as `other` at another. They differ if both
+/// have exact access paths from one root through different fields.
+fn meeting(first: &Witness, lock: &LockRef, second: &Witness, other: &LockRef) -> Fit {
+    let (Some(path), Some(known)) = (&lock.path, &other.path) else {
+        return Fit::Perhaps(SAME_OBJECTS);
+    };
+
+    let equal = path.projections == known.projections;
+    if path.root == known.root {
+        let exact = path.is_exact() && known.is_exact();
+        return if equal {
+            Fit::Surely
+        } else if exact {
+            Fit::Never
+        } else {
+            Fit::Perhaps(SAME_OBJECTS)
+        };
+    }
+
+    // Methods of different types reach the same object through paths of different length.
+    let owner = |item: &str| item.rsplit_once("::").map(|(owner, _)| owner.to_owned());
+    let nested = path.projections.ends_with(&known.projections)
+        || known.projections.ends_with(&path.projections);
+    let fits = if owner(&first.item) == owner(&second.item) {
+        equal
+    } else {
+        nested
+    };
+    if fits {
+        Fit::Surely
+    } else {
+        Fit::Perhaps(SAME_OBJECTS)
+    }
+}

@@ -1,0 +1,71 @@
+//! Caps the number of findings per lock. Only generated code repeats the same mistake in a thousand
+//! functions.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::{Certainty, Finding};
+
+/// The maximum number of functions that one lint reports for the same locks.
+const MAX_FUNCTIONS: usize = 64;
+
+/// The functions that hold one set of locks, split into reported and omitted ones.
+#[derive(Default)]
+struct Holders {
+    reported: BTreeSet<String>,
+    others: BTreeSet<String>,
+}
+
+/// Keeps the findings of the first `MAX_FUNCTIONS` functions per lint and lock set, preferring
+/// findings that are not `assumed`. Also returns notes on what was omitted.
+pub(crate) fn cut(findings: Vec<Finding>) -> (Vec<Finding>, Vec<String>) {
+    let mut holders: BTreeMap<(&str, Vec<String>), Holders> = BTreeMap::new();
+    let is_assumed = |finding: &&Finding| matches!(finding.certainty, Certainty::Assumed(_));
+    let certain = findings.iter().filter(|finding| !is_assumed(finding));
+    for finding in certain.chain(findings.iter().filter(is_assumed)) {
+        holders
+            .entry(key(finding))
+            .or_default()
+            .add(holder(finding));
+    }
+
+    let is_reported = |finding: &Finding| {
+        finding.locks.is_empty() || holders[&key(finding)].reported.contains(holder(finding))
+    };
+    let kept = findings.into_iter().filter(is_reported).collect();
+
+    let cut = holders
+        .iter()
+        .filter(|((_, locks), holders)| !locks.is_empty() && !holders.others.is_empty());
+    let notes = cut.map(|((lint, locks), holders)| {
+        let (n_told, n_others) = (holders.reported.len(), holders.others.len());
+        format!(
+            "`{lint}` tells of {n_told} functions that hold `{}`, and not of {n_others} others",
+            locks.join("`, `")
+        )
+    });
+    (kept, notes.collect())
+}
+
+impl Holders {
+    fn add(&mut self, function: &str) {
+        let is_reported = self.reported.len() < MAX_FUNCTIONS || self.reported.contains(function);
+        let functions = if is_reported {
+            &mut self.reported
+        } else {
+            &mut self.others
+        };
+        functions.insert(function.to_owned());
+    }
+}
+
+fn key(finding: &Finding) -> (&'static str, Vec<String>) {
+    (finding.lint.id, finding.locks.clone())
+}
+
+/// Returns the path of the function that holds the finding's locks.
+fn holder(finding: &Finding) -> &str {
+    finding
+        .steps
+        .first()
+        .map_or(&finding.primary.item, |step| &step.place.item)
+}

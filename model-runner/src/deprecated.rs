@@ -1,0 +1,19 @@
+//! Former names of renamed items, kept so that code written against them still builds.
+
+use crate::{Failure, ShardResults, StepRow};
+
+/// The former name of [`ShardResults`].
+#[deprecated(note = "renamed to `ShardResults`")]
+pub type Part = ShardResults;
+
+/// The former name of [`StepRow`].
+#[deprecated(note = "renamed to `StepRow`")]
+pub type Told<'a> = StepRow<'a>;
+
+impl Failure {
+    /// The former name of [`Self::step_rows`].
+    #[deprecated(note = "renamed to `step_rows`")]
+    pub fn told(&self, max: usize) -> Vec<StepRow<'_>> {
+        self.step_rows(max)
+    }
+}

@@ -1,0 +1,62 @@
+//! Former names of renamed items, kept so that code written against them still builds.
+
+use crate::{
+    Aliasing, Body, BodyId, Condition, LockClass, LockRef, Overlap, Span, Spawn, UnnoticedProblem,
+    Workspace,
+};
+
+/// The former name of [`Overlap`].
+#[deprecated(note = "renamed to `Overlap`")]
+pub type Beside = Overlap;
+
+/// The former name of [`UnnoticedProblem`].
+#[deprecated(note = "renamed to `UnnoticedProblem`")]
+pub type Unheard = UnnoticedProblem;
+
+/// The former name of [`Aliasing`].
+#[deprecated(note = "renamed to `Aliasing`")]
+pub type Meeting = Aliasing;
+
+impl Workspace {
+    /// The former name of [`Self::runs_concurrently`].
+    #[deprecated(note = "renamed to `runs_concurrently`")]
+    pub fn runs_beside(&self, first: BodyId, second: BodyId) -> Overlap {
+        self.runs_concurrently(first, second)
+    }
+
+    /// The former name of [`Self::unnoticed_problem`].
+    #[deprecated(note = "renamed to `unnoticed_problem`")]
+    pub fn unheard(&self, spawner: &Body, spawn: &Spawn) -> Option<UnnoticedProblem> {
+        self.unnoticed_problem(spawner, spawn)
+    }
+
+    /// The former name of [`Self::has_exclusive_access`].
+    #[deprecated(note = "renamed to `has_exclusive_access`")]
+    pub fn is_alone(&self, lock: &LockRef, at: Span) -> bool {
+        self.has_exclusive_access(lock, at)
+    }
+
+    /// The former name of [`Self::is_during_construction`].
+    #[deprecated(note = "renamed to `is_during_construction`")]
+    pub fn is_in_making(&self, body: BodyId, at: Span, class: &LockClass) -> bool {
+        self.is_during_construction(body, at, class)
+    }
+
+    /// The former name of [`Self::is_enabled`].
+    #[deprecated(note = "renamed to `is_enabled`")]
+    pub fn asks_for(&self, condition: Condition) -> bool {
+        self.is_enabled(condition)
+    }
+
+    /// The former name of [`Self::is_thread_local`].
+    #[deprecated(note = "renamed to `is_thread_local`")]
+    pub fn is_own_of_threads(&self, class: &LockClass) -> bool {
+        self.is_thread_local(class)
+    }
+
+    /// The former name of [`Self::is_passed_to_external_code`].
+    #[deprecated(note = "renamed to `is_passed_to_external_code`")]
+    pub fn is_given_away(&self, body: BodyId) -> bool {
+        self.is_passed_to_external_code(body)
+    }
+}

@@ -1,0 +1,176 @@
+//! Finds code that has exclusive access to an object although it only borrows it, because no other
+//! task or thread can reach the object yet, or any more.
+//!
+//! A lock stored in an object, behind no pointer, is exclusively owned at a location if the object is
+//! not shared there and every call path starts at one of these:
+//!
+//! - a parameter taken by value or `&mut`: `fn close(mut self) { self.flush(); }`;
+//! - a variable initialised with a new object: `let s = Arc::new(Store::open()); s.replay();`.
+//!
+//! Call paths are followed upwards through `&self` methods and `&T` parameters. The object counts as
+//! shared in a library's `pub` function, a trait method, a spawned function and a function passed by
+//! name. Variables bound by a pattern, as with `Arc::get_mut`, also count as shared.
+//!
+//! An object is shared from the point where it or a clone is moved, stored or captured by a task,
+//! until the function has certainly waited for that task: by `join()`, `.await`, a `for` over all
+//! handles, a drained `JoinSet` or the end of `thread::scope`. In a loop it is still shared on the next
+//! iteration. Branches of one `join!` share it with each other.
+//!
+//! An exclusively owned lock has no opponent, is not an opponent, and closes no cycle.
+
+mod fresh;
+mod joins;
+mod reach;
+mod uses;
+
+use std::sync::Arc;
+
+use rustc_hash::FxHashSet as HashSet;
+
+use crate::conditions::Condition;
+use crate::facts::PointKind;
+use crate::flow::graph::Place;
+use crate::ir::Name;
+use crate::locks::{AccessPath, BodyId, LockClass, LockRef, Projection, Root};
+use crate::memo::Memo;
+use crate::span::Span;
+use crate::workspace::Workspace;
+use uses::Uses;
+
+/// The maximum number of source locations examined for one query. An object that comes from further
+/// away is treated as shared.
+const MAX_PLACES: usize = 64;
+
+/// Memoized results of the exclusive-access analysis for the variables queried so far.
+#[derive(Debug, Default)]
+pub(crate) struct ExclusiveAccess {
+    /// The regions in which an object is shared, keyed by the declaring body and the variable's
+    /// name.
+    uses: Memo<(BodyId, Name), Option<Arc<Uses>>>,
+    /// The arguments that callers pass by reference for a parameter, keyed by body and parameter
+    /// position.
+    lenders: Memo<(BodyId, u32), Option<Arc<[VariableAt]>>>,
+}
+
+/// A variable, or a part of one, at a source location.
+#[derive(Clone, Debug)]
+struct VariableAt {
+    path: AccessPath,
+    at: Span,
+}
+
+impl Workspace {
+    /// Returns `true` if no other task or thread can reach `lock` at `at`. This holds if the lock
+    /// is part of an object that was created on this call path and is not shared at that location,
+    /// or that every caller owns or borrows exclusively.
+    #[must_use]
+    pub fn has_exclusive_access(&self, lock: &LockRef, at: Span) -> bool {
+        let Some(path) = lock
+            .path
+            .as_ref()
+            .filter(|path| self.is_inline_lock(&lock.class, path))
+        else {
+            return false;
+        };
+        if !self.is_enabled(Condition::Exclusive) {
+            return false;
+        }
+
+        // Check the declarations first: most functions can have unknown callers, and that can be
+        // seen without reading their code.
+        let mut seen: HashSet<(BodyId, Name, Span)> = HashSet::default();
+        let mut open = vec![VariableAt {
+            path: path.clone(),
+            at,
+        }];
+        while let Some(VariableAt { path, at }) = open.pop() {
+            let (Root::Param { body, name, .. } | Root::Local { body, name, .. }) = &path.root
+            else {
+                return false;
+            };
+            if !seen.insert((*body, *name, at)) {
+                continue;
+            }
+            if seen.len() > MAX_PLACES {
+                return false;
+            }
+            match &path.root {
+                Root::Param { body, index, .. } if !self.owns(*body, *index) => {
+                    let lenders = self
+                        .threads
+                        .alone()
+                        .lenders
+                        .get((*body, *index), || self.lenders(*body, *index));
+                    let Some(lenders) = lenders else { return false };
+                    open.extend(lenders.iter().cloned());
+                }
+                _ => {}
+            }
+        }
+
+        let has_it = |(body, name, at): &(BodyId, Name, Span)| {
+            self.uses_of(*body, *name)
+                .is_some_and(|uses| uses.has_exclusive_access(at.range))
+        };
+        seen.iter().all(has_it)
+    }
+
+    /// Returns `true` if the lock is stored inline in the root variable of `path`, not behind a
+    /// pointer.
+    fn is_inline_lock(&self, class: &LockClass, path: &AccessPath) -> bool {
+        match (class, path.projections.split_last()) {
+            (LockClass::Local { .. } | LockClass::Param { .. }, None) => true,
+            (LockClass::Field { field, .. }, Some((Projection::Field(last), way))) => {
+                field == last && !self.is_pointed_to(class) && self.is_inline_path(way)
+            }
+            _ => false,
+        }
+    }
+
+    fn is_inline_path(&self, way: &[Projection]) -> bool {
+        way.iter().all(|step| matches!(step, Projection::Field(field) if !self.threads.declared().may_point(*field)))
+    }
+
+    /// Returns the argument that each caller passes by reference for a parameter, or `None` if the
+    /// function may have unknown callers.
+    fn lenders(&self, body: BodyId, index: u32) -> Option<Arc<[VariableAt]>> {
+        if body.part != 0 || !self.is_borrowed(body, index) || !self.has_known_callers(body) {
+            return None;
+        }
+
+        let mut lenders = Vec::new();
+        for caller in self.callers_of(body) {
+            let points = self.body(caller).points.iter().enumerate();
+            for (at, point) in points {
+                let PointKind::Call(call) = &point.kind else {
+                    continue;
+                };
+                if call
+                    .targets
+                    .iter()
+                    .any(|target| target.function == body.function)
+                {
+                    let at = crate::index::position(at);
+                    let Place { path, .. } =
+                        self.summaries.call_args(caller, at).get(index as usize)?;
+                    let path = path
+                        .clone()
+                        .filter(|path| self.is_inline_path(&path.projections))?;
+                    lenders.push(VariableAt {
+                        path,
+                        at: point.span,
+                    });
+                }
+            }
+        }
+        (!lenders.is_empty()).then(|| lenders.into())
+    }
+
+    /// Returns the regions in which a variable's object is shared, or `None` if they are unknown.
+    fn uses_of(&self, body: BodyId, name: Name) -> Option<Arc<Uses>> {
+        self.threads
+            .alone()
+            .uses
+            .get((body, name), || self.read_uses(body, name).map(Arc::new))
+    }
+}

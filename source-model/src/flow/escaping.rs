@@ -1,0 +1,84 @@
+//! Closures and functions passed to code outside the workspace, which may run them on another
+//! thread.
+
+use std::sync::Arc;
+
+use crate::flow::build::{Builder, Value};
+use crate::flow::graph::Runnable;
+use crate::index::{Index, position};
+use crate::locks::BodyId;
+use crate::objects::Construction;
+use crate::types::{CallableTy, FnId, Ty, TypeId};
+
+impl Builder<'_> {
+    pub(super) fn name_function(&mut self, id: FnId) {
+        if !self.index.fn_data(id).is_model {
+            self.state_mut().made.push(Construction::Named(id.0));
+        }
+    }
+
+    pub(super) fn function_value(&self, id: FnId, self_ty: Option<&Ty>) -> Value {
+        let data = self.index.fn_data(id);
+        let scope = self.index.fn_scope(data, self_ty);
+        let body = crate::locks::BodyId {
+            function: id.0,
+            part: 0,
+        };
+        let runs = data.def.body.is_some().then_some(body);
+        let ret = self.index.result_type(data, &scope, runs);
+        let own = data.def.self_param.as_ref().and(scope.self_ty.clone());
+        let rest = data
+            .def
+            .params
+            .iter()
+            .map(|param| self.index.lower(&param.ty, &scope));
+        let params = own.into_iter().chain(rest).collect();
+        let body = runs.filter(|_| !data.is_model && !data.is_async);
+        Value::of(Ty::Callable(Arc::new(CallableTy { params, ret, body })))
+    }
+
+    /// Returns the arguments, by position, that an external function may store and run at any time:
+    /// closures and functions that borrow nothing. If the standard library has a method of this
+    /// name that runs its closure immediately, the function is assumed to do the same.
+    pub(super) fn escaping_args(&self, name: &str, args: &[Value]) -> Vec<(u32, Runnable)> {
+        let keeps = |(_, value): &(usize, &Value)| self.callable(&value.ty).is_some();
+        let mut given = args.iter().enumerate().filter(keeps).peekable();
+        if given.peek().is_none() || self.index.runs_at_once(name) {
+            return Vec::new();
+        }
+        let given = given.filter_map(|(at, value)| Some((position(at), self.runnable(value)?)));
+        let is_free = |body: BodyId| body.part == 0 || !self.bound.contains(&body);
+        given
+            .filter(|(_, runnable)| runnable.bodies().into_iter().all(is_free))
+            .collect()
+    }
+
+    /// Records a use of a variable of the enclosing body `of`. Each closure in between that borrows
+    /// the variable cannot outlive that body.
+    pub(super) fn note_borrow(&mut self, of: BodyId, ty: &Ty) {
+        let between = self.states.iter().rev().take_while(|state| state.id != of);
+        let borrowing: Vec<BodyId> = between
+            .filter(|state| !state.takes || matches!(ty, Ty::Ref(_)))
+            .map(|state| state.id)
+            .collect();
+        self.bound.extend(borrowing);
+    }
+}
+
+impl Index {
+    /// Returns `true` if `Iterator`, `Option` or `Result` has a method of this name. Such a method
+    /// does not store a closure anywhere but in its result.
+    pub(crate) fn runs_at_once(&self, name: &str) -> bool {
+        let known = &self.well_known;
+        let has = |ty: TypeId| {
+            self.impls_of_type(ty)
+                .any(|data| data.fns.keys().any(|own| own == name))
+        };
+        self.trait_data(known.iterator)
+            .fns
+            .keys()
+            .any(|own| own == name)
+            || has(known.option)
+            || has(known.result)
+    }
+}
