@@ -19,17 +19,19 @@
 //! Cycles whose locks all belong to one type form one finding. It explains the most certain cycle and
 //! lists the other locations that close one, 24 of them in full.
 
+mod fit;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_lockgraph::{Witness, Witnesses};
 use interlock_source::{
-    AccessPath, Acquisition, Aliasing, Assumption, Held, LockClass, LockFamily, LockRef, Mode,
-    Name, Overlap, PointKind, Projection, Root, Span, Wait, Workspace,
+    AccessPath, Assumption, LockClass, LockRef, Mode, Name, Overlap, PointKind, Root, Span, Wait,
+    Workspace,
 };
 
+use self::fit::{Fit, RUN_CONCURRENTLY, SAME_OBJECTS, TWO_RUNS};
 use crate::context::is_dropped_by_callee;
 use crate::finding::place;
-use crate::gates::{Guarded, gate_between};
 use crate::holders::ObjectOrigins;
 use crate::{Certainty, LintContext, Place};
 
@@ -64,31 +66,6 @@ pub(crate) struct Writer {
     pub(crate) place: Place,
     pub(crate) operation: Name,
 }
-
-/// The likelihood that two witnesses can be part of the same deadlock.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Fit {
-    Never,
-    Perhaps(&'static str),
-    /// Two readers, which block each other only if a writer is queued between them.
-    BehindWriter,
-    Surely,
-}
-
-/// The exclusive access that a function's receiver gives it to the two locks of a witness.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Receiver {
-    Shared,
-    /// Both locks are reached through `&mut self` of this type, so any concurrent caller has a
-    /// different object.
-    Exclusive(Name),
-    /// One of the locks is stored inline in `&mut self`, so no other thread can reach it.
-    Unshared,
-}
-
-const RUN_CONCURRENTLY: &str = "both places run at the same time";
-const TWO_RUNS: &str = "the one function that leads to both places runs twice at once";
-const SAME_OBJECTS: &str = "both places mean the same objects";
 
 /// Returns every cycle that can deadlock, each with its most certain witnesses. Witnesses whose
 /// acquisition is in `without` are ignored.
@@ -377,147 +354,6 @@ impl Search<'_> {
                 .all(|place| is_good(self.concurrency(chosen[place], other)))
     }
 
-    /// Decides if `wants` waits for the lock that `holds` holds.
-    fn blocks(&self, wants: &Witness, holds: &Witness) -> Fit {
-        let (wanted, held) = (&wants.acquired.acquisition, &holds.held.acquisition);
-        if !self.workspace.may_be_one_lock(&wanted.lock, &held.lock)
-            || is_one_activation(wants, holds)
-        {
-            return Fit::Never;
-        }
-        if self.workspace.is_thread_local(&held.lock.class) {
-            return Fit::Never;
-        }
-        if already_holds(wants, held.mode) {
-            return Fit::Never;
-        }
-        let fit = meeting(wants, &wanted.lock, holds, &held.lock);
-        if wanted.mode == Mode::Exclusive || held.mode == Mode::Exclusive {
-            return fit;
-        }
-        if fit == Fit::Surely && self.writer(wants, holds).is_some() {
-            Fit::BehindWriter
-        } else {
-            Fit::Never
-        }
-    }
-
-    /// Returns the writer that makes the reader `wants` wait for a lock that the reader `holds`
-    /// holds.
-    fn writer(&self, wants: &Witness, holds: &Witness) -> Option<Writer> {
-        let (wanted, held) = (&wants.acquired.acquisition, &holds.held.acquisition);
-        let is_read = wanted.mode == Mode::Shared && held.mode == Mode::Shared && !wanted.reentrant;
-        // Readers of a concurrent map's shard do not queue behind a waiting writer.
-        if is_read && wanted.family != LockFamily::Map {
-            self.writers.get(&held.lock.class).cloned()
-        } else {
-            None
-        }
-    }
-
-    /// Decides if two threads can be at these witnesses at the same time: they run concurrently and
-    /// no gate separates them. Two witnesses that both depend on trait dispatch are rejected as too
-    /// uncertain.
-    fn concurrency(&self, first: &Witness, second: &Witness) -> Fit {
-        let concurrency = self.workspace.runs_concurrently(first.body, second.body);
-        if concurrency == Overlap::Never || (is_dispatched(first) && is_dispatched(second)) {
-            return Fit::Never;
-        }
-
-        let receivers = (self.receiver(first), self.receiver(second));
-        if receivers.0 == Receiver::Unshared || receivers.1 == Receiver::Unshared {
-            return Fit::Never;
-        }
-
-        let gate = |gate: &Held| {
-            second
-                .gates
-                .iter()
-                .map(|other| gates(first, gate, second, other))
-                .max()
-        };
-        match first
-            .gates
-            .iter()
-            .filter_map(gate)
-            .max()
-            .max(self.gate_around(first, second))
-        {
-            Some(Fit::Surely) => Fit::Never,
-            Some(Fit::Perhaps(_)) => {
-                Fit::Perhaps("the lock that both places hold besides is two objects")
-            }
-            _ if self.borrows_against(&receivers.0, second)
-                || self.borrows_against(&receivers.1, first) =>
-            {
-                Fit::Perhaps("two objects of one type share these locks")
-            }
-            _ if concurrency == Overlap::Perhaps => Fit::Perhaps(RUN_CONCURRENTLY),
-            _ if self
-                .workspace
-                .have_common_dominator(first.body, second.body) =>
-            {
-                Fit::Perhaps(TWO_RUNS)
-            }
-            _ => Fit::Surely,
-        }
-    }
-
-    /// Decides if a gate, including one held by callers, separates the two threads.
-    fn gate_around(&self, first: &Witness, second: &Witness) -> Option<Fit> {
-        let locks = |of: &Witness| {
-            [
-                of.held.acquisition.lock.clone(),
-                of.acquired.acquisition.lock.clone(),
-            ]
-        };
-        let (own, other) = (locks(first), locks(second));
-        let (own, other) = (own.each_ref(), other.each_ref());
-        let first = Guarded {
-            body: first.body,
-            held: &first.gates,
-            locks: &own,
-        };
-        let second = Guarded {
-            body: second.body,
-            held: &second.gates,
-            locks: &other,
-        };
-        gate_between(self.workspace, &first, &second).map(|meeting| match meeting {
-            Aliasing::Certain => Fit::Surely,
-            Aliasing::Assumed(_) => Fit::Perhaps(SAME_OBJECTS),
-        })
-    }
-
-    /// Returns `true` if `other` needs to borrow the object that `receiver` has borrowed
-    /// exclusively.
-    fn borrows_against(&self, receiver: &Receiver, other: &Witness) -> bool {
-        let Receiver::Exclusive(of) = receiver else {
-            return false;
-        };
-        let has_both = match self.receiver(other) {
-            Receiver::Exclusive(own) => {
-                own == *of || self.workspace.can_own(own, *of) || self.workspace.can_own(*of, own)
-            }
-            _ => false,
-        };
-        has_both || is_field_of(&other.acquired.acquisition.lock, of)
-    }
-
-    /// Classifies the exclusive access that the witness's receiver gives it to its locks.
-    fn receiver(&self, witness: &Witness) -> Receiver {
-        let locks = [
-            &witness.held.acquisition.lock,
-            &witness.acquired.acquisition.lock,
-        ];
-        let [held, acquired] = locks.map(|lock| self.workspace.exclusive(witness.body, lock));
-        match (held, acquired) {
-            (Some(own), _) | (_, Some(own)) if own.is_part => Receiver::Unshared,
-            (Some(held), Some(acquired)) if held.of == acquired.of => Receiver::Exclusive(held.of),
-            _ => Receiver::Shared,
-        }
-    }
-
     /// Returns the certainty of the cycle. It is `derived` only if every edge is certain and both
     /// of its locks have one owner.
     fn certainty(&self, chosen: &[&Witness]) -> Certainty {
@@ -553,62 +389,6 @@ impl Search<'_> {
     }
 }
 
-/// Returns `true` if `lock` is accessed as a field of the type `of`, rather than through a pointer
-/// copied out of it earlier.
-fn is_field_of(lock: &LockRef, of: &Name) -> bool {
-    let LockClass::Field { owner, field } = &lock.class else {
-        return false;
-    };
-    let last = lock.path.as_ref().and_then(|path| {
-        path.projections
-            .iter()
-            .rev()
-            .find(|step| **step != Projection::Guarded)
-    });
-    owner == of && last == Some(&Projection::Field(*field))
-}
-
-/// Returns `true` if the thread already holds the lock that it wants, so that no other thread can
-/// hold it in mode `held`.
-fn already_holds(wants: &Witness, held: Mode) -> bool {
-    let wanted = &wants.acquired.acquisition.lock;
-    // Locks that cannot be told apart are treated as one object, as elsewhere in the cycle.
-    let is_other = |lock: &LockRef| match (&lock.path, &wanted.path) {
-        (Some(path), Some(wanted)) => {
-            path.root == wanted.root && path != wanted && path.is_exact() && wanted.is_exact()
-        }
-        _ => false,
-    };
-    let gates = wants.gates.iter().map(|gate| &gate.acquisition);
-    wanted.class.is_declaration()
-        && gates
-            .filter(|gate| gate.mode == Mode::Exclusive || held == Mode::Exclusive)
-            .any(|gate| gate.lock.class == wanted.class && !is_other(&gate.lock))
-}
-
-/// Returns `true` if both witnesses lock the same local variable of one function invocation, which
-/// cannot form a cycle with itself.
-fn is_one_activation(wants: &Witness, holds: &Witness) -> bool {
-    let (wanted, held) = (
-        &wants.acquired.acquisition.lock,
-        &holds.held.acquisition.lock,
-    );
-    let own = |lock: &LockRef| match (&lock.class, lock.path.as_ref().map(|path| &path.root)) {
-        (LockClass::Local { .. }, Some(Root::Local { body, binding, .. })) => {
-            Some((*body, *binding))
-        }
-        _ => None,
-    };
-    wants.body == holds.body
-        && own(wanted)
-            .is_some_and(|own_wanted| own_wanted.0 == wants.body && own(held) == Some(own_wanted))
-}
-
-/// Returns `true` if the acquisition depends on which of several trait implementations runs.
-fn is_dispatched(witness: &Witness) -> bool {
-    witness.acquired.assumed == Some(Assumption::TraitDispatch)
-}
-
 /// Returns `true` if the witnesses descend a tree of locks: each waits at the acquisition where the
 /// next one holds, for a lock of a different owner. If such locks formed a cycle, a single thread
 /// would already deadlock on its own.
@@ -619,38 +399,6 @@ fn is_descent(chosen: &[&Witness]) -> bool {
             && wants.acquired.acquisition.span == holds.acquisition.span
             && !has_one_owner(wants)
     })
-}
-
-/// Decides if `gate` and `other`, held at the two witnesses, keep the threads from running
-/// together.
-fn gates(first: &Witness, gate: &Held, second: &Witness, other: &Held) -> Fit {
-    let (gate, other) = (&gate.acquisition, &other.acquisition);
-    let excludes = gate.mode == Mode::Exclusive || other.mode == Mode::Exclusive;
-    if !excludes || gate.lock.class != other.lock.class {
-        return Fit::Never;
-    }
-    if matches!(gate.lock.class, LockClass::Static(_))
-        || gate.lock.path.is_none()
-        || other.lock.path.is_none()
-    {
-        return Fit::Surely;
-    }
-    // The cycle assumes that both witnesses lock the same objects, so other locks of the same
-    // owners are equal too.
-    let is_owned = shares_root_with_lock(first, gate) && shares_root_with_lock(second, other);
-    let fit = meeting(first, &gate.lock, second, &other.lock);
-    if is_owned || fit == Fit::Never {
-        fit
-    } else {
-        Fit::Perhaps(SAME_OBJECTS)
-    }
-}
-
-/// Returns `true` if `gate` has the same root as one of the witness's two locks.
-fn shares_root_with_lock(witness: &Witness, gate: &Acquisition) -> bool {
-    let root = |lock: &LockRef| lock.path.as_ref().map(|path| path.root.clone());
-    let own = root(&gate.lock);
-    own == root(&witness.held.acquisition.lock) || own == root(&witness.acquired.acquisition.lock)
 }
 
 /// Returns `true` if both locks have exact access paths from one root. Two statics or two plain
@@ -710,39 +458,4 @@ fn have_one_holder(first: &Witness, second: &Witness) -> bool {
 /// Returns `true` for a plain local variable, which several closures of a function may share.
 fn is_local(path: &AccessPath) -> bool {
     matches!(path.root, Root::Local { .. }) && path.projections.is_empty()
-}
-
-/// Decides if `lock` at one witness is the same object as `other` at another. They differ if both
-/// have exact access paths from one root through different fields.
-fn meeting(first: &Witness, lock: &LockRef, second: &Witness, other: &LockRef) -> Fit {
-    let (Some(path), Some(known)) = (&lock.path, &other.path) else {
-        return Fit::Perhaps(SAME_OBJECTS);
-    };
-
-    let equal = path.projections == known.projections;
-    if path.root == known.root {
-        let exact = path.is_exact() && known.is_exact();
-        return if equal {
-            Fit::Surely
-        } else if exact {
-            Fit::Never
-        } else {
-            Fit::Perhaps(SAME_OBJECTS)
-        };
-    }
-
-    // Methods of different types reach the same object through paths of different length.
-    let owner = |item: &str| item.rsplit_once("::").map(|(owner, _)| owner.to_owned());
-    let nested = path.projections.ends_with(&known.projections)
-        || known.projections.ends_with(&path.projections);
-    let fits = if owner(&first.item) == owner(&second.item) {
-        equal
-    } else {
-        nested
-    };
-    if fits {
-        Fit::Surely
-    } else {
-        Fit::Perhaps(SAME_OBJECTS)
-    }
 }

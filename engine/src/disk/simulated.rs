@@ -1,5 +1,5 @@
 //! An in-memory disk that tracks live and durable bytes separately and can simulate faults and
-//! power loss. Clones share one disk. Long because one state machine implements all of this.
+//! power loss. Clones share one disk.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;

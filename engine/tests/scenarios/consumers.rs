@@ -1,7 +1,5 @@
 //! Scenarios S-28 to S-42: inactive consumers in a cluster. The decisions of the core logic are
 //! tested on their own in `inactivity.rs`.
-//!
-//! Long because it keeps all scenarios of one table in one file.
 
 use std::cell::Cell;
 use std::time::Duration;

@@ -1,5 +1,7 @@
 //! Scenarios for a consumer's delivery guarantees in a cluster: no message is lost, acknowledged
 //! messages stay acknowledged, and unacknowledged messages are redelivered.
+//!
+//! Long because it is a flat list of scenarios.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Lowers items: modules, imports, types, traits, impls and functions.
+//! Lowers items: modules, types, traits, impls and functions.
 
 use std::sync::Arc;
 
@@ -8,8 +8,9 @@ use syn::spanned::Spanned;
 use crate::cfg::CfgExpr;
 use crate::ir::{
     AliasDef, Attr, Code, EnumDef, Field, FnDef, Gap, ImplDef, Item, ItemKind, Name, Param,
-    SelfParam, StaticDef, StructDef, TraitDef, TypeRef, UseLeaf, Variant,
+    SelfParam, StaticDef, StructDef, TraitDef, TypeRef, Variant,
 };
+use crate::lower::imports::{extern_crate, use_item};
 use crate::lower::lists::exact;
 use crate::lower::ranges::{
     attributes_start, between, range_of, signature_start, tokens_range, visibility_start,
@@ -30,7 +31,7 @@ pub(crate) struct Head {
 impl Head {
     /// Creates the head of an item that ends at `last`. Its range starts at the first attribute,
     /// else at the first modifier in `words`, else at `keyword`.
-    fn new(
+    pub(crate) fn new(
         name: Name,
         written: &[syn::Attribute],
         words: &[Option<Span>],
@@ -603,112 +604,4 @@ fn trait_alias(def: &syn::ItemTraitAlias) -> Item {
         supers,
         items: Vec::new(),
     })))
-}
-
-fn extern_crate(import: &syn::ItemExternCrate) -> Item {
-    let name = import
-        .rename
-        .as_ref()
-        .map_or(&import.ident, |(_, rename)| rename);
-    let words = [visibility_start(&import.vis)];
-    let head = Head::new(
-        name_of(name),
-        &import.attrs,
-        &words,
-        import.extern_token.span,
-        import.semi_token.span,
-    );
-    head.item(ItemKind::ExternCrate(name_of(&import.ident)))
-}
-
-/// Returns the imports of a file, including those in its inline modules.
-pub(crate) fn imports(items: &[syn::Item]) -> Vec<UseLeaf> {
-    let mut leaves = Vec::new();
-    for item in items {
-        match item {
-            syn::Item::Use(import) => {
-                use_leaves(
-                    &import.tree,
-                    &mut Vec::new(),
-                    import.leading_colon.is_some(),
-                    &mut leaves,
-                );
-            }
-            syn::Item::Mod(syn::ItemMod {
-                content: Some((_, items)),
-                ..
-            }) => leaves.extend(imports(items)),
-            _ => {}
-        }
-    }
-    leaves
-}
-
-fn use_item(import: &syn::ItemUse) -> Item {
-    let mut leaves = Vec::new();
-    use_leaves(
-        &import.tree,
-        &mut Vec::new(),
-        import.leading_colon.is_some(),
-        &mut leaves,
-    );
-    let words = [visibility_start(&import.vis)];
-    let head = Head::new(
-        "".into(),
-        &import.attrs,
-        &words,
-        import.use_token.span,
-        import.semi_token.span,
-    );
-    head.item(ItemKind::Use(leaves))
-}
-
-fn use_leaves(
-    tree: &syn::UseTree,
-    prefix: &mut Vec<Name>,
-    absolute: bool,
-    leaves: &mut Vec<UseLeaf>,
-) {
-    let mut leaf = |prefix: &[Name], last: Option<Name>, alias: Name, glob: bool| {
-        let last = last.filter(|last| last != "self");
-        let mut path = Vec::with_capacity(prefix.len() + usize::from(last.is_some()));
-        path.extend(prefix.iter().cloned().chain(last));
-        leaves.push(UseLeaf {
-            path,
-            alias,
-            glob,
-            absolute,
-        });
-    };
-
-    match tree {
-        syn::UseTree::Path(path) => {
-            prefix.push(name_of(&path.ident));
-            use_leaves(&path.tree, prefix, absolute, leaves);
-            prefix.pop();
-        }
-        syn::UseTree::Name(name) => {
-            let name = name_of(&name.ident);
-            let alias = if name == "self" {
-                prefix.last().cloned().unwrap_or_default()
-            } else {
-                name.clone()
-            };
-            leaf(prefix, Some(name), alias, false);
-        }
-        syn::UseTree::Rename(rename) => {
-            leaf(
-                prefix,
-                Some(name_of(&rename.ident)),
-                name_of(&rename.rename),
-                false,
-            );
-        }
-        syn::UseTree::Glob(_) => leaf(prefix, None, Name::default(), true),
-        syn::UseTree::Group(group) => {
-            for tree in &group.items {
-                use_leaves(tree, prefix, absolute, leaves);
-            }
-        }
-    }
 }

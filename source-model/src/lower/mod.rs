@@ -10,6 +10,7 @@ mod exprs;
 mod formats;
 mod generators;
 mod guard_methods;
+mod imports;
 mod item_macros;
 mod items;
 mod lists;
@@ -185,7 +186,7 @@ impl Lowerer {
 
     pub(crate) fn items_of_file(&mut self, all: &[syn::Item]) -> Vec<Item> {
         if self.expander.has_macros() {
-            self.expander.set_imports(items::imports(all));
+            self.expander.set_imports(imports::all_leaves(all));
         }
         self.items(all)
     }
