@@ -154,44 +154,15 @@ pub fn overlay(
             text.as_bytes(),
         )?;
     }
-    let members: Vec<String> = folders
-        .values()
-        .map(|name| format!("crates/{name}"))
-        .collect();
-    let of_registry = also
-        .iter()
-        .map(|package| (folder_name(package), package.name.to_string()))
-        .collect();
-    let patches = patch::patches(
-        metadata.workspace_root.as_std_path(),
-        &folders,
-        &of_registry,
-    );
-    write(
-        &root.join("Cargo.toml"),
-        library.workspace(&members, patches)?.as_bytes(),
-    )?;
+    write_workspace_manifest(&root, &metadata, library, &folders, &also)?;
     copy_lock(metadata.workspace_root.as_std_path(), &root)?;
 
-    let ids = packages.iter().map(|package| package.id.clone()).collect();
-    let real = unmodelled::notes(&metadata, &asked, &ids);
-    let has_real = !real.is_empty();
-    notes.extend(real);
     let names = metadata
         .packages
         .iter()
         .filter(|package| asked.contains(&package.id));
     let names: Vec<String> = names.map(|package| package.name.to_string()).collect();
-    let mut from_each = BTreeMap::new();
-    for package in &packages {
-        let signs = unmodelled::source_notes(package, &packages, &tests);
-        let is_partly_real = has_real || !signs.is_empty();
-        from_each.insert(
-            package.name.to_string(),
-            from(package, &metadata, &tests, is_partly_real),
-        );
-        notes.extend(signs.into_iter().filter(|_| asked.contains(&package.id)));
-    }
+    let from_each = origins(&metadata, &packages, &asked, &tests, &mut notes);
     notes.sort();
     notes.dedup();
 
@@ -225,6 +196,55 @@ impl Overlay {
             .filter(|suite| has_targets(&self.workspace, suite))
             .collect()
     }
+}
+
+/// Writes the manifest of the overlay's workspace, which lists the members and the patches.
+fn write_workspace_manifest(
+    root: &Path,
+    metadata: &Metadata,
+    library: &OverlayLibrary,
+    folders: &BTreeMap<PathBuf, String>,
+    also: &[&Package],
+) -> Result<(), OverlayError> {
+    let members: Vec<String> = folders
+        .values()
+        .map(|name| format!("crates/{name}"))
+        .collect();
+    let of_registry = also
+        .iter()
+        .map(|package| (folder_name(package), package.name.to_string()))
+        .collect();
+    let patches = patch::patches(metadata.workspace_root.as_std_path(), folders, &of_registry);
+    write(
+        &root.join("Cargo.toml"),
+        library.workspace(&members, patches)?.as_bytes(),
+    )
+}
+
+/// Returns the origin of each package by name. Code that the checker does not control is reported
+/// in `notes`.
+fn origins(
+    metadata: &Metadata,
+    packages: &[&Package],
+    asked: &BTreeSet<PackageId>,
+    tests: &[PathBuf],
+    notes: &mut Vec<String>,
+) -> BTreeMap<String, OverlaidFrom> {
+    let ids = packages.iter().map(|package| package.id.clone()).collect();
+    let real = unmodelled::notes(metadata, asked, &ids);
+    let has_real = !real.is_empty();
+    notes.extend(real);
+    let mut from_each = BTreeMap::new();
+    for package in packages {
+        let signs = unmodelled::source_notes(package, packages, tests);
+        let is_partly_real = has_real || !signs.is_empty();
+        from_each.insert(
+            package.name.to_string(),
+            from(package, metadata, tests, is_partly_real),
+        );
+        notes.extend(signs.into_iter().filter(|_| asked.contains(&package.id)));
+    }
+    from_each
 }
 
 fn metadata(

@@ -112,43 +112,8 @@ impl KnownFindings {
         }
 
         if let Some(accepted) = &self.accepted {
-            let (positions, n_before) = (accepted.positions_of(&today), old.len());
-            // Raising a lint's level in the configuration does not revoke accepted findings.
-            let is_set = |finding: &Finding| {
-                levels
-                    .config_of(workspace, finding)
-                    .levels
-                    .contains_key(finding.lint.id)
-            };
-            let is_covered = |entry: &BaselineEntry, finding: &Finding| {
-                finding.level <= entry.level || is_set(finding)
-            };
-
-            // A baseline distinguishes identical statements in one function only by their order, so
-            // any of them may be the new one.
-            let statement = |at: usize| {
-                let BaselineEntry {
-                    lint,
-                    functions,
-                    subjects,
-                    ..
-                } = &today.entries[at];
-                (
-                    lint,
-                    functions,
-                    subjects,
-                    workspace.digest_text(findings[at].primary.span),
-                )
-            };
-            let grown: BTreeSet<_> = (0..findings.len())
-                .filter(|at| positions[*at].is_none())
-                .map(statement)
-                .collect();
-            old.extend((0..findings.len()).filter(|at| {
-                positions[*at]
-                    .is_some_and(|known| is_covered(&accepted.entries[known], &findings[*at]))
-                    && !grown.contains(&statement(*at))
-            }));
+            let n_before = old.len();
+            old.extend(covered_by(accepted, &today, findings, workspace, levels));
             let n_hidden = old.len() - n_before;
             remarks.extend((n_hidden > 0).then(|| {
                 format!(
@@ -175,6 +140,54 @@ impl KnownFindings {
         }
         remarks
     }
+}
+
+/// Returns the indices of the findings that the `accepted` baseline covers. `today` is the baseline
+/// of `findings`.
+fn covered_by(
+    accepted: &Baseline,
+    today: &Baseline,
+    findings: &[Finding],
+    workspace: &Workspace,
+    levels: &Levels,
+) -> Vec<usize> {
+    let positions = accepted.positions_of(today);
+    // Raising a lint's level in the configuration does not revoke accepted findings.
+    let is_set = |finding: &Finding| {
+        levels
+            .config_of(workspace, finding)
+            .levels
+            .contains_key(finding.lint.id)
+    };
+    let is_covered =
+        |entry: &BaselineEntry, finding: &Finding| finding.level <= entry.level || is_set(finding);
+
+    // A baseline distinguishes identical statements in one function only by their order, so
+    // any of them may be the new one.
+    let statement = |at: usize| {
+        let BaselineEntry {
+            lint,
+            functions,
+            subjects,
+            ..
+        } = &today.entries[at];
+        (
+            lint,
+            functions,
+            subjects,
+            workspace.digest_text(findings[at].primary.span),
+        )
+    };
+    let grown: BTreeSet<_> = (0..findings.len())
+        .filter(|at| positions[*at].is_none())
+        .map(statement)
+        .collect();
+    (0..findings.len())
+        .filter(|at| {
+            positions[*at].is_some_and(|known| is_covered(&accepted.entries[known], &findings[*at]))
+                && !grown.contains(&statement(*at))
+        })
+        .collect()
 }
 
 /// Returns remarks on the findings that the change removed, most severe first.

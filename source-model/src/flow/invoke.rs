@@ -77,18 +77,12 @@ impl Builder<'_> {
         {
             ty = first.ty.peeled().clone();
         }
-        let (class_place, model_place) = self.result_place(&site, &scope, &values, &ty);
+        let place = self.result_place(&site, &scope, &values, &ty);
 
         if let Some(acquire) = model.acquire {
-            let place = guarded(class_place.unwrap_or(model_place));
-            return self.run_acquire(&site, acquire, &values, ty, place);
+            return self.run_acquire(&site, acquire, &values, ty, guarded(place));
         }
-        let place = self.construct_by(
-            site.function,
-            &values,
-            &ty,
-            class_place.unwrap_or(model_place),
-        );
+        let place = self.construct_by(site.function, &values, &ty, place);
         let value = self.run_plain(&site, &scope, values, ty, place);
         if model.ends { self.ends(value) } else { value }
     }
@@ -208,7 +202,7 @@ impl Builder<'_> {
         scope: &TypeScope,
         values: &[Value],
         ty: &Ty,
-    ) -> (Option<Place>, Place) {
+    ) -> Place {
         let data = self.index.fn_data(site.function);
         let model = data.model;
         let first = values
@@ -217,7 +211,7 @@ impl Builder<'_> {
             .unwrap_or_default();
 
         if let (true, [first, .., callback]) = (model.yields, values) {
-            return (None, self.yielded_by(callback, first));
+            return self.yielded_by(callback, first);
         }
         if model.take {
             // The taken value is no longer reachable by its old access path.
@@ -226,30 +220,27 @@ impl Builder<'_> {
             } else {
                 first
             };
-            return (
-                None,
-                Place {
-                    path: None,
-                    ..taken
-                },
-            );
+            return Place {
+                path: None,
+                ..taken
+            };
         }
         if model.same {
             let makes_lock =
                 self.leads_to_lock(ty) && !values.iter().any(|value| self.holds_lock(&value.ty));
-            return (None, if makes_lock { Place::default() } else { first });
+            return if makes_lock { Place::default() } else { first };
         }
         if model.element {
-            return (None, element_of(&first));
+            return element_of(&first);
         }
         if model.acquire.is_some() {
-            return (None, first);
+            return first;
         }
 
         // A lock returned by value is a new lock, so the place that receives it determines its
         // class.
         if data.is_model || matches!(ty, Ty::Scalar | Ty::Str) || self.index.is_lock(ty) {
-            return (None, Place::default());
+            return Place::default();
         }
         // A guard's place is derived from its lock, even if another function acquired it.
         if self.is_bare_guard(ty) {
@@ -258,7 +249,7 @@ impl Builder<'_> {
                 .map(|value| (value.ty.clone(), value.place.clone()))
                 .collect();
             if let Some(lock) = crate::accessors::acquired(self.index, site.function, &args, 0) {
-                return (None, guarded(lock));
+                return guarded(lock);
             }
         }
 
@@ -268,10 +259,7 @@ impl Builder<'_> {
             scope: Some(scope),
             written: site.turbofish,
         };
-        (
-            None,
-            crate::accessors::result_place(self.index, site.function, values, &chosen),
-        )
+        crate::accessors::result_place(self.index, site.function, values, &chosen)
     }
 
     fn run_plain(
@@ -296,19 +284,8 @@ impl Builder<'_> {
             .then(|| self.result_glue(site, &call, &values, &ty));
         self.note_clone(site, &values);
 
-        let is_future = data.is_async;
-        if is_future {
-            self.tally.n_calls_resolved += 1;
-            let within = if data.is_model {
-                self.futures_in_result(data, &values, &ty)
-            } else {
-                Vec::new()
-            };
-            self.consume_all(&values);
-            return Value {
-                within,
-                ..self.future(site, call, ty, place)
-            };
+        if data.is_async {
+            return self.run_async(site, call, &values, ty, place);
         }
 
         let (pending, within) = self.deferred_polls(data, &values, &ty);
@@ -323,18 +300,7 @@ impl Builder<'_> {
         self.note_yielding(data, &values, &ty, &mut call.given);
         let apart = self.split_guard_args(data, &mut values, &ty);
 
-        self.extend_to = site.extend_to;
-        self.emit_model_drops(site, &values, span);
-        let mut owner = self.move_args_to_result(data, values, &ty, span);
-        owner
-            .into_iter()
-            .for_each(|slot| self.rearrange(data, slot, &ty));
-        let call_result = (owner.is_none() && self.owns(&ty)).then(|| {
-            self.extend_to = site.extend_to;
-            self.new_temporary()
-        });
-        self.extend_to = None;
-        owner = owner.or(call_result);
+        let owner = self.result_owner(site, values, &ty, span);
 
         self.count(
             call.dispatch,
@@ -379,6 +345,53 @@ impl Builder<'_> {
             return self.diverge();
         }
         Value { pending, ..value }
+    }
+
+    /// Lowers a call of an `async fn`, which consumes its arguments and returns a future.
+    fn run_async(
+        &mut self,
+        site: &CallSite<'_>,
+        call: RawCall,
+        values: &[Value],
+        ty: Ty,
+        place: Place,
+    ) -> Value {
+        let data = self.index.fn_data(site.function);
+        self.tally.n_calls_resolved += 1;
+        let within = if data.is_model {
+            self.futures_in_result(data, values, &ty)
+        } else {
+            Vec::new()
+        };
+        self.consume_all(values);
+        Value {
+            within,
+            ..self.future(site, call, ty, place)
+        }
+    }
+
+    /// Drops, consumes or moves the resources of a call's arguments, and returns the slot that owns
+    /// the resources of its result.
+    fn result_owner(
+        &mut self,
+        site: &CallSite<'_>,
+        values: Vec<Value>,
+        ty: &Ty,
+        span: Span,
+    ) -> Option<SlotId> {
+        let data = self.index.fn_data(site.function);
+        self.extend_to = site.extend_to;
+        self.emit_model_drops(site, &values, span);
+        let owner = self.move_args_to_result(data, values, ty, span);
+        owner
+            .into_iter()
+            .for_each(|slot| self.rearrange(data, slot, ty));
+        let call_result = (owner.is_none() && self.owns(ty)).then(|| {
+            self.extend_to = site.extend_to;
+            self.new_temporary()
+        });
+        self.extend_to = None;
+        owner.or(call_result)
     }
 
     /// Emits the drops for values that a library-model function drops, clears or takes out.

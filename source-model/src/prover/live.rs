@@ -307,6 +307,57 @@ impl Cursor<'_> {
         fixed: &[Name],
         is_assumed: &dyn Fn(&str) -> bool,
     ) -> Option<&'static str> {
+        if let Some(reason) = self.path_skip_reason(fixed, is_assumed) {
+            return Some(reason);
+        }
+
+        let is_of_library = self.declaration().is_some_and(|data| data.is_model);
+        let is_variant = |own: Cursor<'_>| {
+            own.value.ty.head() == Some(self.index().well_known.option) && !own.varies(fixed)
+        };
+        if is_of_library && self.receiver().is_some_and(is_variant) && !is_assumed("if") {
+            return Some(
+                "it runs on an option that may be `None` in every run (if it is not, assume `call = \"if\"`)",
+            );
+        }
+        if self.is_spawn()
+            && self
+                .prover
+                .exprs(self.lowered)
+                .any(|other| other.name() == "abort")
+        {
+            return Some("its task may be aborted");
+        }
+        if self.loses_future()
+            || self
+                .operands()
+                .any(|given| given.is_async_closure() && given.loses_future())
+        {
+            return Some("its future may never be polled");
+        }
+
+        self.around().find_map(|outer| match &outer.form {
+            Form::Statement(Some(_)) => Some("other builds lack it"),
+            Form::Macro { name, .. } if name.starts_with("assert") || name == "ensure" => {
+                let mut message = outer.operands().skip(1 + usize::from(name.contains('_')));
+                message
+                    .any(|part| self.is_within(part))
+                    .then_some("only a failed assertion evaluates its message")
+            }
+            Form::Macro { name, .. } if !EVALUATING.contains(&name.as_str()) => {
+                Some("the macro around it may not evaluate it")
+            }
+            _ => None,
+        })
+    }
+
+    /// Returns the reason why the path to this expression may never be taken: a fixed condition, an
+    /// early `return` or a call that never returns.
+    fn path_skip_reason(
+        self,
+        fixed: &[Name],
+        is_assumed: &dyn Fn(&str) -> bool,
+    ) -> Option<&'static str> {
         let (trace, workspace) = (&self.lowered.trace, self.prover.workspace);
         let is_around = |other: &Cursor<'_>| self.around().any(|outer| outer.at == other.at);
         let earlier = || {
@@ -366,44 +417,7 @@ impl Cursor<'_> {
             return Some("a call before it never returns");
         }
 
-        let is_of_library = self.declaration().is_some_and(|data| data.is_model);
-        let is_variant = |own: Cursor<'_>| {
-            own.value.ty.head() == Some(self.index().well_known.option) && !own.varies(fixed)
-        };
-        if is_of_library && self.receiver().is_some_and(is_variant) && !is_assumed("if") {
-            return Some(
-                "it runs on an option that may be `None` in every run (if it is not, assume `call = \"if\"`)",
-            );
-        }
-        if self.is_spawn()
-            && self
-                .prover
-                .exprs(self.lowered)
-                .any(|other| other.name() == "abort")
-        {
-            return Some("its task may be aborted");
-        }
-        if self.loses_future()
-            || self
-                .operands()
-                .any(|given| given.is_async_closure() && given.loses_future())
-        {
-            return Some("its future may never be polled");
-        }
-
-        self.around().find_map(|outer| match &outer.form {
-            Form::Statement(Some(_)) => Some("other builds lack it"),
-            Form::Macro { name, .. } if name.starts_with("assert") || name == "ensure" => {
-                let mut message = outer.operands().skip(1 + usize::from(name.contains('_')));
-                message
-                    .any(|part| self.is_within(part))
-                    .then_some("only a failed assertion evaluates its message")
-            }
-            Form::Macro { name, .. } if !EVALUATING.contains(&name.as_str()) => {
-                Some("the macro around it may not evaluate it")
-            }
-            _ => None,
-        })
+        None
     }
 }
 
