@@ -120,7 +120,7 @@ fn sources(code: &Expr, key: &Expr) -> BTreeSet<Name> {
 fn variables(expr: &Expr, into: &mut BTreeSet<Name>) {
     match &expr.kind {
         ExprKind::Path(path) if path.segments.len() == 1 => {
-            drop(into.insert(path.segments[0].name))
+            into.insert(path.segments[0].name);
         }
         _ => parts(expr)
             .into_iter()

@@ -40,9 +40,7 @@ impl Consumer {
 
     async fn watch_inactivity(self: Arc<Self>, engine: Arc<Engine>, leadership: CancellationToken) {
         let mut updates = self.member.updates();
-        let Some(mut wait) = self.facts().threshold.or(Some(Duration::MAX)) else {
-            return;
-        };
+        let mut wait = self.facts().threshold.unwrap_or(Duration::MAX);
 
         loop {
             let due = Instant::now()

@@ -46,15 +46,12 @@ impl Running {
         }
     }
 
-    /// Passes the new assignment to the stream or consumer itself. Its `Member` is linked
-    /// separately.
+    /// Passes the new assignment to a consumer. Its `Member` is linked separately. A stream needs
+    /// only its `Member`'s group, because everything else arrives through the group's log.
     pub(super) fn link(&self, entity: &Entity) {
-        match (entity, self) {
-            (Entity::Stream { new: Some(new), .. }, Self::Stream(stream)) => stream.link(new),
-            (Entity::Consumer { new: Some(new), .. }, Self::Consumer(consumer)) => {
-                consumer.link(new)
-            }
-            _ => {}
+        if let (Entity::Consumer { new: Some(new), .. }, Self::Consumer(consumer)) = (entity, self)
+        {
+            consumer.link(new);
         }
     }
 

@@ -6,7 +6,7 @@ use super::Store;
 use super::block::sticky_write_error;
 use super::error::StoreError;
 use super::message::{NewMessage, SyncPolicy};
-use super::record::{HEADER_BYTES, Kind, Record};
+use super::record::{HEADER_BYTES, Kind, RECORD_BYTES, Record};
 use super::state::State;
 use crate::core::write_error::WriteError;
 use crate::disk::{self, Open};
@@ -318,9 +318,8 @@ fn lengths_of(records: &[Record<'_>]) -> Result<Vec<u32>, StoreError> {
     let mut bytes = 0;
     let mut lengths = Vec::with_capacity(records.len());
     for record in records {
-        bytes +=
-            (RECORD_OVERHEAD + record.subject.len() + record.headers.len() + record.payload.len())
-                as u64;
+        bytes += (RECORD_BYTES + record.subject.len() + record.headers.len() + record.payload.len())
+            as u64;
         lengths.push(record.length().ok_or(StoreError::TooLarge { bytes })?);
     }
     if records.len() > 1 && bytes > BLOCK_BYTES_MAX - HEADER_BYTES as u64 {
@@ -328,6 +327,3 @@ fn lengths_of(records: &[Record<'_>]) -> Result<Vec<u32>, StoreError> {
     }
     Ok(lengths)
 }
-
-/// The size of a record, excluding its message.
-const RECORD_OVERHEAD: usize = super::record::RECORD_BYTES;

@@ -312,10 +312,6 @@ impl Stream {
         self.request_full_scan();
     }
 
-    /// Accepts a new assignment, which needs no work here: `Member` stores the group, and
-    /// everything else arrives through the group's log.
-    pub(crate) fn link(&self, _assignment: &StreamAssignment) {}
-
     /// Proposes the assignment's configuration if this server is the leader, so that all replicas
     /// change at the same entry.
     pub(crate) async fn update_config(self: &Arc<Self>, assignment: &StreamAssignment) {

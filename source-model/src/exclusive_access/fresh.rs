@@ -290,7 +290,7 @@ fn is_constructor(name: &str) -> bool {
 }
 
 /// Collects the initializers of the variables called `name`. A declaration without an initializer,
-/// or through a pattern, counts as unknown.
+/// or through a pattern, is skipped.
 fn declarations<'a>(expr: &'a Expr, name: Name, found: &mut Vec<&'a Expr>) {
     for stmt in blocks(expr).into_iter().flat_map(|block| &block.stmts) {
         if let StmtKind::Let(binding) = &stmt.kind

@@ -89,7 +89,7 @@ impl Builder<'_> {
             self.tally_receiver(&receiver, *method, range, found.as_ref());
         }
         let Some(found) = found else {
-            return self.unmodelled_method(receiver, method, range, args, awaiting, extend_to);
+            return self.unmodelled_method(receiver, method, range, args, extend_to);
         };
 
         let by_value = self.takes_self(&found);
@@ -214,7 +214,6 @@ impl Builder<'_> {
         method: &Name,
         range: TextRange,
         args: &[Expr],
-        awaiting: bool,
         extend_to: Option<usize>,
     ) -> Value {
         let values: Vec<Value> = args
@@ -233,7 +232,6 @@ impl Builder<'_> {
             self.show(DISPLAY, &receiver, range);
         }
 
-        let _ = awaiting;
         self.extend_to = extend_to;
         let value = self.universal_method(&receiver, method);
         self.extend_to = None;

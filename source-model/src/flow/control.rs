@@ -99,7 +99,6 @@ impl Builder<'_> {
     fn if_expr(&mut self, cond: &Expr, then: &Block, otherwise: Option<&Expr>) -> Value {
         let extendable = self.extendable.take();
         let mut joined = self.start_join();
-        // The join slot must outlive the branches.
         let after = self.new_block();
         let failed = self.new_block();
         let outer = self.state().scopes.len() - 1;

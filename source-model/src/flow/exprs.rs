@@ -403,22 +403,7 @@ impl Builder<'_> {
             }
             Def::Fn(id) if whole => {
                 self.name_function(*id);
-                let data = self.index.fn_data(*id);
-                let scope = self.index.fn_scope(data, None);
-                let body = crate::locks::BodyId {
-                    function: id.0,
-                    part: 0,
-                };
-                let runs = data.def.body.is_some().then_some(body);
-                let ret = self.index.result_type(data, &scope, runs);
-                let params = data
-                    .def
-                    .params
-                    .iter()
-                    .map(|param| self.index.lower(&param.ty, &scope))
-                    .collect();
-                let body = runs.filter(|_| !data.is_model && !data.is_async);
-                Value::of(Ty::Callable(Arc::new(CallableTy { params, ret, body })))
+                self.function_value(*id, None)
             }
             Def::Variant(ty, variant) if whole => self.constructor(*ty, Some(*variant)),
             Def::Type(ty) if whole => self.constructor(*ty, None),

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::facts::{Held, Kept};
 use crate::flow::graph::{Op, RawBody, SlotId};
 use crate::flow::owned::Owned;
-use crate::flow::solve::Known;
+use crate::flow::solve::TrackedResource;
 use crate::span::Span;
 
 /// The number of parameters that fit in the bit sets. Real functions have fewer.
@@ -47,13 +47,15 @@ fn moved_in(op: &Op) -> &[(u32, SlotId)] {
 }
 
 /// Returns the state of the function's guard parameters before `op`, or `None` if it has none.
-pub(super) fn given(known: &[Known], state: &Owned, op: &Op) -> Option<GuardParams> {
+pub(super) fn given(tracked: &[TrackedResource], state: &Owned, op: &Op) -> Option<GuardParams> {
     let params = || {
-        known
+        tracked
             .iter()
             .enumerate()
-            .filter_map(|(resource, known)| match known {
-                Known::Given { param } => Some((crate::index::position(resource), *param)),
+            .filter_map(|(resource, tracked)| match tracked {
+                TrackedResource::Given { param } => {
+                    Some((crate::index::position(resource), *param))
+                }
                 _ => None,
             })
     };
@@ -74,7 +76,7 @@ pub(super) fn given(known: &[Known], state: &Owned, op: &Op) -> Option<GuardPara
 /// Returns the guards held at the location `at`. `next` is the operation that is about to run.
 pub(super) fn held(
     body: &RawBody,
-    known: &[Known],
+    tracked: &[TrackedResource],
     state: &Owned,
     at: Span,
     next: Option<&Op>,
@@ -83,9 +85,9 @@ pub(super) fn held(
     let mut held: BTreeMap<u32, Held> = BTreeMap::new();
 
     for (slot, resource, must) in state.iter() {
-        let Known::Guard {
+        let TrackedResource::Guard {
             acquisition, chain, ..
-        } = &known[resource as usize]
+        } = &tracked[resource as usize]
         else {
             continue;
         };

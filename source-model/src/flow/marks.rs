@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::flow::graph::SlotId;
 use crate::flow::owned::Owned;
-use crate::flow::solve::Known;
+use crate::flow::solve::TrackedResource;
 use crate::locks::Acquisition;
 
 /// The held set at a reachable `Op::Mark`.
@@ -18,9 +18,14 @@ pub(crate) struct Mark {
     pub(crate) owned: Option<Vec<Arc<Acquisition>>>,
 }
 
-pub(super) fn mark(known: &[Known], state: &Owned, expr: usize, owners: Option<&[SlotId]>) -> Mark {
-    let guard = |(_, resource, _): (SlotId, u32, bool)| match &known[resource as usize] {
-        Known::Guard { acquisition, .. } => Some(Arc::clone(acquisition)),
+pub(super) fn mark(
+    tracked: &[TrackedResource],
+    state: &Owned,
+    expr: usize,
+    owners: Option<&[SlotId]>,
+) -> Mark {
+    let guard = |(_, resource, _): (SlotId, u32, bool)| match &tracked[resource as usize] {
+        TrackedResource::Guard { acquisition, .. } => Some(Arc::clone(acquisition)),
         _ => None,
     };
     let owned = |owners: &[SlotId]| {

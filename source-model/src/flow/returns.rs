@@ -7,7 +7,7 @@ use crate::facts::ChainStep;
 use crate::flow::build::{Builder, Value};
 use crate::flow::graph::{Op, Place, RESULT, RawCall, SlotId};
 use crate::flow::owned::Owned;
-use crate::flow::solve::{Flow, Known, Solved};
+use crate::flow::solve::{Flow, Solved, TrackedResource};
 use crate::flow::tuples::Part;
 use crate::flow::value_facts::Given;
 use crate::index::{FnData, position};
@@ -203,11 +203,11 @@ impl Flow<'_> {
 
             let by_choice = n_choices > 1;
             resources.push((
-                position(self.known.len()),
+                position(self.tracked.len()),
                 returned.must && !by_choice,
                 returned.part,
             ));
-            self.known.push(Known::Guard {
+            self.tracked.push(TrackedResource::Guard {
                 acquisition,
                 fallible: returned.fallible,
                 by_choice,
@@ -249,12 +249,14 @@ impl Flow<'_> {
         for (resource, hold) in state.holds(RESULT) {
             used.insert(resource);
             let (must, part) = (hold.must, hold.part);
-            match &self.known[resource as usize] {
-                Known::Value {
+            match &self.tracked[resource as usize] {
+                TrackedResource::Value {
                     glue, is_new: true, ..
                 } => solved.gives.extend(glue.iter().map(|glue| glue.function)),
-                Known::Given { param } => solved.returned_params.push((*param, must, part)),
-                Known::Guard {
+                TrackedResource::Given { param } => {
+                    solved.returned_params.push((*param, must, part))
+                }
+                TrackedResource::Guard {
                     acquisition,
                     fallible,
                     chain,

@@ -14,7 +14,7 @@ use crate::flow::graph::{
     Op, Place, RESULT, RawBody, RawCall, Resource, SlotId, reverse_postorder,
 };
 use crate::flow::held::{self, GuardParams};
-use crate::flow::known::Known as Facts;
+use crate::flow::known::Known;
 use crate::flow::marks::{Mark, mark};
 use crate::flow::orders;
 use crate::flow::other_paths::AcquisitionFacts;
@@ -31,7 +31,7 @@ use crate::types::FnId;
 
 /// A resource as the solver tracks it: one of the body's own, or a guard returned by a call.
 #[derive(Clone, Debug)]
-pub(super) enum Known {
+pub(super) enum TrackedResource {
     Guard {
         acquisition: Arc<Acquisition>,
         fallible: bool,
@@ -97,14 +97,14 @@ pub(crate) fn solve(body: &RawBody, summaries: &Summaries) -> Solved {
     let mut flow = Flow {
         body,
         summaries,
-        known: own_tokens(body, summaries),
+        tracked: own_resources(body, summaries),
         from_calls: HashMap::default(),
     };
     let entry = flow.fixpoint(&order);
     flow.collect(&order, &entry)
 }
 
-fn own_tokens(body: &RawBody, summaries: &Summaries) -> Vec<Known> {
+fn own_resources(body: &RawBody, summaries: &Summaries) -> Vec<TrackedResource> {
     let own = body
         .resources
         .iter()
@@ -113,25 +113,25 @@ fn own_tokens(body: &RawBody, summaries: &Summaries) -> Vec<Known> {
             Resource::Guard {
                 acquisition,
                 fallible,
-            } => Known::Guard {
+            } => TrackedResource::Guard {
                 acquisition: acquisition.clone(),
                 fallible: *fallible,
                 by_choice: false,
                 chain: Vec::new(),
             },
-            Resource::Future { callee, made } => Known::Future {
+            Resource::Future { callee, made } => TrackedResource::Future {
                 callee: callee.clone(),
                 made: *made,
             },
-            Resource::Handle { .. } => Known::Handle {
+            Resource::Handle { .. } => TrackedResource::Handle {
                 resource: crate::index::position(at),
             },
-            Resource::Given { param } => Known::Given { param: *param },
+            Resource::Given { param } => TrackedResource::Given { param: *param },
             Resource::Value { glue, out_of, made } => {
                 let is_there =
                     |glue: &&Glue| glue.present || summaries.gives(out_of, glue.function);
                 let glue = glue.iter().filter(is_there).copied().collect();
-                Known::Value {
+                TrackedResource::Value {
                     glue,
                     made: *made,
                     is_new: *made != body.span,
@@ -144,7 +144,7 @@ fn own_tokens(body: &RawBody, summaries: &Summaries) -> Vec<Known> {
 pub(super) struct Flow<'a> {
     pub(super) body: &'a RawBody,
     pub(super) summaries: &'a Summaries,
-    pub(super) known: Vec<Known>,
+    pub(super) tracked: Vec<TrackedResource>,
     /// The guards returned by each call, keyed by (block, operation index).
     pub(super) from_calls: HashMap<(u32, usize), Vec<ReturnedGuard>>,
 }
@@ -189,23 +189,26 @@ impl Flow<'_> {
     fn step(&mut self, state: &mut Owned, op: &Op, at: (u32, usize)) -> bool {
         if let Op::Absent { slot } = op
             && state.by(*slot).any(|(resource, must)| {
-                must && matches!(self.known[resource as usize], Known::Guard { .. })
+                must && matches!(
+                    self.tracked[resource as usize],
+                    TrackedResource::Guard { .. }
+                )
             })
         {
             // The slot holds a guard on every path, so this branch is never taken.
             return false;
         }
 
-        let known = &self.known;
+        let tracked = &self.tracked;
         match op {
             Op::Acquire {
                 resource,
                 slot: Some(slot),
             }
             | Op::Make { resource, slot } => {
-                let known = &self.known[*resource as usize];
-                if !matches!(known, Known::Value { glue, .. } if glue.is_empty()) {
-                    state.put(*slot, *resource, !is_fallible(known), Part::UNKNOWN);
+                let tracked = &self.tracked[*resource as usize];
+                if !matches!(tracked, TrackedResource::Value { glue, .. } if glue.is_empty()) {
+                    state.put(*slot, *resource, !is_fallible(tracked), Part::UNKNOWN);
                 }
             }
             Op::Call {
@@ -228,7 +231,7 @@ impl Flow<'_> {
             Op::Unpack { slot } => state.change(*slot, |_, hold| hold.part = hold.part.inner()),
             Op::HandBack { from, to, given } => self.move_arg_to_result(state, *from, *to, *given),
             Op::Shed { slot } => state.keep(*slot, |resource| {
-                !matches!(known[resource as usize], Known::Value { .. })
+                !matches!(tracked[resource as usize], TrackedResource::Value { .. })
             }),
             Op::SetFlag { flag, value } => state.set_flag(*flag, *value),
             Op::LearnFlag { flag, value } if self.summaries.is_path_sensitive() => {
@@ -240,19 +243,19 @@ impl Flow<'_> {
             Op::Use { slot } => {
                 state.keep(*slot, |resource| {
                     !matches!(
-                        known[resource as usize],
-                        Known::Future { .. } | Known::Handle { .. }
+                        tracked[resource as usize],
+                        TrackedResource::Future { .. } | TrackedResource::Handle { .. }
                     )
                 });
             }
             Op::Cloned { slot, is_shared } if self.summaries.tracks_owners() => {
                 state.keep(*slot, |resource| {
-                    !has_other_owner(&known[resource as usize], *is_shared)
+                    !has_other_owner(&tracked[resource as usize], *is_shared)
                 });
             }
             Op::Confirm { slot } => self.confirm(state, *slot),
             Op::Refute { slot } => {
-                state.keep(*slot, |resource| !is_fallible(&known[resource as usize]))
+                state.keep(*slot, |resource| !is_fallible(&tracked[resource as usize]))
             }
             Op::Acquire { slot: None, .. }
             | Op::Call { result: None, .. }
@@ -276,15 +279,15 @@ impl Flow<'_> {
     fn confirm(&self, state: &mut Owned, slot: SlotId) {
         let is_only = state.by(slot).count() == 1;
         state.change(slot, |resource, hold| {
-            let known = &self.known[resource as usize];
+            let tracked = &self.tracked[resource as usize];
             let by_choice = matches!(
-                known,
-                Known::Guard {
+                tracked,
+                TrackedResource::Guard {
                     by_choice: true,
                     ..
                 }
             );
-            hold.must |= !by_choice && (is_only || is_fallible(known));
+            hold.must |= !by_choice && (is_only || is_fallible(tracked));
         });
     }
 
@@ -302,7 +305,7 @@ impl Flow<'_> {
         let mut dropped: BTreeMap<u32, Point> = BTreeMap::new();
         let mut used: BTreeSet<u32> = BTreeSet::new();
         let body = self.body;
-        let facts = Facts::of_body(body, self.summaries, order);
+        let facts = Known::of_body(body, self.summaries, order);
         let mut elsewhere = AcquisitionFacts::default();
 
         'blocks: for block in order {
@@ -356,7 +359,7 @@ impl Flow<'_> {
     }
 
     /// Records the feasibility facts for the points that `op` added, starting at index `first`.
-    fn note_facts(&self, known: &Facts<'_>, op: &Op, first: usize, solved: &mut Solved) {
+    fn note_facts(&self, known: &Known<'_>, op: &Op, first: usize, solved: &mut Solved) {
         for at in first..solved.points.len() {
             let mut feasible = Feasible::at(self.body.id, known);
             if let Op::Call { call, .. } = op
@@ -393,8 +396,8 @@ impl Flow<'_> {
 
     fn point(&self, state: &Owned, op: &Op, in_loop: bool, solved: &mut Solved) {
         let (span, kind) = match op {
-            Op::Acquire { resource, .. } => match &self.known[*resource as usize] {
-                Known::Guard { acquisition, .. } => {
+            Op::Acquire { resource, .. } => match &self.tracked[*resource as usize] {
+                TrackedResource::Guard { acquisition, .. } => {
                     (acquisition.span, PointKind::Acquire(acquisition.clone()))
                 }
                 _ => return,
@@ -419,7 +422,7 @@ impl Flow<'_> {
             Op::Mark { expr, owners } => {
                 return solved
                     .marks
-                    .push(mark(&self.known, state, *expr, owners.as_deref()));
+                    .push(mark(&self.tracked, state, *expr, owners.as_deref()));
             }
             Op::Unread => {
                 solved.never_suspends = false;
@@ -429,11 +432,11 @@ impl Flow<'_> {
             _ => return,
         };
 
-        let given = held::given(&self.known, state, op);
+        let given = held::given(&self.tracked, state, op);
         solved
             .given
             .extend(given.map(|given| (crate::index::position(solved.points.len()), given)));
-        let held = held::held(self.body, &self.known, state, span, Some(op));
+        let held = held::held(self.body, &self.tracked, state, span, Some(op));
         solved.points.push(Point {
             span,
             kind,
@@ -450,7 +453,7 @@ impl Flow<'_> {
     }
 
     fn held(&self, state: &Owned, at: Span) -> Vec<Held> {
-        held::held(self.body, &self.known, state, at, None)
+        held::held(self.body, &self.tracked, state, at, None)
     }
 
     /// Adds a point for each guard that an expression acquires only to bind it to `_`. A guard
@@ -461,9 +464,9 @@ impl Flow<'_> {
         };
         let is_temporary = self.body.slot_names[slot.0 as usize].is_none();
         for (resource, must) in state.by(*slot).filter(|_| is_temporary) {
-            let Known::Guard {
+            let TrackedResource::Guard {
                 acquisition, chain, ..
-            } = &self.known[resource as usize]
+            } = &self.tracked[resource as usize]
             else {
                 continue;
             };
@@ -527,7 +530,7 @@ impl Flow<'_> {
         &self,
         state: &Owned,
         op: &Op,
-        known: &Facts<'_>,
+        known: &Known<'_>,
         in_loop: bool,
         solved: &mut Solved,
     ) {
@@ -544,7 +547,7 @@ impl Flow<'_> {
         };
 
         for resource in gone {
-            let Known::Value { glue, made, .. } = &self.known[resource as usize] else {
+            let TrackedResource::Value { glue, made, .. } = &self.tracked[resource as usize] else {
                 continue;
             };
             for glue in glue {
@@ -560,29 +563,33 @@ impl Flow<'_> {
     }
 
     fn drop_point(&self, resource: u32, slot: SlotId, in_loop: bool) -> Option<Point> {
-        let (span, kind) = match &self.known[resource as usize] {
-            Known::Future { callee, made } => (
+        let (span, kind) = match &self.tracked[resource as usize] {
+            TrackedResource::Future { callee, made } => (
                 *made,
                 PointKind::FutureDropped {
                     callee: callee.clone(),
                     made: *made,
                 },
             ),
-            Known::Handle { resource } => match &self.body.resources[*resource as usize] {
-                Resource::Handle { spawn, spawned } => {
-                    let variable = self.body.slot_names[slot.0 as usize].clone();
-                    (
-                        *spawned,
-                        PointKind::HandleDropped {
-                            spawn: self.spawned(spawn),
-                            spawned: *spawned,
-                            variable,
-                        },
-                    )
+            TrackedResource::Handle { resource } => {
+                match &self.body.resources[*resource as usize] {
+                    Resource::Handle { spawn, spawned } => {
+                        let variable = self.body.slot_names[slot.0 as usize].clone();
+                        (
+                            *spawned,
+                            PointKind::HandleDropped {
+                                spawn: self.spawned(spawn),
+                                spawned: *spawned,
+                                variable,
+                            },
+                        )
+                    }
+                    _ => return None,
                 }
-                _ => return None,
-            },
-            Known::Guard { .. } | Known::Given { .. } | Known::Value { .. } => return None,
+            }
+            TrackedResource::Guard { .. }
+            | TrackedResource::Given { .. }
+            | TrackedResource::Value { .. } => return None,
         };
         Some(Point {
             span,
@@ -604,13 +611,13 @@ fn move_element(state: &mut Owned, from: SlotId, to: SlotId) {
     }
 }
 
-fn is_fallible(known: &Known) -> bool {
-    matches!(known, Known::Guard { fallible: true, .. })
+fn is_fallible(tracked: &TrackedResource) -> bool {
+    matches!(tracked, TrackedResource::Guard { fallible: true, .. })
 }
 
 /// Returns `true` if a cloned value stays alive through its clone.
-fn has_other_owner(known: &Known, is_shared: bool) -> bool {
-    matches!(known, Known::Value { glue, .. } if is_shared || glue.iter().all(|glue| glue.shared))
+fn has_other_owner(tracked: &TrackedResource, is_shared: bool) -> bool {
+    matches!(tracked, TrackedResource::Value { glue, .. } if is_shared || glue.iter().all(|glue| glue.shared))
 }
 
 fn drop_of(glue: Glue, made: Span) -> RawCall {
