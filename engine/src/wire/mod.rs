@@ -15,6 +15,8 @@ use thiserror::Error;
 pub use body::{Body, put_bytes, put_number, put_text};
 pub use frame::{Frame, FrameReader, HEADER_BYTES, Limit, append};
 pub use hello::{Greeting, Hello, Role, greeting_of, put_greeting, put_hello};
+#[allow(deprecated, reason = "the former name stays available to callers")]
+pub use peers::weight;
 pub use peers::{estimated_frame_bytes, peer_frame_of, put_peer_frame};
 pub use requests::{put_request, put_response, request_of, response_of};
 
