@@ -157,7 +157,7 @@ impl UserModel {
 /// The attributes that a library model may use.
 const ATTRIBUTES: &[&str] = &[
     "lock", "guard", "handle", "hollow", "acquire", "spawn", "in_place", "bounded", "same",
-    "element", "put", "take", "clear", "forget", "becomes", "lazy", "version", "yields",
+    "element", "put", "take", "clear", "forget", "drops", "becomes", "lazy", "version", "yields",
     "replaces", "ends", "cyclic",
 ];
 /// The valid arguments of `#[lock(..)]`.
@@ -437,5 +437,32 @@ fn acquire(args: &[Name]) -> AcquireModel {
         },
         through: None,
         wraps: None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{MODELS, ModelError, UserModel};
+
+    fn errors(text: &str) -> Vec<ModelError> {
+        let model = UserModel {
+            krate: "store".into(),
+            file: "store.rs".to_owned(),
+            line: 1,
+            text: text.to_owned(),
+        };
+        model.errors()
+    }
+
+    #[test]
+    fn a_user_model_may_use_drops() {
+        assert_eq!(errors("#[drops] pub fn discard<T>(value: T) {}"), []);
+    }
+
+    #[test]
+    fn a_user_model_may_use_every_attribute_of_the_curated_ones() {
+        for (krate, text) in MODELS {
+            assert_eq!(errors(text), [], "{krate}");
+        }
     }
 }
