@@ -91,6 +91,21 @@ impl dyn VfsFile + '_ {
         Ok(())
     }
 
+    /// Reads exactly enough bytes at `position` to fill `buffer`.
+    ///
+    /// # Errors
+    /// Fails on a disk error, or with `UnexpectedEof` if the file is too short.
+    pub(crate) fn read_exactly(&self, buffer: &mut [u8], position: u64) -> io::Result<()> {
+        let mut filled = 0;
+        while filled < buffer.len() {
+            match self.read_at(&mut buffer[filled..], position + filled as u64)? {
+                0 => return Err(io::ErrorKind::UnexpectedEof.into()),
+                n_bytes => filled += n_bytes,
+            }
+        }
+        Ok(())
+    }
+
     /// Reads from a position to the end of the file.
     ///
     /// # Errors

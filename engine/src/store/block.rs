@@ -306,7 +306,7 @@ impl Block {
             let file = inner
                 .open(&self.path, vfs, Open::Read)
                 .map_err(|error| StoreError::read(&self.path, error))?;
-            read_exactly(file.as_ref(), &mut bytes, offset)
+            file.read_exactly(&mut bytes, offset)
                 .map_err(|error| StoreError::read(&self.path, error))?;
         }
 
@@ -400,18 +400,6 @@ impl Block {
         }
         is_idle
     }
-}
-
-/// Reads exactly enough bytes at `position` to fill `buffer`.
-fn read_exactly(file: &dyn VfsFile, buffer: &mut [u8], position: u64) -> io::Result<()> {
-    let mut filled = 0;
-    while filled < buffer.len() {
-        match file.read_at(&mut buffer[filled..], position + filled as u64)? {
-            0 => return Err(io::ErrorKind::UnexpectedEof.into()),
-            n_bytes => filled += n_bytes,
-        }
-    }
-    Ok(())
 }
 
 impl Inner {

@@ -2,6 +2,7 @@
 //! raft's `Storage` implementation.
 
 use std::collections::VecDeque;
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -212,19 +213,22 @@ impl LogView {
 
     fn fetch(&self, index: u64, place: EntryLocation) -> Result<Entry, WriteError> {
         let path = segment_path(&self.folder, place.segment);
+        let damaged =
+            || WriteError::other(format!("read {}: entry {index} is damaged", path.display()));
         let mut buffer = vec![0; place.n_bytes];
         let read = self
             .vfs
             .open(&path, Open::Read)
-            .and_then(|file| file.read_at(&mut buffer, place.position));
-        read.map_err(|error| WriteError::io("read", &path, &error))?;
+            .and_then(|file| file.read_exactly(&mut buffer, place.position));
+        read.map_err(|error| match error.kind() {
+            io::ErrorKind::UnexpectedEof => damaged(),
+            _ => WriteError::io("read", &path, &error),
+        })?;
         let intact = crc32c::crc32c(&buffer) == place.checksum;
         let entry = FieldReader::new(&Bytes::from(buffer))
             .entry()
             .filter(|entry| intact && entry.index == index);
-        entry.ok_or_else(|| {
-            WriteError::other(format!("read {}: entry {index} is damaged", path.display()))
-        })
+        entry.ok_or_else(damaged)
     }
 }
 
