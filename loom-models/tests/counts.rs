@@ -61,16 +61,8 @@ fn two_tasks_of_n_steps() {
     }
 }
 
-/// Two tasks with a and b steps, which main only waits for, have a binomial number of
-/// interleavings.
 #[test]
-fn without_a_bound_two_tasks_have_as_many_orders_as_a_binomial() {
-    let binomial = |n: u64, k: u64| (1..=k).fold(1, |so_far, i| so_far * (n - k + i) / i);
-    // Main takes no part once it has spawned both tasks and waits for the first. The abstract
-    // machine counts main's steps before and after that; the closed form applies when main has no
-    // steps left.
-    let alone = |a: u64, b: u64| binomial(a + b, a);
-    assert_eq!(alone(2, 2), 6);
+fn a_high_preemption_bound_explores_each_schedule_of_two_tasks_once() {
     check_preemptions(&steps(&[2, 2]), 20);
 }
 
