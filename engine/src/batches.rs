@@ -262,7 +262,7 @@ impl Batches {
         }
     }
 
-    // ---- the file ----
+    // ---- staging file ----
 
     /// Appends a message to the batch's file. A write error is reported when the batch is flushed.
     async fn append(&self, batch: &Batch, bytes: &mut u64, publish: Publish) {
@@ -293,7 +293,7 @@ impl Batches {
             .await
     }
 
-    // ---- the end ----
+    // ---- commit and cleanup ----
 
     async fn commit(
         &self,

@@ -2,13 +2,16 @@
 //! replacement waits until that task has exited.
 //!
 //! ```text
-//!          register()                enter()                       the presence ends
-//! Idle ───────────────▶ Registered ───────────▶ Running ───────────────────────────────▶ Idle
-//!   ▲                       │ (spawn refused)      │ slot token | node quit | server quit | fatal error | reset
-//!   └───────────────────────┘                      ▼
-//!   ▲                                           leaving
-//!   └────────────── stop() waits until nobody is counted ◀──┘
+//!       register()              enter()
+//! Idle ───────────▶ Registered ────────▶ Running
+//!   ▲                   │                   │ cancellation, node or server shutdown,
+//!   │                   │ spawn refused     ▼ fatal error or reset
+//!   │                   │                Exiting
+//!   │                   ▼                   │
+//!   └───────── Registration dropped ◀───────┘
 //! ```
+//!
+//! [`Slot::stop`] cancels the running task and waits until every [`Registration`] is dropped.
 //!
 //! Streams and consumers share this type (G-1). Registering and stopping are mutually exclusive
 //! (O-5). The cancellation token is created when a generation registers, never on lookup (O-4). A

@@ -10,7 +10,7 @@ fn of_lint<'a>(findings: &'a [serde_json::Value], lint: &str) -> Vec<&'a serde_j
         .collect()
 }
 
-// ---- the main job ----
+// ---- findings and reports ----
 
 #[test]
 fn the_buggy_fixture_shows_its_three_bugs_with_both_places_and_the_call_chain() {

@@ -21,7 +21,7 @@ fn text(path: &str) -> String {
     std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(path)).unwrap()
 }
 
-// ---- many steps ----
+// ---- long executions ----
 
 fn long(format: &str) -> Run {
     let test = [
@@ -99,7 +99,7 @@ fn all_of_many_steps_are_in_a_file_and_results_keep_those_that_matter() {
     assert_eq!(table.lines().count(), 30_003);
 }
 
-// ---- the first model ----
+// ---- the introductory model ----
 
 /// Returns the text between `after` and the end of its fenced code block.
 fn block<'a>(page: &'a str, after: &str) -> &'a str {
@@ -184,7 +184,7 @@ fn a_failure_names_its_locks_and_its_lints() {
     );
 }
 
-// ---- a workspace's own suites ----
+// ---- workspace suites ----
 
 /// Copies the `first-model` fixture to its own workspace with the given settings, optionally with
 /// its bug fixed. Returns the manifest path.

@@ -1,8 +1,8 @@
 //! Assignments, which place a stream or consumer on servers, and the plans that a server follows
 //! when an assignment changes.
 //!
-//! A plan is an ordered list of steps (`docs/engine/replication.md`). `engine/placement.rs`
-//! executes it.
+//! A plan is an ordered list of steps, which `engine/placement.rs` executes.
+//! `engine/tests/tables/plans.tsv` lists the plan for each change.
 
 use serde::{Deserialize, Serialize};
 

@@ -96,7 +96,7 @@ impl Collector {
     }
 }
 
-// ---- the leader's side: a batch that is staged until its last message comes ----
+// ---- staging on the leader ----
 
 /// The time after which an unfinished batch is abandoned.
 pub const TIMEOUT: Duration = Duration::from_secs(10);

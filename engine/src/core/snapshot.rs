@@ -1,5 +1,5 @@
 //! The policy that decides when to snapshot a group's state so that its log can be compacted
-//! (`docs/engine/replication.md`, `docs/engine/replication.md`).
+//! ("Snapshots" in `docs/engine/replication.md`).
 
 use std::time::Duration;
 

@@ -221,7 +221,7 @@ impl Machine {
             .is_some_and(|tick| self.n_ticks - tick <= within)
     }
 
-    // ---- what it is asked ----
+    // ---- requests ----
 
     /// Processes a message from another server.
     pub(super) fn step(&mut self, message: Message) {
@@ -420,7 +420,7 @@ impl Machine {
         self.node.raft.msgs.clear();
     }
 
-    // ---- what it shows ----
+    // ---- status ----
 
     /// Returns the voters. In a joint configuration these are both the old and the new voters.
     pub(super) fn voters(&self) -> Vec<ServerId> {

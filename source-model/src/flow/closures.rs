@@ -169,7 +169,7 @@ impl Builder<'_> {
         }
     }
 
-    // ---- what can be run later ----
+    // ---- runnable values ----
 
     /// Returns the code that runs when the value is called or polled, if known.
     pub(crate) fn runnable(&self, value: &Value) -> Option<Runnable> {

@@ -337,7 +337,7 @@ impl Builder<'_> {
         }
     }
 
-    // ---- what a condition or pattern shows ----
+    // ---- facts from conditions and patterns ----
 
     /// Records the facts implied by `cond` evaluating to `holds`.
     pub(super) fn learn_if(&mut self, cond: &Expr, holds: bool) {
@@ -552,7 +552,7 @@ impl Builder<'_> {
         plain_place(value).or_else(behind_guard)
     }
 
-    // ---- what an expression or pattern is ----
+    // ---- values of expressions and patterns ----
 
     /// Returns the claim for an argument or assigned expression that is a literal, variant,
     /// constant or empty list.

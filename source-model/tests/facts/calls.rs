@@ -389,7 +389,7 @@ fn f(t: &Town) {
     );
 }
 
-// ---- guards that come out of calls ----
+// ---- returned guards ----
 
 #[test]
 fn a_returned_guard_remembers_its_calls() {
@@ -1038,7 +1038,7 @@ fn an_async_entry_point_runs_within_its_call() {
     assert_eq!(dropped.collect::<Vec<_>>(), ["example::later"]);
 }
 
-// ---- values that go ----
+// ---- drops ----
 
 /// A type whose `Drop` locks.
 const TICKET: &str = "
@@ -1194,7 +1194,7 @@ fn f(d: &Depot, bytes: Vec<u8>, kept: Kept) {
     );
 }
 
-// ---- calls that nobody writes ----
+// ---- implicit calls ----
 
 #[test]
 fn operators_of_the_workspace_are_calls() {
@@ -1277,7 +1277,7 @@ fn f(d: &Depot, other: &Depot) {
     );
 }
 
-// ---- futures that functions return ----
+// ---- returned futures ----
 
 #[test]
 fn the_future_that_a_function_returns_runs_at_its_await() {
@@ -1309,7 +1309,7 @@ fn start(d: &'static Depot) {
     );
 }
 
-// ---- guards that move into closures ----
+// ---- captured guards ----
 
 #[test]
 fn a_closure_takes_a_guard_with_it() {

@@ -415,7 +415,7 @@ fn f(d: &Depot) {
     );
 }
 
-// ---- tails ----
+// ---- tail expressions ----
 
 #[test]
 fn a_temporary_in_a_blocks_tail_outlives_the_block_before_2024() {
@@ -1310,7 +1310,7 @@ fn f(d: &Depot) {
     );
 }
 
-// ---- guards that may be absent ----
+// ---- optional guards ----
 
 #[test]
 fn a_failed_try_lock_holds_nothing() {
@@ -2067,7 +2067,7 @@ fn a_guard_that_the_callee_keeps_does_not_come_out_as_another() {
     assert_eq!(held.collect::<Vec<_>>(), [["read"]]);
 }
 
-// ---- guards that change their mode ----
+// ---- upgrades and downgrades ----
 
 #[test]
 fn a_guard_that_is_downgraded_is_a_reader() {

@@ -1032,7 +1032,7 @@ fn f<T: Town>(town: &T, of: &T::Of) {{
     ));
 }
 
-// ---- what the coverage says of receivers ----
+// ---- receiver coverage ----
 
 /// Compares the receiver of every lock-like call with the markers in `text`.
 #[track_caller]

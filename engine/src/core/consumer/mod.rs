@@ -129,7 +129,7 @@ impl ConsumerState {
         }
     }
 
-    // ---- what is seen of it ----
+    // ---- accessors ----
 
     /// Returns the configuration.
     pub fn config(&self) -> &ConsumerConfig {

@@ -3,7 +3,7 @@
 //!
 //! A clustered consumer is never deleted locally; its deletion is proposed to the meta layer, with
 //! retries (O-13). The caller captures [`Facts`] under the consumer's lock and releases the lock
-//! before acting (O-14). `docs/engine/consumers.md` has the decision tables.
+//! before acting (O-14). `docs/engine/consumers.md` describes the behaviour that clients see.
 //!
 //! When the timer fires, [`on_fire`] does nothing for a consumer that is closed or led elsewhere,
 //! or for a push consumer with a listener, whose departure arms the timer. It rearms the timer for

@@ -1,4 +1,4 @@
-//! Tests the decision tables of `docs/engine/consumers.md`, row by row.
+//! Tests the inactivity timer, the retry loop and each row of the decision table in `mod.rs`.
 
 use std::sync::Arc;
 use std::time::Duration;
