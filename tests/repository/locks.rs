@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
 use interlock_lockgraph::LockGraph;
 use interlock_source::{LoadOptions, Workspace};
@@ -24,6 +25,11 @@ fn page() -> PathBuf {
 
 /// Returns the edges between the engine's own locks, as `cargo interlock graph` reports them.
 fn edges_of_the_graph() -> BTreeSet<Edge> {
+    static EDGES_OF_GRAPH: LazyLock<BTreeSet<Edge>> = LazyLock::new(analyse_workspace);
+    EDGES_OF_GRAPH.clone()
+}
+
+fn analyse_workspace() -> BTreeSet<Edge> {
     let dir = PathBuf::from(env!("CARGO_MANIFEST_DIR"));
     let workspace = Workspace::load(&LoadOptions {
         dir,

@@ -24,7 +24,8 @@ fn read(path: impl AsRef<Path>) -> String {
     std::fs::read_to_string(root().join(path)).expect("a file of this workspace is readable")
 }
 
-/// Returns the name and id of each catalogue line, such as `AckFailedWrite "M-61" "S-50" "the bug"`.
+/// Returns the name and id of each catalogue line, such as
+/// `AckFailedWrite "M-61" "S-50" "the bug"`.
 fn catalogue() -> Vec<(String, String)> {
     let row = |line: &str| {
         let (name, rest) = line.trim_start().split_once(" \"M-")?;
