@@ -23,7 +23,7 @@ jobs:
           - { os: windows-latest, target: x86_64-pc-windows-msvc, suffix: .exe }
     runs-on: ${{ matrix.os }}
     env:
-      RUSTUP_TOOLCHAIN: "1.95" # The rust-version of Cargo.toml: tests/command/recipes.rs compares them.
+      RUSTUP_TOOLCHAIN: "1.95" # The rust-version of Cargo.toml: tests/cli/recipes.rs compares them.
       TARGET: ${{ matrix.target }}
       SUFFIX: ${{ matrix.suffix }}
     steps:
